@@ -44,6 +44,10 @@ const TOPOLOGY_ACTIONS: ReadonlySet<string> = new Set<TopologyAction['type']>([
   'center',
   'flap',
   'trickle',
+  'trickleEntries',
+  'raceSnapshots',
+  'changeMembers',
+  'silenceLearner',
   'crossSnapshots',
   'interruptSnapshot',
 ]);

@@ -10,9 +10,14 @@ const BURST_WRITES = 12;
 const SLOW_BYTES_PER_MS = 20;
 
 /** A follower needs seconds for each large frame of the log or of a snapshot. Heartbeats are not delayed. */
-export function trickle({ cutMs, frameMs, forMs }: Of<'trickle'>, host: TopologyHost): void {
+export function trickle(
+  { type, cutMs, frameMs, forMs }: Of<'trickle' | 'trickleEntries'>,
+  host: TopologyHost,
+): void {
   const { network, plan } = host.cluster;
-  leaveBehind(cutMs, host, (follower) => {
+  (type === 'trickle' ? leaveBehind : cutOff)(cutMs, host, (follower) => {
+    // What waits on the old connections would arrive at full speed.
+    if (type === 'trickleEntries') for (const id of plan.members) network.breakConnections(follower, id);
     const links = plan.members.filter((id) => id !== follower).map((id) => network.link(id, follower));
     host.during(
       forMs - cutMs,
@@ -31,6 +36,29 @@ export function crossSnapshots({ turnMs, forMs }: Of<'crossSnapshots'>, host: To
     process.turnMs = turnMs;
     cluster.world.schedule(2 * cluster.plan.settings.electionTimeoutMs, 'idle', () => (process.turnMs = 0));
     host.ask(follower, (member) => member.snapshotNow());
+  });
+}
+
+/** Each new term makes the follower write, so a snapshot that it has fetched waits for the disk while the next is offered. */
+export function raceSnapshots({ cutMs, everyMs, forMs }: Of<'raceSnapshots'>, host: TopologyHost): void {
+  const { cluster } = host;
+  const { members, settings } = cluster.plan;
+  leaveBehind(cutMs, host, (follower) => {
+    const { faults } = cluster.disk(follower);
+    host.during(
+      forMs - cutMs,
+      () => (faults.syncMaxMs = everyMs),
+      () => (faults.syncMaxMs = settings.syncMaxMs),
+    );
+    for (let afterMs = everyMs; afterMs < forMs - cutMs; afterMs += everyMs) {
+      later(host, afterMs, () => {
+        const leader = cluster.resolve(ANY_LEADER);
+        const next = members.find((id) => id !== leader && id !== follower) ?? follower;
+        host.burst(leader, BURST_WRITES);
+        host.ask(next, (member) => member.snapshotNow());
+        host.ask(leader, (member) => member.transferLeadership(next));
+      });
+    }
   });
 }
 
@@ -67,6 +95,14 @@ export function interruptSnapshot(
 
 /** Cuts a follower off until the leader's log has dropped entries that it needs, then calls `then`. */
 function leaveBehind(forMs: number, host: TopologyHost, then: (follower: string) => void): void {
+  cutOff(forMs, host, then);
+  later(host, (forMs * (BURSTS + 1)) / (BURSTS + 2), () =>
+    host.ask(host.cluster.resolve(ANY_LEADER), (member) => member.snapshotNow()),
+  );
+}
+
+/** Cuts a follower off while many entries are written, then calls `then`. */
+function cutOff(forMs: number, host: TopologyHost, then: (follower: string) => void): void {
   const { cluster } = host;
   const follower = cluster.resolve(ANY_FOLLOWER);
   const others = cluster.plan.members.filter((id) => id !== follower);
@@ -77,16 +113,14 @@ function leaveBehind(forMs: number, host: TopologyHost, then: (follower: string)
     ]),
     forMs,
   );
-  const later = (ms: number, run: () => void): void => {
-    cluster.world.schedule(ms, 'fault goes on', () => {
-      if (!host.isHealed) run();
-    });
-  };
   for (let burst = 1; burst <= BURSTS; burst++) {
-    later((burst * forMs) / (BURSTS + 2), () => host.burst(cluster.resolve(ANY_LEADER), BURST_WRITES));
+    later(host, (burst * forMs) / (BURSTS + 2), () => host.burst(cluster.resolve(ANY_LEADER), BURST_WRITES));
   }
-  later((forMs * (BURSTS + 1)) / (BURSTS + 2), () =>
-    host.ask(cluster.resolve(ANY_LEADER), (member) => member.snapshotNow()),
-  );
-  later(forMs, () => then(follower));
+  later(host, forMs, () => then(follower));
+}
+
+function later(host: TopologyHost, ms: number, run: () => void): void {
+  host.cluster.world.schedule(ms, 'fault goes on', () => {
+    if (!host.isHealed) run();
+  });
 }

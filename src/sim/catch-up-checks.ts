@@ -42,11 +42,11 @@ export class CatchUpChecks {
 
 /** Collects the facts of a cluster at this moment. */
 export function catchUpView(cluster: SimCluster): CatchUpView {
-  const { network, world, plan, leader } = cluster;
+  const { network, world, leader } = cluster;
   const leading = leader === null ? null : cluster.member(leader);
   const isUp = (id: string): boolean => cluster.process(id)?.stalled === false && cluster.disk(id).isWell;
   if (leader === null || leading === null || !isUp(leader)) return { nowMs: world.nowMs, behind: [] };
-  const behind = plan.members.flatMap((id): Follower[] => {
+  const behind = Object.keys(leading.configuration.members).flatMap((id): Follower[] => {
     const appliedIndex = cluster.member(id)?.appliedIndex ?? leading.appliedIndex;
     const links = [network.link(leader, id), network.link(id, leader)];
     if (appliedIndex >= leading.appliedIndex || !isUp(id) || links.some(({ cut }) => cut)) return [];

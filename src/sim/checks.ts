@@ -1,4 +1,5 @@
 import type { Entry, HardState, Message, StorageWrite, StoredState } from '../../raft/index.ts';
+import { MemberChecks } from './member-checks.ts';
 import { hashString } from './random.ts';
 import { ShadowLog } from './shadow-log.ts';
 
@@ -39,10 +40,13 @@ export class RaftChecks {
   readonly #stateHashes = new Map<number, string>();
   /** The highest commit index that any member has sent or written. */
   #namedCommit = 0;
-  readonly #quorum: number;
+  readonly members: MemberChecks;
 
-  constructor(members: readonly string[]) {
-    this.#quorum = Math.floor(members.length / 2) + 1;
+  constructor(members: readonly string[], founders = members) {
+    this.members = new MemberChecks(founders, {
+      logsOf: (id) => [this.#shadow(id).durableLog, ...this.#shadow(id).lostLogs],
+      termOf: (id) => this.#shadow(id).issuedTerm,
+    });
     for (const id of members) {
       this.#shadows.set(id, {
         log: new ShadowLog(),
@@ -158,6 +162,7 @@ export class RaftChecks {
       else if (message.type === 'appendReply' && message.success) this.#acknowledges(id, shadow, message);
       else if (message.type === 'append' || message.type === 'heartbeat' || message.type === 'snapshot') {
         this.#leads(id, message.term, shadow);
+        if (message.type === 'heartbeat') this.members.heartbeat(id, message);
         if (message.type !== 'snapshot') this.#commits(id, shadow, message);
       }
     }
@@ -183,6 +188,7 @@ export class RaftChecks {
       }
     }
     this.#sameState(id, shadow.appliedIndex, stateHash);
+    this.members.applied(id, shadow.appliedIndex);
   }
 
   /** A snapshot replaces the state. */
@@ -243,14 +249,7 @@ export class RaftChecks {
       entry.index === this.#committed.length + 1,
       `${id} applies ${entry.index} before the entries in front of it`,
     );
-    let holders = 0;
-    for (const { durableLog, lostLogs } of this.#shadows.values()) {
-      if ([durableLog, ...lostLogs].some((log) => log.holds(entry.index, entry.term))) holders++;
-    }
-    assert(
-      holders >= this.#quorum,
-      `${id} applies (${entry.index}, t${entry.term}), durable on ${holders} of the ${this.#quorum} it needs`,
-    );
+    this.members.committed(id, entry);
     const previous = this.#committed.at(-1)?.byTerm ?? 0;
     this.#committed.push({ term: entry.term, hash, byTerm: Math.max(byTerm, previous) });
   }
@@ -278,10 +277,7 @@ export class RaftChecks {
       return;
     }
     const votes = [...this.#shadows.keys()].filter((voter) => this.#votes.get(`${voter} ${term}`) === id);
-    assert(
-      votes.length >= this.#quorum,
-      `${id} leads term ${term} by the votes of ${votes.join(', ') || 'nobody'}, it needs ${this.#quorum}`,
-    );
+    this.members.elected(id, term, votes);
     this.#leaders.set(term, id);
     // Leader completeness: the leader has everything committed in earlier terms. Logs match, so checking the
     // last entry is enough.

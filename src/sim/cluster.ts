@@ -9,6 +9,7 @@ import { HEALTHY_DISK, isSimulatedFailure, type SimDisk } from './disk.ts';
 import { newHost, type Host } from './host.ts';
 import { HEALTHY_LINK, SimNetwork } from './net.ts';
 import type { BootContext, Member, PlacementView, SimKit } from './kit.ts';
+import { hasQuorum } from './member-checks.ts';
 import { ANY_FOLLOWER, ANY_LEADER, type SimPlan, type Target } from './plan.ts';
 import type { SimRandom } from './random.ts';
 import { RecordChecks } from './record-checks.ts';
@@ -47,7 +48,7 @@ export class SimCluster {
     this.#kit = kit;
     this.#random = world.random('cluster');
     this.network = new SimNetwork(world, { lossyPaths: LOSSY_PATHS });
-    this.checks = new RaftChecks(plan.members);
+    this.checks = new RaftChecks(plan.members, this.#founders);
     this.copies = new CopyChecks(this.records, () => this.#runningBrokers());
     for (const id of this.hosts) this.#hosts.set(id, newHost(world, id));
     this.healLinks();
@@ -57,6 +58,10 @@ export class SimCluster {
   /** Nodes and brokers. */
   get hosts(): readonly string[] {
     return [...this.plan.members, ...this.plan.brokers];
+  }
+
+  get #founders(): readonly string[] {
+    return this.plan.members.filter((id) => id !== this.plan.newcomer);
   }
 
   startAll(): void {
@@ -166,11 +171,12 @@ export class SimCluster {
   /** Whether a leader has healthy links to a quorum of running members with healthy disks. */
   get quorumIsWell(): boolean {
     const { leader } = this;
-    if (leader === null || !this.#runs(leader)) return false;
-    const reached = this.plan.members.filter(
+    const member = leader === null ? null : this.member(leader);
+    if (leader === null || member === null || !this.#runs(leader)) return false;
+    return hasQuorum(
+      member.configuration,
       (id) => id !== this.#lostMember && this.#runs(id) && this.#isLinked(leader, id) && this.disk(id).isWell,
     );
-    return reached.length * 2 > this.plan.members.length;
   }
 
   /** Whether a broker could lead: it runs, is registered, has a healthy disk and reaches every node. */
@@ -308,6 +314,7 @@ export class SimCluster {
     return {
       id,
       members,
+      founders: this.#founders,
       settings,
       maxShards: this.plan.maxShards,
       process,
@@ -331,12 +338,16 @@ export class SimCluster {
     }
   }
 
-  /** A process exited by itself. That is correct after a disk failure and an internal error otherwise. */
+  /** A process exited by itself. That is correct after a disk failure or its removal, and an internal error otherwise. */
   #ended(host: Host, process: SimProcess, error: Error): void {
     if (!process.alive) return;
     if (host.rotten && error instanceof EvenkeelError && error.code === 'corrupt') {
       if (this.plan.brokers.includes(host.id)) this.#replaceDisk(host);
       else this.ban(host.id);
+      return;
+    }
+    if (error instanceof EvenkeelError && error.code === 'member_removed') {
+      this.ban(host.id);
       return;
     }
     if (!isSimulatedFailure(error)) {

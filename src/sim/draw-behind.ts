@@ -10,13 +10,25 @@ const FRAME_MS = 11_500;
 const DRAWN_PART = 0.15;
 const HITS: readonly SnapshotHit[] = ['break', 'killFollower', 'killLeader', 'handOver', 'lie'];
 
-const MAKERS: Readonly<Record<string, Maker>> = {
-  followerTrickle: ({ electionTimeoutMs }) => ({
-    type: 'trickle',
+const trickle =
+  (type: 'trickle' | 'trickleEntries'): Maker =>
+  ({ electionTimeoutMs }) => ({
+    type,
     atMs: TRICKLE_FROM_MS,
     cutMs: 2 * electionTimeoutMs,
     frameMs: FRAME_MS,
     forMs: FAULTS_END_MS - TRICKLE_FROM_MS,
+  });
+
+const MAKERS: Readonly<Record<string, Maker>> = {
+  followerTrickle: trickle('trickle'),
+  entriesTrickle: trickle('trickleEntries'),
+  snapshotsRace: ({ random, atMs, electionTimeoutMs }) => ({
+    type: 'raceSnapshots',
+    atMs,
+    cutMs: 2 * electionTimeoutMs,
+    everyMs: Math.round(electionTimeoutMs * random.between(0.1, 0.4)),
+    forMs: 6 * electionTimeoutMs,
   }),
   snapshotsCross: ({ random, atMs, electionTimeoutMs }) => ({
     type: 'crossSnapshots',
@@ -52,7 +64,7 @@ export function drawBehind(
   const faults = only?.filter((kind) => kind in MAKERS) ?? drawn;
   const actions = faults.flatMap((kind) => {
     const made = drawActions(new SimRandom(seed, kind), MAKERS[kind] as Maker, members, settings);
-    return kind === 'followerTrickle' ? made.slice(0, 1) : made;
+    return kind.endsWith('Trickle') ? made.slice(0, 1) : made;
   });
   return { faults, actions };
 }

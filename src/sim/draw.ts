@@ -13,7 +13,7 @@ import {
   type SimSettings,
   type Target,
 } from './plan.ts';
-import { drawMembers, MEMBER_LOST } from './draw-members.ts';
+import { drawMembers, MEMBER_FAULTS } from './draw-members.ts';
 import { SimRandom } from './random.ts';
 import type { CrashPoint } from './taps.ts';
 
@@ -56,24 +56,35 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
   const operations = drawOperations(random, members);
   const lasting = drawTopologies(seed, members, settings, only);
   const behind = drawBehind(seed, members, settings, only);
-  const lost = options.brokers ? drawMembers(seed, members, settings, only) : NO_LOSSES;
+  const group = drawMembers(
+    { seed, members, core, settings },
+    { mayLoseDisks: options.brokers, mayChange: lasting.faults.length === 0, only },
+  );
   const disks = drawDisks(seed, members, settings, options.brokers ? (only ?? []) : []);
   const node = options.brokers ? drawBrokers(seed, members, settings, only) : NO_BROKERS;
   return {
     seed,
     members,
+    newcomer: group.newcomer,
     brokers: node.brokers,
     maxShards: node.maxShards,
     replicationFactor: node.replicationFactor,
     settings,
-    faults: [...faults, ...node.faults, ...lasting.faults, ...behind.faults, ...disks.faults, ...lost.faults],
+    faults: [
+      ...faults,
+      ...node.faults,
+      ...lasting.faults,
+      ...behind.faults,
+      ...disks.faults,
+      ...group.faults,
+    ],
     actions: [
       ...[
         ...actions.map((action) => aim(action, victim)),
         ...node.actions,
         ...behind.actions,
-        ...lost.actions,
-      ].filter((action) => !isDisplaced(action, lasting.actions) && !isSecondLoss(action, lost.faults)),
+        ...group.actions,
+      ].filter((action) => !isDisplaced(action, lasting.actions) && !isSecondLoss(action, group.faults)),
       ...lasting.actions,
       ...disks.actions,
     ].sort((a, b) => a.atMs - b.atMs),
@@ -81,14 +92,12 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
     records: node.records,
     faultsEndMs: node.faults.some((kind) => LASTING.includes(kind)) ? LASTING_END_MS : FAULTS_END_MS,
     core: core.sort(),
-    // A node without its disk needs all others until it is replaced.
-    outsiders: lost.faults.length > 0 ? 'healed' : random.pick(['healed', 'killed', 'cut', 'deaf']),
+    // After a change of the members, the core may not be a quorum of the voters.
+    outsiders: group.faults.length > 0 ? 'healed' : random.pick(['healed', 'killed', 'cut', 'deaf']),
   };
 }
 
-const NO_LOSSES = { faults: [], actions: [] };
-
-/** A flipped bit ends a node for good. Together with a lost disk that may be a majority. */
+/** A flipped bit ends a node for good. With a lost disk, or with fewer voters, no quorum may be left. */
 function isSecondLoss(action: SimAction, losses: readonly string[]): boolean {
   return action.type === 'flipBit' && losses.length > 0;
 }
@@ -276,7 +285,7 @@ export const FAULTS: readonly string[] = [
   ...BROKER_FAULTS,
   ...TOPOLOGIES,
   ...BEHIND_FAULTS,
-  MEMBER_LOST,
+  ...MEMBER_FAULTS,
   ...DISK_FAULTS,
 ].sort();
 

@@ -1,3 +1,4 @@
+import type { Configuration, ConfigurationChange } from '../../raft/index.ts';
 import type { Disk } from '../platform/disk.ts';
 import type { AssignmentRow } from '../state/index.ts';
 import type { Net } from '../platform/net.ts';
@@ -11,6 +12,8 @@ import type { SimProcess } from './world.ts';
 export interface BootContext {
   readonly id: string;
   readonly members: readonly string[];
+  /** The members that form the group. */
+  readonly founders: readonly string[];
   readonly settings: SimSettings;
   /** The broker's cap on copies. */
   readonly maxShards: number | null;
@@ -26,6 +29,8 @@ export interface BootContext {
   onFatal(error: Error): void;
 }
 
+export type MemberVerb = 'add' | 'promote' | 'remove';
+
 /** A running node as clients and the simulator see it. Every refusal is an `EvenkeelError`. */
 export interface Member {
   /** Role, term and end of the log, for failure messages. */
@@ -34,6 +39,12 @@ export interface Member {
   readonly term: number;
   readonly appliedIndex: number;
   readonly stateHash: string;
+  /** The newest one in its log. */
+  readonly configuration: Configuration;
+  /** Does what `evenkeel member` does. */
+  changeMember(action: MemberVerb, id: string): Promise<void>;
+  /** Promotes and demotes several members at once, which only `raft/` offers. */
+  changeVoters(changes: readonly ConfigurationChange[]): Promise<void>;
   /** Creates these registers unless they exist. */
   prepare(keys: readonly string[], deadlineMs: number): Promise<void>;
   openSession(deadlineMs: number): Promise<number>;

@@ -154,7 +154,7 @@ export type OperatorAction = { readonly atMs: number } &
     | { readonly type: 'policy'; readonly changes: Readonly<Record<string, number>>; readonly forMs: number }
   );
 
-/** Faults of the links between members that last for many elections. */
+/** Faults of the group, or of the links between its members, that last for many elections. */
 export type TopologyAction = { readonly atMs: number; readonly forMs: number } & (
   | {
       /** The center reaches every member. The sides do not reach each other. */
@@ -179,7 +179,15 @@ export type TopologyAction = { readonly atMs: number; readonly forMs: number } &
    * `frameMs`.
    */
   | { readonly type: 'trickle'; readonly cutMs: number; readonly frameMs: number }
-  /** The same, but the follower takes its own snapshot on a busy machine while the leader sends it one. */
+  /** The same, but nobody asks for a snapshot, so the leader may still have the entries. */
+  | { readonly type: 'trickleEntries'; readonly cutMs: number; readonly frameMs: number }
+  /** A follower that is behind has a slow disk, and one leader after another offers it a newer snapshot. */
+  | { readonly type: 'raceSnapshots'; readonly cutMs: number; readonly everyMs: number }
+  /** An operator adds, promotes, demotes and removes members, one or several at once. */
+  | { readonly type: 'changeMembers'; readonly everyMs: number }
+  /** An operator tries to promote a learner that is down. */
+  | { readonly type: 'silenceLearner' }
+  /** A follower that is behind takes its own snapshot on a busy machine while the leader sends it one. */
   | { readonly type: 'crossSnapshots'; readonly turnMs: number }
   /**
    * A follower that the log has left behind gets a snapshot over a slow link. Each hit comes `everyMs` after the one
@@ -261,6 +269,8 @@ export interface SimSettings {
 export interface SimPlan {
   readonly seed: number;
   readonly members: readonly string[];
+  /** The one of `members` that does not found the group, but waits to be added. */
+  readonly newcomer: string | null;
   /** Empty if consensus runs alone. */
   readonly brokers: readonly string[];
   /** The cap on copies of every broker. `null`: no cap. */

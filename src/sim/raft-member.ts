@@ -1,9 +1,19 @@
-import { newGroup, RaftError, RaftNode, type RaftErrorCode, type RaftLimits } from '../../raft/index.ts';
+import {
+  newGroup,
+  NO_MEMBERS,
+  RaftError,
+  RaftNode,
+  type Configuration,
+  type ConfigurationChange,
+  type MemberRecord,
+  type RaftErrorCode,
+  type RaftLimits,
+} from '../../raft/index.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import { openDataDirectory } from '../log/index.ts';
 import { SILENT_LOGGER } from '../platform/logger.ts';
 import { PeerTransport } from '../wire/index.ts';
-import type { BootContext, Member, RegisterValue, SimKit, WriteRequest } from './kit.ts';
+import type { BootContext, Member, MemberVerb, RegisterValue, SimKit, WriteRequest } from './kit.ts';
 import {
   decodeResult,
   encodeCommand,
@@ -17,6 +27,7 @@ import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
 const CLUSTER_ID = 'simulated';
 const PEER_PORT = 7501;
 const TRANSFER_MS = 2_000;
+const CHANGE_MS = 2_000;
 const MAX_PENDING = 1_000;
 const PROPOSE = 'registers.propose';
 
@@ -76,11 +87,7 @@ async function bootRaftMember(context: BootContext): Promise<Member> {
   const node = await RaftNode.start({
     id,
     directory: id,
-    configuration: newGroup(
-      Object.fromEntries(
-        members.map((member) => [member, { directory: member, address: `${member}:${PEER_PORT}` }]),
-      ),
-    ),
+    configuration: firstConfiguration(context),
     storage: tapStorage(directory.storage, tap),
     transport: tapTransport(transport, tap),
     stateMachine: tapStateMachine(machine, () => machine.stateHash, tap),
@@ -94,6 +101,15 @@ async function bootRaftMember(context: BootContext): Promise<Member> {
     encodeResult(await member.proposeHere(data, deadlineMs)),
   );
   return member;
+}
+
+function recordOf(id: string): MemberRecord {
+  return { directory: id, address: `${id}:${PEER_PORT}`, promote: true };
+}
+
+function firstConfiguration({ id, founders }: BootContext): Configuration {
+  const members = Object.fromEntries(founders.map((founder) => [founder, recordOf(founder)]));
+  return founders.includes(id) ? newGroup(members) : { ...NO_MEMBERS, members };
 }
 
 class RaftMember implements Member {
@@ -130,6 +146,19 @@ class RaftMember implements Member {
 
   get stateHash(): string {
     return this.#machine.stateHash;
+  }
+
+  get configuration(): Configuration {
+    return this.#node.status().configuration;
+  }
+
+  changeMember(action: MemberVerb, id: string): Promise<void> {
+    const type = ({ add: 'addLearner', promote: 'addVoter', remove: 'remove' } as const)[action];
+    return this.changeVoters([{ type, id, record: recordOf(id) }]);
+  }
+
+  async changeVoters(changes: readonly ConfigurationChange[]): Promise<void> {
+    await translated(this.#node.changeConfiguration(changes, this.#deadline(CHANGE_MS)));
   }
 
   /** Every register exists from the start. */

@@ -1,13 +1,21 @@
 import { DEFAULT_POLICY, type Lifecycle } from '../../placement/index.ts';
-import type { RaftNode } from '../../raft/index.ts';
+import type { Clock, Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import type { ServeConfig } from '../config.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../control/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { SILENT_LOGGER } from '../platform/logger.ts';
-import type { LocalNode } from '../node/index.ts';
+import { askForChange, type LocalNode } from '../node/index.ts';
 import { startNode } from '../server.ts';
 import { Broker, DATA_ADDRESS, openBrokerDirectory } from '../broker/index.ts';
-import type { BootContext, Member, PlacementView, RegisterValue, SimKit, WriteRequest } from './kit.ts';
+import type {
+  BootContext,
+  Member,
+  MemberVerb,
+  PlacementView,
+  RegisterValue,
+  SimKit,
+  WriteRequest,
+} from './kit.ts';
 import { checkConditions } from './condition-checks.ts';
 import type { CopyChecks, RunningBroker } from './copy-checks.ts';
 import { brokerNet } from './broker-net.ts';
@@ -26,6 +34,7 @@ const BROKER_PORT = 9001;
 const DATA_DIR = 'data';
 const RESERVE_BYTES = 2 ** 29;
 const TRANSFER_MS = 2_000;
+const CHANGE_MS = 2_000;
 /** A register is this label of a resource. */
 const LABEL = 'value';
 
@@ -126,18 +135,18 @@ function checkRows({ state, feed }: LocalNode, world: SimWorld, copies: CopyChec
   follow();
 }
 
-function configOf({ id, members, settings }: BootContext): ServeConfig {
+function configOf({ id, founders, settings }: BootContext): ServeConfig {
   const { electionTimeoutMs, heartbeatMs, limits } = settings;
   const raft = { electionTimeoutMs, heartbeatMs, ...limits, snapshotRetryMs: 2 * electionTimeoutMs };
   return {
     nodeId: id,
     clusterId: CLUSTER_ID,
-    members: new Map(members.map((member) => [member, `${member}:${PEER_PORT}`])),
+    members: new Map([...founders, id].map((member) => [member, `${member}:${PEER_PORT}`])),
     listen: `${id}:${PORT}`,
     peerListen: `${id}:${PEER_PORT}`,
     dataDir: 'data',
     diskReserveBytes: RESERVE_BYTES,
-    initialClusterState: 'new',
+    initialClusterState: founders.includes(id) ? 'new' : 'existing',
     logLevel: 'silent',
     raft,
     broker: DEFAULT_BROKER_TIMINGS,
@@ -147,13 +156,13 @@ function configOf({ id, members, settings }: BootContext): ServeConfig {
 class ServerMember implements Member, PlacementView {
   readonly #node: LocalNode;
   readonly #raft: RaftNode;
-  readonly #clock: { now(): number };
+  readonly #clock: Clock;
   readonly #replicationFactor: number;
 
   constructor(parts: {
     readonly node: LocalNode;
     readonly raft: RaftNode;
-    readonly clock: { now(): number };
+    readonly clock: Clock;
     readonly replicationFactor: number;
   }) {
     this.#node = parts.node;
@@ -168,6 +177,19 @@ class ServerMember implements Member, PlacementView {
 
   memberOf(id: string): { directory: string; voter: boolean } | undefined {
     return this.#node.raftStatus().members.find((member) => member.id === id);
+  }
+
+  get configuration(): Configuration {
+    return this.#raft.status().configuration;
+  }
+
+  async changeMember(action: MemberVerb, id: string): Promise<void> {
+    const change = action === 'add' ? { action, id, address: null, promote: true } : { action, id };
+    await askForChange({ node: this.#node, clock: this.#clock }, change, CHANGE_MS);
+  }
+
+  async changeVoters(changes: readonly ConfigurationChange[]): Promise<void> {
+    await this.#raft.changeConfiguration(changes, this.#clock.now() + CHANGE_MS);
   }
 
   async replaceMember(id: string, deadlineMs: number): Promise<void> {

@@ -91,7 +91,12 @@ export function tapTransport(transport: Transport, tap: Tap): Transport {
           return chunk && tap.served(chunk);
         },
       }),
-    configure: (configuration, place) => transport.configure(configuration, place),
+    configure(configuration, place): void {
+      const placed = { ...configuration, index: place.index };
+      if (process.alive)
+        guarded(process.world, () => checks.members.configured(id, placed, place.isCommitted));
+      transport.configure(configuration, place);
+    },
     start: () => transport.start(),
     send(messages: readonly Message[]): void {
       if (process.alive) tap.reached('beforeSend');

@@ -1,6 +1,7 @@
-import { crossSnapshots, interruptSnapshot, trickle } from './behind-faults.ts';
+import { crossSnapshots, interruptSnapshot, raceSnapshots, trickle } from './behind-faults.ts';
 import type { SimCluster } from './cluster.ts';
 import type { Member } from './kit.ts';
+import { changeMembers, silenceLearner } from './member-faults.ts';
 import { ANY_LEADER, type TopologyAction } from './plan.ts';
 
 export interface TopologyHost {
@@ -15,7 +16,7 @@ export interface TopologyHost {
 
 type Of<T extends TopologyAction['type']> = Extract<TopologyAction, { type: T }>;
 
-/** Starts a long cut between members. */
+/** Starts a lasting fault of the group. */
 export function beginTopology(action: TopologyAction, host: TopologyHost): void {
   switch (action.type) {
     case 'center':
@@ -24,7 +25,17 @@ export function beginTopology(action: TopologyAction, host: TopologyHost): void 
     case 'flap':
       beginFlap(action, host);
       break;
+    case 'changeMembers':
+      changeMembers(action, host);
+      break;
+    case 'silenceLearner':
+      silenceLearner(action, host);
+      break;
+    case 'raceSnapshots':
+      raceSnapshots(action, host);
+      break;
     case 'trickle':
+    case 'trickleEntries':
       trickle(action, host);
       break;
     case 'crossSnapshots':
