@@ -1,7 +1,11 @@
 import { defineConfig } from 'vitest/config';
 
+/** These replace a module or count garbage, so each needs a process of its own. */
+const ISOLATED = ['tests/src/platform/disk-leveldb.test.ts', 'tests/src/sim/memory.test.ts'];
+
 /**
- * unit: everything that runs in this process. cluster: real processes of the built binary, two files at a
+ * unit: everything that runs in this process. Its files share workers, which load each module once.
+ * cluster: real processes of the built binary, two files at a
  * time, because they mostly wait; more would starve each other's elections. sim: the simulated world, by seed. One
  * project after the other.
  */
@@ -20,14 +24,17 @@ export default defineConfig({
           name: 'unit',
           sequence: { groupOrder: 0 },
           include: ['tests/**/*.test.ts'],
-          exclude: ['tests/cluster/**', 'tests/sim/**'],
+          exclude: ['tests/cluster/**', 'tests/sim/**', ...ISOLATED],
           testTimeout: 60_000,
+          isolate: false,
+          maxWorkers: '100%',
         },
       },
+      { test: { name: 'isolated', sequence: { groupOrder: 1 }, include: ISOLATED, testTimeout: 60_000 } },
       {
         test: {
           name: 'cluster',
-          sequence: { groupOrder: 1 },
+          sequence: { groupOrder: 2 },
           include: ['tests/cluster/**/*.test.ts'],
           testTimeout: 120_000,
           hookTimeout: 60_000,
@@ -37,7 +44,7 @@ export default defineConfig({
       {
         test: {
           name: 'sim',
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 3 },
           include: ['tests/sim/**/*.test.ts'],
           testTimeout: 240_000,
           fileParallelism: false,

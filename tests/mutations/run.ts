@@ -66,6 +66,8 @@ class Tree {
         'run',
         '--project',
         'unit',
+        '--project',
+        'isolated',
         '--bail',
         '1',
         CACHED,
