@@ -100,6 +100,8 @@ export function handleAppendReply(core: CoreState, message: Of<'appendReply'>): 
     handleLost(core, message, progress, agreeing);
     return;
   }
+  // Every log matches at 0. Such a refusal only told this member, in an earlier term, that its term was over.
+  if (!message.success && message.index === 0) return;
   if (!message.success) {
     const backedOff = progress.backOff(message.index, agreeing);
     // The peer has restarted and no longer knows that it lost entries.

@@ -646,6 +646,19 @@ describe('peers on slow or busy links', () => {
     expect(cluster.sent.filter((each) => each.type === 'snapshot')).toHaveLength(0);
   });
 
+  test('late replies to heartbeats of an earlier term do not make the leader repeat its entries', () => {
+    const cluster = behind();
+    cluster.propose('a', 'x');
+    cluster.take((each) => each.to === 'c');
+    const term = cluster.core('a').term - 1;
+    for (const round of [1, 2, 3])
+      cluster.deliver({ type: 'heartbeat', from: 'a', to: 'c', term, commit: 0, round });
+    const replies = cluster.take((each) => each.from === 'c');
+    expect(replies).toHaveLength(3);
+    for (const reply of replies) cluster.deliver(reply);
+    expect(cluster.take((each) => each.to === 'c')).toEqual([]);
+  });
+
   test('read rounds do not repeat the entries of a probe under way', () => {
     const cluster = behind();
     cluster.act('a', (core) => core.peerDown('c'));
