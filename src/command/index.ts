@@ -24,3 +24,4 @@ export {
   policyProblem,
   resourceProblem,
 } from './validate.ts';
+export { unlessSilent } from './silent-leader.ts';

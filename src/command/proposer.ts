@@ -1,20 +1,17 @@
 import { Packr } from 'msgpackr';
-import { RaftError, type Clock, type Timer } from '../../raft/index.ts';
+import { RaftError, type Timer } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { checkPlainMsgpack } from '../platform/plain-msgpack.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
 import { decodeCommand, encodeCommand, entryLimit } from './codec.ts';
 import type { Proposed, ProposeOptions } from './proposal.ts';
+import { SilentLeader, unlessSilent, type LeaderNews } from './silent-leader.ts';
 import { CAN_WAIT, COMMAND_VERSION, type Command, type CommandEnvelope } from './types.ts';
 import { commandProblem } from './validate.ts';
 
 /** What the proposer needs from the node. All durations are in ms from now. */
-export interface ProposalPath {
+export interface ProposalPath extends LeaderNews {
   readonly nodeId: string;
-  readonly clock: Clock;
-  leadership(): { readonly leaderId: string | null; readonly term: number };
-  /** Calls the listener after each change of `leadership()`. Returns the unsubscriber. */
-  onLeadership(listener: () => void): () => void;
   clusterTimeMs(): number;
   /** Returns the reason why this leader refuses commands that can wait (`CAN_WAIT`), or null. */
   refusal(): EvenkeelError | null;
@@ -30,8 +27,6 @@ export interface ProposalPath {
 /** The first wait after a leader refused or was unreachable. It doubles with each try. */
 const FIRST_BACK_OFF_MS = 50;
 const MAX_BACK_OFF_MS = 1_000;
-/** How long a leader may take to respond once another one is known. One that was only deposed responds at once. */
-export const SILENT_LEADER_MS = 1_000;
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true });
 
@@ -135,36 +130,9 @@ export class Proposer {
   }
 
   async #forward(leaderId: string, data: Uint8Array, deadlineMs: number): Promise<CommandResult> {
-    const response = await this.#unlessSilent(leaderId, this.#path.forward(leaderId, data, deadlineMs));
+    const response = await unlessSilent(this.#path, leaderId, this.#path.forward(leaderId, data, deadlineMs));
     checkPlainMsgpack(response);
     return readResult(packr.unpack(response), 'result');
-  }
-
-  /** Passes the response on, or rejects with `SilentLeader`. A suspended leader keeps its connections. */
-  #unlessSilent(leaderId: string, response: Promise<Uint8Array>): Promise<Uint8Array> {
-    const { clock } = this.#path;
-    return new Promise((resolve, reject) => {
-      let timer: Timer | null = null;
-      const stopTimer = (): void => {
-        if (timer !== null) clock.clearTimeout(timer);
-        timer = null;
-      };
-      const finish = (end: () => void): void => {
-        unsubscribe();
-        stopTimer();
-        end();
-      };
-      const giveUp = (): void => finish(() => reject(new SilentLeader(leaderId)));
-      const unsubscribe = this.#path.onLeadership(() => {
-        const now = this.#path.leadership().leaderId;
-        if (now === null || now === leaderId) stopTimer();
-        else timer ??= clock.setTimeout(giveUp, SILENT_LEADER_MS);
-      });
-      response.then(
-        (bytes) => finish(() => resolve(bytes)),
-        (error: unknown) => finish(() => reject(error)),
-      );
-    });
   }
 
   /** Resolves once there is a leader other than the one tried, or one in a new term, or after the delay. */
@@ -219,14 +187,6 @@ function proposed(result: CommandResult, unknown: SilentLeader | null): Proposed
   if (result.ok) return { revision: result.revision, value: result.value };
   // The earlier attempt may have taken effect before the session was dropped.
   throw result.error.code === 'session_expired' && unknown !== null ? unknown : errorOf(result);
-}
-
-/** Another member leads, and this one has still not responded. */
-class SilentLeader extends EvenkeelError {
-  constructor(leaderId: string) {
-    const text = `${leaderId} did not respond to the write, and is no longer the leader`;
-    super('outcome_unknown', text, { outcome: 'unknown' });
-  }
 }
 
 /** Whether the command is certainly in no log and never will be. */

@@ -1,5 +1,12 @@
 import { RaftError, type Clock, type RaftNode, type RaftState } from '../../raft/index.ts';
-import { fromRaft, Proposer, type Command, type Proposed, type ProposeOptions } from '../command/index.ts';
+import {
+  fromRaft,
+  Proposer,
+  unlessSilent,
+  type Command,
+  type Proposed,
+  type ProposeOptions,
+} from '../command/index.ts';
 import { ClusterTime } from './cluster-time.ts';
 import { DiskGuard } from './disk-guard.ts';
 import type { ControlNode, Leadership, RaftStatusView } from './control-node.ts';
@@ -29,6 +36,7 @@ export class LocalNode implements ControlNode {
   readonly clusterId: string;
   readonly state: StateView;
   readonly feed: ChangeFeed;
+  readonly clock: Clock;
   readonly #options: LocalNodeOptions;
   readonly #proposer: Proposer;
   readonly #services: Partial<Services> = {};
@@ -43,6 +51,7 @@ export class LocalNode implements ControlNode {
     this.clusterId = options.clusterId;
     this.state = options.state;
     this.feed = options.feed;
+    this.clock = options.clock;
     const { clock, raft, peers, nodeId, state, logger } = options;
     this.#disks = new DiskGuard(this, { raft, clock }, logger);
     this.#time = new ClusterTime(clock, () => state.timeMs);
@@ -115,7 +124,8 @@ export class LocalNode implements ControlNode {
         'no leader is known: a quorum of members must be up and reach each other',
       );
     }
-    return await this.#ask(leaderId, service, params, deadlineMs);
+    const answer = this.#ask(leaderId, service, params, deadlineMs);
+    return await (leaderId === this.nodeId ? answer : unlessSilent(this, leaderId, answer));
   }
 
   async askMember<K extends keyof MemberServices>(

@@ -8,7 +8,7 @@ import {
   type ProposalPath,
 } from '../../../src/command/index.ts';
 import { MAX_LABELS_BYTES } from '../../../src/command/limits.ts';
-import { SILENT_LEADER_MS } from '../../../src/command/proposer.ts';
+import { SILENT_LEADER_MS } from '../../../src/command/silent-leader.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { assignment, resource } from '../../support/rows.ts';
 

@@ -76,6 +76,21 @@ describe('calls between members', () => {
     }
   });
 
+  it('end soon after another member has replaced a suspended leader, long before their deadline', async () => {
+    const w = new ServerWorld();
+    const lives = await w.quorum();
+    await w.advance(1_000);
+    const leader = w.leader(lives);
+    const [follower] = others(lives, leader);
+    leader?.process.stall();
+    await expect(
+      w.outcome(follower!.running.node.askLeader('cluster.time', {}, 30_000)),
+    ).rejects.toMatchObject({
+      retriable: true,
+      message: expect.stringContaining('is no longer the leader'),
+    });
+  });
+
   it('are refused by name where the other member has no such service, and no service is registered twice', async () => {
     const w = new ServerWorld();
     const lives = await w.quorum();

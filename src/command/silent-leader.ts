@@ -1,0 +1,48 @@
+import type { Clock, Timer } from '../../raft/index.ts';
+import { EvenkeelError } from '../errors.ts';
+
+/** How long a leader may take to respond once another one is known. One that was only deposed responds at once. */
+export const SILENT_LEADER_MS = 1_000;
+
+/** How a member learns of a new leader. */
+export interface LeaderNews {
+  readonly clock: Clock;
+  leadership(): { readonly leaderId: string | null; readonly term: number };
+  /** Calls the listener after each change of `leadership()`. Returns the unsubscriber. */
+  onLeadership(listener: () => void): () => void;
+}
+
+/** Another member leads, and this one has still not responded. */
+export class SilentLeader extends EvenkeelError {
+  constructor(leaderId: string) {
+    const text = `${leaderId} did not respond, and is no longer the leader`;
+    super('outcome_unknown', text, { outcome: 'unknown' });
+  }
+}
+
+/** Passes the response on, or rejects with `SilentLeader`. A suspended leader keeps its connections. */
+export function unlessSilent<T>(news: LeaderNews, leaderId: string, response: Promise<T>): Promise<T> {
+  const { clock } = news;
+  return new Promise((resolve, reject) => {
+    let timer: Timer | null = null;
+    const stopTimer = (): void => {
+      if (timer !== null) clock.clearTimeout(timer);
+      timer = null;
+    };
+    const finish = (end: () => void): void => {
+      unsubscribe();
+      stopTimer();
+      end();
+    };
+    const giveUp = (): void => finish(() => reject(new SilentLeader(leaderId)));
+    const unsubscribe = news.onLeadership(() => {
+      const now = news.leadership().leaderId;
+      if (now === null || now === leaderId) stopTimer();
+      else timer ??= clock.setTimeout(giveUp, SILENT_LEADER_MS);
+    });
+    response.then(
+      (answer) => finish(() => resolve(answer)),
+      (error: unknown) => finish(() => reject(error)),
+    );
+  });
+}
