@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Cluster, until } from '../tests/support/cluster.ts';
 import { clusterFile, skewed } from '../tests/support/layouts.ts';
@@ -23,6 +24,8 @@ const BROKERS = ['b1', 'b2', 'b3', 'b4'];
 /** About the bytes that a shard has in a snapshot. */
 const VALUE = Buffer.alloc(350, 'x');
 const IN_FLIGHT = 200;
+/** Both systems rest between the last write and the first kill. */
+const REST_MS = 15_000;
 
 type Times = Record<'restart' | 'join', number[]>;
 
@@ -54,6 +57,7 @@ async function ours(): Promise<Times> {
     writeFileSync(file, JSON.stringify(clusterFile(BROKERS, streams)));
     const imported = await cluster.cli('import', '-f', file, '--timeout', '60s');
     if (imported.code !== 0) throw new Error(imported.stderr);
+    await sleep(REST_MS);
     const caughtUp = async (node: number): Promise<void> => {
       const { appliedIndex } = await raftStatus(cluster, await cluster.leader());
       await until(
@@ -103,6 +107,7 @@ async function etcd(): Promise<Times> {
       };
       await Promise.all(Array.from({ length: IN_FLIGHT }, writer));
       session.destroy();
+      await sleep(REST_MS);
       const caughtUp = async (n: number): Promise<void> => {
         const applied = await group.applied(await group.leader());
         await until('it to catch up', async () => (await group.applied(n)) >= applied);

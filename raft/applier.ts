@@ -21,6 +21,7 @@ export class Applier {
   readonly #parts: ApplierParts;
   #appliedIndex = 0;
   #bytesSinceSnapshot = 0;
+  #appliedAtMs = 0;
   /** The snapshot being restored. Nothing is applied meanwhile. */
   #restoring: Snapshot | null = null;
   /** The highest index for which a caller asked for a snapshot. */
@@ -72,7 +73,7 @@ export class Applier {
   /** Applies one slice of the committed entries, small enough not to block the event loop. */
   applySlice(): void {
     if (this.#restoring !== null) return;
-    const { core, stateMachine, limits, onApplied } = this.#parts;
+    const { core, stateMachine, clock, limits, onApplied } = this.#parts;
     // A slice ends where a snapshot is due, so that all members take theirs at the same index.
     const toNext = limits.snapshotEveryEntries - (this.#appliedIndex % limits.snapshotEveryEntries);
     const entries = core.committedEntries(this.#appliedIndex, {
@@ -87,6 +88,7 @@ export class Applier {
       );
     }
     this.#appliedIndex += results.length;
+    this.#appliedAtMs = clock.now();
     entries.slice(0, results.length).forEach((entry, at) => {
       this.#bytesSinceSnapshot += entry.data.length;
       onApplied(entry, results[at]);
@@ -103,7 +105,17 @@ export class Applier {
       // At a multiple, unless the last snapshot took so long that this would be too late.
       (entries > 0 && (this.#appliedIndex % every === 0 || entries >= 2 * every)) ||
       (entries > 0 && this.#bytesSinceSnapshot >= limits.snapshotEveryBytes) ||
+      (entries > 0 && this.#restsAfterMuchWork) ||
       this.#askedFor > snapshotIndex
+    );
+  }
+
+  /** The work grows with the state, so that snapshots write a bounded multiple of the log (thesis, section 5.1.2). */
+  get #restsAfterMuchWork(): boolean {
+    const { core, clock, limits } = this.#parts;
+    const muchBytes = Math.max(limits.snapshotAtRestBytes, (core.log.snapshot?.bytes ?? 0) / 4);
+    return (
+      this.#bytesSinceSnapshot >= muchBytes && clock.now() - this.#appliedAtMs >= limits.snapshotAtRestMs
     );
   }
 

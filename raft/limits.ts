@@ -45,6 +45,10 @@ export interface RaftLimits {
   readonly snapshotEveryEntries: number;
   /** …and after this much entry data. */
   readonly snapshotEveryBytes: number;
+  /** It also takes one, to restart faster, once it has applied nothing for this long… */
+  readonly snapshotAtRestMs: number;
+  /** …if the entry data since the last one are this much, and a quarter of that snapshot's size. */
+  readonly snapshotAtRestBytes: number;
   /** Entries kept in memory behind a snapshot, so that a follower slightly behind needs no snapshot. */
   readonly trailingEntries: number;
   /** Entry data in those entries. */
@@ -76,6 +80,8 @@ export const DEFAULT_LIMITS: RaftLimits = {
   maxApplyBytes: 128 * 1024,
   snapshotEveryEntries: 50_000,
   snapshotEveryBytes: 64 * 1024 * 1024,
+  snapshotAtRestMs: 1_000,
+  snapshotAtRestBytes: 1024 * 1024,
   trailingEntries: 5_000,
   trailingBytes: 16 * 1024 * 1024,
   pinnedBytes: 128 * 1024 * 1024,

@@ -196,17 +196,29 @@ class Cursor {
 }
 
 const CRC32C_POLYNOMIAL = 0x82f63b78;
-const CRC32C_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit += 1) crc = crc & 1 ? (crc >>> 1) ^ CRC32C_POLYNOMIAL : crc >>> 1;
+/** Entry `256 * n + byte` is the checksum of that byte followed by `n` zeros. */
+const CRC32C_TABLE = Int32Array.from({ length: 4 * 256 }, (_, entry) => {
+  let crc = entry & 0xff;
+  for (let bits = 8 * ((entry >> 8) + 1); bits > 0; bits -= 1)
+    crc = crc & 1 ? (crc >>> 1) ^ CRC32C_POLYNOMIAL : crc >>> 1;
   return crc;
 });
 
-/** CRC-32 with the Castagnoli polynomial, which `node:zlib` lacks. */
+/** CRC-32 with the Castagnoli polynomial, which `node:zlib` lacks. Takes four bytes a step, since every start waits for it. */
 function crc32c(data: Uint8Array): number {
-  let crc = 0xffffffff;
-  for (const byte of data) crc = (CRC32C_TABLE[(crc ^ byte) & 0xff] ?? 0) ^ (crc >>> 8);
-  return (crc ^ 0xffffffff) >>> 0;
+  const words = new DataView(data.buffer, data.byteOffset, data.byteLength);
+  let crc = -1;
+  let at = 0;
+  for (; at + 4 <= data.length; at += 4) {
+    crc ^= words.getInt32(at, true);
+    crc = crcOf(crc, 3) ^ crcOf(crc >>> 8, 2) ^ crcOf(crc >>> 16, 1) ^ crcOf(crc >>> 24, 0);
+  }
+  for (; at < data.length; at += 1) crc = crcOf(crc ^ words.getUint8(at), 0) ^ (crc >>> 8);
+  return ~crc >>> 0;
+}
+
+function crcOf(byte: number, zeros: number): number {
+  return CRC32C_TABLE[256 * zeros + (byte & 0xff)] ?? 0;
 }
 
 async function readOrNull(path: string): Promise<Buffer | null> {

@@ -63,9 +63,9 @@ class Mixer {
       for (const item of value) this.value(item);
     } else {
       this.#word(7, MAP_HEADER_BYTES);
-      for (const [key, item] of Object.entries(value)) {
+      for (const key in value) {
         this.text(key);
-        this.value(item);
+        this.value(value[key] as Plain);
       }
       this.#word(8);
     }

@@ -1,4 +1,5 @@
-import { Packr } from 'msgpackr';
+// This build has no native string reader, which is three times slower for the short strings of rows.
+import { Packr } from 'msgpackr/index-no-eval';
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true });
 

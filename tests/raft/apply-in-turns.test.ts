@@ -64,7 +64,7 @@ class CountingClock extends VirtualClock {
 }
 
 function fixture(turnsOf: (index: number) => number, commitIndex: number, snapshotEveryEntries = 1) {
-  const log = { commitIndex, snapshotIndex: 0 };
+  const log = { commitIndex, snapshotIndex: 0, snapshot: snapshotAt(0, 0) };
   const entry = (index: number): Entry => ({ index, term: 1, kind: 'command', data: new Uint8Array(1) });
   const core = {
     log,
@@ -79,7 +79,7 @@ function fixture(turnsOf: (index: number) => number, commitIndex: number, snapsh
     stateMachine,
     storage: { readChunk: () => Promise.resolve(Uint8Array.of(1)) },
     clock,
-    limits: checkedLimits({ snapshotEveryEntries, trailingEntries: 0 }),
+    limits: checkedLimits({ snapshotEveryEntries, trailingEntries: 0, snapshotAtRestBytes: 10 }),
     onApplied: ({ index }, result) => void applied.push(`${index}: ${String(result)}`),
   });
   return { applier, stateMachine, applied, log, clock };
@@ -125,6 +125,25 @@ describe('work that takes more than one turn', () => {
     while (!applier.snapshotIsDue) applier.applySlice();
     expect(applier.appliedIndex, 'another one in between does not move the next').toBe(30);
   });
+
+  test.each([
+    { bytes: 9, snapshotBytes: 0, isDue: false },
+    { bytes: 10, snapshotBytes: 40, isDue: true },
+    { bytes: 10, snapshotBytes: 41, isDue: false },
+  ])(
+    'after $bytes bytes behind a snapshot of $snapshotBytes, a rest makes another due: $isDue',
+    async ({ bytes, snapshotBytes, isDue }) => {
+      const { applier, log, clock } = fixture(() => 1, bytes, 100);
+      log.snapshot = snapshotAt(0, snapshotBytes);
+      while (applier.isBehind) {
+        applier.applySlice();
+        await clock.advance(999);
+        expect(applier.snapshotIsDue).toBe(false);
+      }
+      await clock.advance(1);
+      expect(applier.snapshotIsDue).toBe(isDue);
+    },
+  );
 
   test('a snapshot is restored one step per turn, and nothing is applied or snapshotted meanwhile', async () => {
     const { applier, stateMachine, log, clock } = fixture(() => 1, 1);
