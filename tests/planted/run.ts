@@ -11,10 +11,11 @@ const SETTINGS = ['package.json', 'tsconfig.json', 'tsconfig.sim.json'];
 const PARTS = ['raft', 'placement', 'src', 'tests/sim', 'tests/support', ...SETTINGS];
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
-const USAGE = `npm run sim:planted -- [--only TEXT] [--jobs N]
+const USAGE = `npm run sim:planted -- [--only PATTERN] [--jobs N]
 
 Applies each patch of tests/planted/ to a copy of the sources and runs seeds until the simulator finds the fault.
 Fails if a patch does not apply, or if its fault is not found within the number of seeds in its header.
+A seed counts only if it passes without the patch.
 `;
 
 /** The header of a patch (`docs/simulation.md`). */
@@ -56,12 +57,17 @@ async function plant(planted: Planted): Promise<Outcome> {
     if (applied.code !== 0) return { planted, foundAt: null, detail: `does not apply: ${applied.output}` };
     const built = await attempt('npm', ['run', '--silent', 'build:sim'], tree);
     if (built.code !== 0) return { planted, foundAt: null, detail: `no build: ${built.output}` };
-    const args = ['dist-sim/tests/sim/main.js', '--seeds', String(planted.seeds), '--stop', '--jobs', '1'];
+    const args = ['dist-sim/tests/sim/main.js', '--stop', '--jobs', '1'];
     if (planted.kit === 'raft') args.push('--raft');
     if (planted.faults !== null) args.push('--only', planted.faults);
-    const played = await attempt(process.execPath, args, tree);
+    const played = await attempt(process.execPath, [...args, '--seeds', String(planted.seeds)], tree);
     const found = /FAILED seed (\d+)/.exec(played.output)?.[1];
     if (found !== undefined) {
+      const control = await attempt(process.execPath, [...args, '--seed', found], ROOT);
+      if (control.code !== 0) {
+        const detail = `seed ${found} fails without the patch too: ${firstReason(control.output)}`;
+        return { planted, foundAt: null, detail };
+      }
       return { planted, foundAt: Number(found), detail: firstReason(played.output) };
     }
     const detail =
@@ -102,7 +108,10 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return 0;
   }
-  const files = readdirSync(PLANTED).filter((name) => name.endsWith('.patch') && name.includes(values.only));
+  const files = readdirSync(PLANTED).filter(
+    (name) => name.endsWith('.patch') && new RegExp(values.only).test(name),
+  );
+  await run('npm', ['run', '--silent', 'build:sim'], { cwd: ROOT });
   const queue = files.sort().map(readHeader);
   const total = queue.length;
   let missed = 0;
