@@ -55,9 +55,8 @@ export function drawBrokers(
     const made = drawActions(from, (context) => make(context, brokers), members, settings);
     return LASTING.includes(kind) ? made.slice(0, 1) : made;
   });
-  // The extra key is the probe's resource. Factor 3 is only used with `--only`: not every check passes with
-  // it yet.
-  const replicationFactor = only === undefined ? REPLICATION_FACTORS[0] : random.pick(REPLICATION_FACTORS);
+  const replicationFactor = random.pick(REPLICATION_FACTORS);
+  // The extra key is the probe's resource.
   const copies = (KEYS.length + 1) * SHARDS * replicationFactor;
   const room = random.pick([null, 2, 6]);
   const maxShards = room === null ? null : Math.ceil(copies / brokers.length) + room;

@@ -17,25 +17,13 @@ export const LASTING_END_MS = 60_000;
 /** Imports come late, because records acknowledged before an import are not checked. */
 const IMPORTS_FROM_MS = 30_000;
 
-/**
- * Seeds draw these kinds. The others need `--only`, because the code or the checks do not pass with them yet.
- */
-const DRAWN = [
-  'brokerDiskFails',
-  'brokerDiskFull',
-  'brokerMute',
-  'brokerAnswersLost',
-  'brokerAnswersLate',
-  'brokersReturn',
-] as const;
-
 /** The part of seeds that have one of these kinds. */
-const MORE_PART = 0.15;
+const MORE_PART = 0.6;
 
 /** Draws at most one kind, from its own random stream, so the rest of the plan does not depend on it. */
 export function drawOneMore(seed: number): string[] {
   const random = new SimRandom(seed, 'one more');
-  return random.chance(MORE_PART) ? [random.pick(DRAWN)] : [];
+  return random.chance(MORE_PART) ? [random.pick(Object.keys(MORE_MAKERS))] : [];
 }
 
 /** Faults of brokers' disks and connections, and what operators do meanwhile. */

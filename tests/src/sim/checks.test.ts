@@ -59,7 +59,7 @@ describe('RaftChecks', () => {
     store('n1', vote(2, 'n1'));
     store('n3', vote(2, 'n3'));
     const beat = { ...heartbeat, term: 2 };
-    expect(() => send('n1', beat)).toThrow('n1 leads term 2 by the votes of n1, it needs 2');
+    expect(() => send('n1', beat)).toThrow('n1 leads term 2 by the votes of n1, not a quorum of [n1 n2 n3]');
     store('n2', vote(2, 'n1'));
     send('n1', beat);
   });
@@ -145,7 +145,7 @@ describe('RaftChecks', () => {
   it('an entry applied that a quorum does not hold', () => {
     store('n1', write([entry(1, 1)]));
     checks.issued('n2', write([entry(1, 1)]));
-    expect(() => checks.applied('n1', [entry(1, 1)], 'h')).toThrow('durable on 1 of the 2 it needs');
+    expect(() => checks.applied('n1', [entry(1, 1)], 'h')).toThrow('not durable on a quorum of [n1 n2 n3]');
   });
 
   it('members that apply different entries, skip some, or reach different states', () => {

@@ -16,7 +16,9 @@ describe('drawPlan', () => {
       expect(plan.faults.length).toBeGreaterThanOrEqual(4);
       expect(plan.brokers.length).toBeGreaterThanOrEqual(plan.replicationFactor);
       expect(plan.core.length * 2).toBeGreaterThan(plan.members.length);
-      const rotten = plan.actions.flatMap((action) => (action.type === 'flipBit' ? [action.target] : []));
+      const rotten = plan.actions
+        .flatMap((action) => (action.type === 'flipBit' ? [action.target] : []))
+        .filter((id) => !plan.brokers.includes(id));
       expect(new Set(rotten).size).toBeLessThanOrEqual(1);
       for (const id of rotten) expect(plan.core).not.toContain(id);
       expect(new Set(plan.operations.map((operation) => operation.value)).size).toBe(500);
