@@ -13,6 +13,10 @@ interface Flow {
  * anything, or pass the bytes slowly.
  */
 export class Link {
+  /** The port that it leads to. */
+  readonly toPort: number;
+  /** In both directions, since it was opened. */
+  passedBytes = 0;
   readonly #server: Server;
   readonly #port: number;
   readonly #flows = new Set<Flow>();
@@ -23,6 +27,7 @@ export class Link {
   #bytesPerMs = Infinity;
 
   private constructor(server: Server, toPort: number) {
+    this.toPort = toPort;
     this.#server = server;
     this.#port = (server.address() as AddressInfo).port;
     server.on('connection', (near) => this.#accept(near, toPort));
@@ -91,6 +96,7 @@ export class Link {
   #flow(from: Socket, to: Socket): Flow {
     const bytes = new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
+        this.passedBytes += chunk.byteLength;
         const delayMs = chunk.byteLength / this.#bytesPerMs;
         if (delayMs < 1) done(null, chunk);
         else setTimeout(done, delayMs, null, chunk);
@@ -101,4 +107,12 @@ export class Link {
     this.#flows.add(flow);
     return flow;
   }
+}
+
+/** Returns the environment in which a process reaches the ports of these links through them. */
+export function throughLinks(links: readonly Link[]): Record<string, string> {
+  return {
+    NODE_OPTIONS: `--import ${new URL('redirect.mjs', import.meta.url).href}`,
+    TEST_LINKS: JSON.stringify(Object.fromEntries(links.map(({ toPort, port }) => [toPort, port]))),
+  };
 }

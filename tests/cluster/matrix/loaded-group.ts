@@ -1,5 +1,3 @@
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { expect } from 'vitest';
 import { AdminClient } from '../../../src/client/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
@@ -7,14 +5,13 @@ import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
 import { Cluster, until } from '../../support/cluster.ts';
 import { leaderOf } from '../../support/leaders.ts';
 import { checkLinearizable } from '../../support/linearizability.ts';
-import { Link } from '../../support/link.ts';
+import { Link, throughLinks } from '../../support/link.ts';
 import { memberLog } from '../../support/member-log.ts';
 import { AdminRegisters } from '../../support/register-client.ts';
 import { RegisterLoad } from '../../support/register-load.ts';
 import { registerModel } from '../../support/register.ts';
 import { valueOf } from './register-log.ts';
 
-const REDIRECT = pathToFileURL(join(import.meta.dirname, '../../support/redirect.mjs')).href;
 const KEYS = ['r0', 'r1', 'r2'];
 /** Short, so that a lost leader is replaced soon. On a busy machine this only causes more elections. */
 const FLAGS = ['--election-timeout-ms', '500', '--raft-heartbeat-ms', '100', '--log-level', 'warn'];
@@ -39,13 +36,8 @@ export class LoadedGroup {
   /** @param prepare runs before the first node starts */
   static async start(prepare: (cluster: Cluster) => Promise<void> = async () => {}): Promise<LoadedGroup> {
     const links = new Map<string, Link>();
-    const env = (from: number): Record<string, string> => {
-      const proxies = [0, 1, 2].map((to) => [cluster.peerPort(to), links.get(`${from} ${to}`)?.port]);
-      return {
-        NODE_OPTIONS: `--import ${REDIRECT}`,
-        TEST_LINKS: JSON.stringify(Object.fromEntries(proxies)),
-      };
-    };
+    const env = (from: number): Record<string, string> =>
+      throughLinks([0, 1, 2].flatMap((to) => links.get(`${from} ${to}`) ?? []));
     const cluster = new Cluster({ flags: FLAGS, env });
     await cluster.reservePorts();
     await prepare(cluster);
