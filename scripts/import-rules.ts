@@ -19,10 +19,11 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   client: 'errors platform raft placement protocol',
   broker: 'errors platform raft placement protocol client',
   node: 'errors platform raft placement protocol state watch command',
+  access: 'errors platform raft protocol state command node',
   control: 'errors platform raft placement protocol state watch command node',
-  wire: 'errors platform raft placement protocol state watch command node views cluster-file',
+  wire: 'errors platform raft placement protocol state watch command node access views cluster-file',
   metrics: 'raft state command node views control',
-  cli: 'errors platform raft placement protocol state command log node views cluster-file wire client broker version',
+  cli: 'errors platform raft placement protocol state command log node access views cluster-file wire client broker version',
   sim: 'errors platform raft placement protocol state command node cluster-file wire log control broker config server',
 };
 

@@ -15,6 +15,8 @@ export const ERRORS = {
   refused: { retriable: false, rpc: -32004, http: 409, exit: 4 },
   stale: { retriable: false, rpc: -32005, http: 409, exit: 4 },
   limit_exceeded: { retriable: false, rpc: -32006, http: 413, exit: 3 },
+  unauthenticated: { retriable: false, rpc: -32007, http: 401, exit: 77 },
+  permission_denied: { retriable: false, rpc: -32008, http: 403, exit: 77 },
   no_leader: { retriable: true, rpc: -32010, http: 503, exit: 5 },
   unavailable: { retriable: true, rpc: -32011, http: 503, exit: 5 },
   overloaded: { retriable: true, rpc: -32012, http: 429, exit: 5 },

@@ -3,6 +3,7 @@ import type { Clock } from '../../../raft/index.ts';
 import { parseRequestId, quote, type Command, type Proposed } from '../../command/index.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import type { OperatorRole } from '../../protocol/index.ts';
 
 /** The deadline of a call that gives none, ms. */
 export const DEFAULT_DEADLINE_MS = 10_000;
@@ -65,6 +66,8 @@ export type Answer = Readonly<Record<string, unknown>> & { readonly revision?: n
 export interface RpcMethod {
   readonly name: string;
   readonly kind: 'read' | 'write';
+  /** The weakest role that may call it. */
+  readonly role: OperatorRole;
   readonly summary: string;
   /** Strict: an unknown key is an error. */
   readonly params: z.ZodObject;
@@ -111,6 +114,7 @@ export interface TypedMethod<
 }
 
 interface Definition<N extends string, P extends z.ZodRawShape, A extends z.ZodRawShape> {
+  readonly role: OperatorRole;
   readonly name: N;
   readonly summary: string;
   readonly params: P;
@@ -143,6 +147,7 @@ function define<
   return {
     name: definition.name,
     kind,
+    role: definition.role,
     summary: definition.summary,
     params,
     answer: z.object(definition.answer),

@@ -42,6 +42,7 @@ function brokerView(row: BrokerRow, byBroker: ReadonlyMap<string, Load>): Broker
 }
 
 const list = defineRead({
+  role: 'view',
   name: 'broker.list',
   summary: 'Returns every broker, with its numbers of leaderships and copies',
   params: {},
@@ -57,6 +58,7 @@ const list = defineRead({
 });
 
 const show = defineRead({
+  role: 'view',
   name: 'broker.show',
   summary: 'Returns one broker, with its numbers of leaderships and copies',
   params: byId,
@@ -76,6 +78,7 @@ async function setDrain(context: RpcContext, broker: string, drain: boolean): Pr
 }
 
 const drain = defineWrite({
+  role: 'operate',
   name: 'broker.drain',
   summary: 'Moves everything off a broker and gives it nothing new, even after it restarts',
   params: byId,
@@ -85,6 +88,7 @@ const drain = defineWrite({
 });
 
 const undrain = defineWrite({
+  role: 'operate',
   name: 'broker.undrain',
   summary: 'Ends a drain, so that the broker gets shards again',
   params: byId,
@@ -94,6 +98,7 @@ const undrain = defineWrite({
 });
 
 const remove = defineWrite({
+  role: 'admin',
   name: 'broker.remove',
   summary:
     'Removes a broker that has no copies, or refuses and names shards; with goneIncarnation, only if that incarnation is down or has left',

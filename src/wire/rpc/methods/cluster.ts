@@ -84,6 +84,7 @@ async function askPlacement(context: RpcContext): Promise<PlacementStatus> {
 }
 
 const status = defineRead({
+  role: 'view',
   name: 'cluster.status',
   summary: 'Returns the state of every member, and how far placement is',
   params: {},

@@ -23,6 +23,7 @@ const diskStatus = z.object({
 }) satisfies z.ZodType<DiskStatus>;
 
 const health = defineRead({
+  role: 'view',
   name: 'cluster.health',
   summary:
     'Checks whether an operator has to act: Raft leader, members, their disks, state hashes, shards without leader or copies, missing brokers, failing moves, paused or blocked placement',

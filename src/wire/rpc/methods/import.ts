@@ -20,6 +20,7 @@ const MAX_IMPORT_PART_BYTES = 256 * 1024;
 const importId = z.string().regex(/^[1-9]\d{0,15}$/, 'must be the importId that import.begin returned');
 
 const exported = defineRead({
+  role: 'view',
   name: 'export',
   summary: 'Returns the whole cluster as a cluster file',
   params: {},
@@ -48,6 +49,7 @@ const exported = defineRead({
 });
 
 const begin = defineWrite({
+  role: 'admin',
   name: 'import.begin',
   summary: 'Begins an import: its parts are staged under the importId and become visible with the commit',
   params: {},
@@ -67,6 +69,7 @@ const begin = defineWrite({
 });
 
 const part = defineWrite({
+  role: 'admin',
   name: 'import.part',
   summary: 'Stages one part of an import, which stays invisible until the commit',
   params: {
@@ -94,6 +97,7 @@ const part = defineWrite({
 });
 
 const commit = defineWrite({
+  role: 'admin',
   name: 'import.commit',
   summary: 'Replaces the state with the staged parts; only with `overwrite` if the cluster is not empty',
   params: {
@@ -121,6 +125,7 @@ const stagedImport = z.object({
 export type StagedImportItem = z.output<typeof stagedImport>;
 
 const list = defineRead({
+  role: 'view',
   name: 'import.list',
   summary:
     'Returns the imports that are neither committed nor aborted; each expires an hour after its last part',
@@ -140,6 +145,7 @@ const list = defineRead({
 });
 
 const abort = defineWrite({
+  role: 'admin',
   name: 'import.abort',
   summary: 'Deletes the staged parts of an import',
   params: { importId },

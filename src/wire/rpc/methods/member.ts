@@ -24,6 +24,7 @@ const addressSchema = z
 const changedSchema = { id: idSchema, changed: z.boolean(), warning: z.string().nullable() };
 
 const list = defineRead({
+  role: 'view',
   name: 'member.list',
   summary: 'Returns the members in the Raft configuration, and the nodes that wait to become members',
   params: {},
@@ -36,6 +37,7 @@ const list = defineRead({
 });
 
 const add = defineWrite({
+  role: 'admin',
   name: 'member.add',
   summary:
     'Adds a node that runs and waits, as a learner; with `promote` it becomes a voter once it has caught up',
@@ -47,6 +49,7 @@ const add = defineWrite({
 });
 
 const promote = defineWrite({
+  role: 'admin',
   name: 'member.promote',
   summary: 'Makes a voter of a learner that has caught up',
   params: { id: idSchema },
@@ -56,6 +59,7 @@ const promote = defineWrite({
 });
 
 const remove = defineWrite({
+  role: 'admin',
   name: 'member.remove',
   summary: 'Removes a member for ever; a leader hands over first',
   params: { id: idSchema },
@@ -65,6 +69,7 @@ const remove = defineWrite({
 });
 
 const replace = defineWrite({
+  role: 'admin',
   name: 'member.replace',
   summary: 'Takes back a member that lost its data directory and waits with an empty one',
   params: { id: idSchema },
@@ -74,6 +79,7 @@ const replace = defineWrite({
 });
 
 const update = defineWrite({
+  role: 'admin',
   name: 'member.update',
   summary: 'Tells the group a new peer address of a member',
   params: { id: idSchema, address: addressSchema },

@@ -18,6 +18,7 @@ const moveItem = moveRowSchema.extend({ shard: shardSchema, generation: counterS
 export type MoveItem = z.output<typeof moveItem>;
 
 const list = defineRead({
+  role: 'view',
   name: 'move.list',
   summary: 'Returns the moves in flight',
   params: { kind: kindSchema.optional(), resource: nameSchema.optional() },
@@ -52,6 +53,7 @@ const moveAnswer = {
 };
 
 const start = defineWrite({
+  role: 'operate',
   name: 'move.start',
   summary:
     'Moves the leadership or one copy of a shard to another broker, or refuses and says why that is unsafe',
@@ -84,6 +86,7 @@ const start = defineWrite({
 });
 
 const cancel = defineWrite({
+  role: 'operate',
   name: 'move.cancel',
   summary: 'Cancels a move: the destination is dropped, or after the fence the old leader serves again',
   params: { shard: shardSchema, expectedGeneration: generationSchema.optional() },

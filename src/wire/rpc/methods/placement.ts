@@ -18,6 +18,7 @@ const levelsAnswer = {
 };
 
 const levels = defineRead({
+  role: 'view',
   name: 'placement.levels',
   summary:
     'Returns the leaderships and copies of each broker, per resource and in total, and how far apart brokers are',
@@ -43,6 +44,7 @@ const replicationRow = z.object({
 });
 
 const replication = defineRead({
+  role: 'view',
   name: 'placement.replication',
   summary:
     'Returns for each resource the copies wanted, present and in sync, shards without leader or copies, and leaderships by broker',
@@ -62,6 +64,7 @@ const replication = defineRead({
 });
 
 const plan = defineRead({
+  role: 'view',
   name: 'placement.plan',
   summary: 'Returns what the next pass would write, and why',
   params: {},
@@ -94,6 +97,7 @@ async function setPolicy(
 }
 
 const pause = defineWrite({
+  role: 'operate',
   name: 'placement.pause',
   summary: 'Pauses drains, rebalancing and restores; new shards are still placed and lost leaders replaced',
   params: {},
@@ -103,6 +107,7 @@ const pause = defineWrite({
 });
 
 const resume = defineWrite({
+  role: 'operate',
   name: 'placement.resume',
   summary: 'Ends a pause',
   params: {},
@@ -112,6 +117,7 @@ const resume = defineWrite({
 });
 
 const getPolicy = defineRead({
+  role: 'view',
   name: 'placement.policy.get',
   summary: 'Returns the policy, and the revision to give as `expectedRevision`',
   params: {},
@@ -123,6 +129,7 @@ const getPolicy = defineRead({
 const changeable = policySchema.partial().shape;
 
 const changePolicy = defineWrite({
+  role: 'admin',
   name: 'placement.policy.set',
   summary: 'Changes the given keys of the policy and keeps the others',
   params: { ...changeable, expectedRevision: counterSchema.optional() },

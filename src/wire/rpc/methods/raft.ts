@@ -5,6 +5,7 @@ import { defineRead, defineWrite } from '../method.ts';
 import { configuredSchema } from './member.ts';
 
 const status = defineRead({
+  role: 'view',
   name: 'raft.status',
   summary: 'Returns the Raft state of the node that gets the call',
   params: {},
@@ -25,6 +26,7 @@ const status = defineRead({
 });
 
 const transfer = defineWrite({
+  role: 'admin',
   name: 'raft.transfer',
   summary: 'Moves the Raft leadership to the given voter, or to the one with the longest log',
   params: { to: idSchema.optional() },
@@ -39,6 +41,7 @@ const transfer = defineWrite({
 });
 
 const snapshot = defineWrite({
+  role: 'admin',
   name: 'raft.snapshot',
   summary: 'Takes a snapshot and compacts the log, on the given member or the node that gets the call',
   params: { member: idSchema.optional() },

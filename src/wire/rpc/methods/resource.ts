@@ -27,6 +27,7 @@ function resourceView(row: ResourceRow): ResourceItem {
 }
 
 const list = defineRead({
+  role: 'view',
   name: 'resource.list',
   summary: 'Returns the streams and caches',
   params: { kind: kindSchema.optional() },
@@ -41,6 +42,7 @@ const list = defineRead({
 });
 
 const show = defineRead({
+  role: 'view',
   name: 'resource.show',
   summary: 'Returns one stream or cache',
   params: byName,
@@ -58,6 +60,7 @@ function notFound(kind: ResourceKind, name: string): EvenkeelError {
 }
 
 const create = defineWrite({
+  role: 'operate',
   name: 'resource.create',
   summary: 'Creates a stream or cache; the next pass places its shards',
   params: {
@@ -78,6 +81,7 @@ const create = defineWrite({
 });
 
 const alter = defineWrite({
+  role: 'operate',
   name: 'resource.alter',
   summary: 'Changes the given fields and keeps the others; the number of shards can only grow',
   params: {
@@ -115,6 +119,7 @@ const alter = defineWrite({
 });
 
 const remove = defineWrite({
+  role: 'admin',
   name: 'resource.delete',
   summary: 'Deletes a stream or cache and all its assignments',
   params: { ...byName, expectedRevision },

@@ -6,6 +6,7 @@ import { defineWrite } from '../method.ts';
 export const openedSession = z.object({ session: generationSchema });
 
 const open = defineWrite({
+  role: 'operate',
   name: 'session.open',
   summary: 'Opens a session; each numbered request in it takes effect once, even if it is sent again',
   params: {},

@@ -68,6 +68,7 @@ function* assignmentsInOrder(state: StateView, wanted: Wanted): Generator<Assign
 }
 
 const list = defineRead({
+  role: 'view',
   name: 'shard.list',
   summary: 'Returns assignments by resource and number, filtered by resource, leader or broker',
   params: {
@@ -133,6 +134,7 @@ export function resourceFilter(
 }
 
 const show = defineRead({
+  role: 'view',
   name: 'shard.show',
   summary: 'Returns one assignment and the decision that last changed it',
   params: { shard: shardSchema },
@@ -146,6 +148,7 @@ const show = defineRead({
 });
 
 const explain = defineRead({
+  role: 'view',
   name: 'shard.explain',
   summary: 'Explains why a shard is where it is, and what the next pass would do with it',
   params: { shard: shardSchema },
@@ -165,6 +168,7 @@ const explain = defineRead({
 });
 
 const abandon = defineWrite({
+  role: 'admin',
   name: 'shard.abandon',
   summary: 'Gives up the log of a shard for good, if none of its in-sync copies will come back',
   params: { shard: shardSchema, expectedGeneration: generationSchema.optional() },

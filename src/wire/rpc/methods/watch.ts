@@ -15,6 +15,7 @@ const PROGRESS_MS = 10_000;
 export const MAX_WATCHES_PER_CONNECTION = 16;
 
 const watch = defineRead({
+  role: 'view',
   name: 'watch',
   summary: "Sends each revision's changes in order as `watch.changes` notifications, over the WebSocket only",
   params: { fromRevision: counterSchema.optional() },
@@ -45,6 +46,7 @@ const watch = defineRead({
 });
 
 const unwatch = defineRead({
+  role: 'view',
   name: 'unwatch',
   summary: 'Ends a watch of this connection',
   params: { watchId: counterSchema },

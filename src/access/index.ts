@@ -1,0 +1,1 @@
+export { mintToken } from './token.ts';
