@@ -4,8 +4,9 @@ import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer, type RawData } from 'ws';
 import { parseAddress } from './address.ts';
 import { EvenkeelError } from '../errors.ts';
+import { handshakeOf } from './handshake.ts';
 import { Liveness, PING_EVERY_MS } from './silence.ts';
-import type { ConnectOptions, Connection, Listener, ListenOptions, Net, Route } from './net.ts';
+import type { ConnectOptions, Connection, Handshake, Listener, ListenOptions, Net, Route } from './net.ts';
 
 /** Open sockets per listener, including HTTP. The listener closes further ones at once. */
 const MAX_CONNECTIONS = 10_000;
@@ -28,19 +29,20 @@ function connect(address: string, options: ConnectOptions): Promise<Connection> 
       maxPayload: options.maxPayloadBytes,
       handshakeTimeout: options.timeoutMs,
       followRedirects: false,
+      headers: { ...options.headers },
       // A masking key of zeros.
       ...(options.unmasked === true ? { generateMask: () => {} } : {}),
     });
-    let stream: Socket | null = null;
-    socket.once('upgrade', (response) => (stream = response.socket));
+    let upgrade: IncomingMessage | null = null;
+    socket.once('upgrade', (response) => (upgrade = response));
     socket.once('error', (error) => {
       const text = `cannot connect to ${address}${options.path}: ${error.message}`;
       reject(new EvenkeelError('unreachable', text, { address }));
     });
     socket.once('open', () => {
       socket.removeAllListeners('error');
-      if (stream === null) throw new Error('a WebSocket opened without an upgrade');
-      resolve(new WebSocketConnection(socket, stream, address));
+      if (upgrade === null) throw new Error('a WebSocket opened without an upgrade');
+      resolve(new WebSocketConnection(socket, upgrade, address));
     });
   });
 }
@@ -89,12 +91,13 @@ function fromForeignPage({ headers: { origin, host } }: IncomingMessage): boolea
 type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 
 function upgradeTo(route: Route, open: Set<WebSocketConnection>): Upgrade {
+  const known = [...route.subprotocols, ...(route.optionalSubprotocols ?? [])];
   const sockets = new WebSocketServer({
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,
     maxPayload: route.maxPayloadBytes,
-    handleProtocols: (offered) => route.subprotocols.find((name) => offered.has(name)) ?? false,
+    handleProtocols: (offered) => known.find((name) => offered.has(name)) ?? false,
   });
   return (request, socket, head) => {
     if (route.subprotocols.length > 0 && !offersOneOf(request, route.subprotocols)) {
@@ -103,7 +106,7 @@ function upgradeTo(route: Route, open: Set<WebSocketConnection>): Upgrade {
     }
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
       const { remoteAddress, remotePort } = request.socket;
-      const connection = new WebSocketConnection(webSocket, request.socket, `${remoteAddress}:${remotePort}`);
+      const connection = new WebSocketConnection(webSocket, request, `${remoteAddress}:${remotePort}`);
       open.add(connection);
       webSocket.once('close', () => open.delete(connection));
       route.onConnection(connection);
@@ -116,6 +119,7 @@ class WebSocketConnection implements Connection {
   onMessage: (data: string | Uint8Array) => void = () => {};
   onClose: (code: number, reason: string) => void = () => {};
   readonly remoteAddress: string;
+  readonly handshake: Handshake;
   readonly #socket: WebSocket;
   readonly #stream: Socket;
   readonly #pings: NodeJS.Timeout;
@@ -123,9 +127,10 @@ class WebSocketConnection implements Connection {
   readonly #liveness = new Liveness();
   #gathering = false;
 
-  constructor(socket: WebSocket, stream: Socket, remoteAddress: string) {
+  constructor(socket: WebSocket, upgrade: IncomingMessage, remoteAddress: string) {
     this.#socket = socket;
-    this.#stream = stream;
+    this.#stream = upgrade.socket;
+    this.handshake = handshakeOf(upgrade);
     this.remoteAddress = remoteAddress;
     this.#pings = setInterval(() => this.#ping(), PING_EVERY_MS);
     this.#pings.unref();

@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 
 /**
  * The interface to the network: full-duplex connections that carry messages. WebSockets in production,
@@ -17,6 +17,8 @@ export interface ConnectOptions {
   /** `/peer`, `/broker` or `/rpc`. */
   readonly path: string;
   readonly subprotocol?: string;
+  /** Further headers of the upgrade request, such as `authorization`. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** A larger incoming message closes the connection with 1009. */
   readonly maxPayloadBytes: number;
   readonly timeoutMs: number;
@@ -33,6 +35,8 @@ export interface Route {
    * 400.
    */
   readonly subprotocols: readonly string[];
+  /** Subprotocols that the route chooses if they are offered, but does not ask for. */
+  readonly optionalSubprotocols?: readonly string[];
   readonly maxPayloadBytes: number;
   onConnection(connection: Connection): void;
 }
@@ -57,6 +61,8 @@ export interface Listener {
 export interface Connection {
   readonly subprotocol: string;
   readonly remoteAddress: string;
+  /** Simulated connections have none. */
+  readonly handshake?: Handshake;
   /** Bytes sent that the system has not taken yet. */
   readonly bufferedBytes: number;
   /**
@@ -72,4 +78,24 @@ export interface Connection {
   onMessage: (data: string | Uint8Array) => void;
   /** Called once. */
   onClose: (code: number, reason: string) => void;
+}
+
+/** What the other end of a connection or request has shown. */
+export interface Handshake {
+  /** Its IP address, without the port. */
+  readonly host: string;
+  /** By lower-case name. They may carry a token: never log them. */
+  readonly headers: Readonly<IncomingHttpHeaders>;
+  /** Whether the connection uses TLS. */
+  readonly encrypted: boolean;
+  /** Its certificate, if a trusted CA has signed it and it was valid when the connection opened. */
+  readonly certificate: Certificate | null;
+}
+
+/** The subject alternative names of a certificate, and its end. */
+export interface Certificate {
+  readonly uris: readonly string[];
+  readonly dnsNames: readonly string[];
+  /** Ms since 1970. */
+  readonly expiresAtMs: number;
 }

@@ -246,3 +246,11 @@ test('closing a listener closes every connection with 1001 and leaves no socket 
   const again = await net.listen(listener.address, { routes: {} });
   await again.close();
 });
+
+test('an accepted connection tells the address and the headers of its client', async () => {
+  const accepted: Connection[] = [];
+  const address = await listen({ onConnection: (connection) => accepted.push(connection) });
+  const headers = { authorization: 'Bearer 123' };
+  (await dial(address, { headers })).terminate();
+  expect(accepted[0]?.handshake).toMatchObject({ host: '127.0.0.1', headers, certificate: null });
+});

@@ -1,0 +1,33 @@
+import type { X509Certificate } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import type { Certificate, Handshake } from './net.ts';
+
+/** One alternative name as Node prints it. A value with a comma or a quote is a JSON string. */
+const ALTERNATIVE_NAME = /([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
+
+/** Read once for each socket: an HTTP connection carries many requests. */
+const certificates = new WeakMap<TLSSocket, Certificate | null>();
+
+/** Returns what is known about the other end of an HTTP request, or of the response to an upgrade. */
+export function handshakeOf({ socket, headers }: IncomingMessage): Handshake {
+  const encrypted = socket instanceof TLSSocket;
+  const certificate = encrypted ? verifiedCertificate(socket) : null;
+  return { host: socket.remoteAddress ?? '', headers, encrypted, certificate };
+}
+
+function verifiedCertificate(socket: TLSSocket): Certificate | null {
+  if (!certificates.has(socket)) {
+    const presented = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+    certificates.set(socket, presented === undefined ? null : describeCertificate(presented));
+  }
+  return certificates.get(socket) ?? null;
+}
+
+/** Reads the alternative names and the expiry. The subject's common name never counts (RFC 9525, 2). */
+export function describeCertificate({ subjectAltName = '', validTo }: X509Certificate): Certificate {
+  const names = [...subjectAltName.matchAll(ALTERNATIVE_NAME)];
+  const ofType = (wanted: string): string[] =>
+    names.flatMap(([, type, value = '']) => (type === wanted && !value.startsWith('"') ? [value] : []));
+  return { uris: ofType('URI'), dnsNames: ofType('DNS'), expiresAtMs: Date.parse(validTo) };
+}
