@@ -150,6 +150,11 @@ export class Broker {
 
   #assemble(directory: BrokerDirectory, listener: Listener): Parts {
     const { clusterId, id, net, clock, random, endpoints, copyRate, seedRecords, log } = this.#options;
+    directory.identity.onRenewal = () =>
+      log.warn(
+        {},
+        'the data directory is older than the one this broker last registered with: it copies all its shards again',
+      );
     const client = new BrokerClient({
       net,
       clock,
@@ -224,10 +229,6 @@ export class Broker {
     if (row === undefined || row.incarnation !== client.incarnation || row.storeId !== null) return;
     if (row.incarnation === this.#renewedAfter) return;
     this.#renewedAfter = row.incarnation;
-    this.#options.log.warn(
-      { incarnation: row.incarnation },
-      'the data directory is older than the one this broker last registered with: it copies all its shards again',
-    );
     directory.identity.renew().then(
       () => client.registerAgain(),
       (error: unknown) => this.#fail(error instanceof Error ? error : new Error(String(error))),

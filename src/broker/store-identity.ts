@@ -26,6 +26,8 @@ interface Owner {
  * count increases before each registration, so an older copy of the directory shows a count that was used already.
  */
 export class StoreIdentity {
+  /** Called when the store takes a new id. */
+  onRenewal: () => void = () => {};
   readonly #disk: Disk;
   readonly #file: string;
   readonly #random: Random;
@@ -60,8 +62,9 @@ export class StoreIdentity {
     return this.#identity.storeId;
   }
 
-  /** Counts one more registration; resolves once the count is synced. */
-  async count(): Promise<{ readonly storeId: string; readonly starts: number }> {
+  /** Implements `StoreCount.count`. */
+  async count(registered: number): Promise<{ readonly storeId: string; readonly starts: number }> {
+    if (this.#identity.starts < registered) await this.renew();
     const { storeId, starts } = await this.#replace((was) => ({ ...was, starts: was.starts + 1 }));
     return { storeId, starts };
   }
@@ -73,6 +76,7 @@ export class StoreIdentity {
 
   /** Takes a new store id: copies registered under the old one no longer count as in sync. */
   async renew(): Promise<void> {
+    this.onRenewal();
     await this.#replace((was) => ({ ...was, storeId: newStoreId(this.#random), starts: 0 }));
   }
 

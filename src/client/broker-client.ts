@@ -245,7 +245,7 @@ export class BrokerClient {
   async #register(connection: BrokerConnection): Promise<void> {
     const { clusterId, registration, store, handlers } = this.#options;
     const resumes = this.#incarnation;
-    const counted = resumes === null ? await store?.count() : {};
+    const counted = resumes === null ? await this.#countStart(connection) : {};
     if (this.#connection !== connection) return;
     const broker = { ...registration, ...counted };
     const fields = { clusterId, broker, ...(resumes === null ? {} : { incarnation: resumes }) };
@@ -286,6 +286,14 @@ export class BrokerClient {
     this.#leaseMs = answer.leaseMs;
     this.#marginMs = answer.marginMs;
     handlers.onRegistered?.(answer.incarnation, resumes !== null, answer.revision);
+  }
+
+  async #countStart(connection: BrokerConnection): Promise<{ storeId?: string; starts?: number }> {
+    const { registration, store } = this.#options;
+    if (store === undefined) return {};
+    const fields = { broker: registration.id, storeId: store.storeId };
+    const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
+    return store.count(starts);
   }
 
   #beat(connection: BrokerConnection): void {

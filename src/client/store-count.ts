@@ -3,8 +3,15 @@
  * stores the count before it sends it. An older copy of the store can therefore only send a count that was used before.
  */
 export interface StoreCount {
-  /** Raises the count and resolves once it is synced. Called before each new registration, not before a resumption. */
-  count(): Promise<{ readonly storeId: string; readonly starts: number }>;
+  /** The id that the store has now. */
+  readonly storeId: string;
+  /**
+   * Raises the count and resolves once it is synced. Called before each new registration, not before a resumption.
+   *
+   * @param registered - the count with which this store last registered; 0 if it never did. If its own is lower, the
+   *   store is an older copy and must take a new id: its failed attempts would otherwise count past the newer copy.
+   */
+  count(registered: number): Promise<{ readonly storeId: string; readonly starts: number }>;
   /** Lowers the count again: the last registration was refused because another process uses the id. */
   takeBack(): Promise<void>;
 }

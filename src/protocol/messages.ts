@@ -96,6 +96,7 @@ export interface BrokerAnswers {
     readonly lifecycle: Lifecycle;
     readonly revision: number;
   };
+  readonly lastStart: { readonly starts: number };
   readonly heartbeat: { readonly lifecycle: Lifecycle; readonly leaseMs: number; readonly term: number };
   readonly watch: { readonly watchId: number; readonly revision: number };
   readonly unwatch: Readonly<Record<string, never>>;

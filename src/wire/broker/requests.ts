@@ -11,6 +11,7 @@ export type BrokerRequest =
       readonly incarnation: number | null;
       readonly broker: BrokerRegistration;
     }
+  | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
   | { readonly type: 'heartbeat'; readonly incarnation: number }
   | { readonly type: 'watch'; readonly fromRevision: number | null; readonly broker: string | null }
   | { readonly type: 'unwatch'; readonly watchId: number }
@@ -58,6 +59,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         incarnation: optional(f, 'incarnation', integer),
         broker: readBroker(map(f, 'broker')),
       };
+    case 'lastStart':
+      return { type, broker: string(f, 'broker'), storeId: string(f, 'storeId') };
     case 'heartbeat':
       return { type, incarnation: integer(f, 'incarnation') };
     case 'watch': {

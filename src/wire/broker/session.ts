@@ -12,6 +12,7 @@ import type { Connection } from '../../platform/net.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { readEnvelope, readRequest, ProtocolFault, type BrokerRequest } from './requests.ts';
+import { lastStart } from './last-start.ts';
 import { resolve, waitForRevision } from './resolve.ts';
 import { BrokerWatch, type SnapshotGate } from './watch.ts';
 
@@ -136,6 +137,8 @@ export class BrokerSession {
         return this.#ask('broker.confirm', { ...this.#signed(request.incarnation), shards: request.shards });
       case 'leave':
         return this.#ask('broker.leave', { ...this.#signed(request.incarnation), drain: request.drain });
+      case 'lastStart':
+        return lastStart(node, request);
       case 'resolve':
         return resolve(node, request);
       case 'watch':

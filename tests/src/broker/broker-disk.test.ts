@@ -136,8 +136,7 @@ describe("a broker's disk", () => {
     await allInSync();
     expect(await valuesAt(other)).toEqual(['a', 'b', 'c']);
     expect(brokers.get(back)?.broker.offsets(SHARD)?.end).toBe(3);
-    // Its third start, and one registration more with a new store id.
-    expect(w.quorum.machine.view.brokers.get(back)?.incarnation).toBe(4);
+    expect(w.quorum.machine.view.brokers.get(back)?.incarnation).toBe(3);
     // It took a new store id, so after a restart the copies made since still count as in sync.
     halt(back);
     add(back);
@@ -146,6 +145,25 @@ describe("a broker's disk", () => {
       () => w.quorum.machine.view.brokers.get(back)?.starts === 2,
     );
     expect(row()?.inSync).toHaveLength(2);
+  });
+
+  it('an older copy of the only data directory does not pass for the newest after many failed registrations', async () => {
+    await serveOrders();
+    const back = leader();
+    halt(follower());
+    halt(back);
+    const old = w.disk(back).copy();
+    add(back);
+    await w.until('it serves alone', () => row()?.inSync.length === 1 && row()?.state === 'active');
+    await append('a');
+    halt(back);
+    w.disk(back).restore(old);
+    w.quorum.elect(null);
+    add(back);
+    await w.run(10_000);
+    w.quorum.elect('n1');
+    await w.until('it has registered', () => brokers.get(back)?.broker.incarnation !== null);
+    expect(row()?.inSync).toEqual([]);
   });
 
   it('two copies of one data directory take turns as the broker, and no record is lost', async () => {

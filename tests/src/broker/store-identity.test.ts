@@ -15,30 +15,38 @@ describe("the identity of a broker's store", () => {
 
   it('counts every registration before it is sent, and keeps the count over a power cut', async () => {
     const first = await open();
-    expect(await w.settled(first.count())).toEqual({ storeId: first.storeId, starts: 1 });
-    expect(await w.settled(first.count())).toMatchObject({ starts: 2 });
+    expect(await w.settled(first.count(0))).toEqual({ storeId: first.storeId, starts: 1 });
+    expect(await w.settled(first.count(0))).toMatchObject({ starts: 2 });
     w.disk('b1').settle(true);
     const again = await open();
-    expect(await w.settled(again.count())).toEqual({ storeId: first.storeId, starts: 3 });
+    expect(await w.settled(again.count(0))).toEqual({ storeId: first.storeId, starts: 3 });
   });
 
   it('uses the number of a refused registration again, so a twin that keeps being refused gets no higher count', async () => {
     const identity = await open();
-    await w.settled(identity.count());
+    await w.settled(identity.count(0));
     for (let i = 0; i < 3; i++) {
       await w.settled(identity.takeBack());
-      expect(await w.settled(identity.count())).toMatchObject({ starts: 1 });
+      expect(await w.settled(identity.count(0))).toMatchObject({ starts: 1 });
     }
   });
 
   it('starts to count from the beginning after it takes a new store id', async () => {
     const identity = await open();
     const { storeId } = identity;
-    await w.settled(identity.count());
+    await w.settled(identity.count(0));
     await w.settled(identity.renew());
     expect(identity.storeId).not.toBe(storeId);
     const again = await open();
-    expect(await w.settled(again.count())).toEqual({ storeId: identity.storeId, starts: 1 });
+    expect(await w.settled(again.count(0))).toEqual({ storeId: identity.storeId, starts: 1 });
+  });
+
+  it('takes a new store id only if the cluster has seen a higher count than its own', async () => {
+    const identity = await open();
+    const { storeId } = await w.settled(identity.count(0));
+    expect(await w.settled(identity.count(1))).toEqual({ storeId, starts: 2 });
+    expect(await w.settled(identity.count(3))).toEqual({ storeId: identity.storeId, starts: 1 });
+    expect(identity.storeId).not.toBe(storeId);
   });
 
   it.each([{ starts: -1 }, { starts: 1.5 }, { starts: 'x' }, { starts: undefined }])(
