@@ -109,5 +109,6 @@ export { plan, planAndFollow } from './plan.ts';
 export type { QuietCluster } from './quiet.ts';
 export { NO_CAP } from './broker-table.ts';
 export { shares, type Shares } from './share.ts';
-export { explainShard, PAUSED, type Explanation } from './explain/index.ts';
+export { PAUSED } from './model/index.ts';
+export { explainShard, type Explanation } from './explain/index.ts';
 export { abandonRefusal, operator, operatorCancel, operatorMove, type OperatorAnswer } from './operator.ts';

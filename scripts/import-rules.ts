@@ -55,6 +55,17 @@ const PACKAGE_FREE = ['raft', 'placement', 'watch', 'apply'];
 /** A room's public face is its `index.ts`. In these each file is its own, so that a program carries only what it uses. */
 const WITHOUT_FACE = ['platform'];
 
+/** Small files that may be imported past their room's face, so that a short command does not load the whole room. */
+const LIGHT = [
+  'placement/model/broker.ts',
+  'placement/model/names.ts',
+  'placement/model/policy.ts',
+  'src/client/admin-client.ts',
+  'src/client/admin-watch.ts',
+  'src/command/names.ts',
+  'src/views/duration.ts',
+];
+
 const IMPORT =
   /^\s*(?:import|export|\})[^'"]*?\bfrom\s*'([^']+)'|\bimport\(\s*'([^']+)'\s*\)|^\s*import\s+'([^']+)'/gm;
 
@@ -92,7 +103,7 @@ function problemOf(path: string, specifier: string, isType: boolean): string | n
   }
   const isFile = target === `src/${other}.ts`;
   const isFace = isFile || WITHOUT_FACE.includes(other) || target.endsWith(`${other}/index.ts`);
-  return isFace ? null : `import ${other} by its index.ts, its public face`;
+  return isFace || LIGHT.includes(target) ? null : `import ${other} by its index.ts, its public face`;
 }
 
 /** What is wrong with the imports of one source file: a line each, empty where nothing is. */

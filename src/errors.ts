@@ -8,6 +8,7 @@
  */
 export const ERRORS = {
   invalid_argument: { retriable: false, rpc: -32000, http: 400, exit: 3 },
+  usage: { retriable: false, rpc: -32090, http: 400, exit: 2 },
   unknown_method: { retriable: false, rpc: -32601, http: 404, exit: 2 },
   not_found: { retriable: false, rpc: -32001, http: 404, exit: 3 },
   already_exists: { retriable: false, rpc: -32002, http: 409, exit: 4 },
@@ -67,4 +68,19 @@ export class EvenkeelError extends Error {
   get retriable(): boolean {
     return ERRORS[this.code].retriable;
   }
+}
+
+const NAMED_THINGS = ['broker', 'member', 'stream', 'cache', 'resource', 'shard'] as const;
+export type NamedThing = (typeof NAMED_THINGS)[number];
+
+/** The message of `not_found` for a name, the same on every path: `no broker named b22`. */
+export function noneNamed(thing: NamedThing, name: string): string {
+  return `no ${thing} named ${name}`;
+}
+
+/** The inverse of `noneNamed`. Returns null for any other message. */
+export function parseNoneNamed(message: string): { thing: NamedThing; name: string } | null {
+  const [, word, name = ''] = /^no (\w+) named (\S+)$/.exec(message) ?? [];
+  const thing = NAMED_THINGS.find((each) => each === word);
+  return thing === undefined ? null : { thing, name };
 }

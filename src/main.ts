@@ -4,13 +4,13 @@
 import { buildProgram, processEnvironment, runProgram } from './cli/index.ts';
 
 const environment = processEnvironment();
-const program = buildProgram(environment);
-// A client command starts without loading the node. `serve`, help and unknown commands load everything.
-const [, , name] = process.argv;
-if (name === 'completion' || !program.commands.some((command) => command.name() === name)) {
-  const { addServe } = await import('./serve.ts');
-  addServe(program, environment);
-}
+const program = buildProgram(environment, [
+  {
+    name: 'serve',
+    summary: 'run one control-plane node',
+    load: async () => (await import('./serve.ts')).defineServe,
+  },
+]);
 const code = await runProgram(program, process.argv, environment);
 // Output to a pipe may still be under way: exit once it is written.
 process.exitCode = code;

@@ -1,5 +1,4 @@
-import type { Command } from 'commander';
-import { CliExit, type CliEnvironment } from './cli/index.ts';
+import { CliExit, type CliCommand, type CliEnvironment } from './cli/index.ts';
 import { createSystemClock } from './platform/clock.ts';
 import { readServeConfig, SERVE_OPTIONS, type ServeConfig } from './config.ts';
 import { WorkerPlanner } from './control/index.ts';
@@ -20,11 +19,13 @@ interface Interrupt {
   readonly signal: string;
 }
 
-/** Adds `evenkeel serve`, which runs one control-plane node until a signal stops it. */
-export function addServe(program: Command, environment: CliEnvironment): void {
-  const command = program
-    .command('serve')
-    .description('run one control-plane node')
+/** Defines `evenkeel serve`, which runs one control-plane node until a signal stops it. */
+export function defineServe(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .usage('[options] --node-id <id> --cluster-id <id> --members <list> --data-dir <path>')
+    .example(
+      'serve --node-id n1 --cluster-id demo --members n1=127.0.0.1:7501 --data-dir n1 --initial-cluster-state new',
+    )
     .action(async (flags: Record<string, unknown>) => {
       throw new CliExit(await serve(configOf(command, flags), environment));
     });
@@ -35,7 +36,7 @@ export function addServe(program: Command, environment: CliEnvironment): void {
 }
 
 /** Reports a missing or invalid option as a usage error, like every other command. */
-function configOf(command: Command, flags: Readonly<Record<string, unknown>>): ServeConfig {
+function configOf(command: CliCommand, flags: Readonly<Record<string, unknown>>): ServeConfig {
   try {
     return readServeConfig(flags, process.env);
   } catch (error) {

@@ -10,12 +10,11 @@ import {
   policyFields,
   resourceFields,
 } from '../placement/model/index.ts';
-import { buildProgram } from '../src/cli/index.ts';
 import { parseClusterFile } from '../src/cluster-file/index.ts';
 import { layers } from '../scripts/import-rules.ts';
 import { FAULTS } from '../src/sim/index.ts';
 import { RPC_METHODS } from '../src/wire/index.ts';
-import { leaves } from './support/cli.ts';
+import { allCommands } from './support/cli.ts';
 import { NODE_FLAGS } from './support/cluster.ts';
 import { tableOf } from './support/field-docs.ts';
 
@@ -58,8 +57,8 @@ describe('the flags that a node is started with', () => {
   });
 });
 
-describe('docs/cli.md', () => {
-  it.each(leaves(buildProgram()).filter(([path]) => !/^(stream|cache) /.test(path)))('has %s', (path) => {
+describe('docs/cli.md', async () => {
+  it.each((await allCommands()).filter(([path]) => !/^(stream|cache) /.test(path)))('has %s', (path) => {
     expect(doc('cli.md')).toContain(`evenkeel ${path}`);
   });
 });

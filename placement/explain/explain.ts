@@ -1,6 +1,13 @@
 import { NONE } from '../broker-table.ts';
 import { plan } from '../plan.ts';
-import type { Plan, Reports, Snapshot, Step, WaitingRow } from '../model/index.ts';
+import {
+  PAUSED,
+  type Plan,
+  type Reports,
+  type Snapshot,
+  type Step,
+  type WaitingRow,
+} from '../model/index.ts';
 import { ShareBook } from '../share-book.ts';
 import { View } from '../view.ts';
 
@@ -14,10 +21,6 @@ export interface Explanation {
   /** What the shard waits for: its rows among the plan's `waiting`, `unplaceable` and `unspread`. */
   readonly waiting: readonly WaitingRow[];
 }
-
-/** Shown wherever a pause explains why nothing moves. */
-export const PAUSED =
-  'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`';
 
 /**
  * Explains one shard.

@@ -1,1 +1,1 @@
-export { explainShard, PAUSED, type Explanation } from './explain.ts';
+export { explainShard, type Explanation } from './explain.ts';

@@ -1,5 +1,5 @@
 import type { Clock, Random } from '../../raft/index.ts';
-import { settingsOf, type BrokerSettings } from '../../placement/index.ts';
+import { settingsOf, type BrokerSettings } from '../../placement/model/broker.ts';
 import type { Registration } from '../protocol/index.ts';
 import { BrokerClient } from '../client/index.ts';
 import type { Disk } from '../platform/disk.ts';

@@ -1,14 +1,13 @@
 import { InvalidArgumentError } from 'commander';
-import { parseResource, quote } from '../command/index.ts';
+import { parseResource, quote } from '../command/names.ts';
 import type { ResourceKind } from '../../placement/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import { parseDurationMs } from '../platform/durations.ts';
 
-/** Reads a duration such as `500ms`, `10s`, `5m` or `1h`. @returns ms. */
+/** Reads a duration such as `500ms`, `10s`, `5m`, `1h` or `7d`. @returns ms. */
 export function parseDuration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text);
-  const unit = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }[match?.[2] ?? ''];
-  const value = Math.round(Number(match?.[1]) * (unit ?? NaN));
-  if (!Number.isSafeInteger(value) || value <= 0) {
+  const value = parseDurationMs(text);
+  if (value === null || value === 0) {
     throw new InvalidArgumentError('It must be a duration like 500ms, 10s or 5m.');
   }
   return value;

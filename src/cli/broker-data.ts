@@ -1,10 +1,9 @@
-import type { Command } from 'commander';
-import { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from '../broker/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -23,11 +22,12 @@ const COLUMNS: readonly Column<StoredRecord>[] = [
 ];
 
 /** Adds `broker append` and `broker read`, which talk to the reference broker that leads a shard. */
-export function addBrokerData(noun: Command, environment: CliEnvironment): void {
+export function addBrokerData(noun: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
     noun
       .command('append <shard> <value...>')
-      .description('append records through the broker that leads the shard'),
+      .description('append records through the broker that leads the shard')
+      .example('broker append orders/3 hello world'),
     environment,
     async (session, _options, [shard = '', ...records]) => {
       const answer = await askLeader(session, shard, { type: 'append', records });
@@ -38,6 +38,7 @@ export function addBrokerData(noun: Command, environment: CliEnvironment): void 
     noun
       .command('read <shard>')
       .description('read acknowledged records from the broker that leads the shard')
+      .example('broker read orders/3 --from 10 --limit 5')
       .option('--from <offset>', 'offset of the first record (0)', parseCount)
       .option('--limit <n>', 'the most records to read', parseCount),
     environment,
@@ -53,17 +54,21 @@ type Answer = Readonly<Record<string, unknown>>;
 
 async function askLeader(session: Session, shard: string, request: object): Promise<Answer> {
   const { client } = session;
-  const { assignment } = await client.call('shard.show', { shard });
+  const { DATA_ADDRESS } = await import('../broker/index.ts');
+  const { assignment, revision, term, leaderId } = await client.call('shard.show', { shard });
   const { broker } = await client.call('broker.show', { id: assignment.leader });
   const address = broker.addresses[DATA_ADDRESS];
   if (address === undefined) {
     const message = `broker ${broker.id} has no address "${DATA_ADDRESS}": only reference brokers take this command`;
     throw new EvenkeelError('refused', message);
   }
-  return askBroker(session.environment, address, { ...request, shard: assignment.shard });
+  const asked = { ...request, shard: assignment.shard };
+  const { id: _id, type: _type, ...answer } = await askBroker(session.environment, address, asked);
+  return { revision, term, leaderId, ...answer };
 }
 
 async function askBroker(environment: CliEnvironment, address: string, request: object): Promise<Answer> {
+  const { DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } = await import('../broker/index.ts');
   const options = {
     path: DATA_PATH,
     subprotocol: DATA_SUBPROTOCOL,

@@ -1,13 +1,12 @@
-import { Option, type Command } from 'commander';
-import { settingsOf, type BrokerSettings } from '../../placement/index.ts';
+import { Option } from 'commander';
+import type { BrokerSettings } from '../../placement/index.ts';
 import { ERRORS, EvenkeelError } from '../errors.ts';
 import { LOG_LEVELS, type LogLevel } from '../platform/log-levels.ts';
-import { onUncaughtError } from '../platform/uncaught-errors.ts';
-import { createSystemRandom } from '../platform/random.ts';
 import { collectLabels, parseCount, parsePositive } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CliExit } from './run.ts';
-import { endpointsOf, endpointsOption } from './cluster-command.ts';
+import { addConnectionOptions, connectionOf } from './connection.ts';
+import type { CliCommand } from './command.ts';
 
 const DEFAULT_COPY_RATE = 10_000;
 /** The exit code after a failed disk, a damaged store or an internal error. */
@@ -17,7 +16,6 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly id: string;
   readonly clusterId: string;
   readonly dataDir: string;
-  readonly endpoints?: string;
   readonly listen: string;
   readonly label?: Record<string, string>;
   readonly copyRate: number;
@@ -26,14 +24,14 @@ interface RunOptions extends Partial<BrokerSettings> {
 }
 
 /** Adds `broker run`, which runs the reference broker in this process until a signal or a failure. */
-export function addBrokerRun(noun: Command, environment: CliEnvironment): void {
+export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): void {
   const command = noun
     .command('run')
     .description('run a reference broker, for trials and tests')
+    .example('broker run --id b4 --cluster-id dev --data-dir b4 --zone a')
     .requiredOption('--id <id>', 'id of the broker')
     .requiredOption('--cluster-id <id>', 'cluster that the broker belongs to')
     .requiredOption('--data-dir <dir>', 'directory for its records')
-    .addOption(endpointsOption())
     .option('--listen <host:port>', 'address for other brokers and clients', '127.0.0.1:0')
     .option('--zone <zone>', 'zone of the broker (a zone of its own)')
     .option('--max-shards <n>', 'the most copies on the broker (no limit)', parseCount)
@@ -47,14 +45,19 @@ export function addBrokerRun(noun: Command, environment: CliEnvironment): void {
     )
     .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
     .addOption(new Option('--log-level <level>', 'lowest level to log').choices(LOG_LEVELS).default('info'));
-  command.action(async () => runBroker(environment, command.opts<RunOptions>()));
+  addConnectionOptions(command).action(() => runBroker(command, environment));
 }
 
-async function runBroker(environment: CliEnvironment, options: RunOptions): Promise<void> {
+async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
+  const options = command.opts<RunOptions>();
+  const connection = await connectionOf(command, environment);
   const { id, clusterId, dataDir, listen, copyRate, seedRecords } = options;
   const { Broker } = await import('../broker/index.ts');
   const { createLevelDisk } = await import('../platform/disk-leveldb.ts');
   const { createLogger } = await import('../platform/logger.ts');
+  const { createSystemRandom } = await import('../platform/random.ts');
+  const { onUncaughtError } = await import('../platform/uncaught-errors.ts');
+  const { settingsOf } = await import('../../placement/model/broker.ts');
   const log = createLogger({ level: options.logLevel, node: id });
   const interrupted = new Promise<string>((resolve) => void environment.onInterrupt(resolve));
   environment.onOutputLost((code) =>
@@ -68,13 +71,11 @@ async function runBroker(environment: CliEnvironment, options: RunOptions): Prom
     clusterId,
     dataDir,
     listen,
-    endpoints: endpointsOf(options.endpoints, environment),
+    ...connection,
     ...settingsOf(options),
     ...(options.label !== undefined && { labels: options.label }),
     copyRate,
     seedRecords,
-    net: environment.net,
-    clock: environment.clock,
     random: createSystemRandom(),
     disk: createLevelDisk(),
     log,

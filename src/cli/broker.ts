@@ -1,207 +1,86 @@
-import { Option, type Command } from 'commander';
-import { PAUSED } from '../../placement/index.ts';
-import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { BrokerItem } from '../wire/index.ts';
-import { parseDuration } from './arguments.ts';
+import { addBrokerData } from './broker-data.ts';
+import { addRemove } from './broker-remove.ts';
+import { addBrokerRun } from './broker-run.ts';
+import { clusterCommand, viewCommand } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import { addDrain } from './drain.ts';
 import type { CliEnvironment } from './environment.ts';
-import { table, type Column } from './output.ts';
-import { clusterCommand, type Session } from './cluster-command.ts';
-import { listShards } from './shard.ts';
+import { counted, pairsText, table, type Column } from './output.ts';
+import { waitUntil, withWait, type WaitOptions } from './wait.ts';
+import { waitingReasons } from './waiting-reasons.ts';
 
-const POLL_MS = 500;
-/** `broker.remove` returns these for a broker that came back, has copies again, or was removed already. */
-const KEPT: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['stale_incarnation', 'refused', 'not_found']);
-/** After this many polls without progress, `--wait` prints what blocks the drain. */
-const POLLS_BEFORE_REASONS = 4;
+const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
 
 const COLUMNS: readonly Column<BrokerItem>[] = [
   { name: 'ID', cell: ({ id }) => id },
   { name: 'ZONE', cell: ({ zone }) => zone },
-  { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle },
+  { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
   { name: 'DRAIN', cell: ({ drain }) => drain },
   { name: 'LEADERS', cell: ({ leaders }) => leaders },
   { name: 'COPIES', cell: ({ copies }) => copies },
   { name: 'MAX', cell: ({ maxShards }) => maxShards },
   { name: 'WEIGHT', cell: ({ weight }) => weight },
   { name: 'INCARNATION', wide: true, cell: ({ incarnation }) => incarnation },
-  { name: 'ADDRESSES', wide: true, cell: ({ addresses }) => pairs(addresses) },
-  { name: 'LABELS', wide: true, cell: ({ labels }) => pairs(labels) },
+  { name: 'ADDRESSES', wide: true, cell: ({ addresses }) => pairsText(addresses) },
+  { name: 'LABELS', wide: true, cell: ({ labels }) => pairsText(labels) },
 ];
 
-function pairs(map: Readonly<Record<string, string>>): string {
-  return Object.entries(map)
-    .map(([key, value]) => `${key}=${value}`)
-    .join(',');
-}
-
-/** Adds `broker` and returns it, so that more commands can be added below it. */
-export function addBroker(program: Command, environment: CliEnvironment): Command {
-  const noun = program.command('broker').description('list, drain, remove and run brokers');
-  clusterCommand(
-    noun.command('list').description('list brokers with their leaderships and copies'),
+export function defineBroker(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('list')
+      .description('list brokers with their leaderships and copies')
+      .printsNames()
+      .example('broker list', 'broker list --watch'),
     environment,
-    async ({ client, show }) => {
-      const { revision, items } = await client.call('broker.list');
-      show({ data: { revision, items }, text: (wide) => table(COLUMNS, items, wide) });
+    async ({ client }) => {
+      const data = await client.call('broker.list');
+      return {
+        data,
+        names: data.items.map(({ id }) => id),
+        text: (wide) => table(COLUMNS, data.items, wide),
+      };
     },
   );
-  clusterCommand(
-    noun.command('show <id>').description('show one broker'),
+  viewCommand(
+    noun.command('show <broker>').description('show one broker').printsNames().example('broker show b2'),
     environment,
-    async ({ client, show }, _options, [id = '']) => {
-      const answer = await client.call('broker.show', { id });
-      show({ data: answer, text: () => table(COLUMNS, [answer.broker], true) });
+    async ({ client }, _options, [id = '']) => {
+      const data = await client.call('broker.show', { id });
+      return { data, names: [id], text: () => table(COLUMNS, [data.broker], true) };
     },
   );
   addDrain(noun, environment);
-  clusterCommand(
-    noun.command('undrain <id>').description('end a drain, so that the broker gets shards again'),
-    environment,
-    async ({ client, done }, _options, [id = '']) => {
-      done(`${id} can get shards again`, await client.call('broker.undrain', { id }));
-    },
-  );
+  addUndrain(noun, environment);
   addRemove(noun, environment);
-  return noun;
+  addBrokerRun(noun, environment);
+  addBrokerData(noun, environment);
 }
 
-interface WaitOptions extends Record<string, unknown> {
-  readonly wait?: boolean;
-  readonly waitTimeout?: number;
-}
-
-function waitTimeoutOption(): Option {
-  return new Option('--wait-timeout <duration>', '--wait with a time limit (no limit)')
-    .argParser(parseDuration)
-    .implies({ wait: true });
-}
-
-interface RemoveOptions extends WaitOptions {
-  readonly down?: boolean;
-}
-
-function addRemove(noun: Command, environment: CliEnvironment): void {
-  const command = noun
-    .command('remove [id]')
-    .description('remove a broker that has no copies')
-    .option('--wait', 'first wait until it has no copies, with progress on stderr')
-    .addOption(waitTimeoutOption())
-    .addOption(
-      new Option('--down', 'remove all brokers that are down or have left, if they have no copies').conflicts(
-        ['wait', 'waitTimeout'],
-      ),
-    );
-  clusterCommand(command, environment, async (session, options: RemoveOptions, [id]) => {
-    if ((id === undefined) !== (options.down === true)) {
-      command.error('error: give the id of a broker, or --down for all that are gone');
-    }
-    if (id === undefined) {
-      await removeGone(session);
-      return;
-    }
+function addUndrain(noun: CliCommand, environment: CliEnvironment): void {
+  const command = withWait(
+    noun.command('undrain <broker>'),
+    'the broker is live and the cluster is level again',
+  )
+    .description('end a drain, so that the broker gets shards again')
+    .printsNames()
+    .example('broker undrain b2 --wait');
+  clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
     const { client, done } = session;
-    if (options.wait === true) {
-      const afterwards = 'the broker was not removed';
-      await waitUntilEmpty(session, id, { timeoutMs: options.waitTimeout ?? Infinity, afterwards });
-    }
-    done(`removed ${id}`, await client.call('broker.remove', { id }));
+    done(`${id} can get shards again`, await client.call('broker.undrain', { id }), [id]);
+    if (wait !== true) return;
+    await waitUntil(session, {
+      async check() {
+        const { level, paused, leaderMovesLeft, movesInFlight } = (await client.call('cluster.status'))
+          .placement;
+        const { lifecycle, leaders, copies } = (await client.call('broker.show', { id })).broker;
+        const text = `${id} is ${lifecycle} with ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')}`;
+        const left = (leaderMovesLeft ?? 0) + movesInFlight;
+        return { done: lifecycle === 'live' && level === true && !paused, text, left };
+      },
+      reasons: () => waitingReasons(client, () => true),
+      afterwards: 'the drain has ended all the same',
+    });
   });
-}
-
-/** Removes all brokers that are gone. One that comes back in the meantime stays. */
-async function removeGone({ client, done, environment }: Session): Promise<void> {
-  const { items } = await client.call('broker.list');
-  const gone = items.filter(({ lifecycle }) => lifecycle === 'down' || lifecycle === 'left');
-  const removed: string[] = [];
-  for (const { id, incarnation, copies } of gone) {
-    if (copies > 0) {
-      environment.note(`kept ${id}: it still has ${counted(copies, 'copy', 'copies')}\n`);
-      continue;
-    }
-    try {
-      await client.call('broker.remove', { id, goneIncarnation: incarnation });
-      removed.push(id);
-    } catch (error) {
-      const isKept = error instanceof EvenkeelError && KEPT.has(error.code);
-      if (!isKept) throw error;
-      environment.note(`kept ${id}: ${error.message}\n`);
-    }
-  }
-  done(`removed ${removed.length === 0 ? 'no broker' : removed.join(', ')}`, { removed });
-}
-
-function addDrain(noun: Command, environment: CliEnvironment): void {
-  clusterCommand(
-    noun
-      .command('drain <id>')
-      .description('move everything off a broker and give it nothing new')
-      .option('--wait', 'wait until it has no copies, with progress on stderr')
-      .addOption(waitTimeoutOption()),
-    environment,
-    async (session, options: WaitOptions, [id = '']) => {
-      const answer = await session.client.call('broker.drain', { id });
-      session.done(`draining ${id}`, answer);
-      if (options.wait !== true) return;
-      const afterwards = 'the drain continues';
-      await waitUntilEmpty(session, id, { timeoutMs: options.waitTimeout ?? Infinity, afterwards });
-    },
-  );
-}
-
-function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
-}
-
-/** @param afterwards - what an error says about the broker if the wait ends before it is empty. */
-async function waitUntilEmpty(
-  session: Session,
-  id: string,
-  { timeoutMs, afterwards }: { readonly timeoutMs: number; readonly afterwards: string },
-): Promise<void> {
-  const { client, environment } = session;
-  const expiresAt = environment.clock.now() + timeoutMs;
-  let interrupted = false;
-  const release = environment.onInterrupt(() => (interrupted = true));
-  let last = '';
-  let stuck = 0;
-  try {
-    for (;;) {
-      const { broker } = await client.call('broker.show', { id });
-      const progress = `${id}: ${counted(broker.leaders, 'leader')}, ${counted(broker.copies, 'copy', 'copies')} left`;
-      stuck = progress === last ? stuck + 1 : 0;
-      if (progress !== last) environment.note(`${progress}\n`);
-      last = progress;
-      if (broker.copies === 0) return;
-      if (stuck === POLLS_BEFORE_REASONS) await noteReasons(session, id);
-      if (interrupted)
-        throw new EvenkeelError('refused', `interrupted while waiting for ${id}; ${afterwards}`);
-      if (environment.clock.now() >= expiresAt) {
-        const message = `${progress} after ${timeoutMs} ms; ${afterwards}`;
-        throw new EvenkeelError('deadline_exceeded', message);
-      }
-      await new Promise<void>((resolve) => void environment.clock.setTimeout(resolve, POLL_MS));
-    }
-  } finally {
-    release();
-  }
-}
-
-/** Prints why the planner cannot move the broker's shards. */
-async function noteReasons({ client, environment }: Session, id: string): Promise<void> {
-  const { waiting, paused } = await client.call('placement.plan');
-  if (paused) environment.note(`  ${PAUSED}\n`);
-  const onBroker = new Set((await listShards(client, { broker: id })).items.map(({ shard }) => shard));
-  const reasons = new Map<string, number>();
-  let copiesWithoutCapacity = 0;
-  for (const { shard, reason, detail } of waiting) {
-    if (!onBroker.has(shard)) continue;
-    if (reason === 'no_room') copiesWithoutCapacity += 1;
-    const line = `${reason}: ${detail}`;
-    reasons.set(line, (reasons.get(line) ?? 0) + 1);
-  }
-  for (const [line, count] of reasons) environment.note(`  ${count} waiting, ${line}\n`);
-  if (copiesWithoutCapacity > 0) {
-    const copies = counted(copiesWithoutCapacity, 'copy', 'copies');
-    environment.note(`  other brokers lack capacity for ${copies}: add brokers or raise maxShards\n`);
-  }
 }

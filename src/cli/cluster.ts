@@ -1,13 +1,12 @@
-import type { Command } from 'commander';
 import type { PlacementStatus, WaitingMember } from '../node/index.ts';
 import type { MemberRow } from '../wire/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { applicantText } from './member.ts';
 import { table, type Column } from './output.ts';
-import { CliExit } from './run.ts';
-import { clusterCommand } from './cluster-command.ts';
-
-const UNHEALTHY = 10;
+import { viewCommand } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import { paint } from './colour.ts';
+import { addHealth } from './health.ts';
 
 interface ClusterStatus {
   readonly clusterId: string;
@@ -20,9 +19,9 @@ interface ClusterStatus {
 const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
   { name: 'ID', cell: ({ id }) => id },
   { name: 'ADDRESS', cell: ({ address }) => address },
-  { name: 'ROLE', cell: ({ role }) => role },
+  { name: 'ROLE', cell: ({ role }) => role, tone: ({ role }) => (role === 'unreachable' ? 'bad' : null) },
   { name: 'VOTER', cell: ({ voter }) => voter },
-  { name: 'READY', cell: ({ ready }) => ready },
+  { name: 'READY', cell: ({ ready }) => ready, tone: ({ ready }) => (ready ? 'good' : 'bad') },
   { name: 'TERM', cell: ({ term }) => term },
   { name: 'COMMIT', cell: ({ commitIndex }) => commitIndex },
   { name: 'APPLIED', cell: ({ appliedIndex }) => appliedIndex },
@@ -30,35 +29,20 @@ const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
   { name: 'HASH AT', wide: true, cell: ({ hashAt }) => hashAt && `${hashAt.index}:${hashAt.hash}` },
 ];
 
-export function addCluster(program: Command, environment: CliEnvironment): void {
-  const cluster = program.command('cluster').description('show the state of the whole cluster');
-  clusterCommand(
-    cluster.command('status').description('show every member, and how far placement is'),
+export function defineCluster(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('status')
+      .description('show every member, and how far placement is')
+      .example('cluster status'),
     environment,
-    async ({ client, show }) => {
+    async ({ client }) => {
       // A linearizable read needs a quorum, and the status has to work without one.
       const status = await client.call('cluster.status', { consistency: 'local' });
-      show({ data: status, text: (wide) => statusText(status, wide) });
+      return { data: status, text: (wide) => statusText(status, wide) };
     },
   );
-  clusterCommand(
-    cluster.command('health').description('check whether an operator has to act; exit 10 if so'),
-    environment,
-    async ({ client, show }) => {
-      const health = await client.call('cluster.health', {
-        consistency: 'local',
-      });
-      show({
-        data: health,
-        text: () =>
-          [
-            ...health.checks.map(({ name, ok, detail }) => `[${ok ? '+' : '-'}] ${name}: ${detail}`),
-            health.healthy ? 'healthy' : 'unhealthy',
-          ].join('\n'),
-      });
-      if (!health.healthy) throw new CliExit(UNHEALTHY);
-    },
-  );
+  addHealth(noun, environment);
 }
 
 function statusText(
@@ -79,6 +63,6 @@ function statusText(
 function placementText({ paused, level, leaderMovesLeft, movesInFlight }: PlacementStatus): string {
   const levelText = level === null ? 'level unknown' : level ? 'level' : 'not level';
   const left = leaderMovesLeft === null ? 'unknown' : String(leaderMovesLeft);
-  const pausedText = paused ? '  paused' : '';
+  const pausedText = paused ? `  ${paint('warning', 'paused')}` : '';
   return `placement ${levelText}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
 }

@@ -1,68 +1,77 @@
-import { Argument, type Command } from 'commander';
+import { Argument } from 'commander';
+import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 
-const SHELLS = ['bash', 'zsh', 'fish'] as const;
+// Each script passes the words up to the cursor to `evenkeel __complete` (`candidates.ts`). No space follows a
+// candidate that ends in "=" or "/".
 
-export function addCompletion(program: Command, environment: CliEnvironment): void {
-  program
-    .command('completion')
-    .description('print a script that completes commands and options')
-    .addArgument(new Argument('<shell>', 'shell that the script is for').choices(SHELLS))
-    .action((shell: (typeof SHELLS)[number]) => {
-      environment.out(script(shell, wordsByPath(program)));
-    });
-}
-
-/** By command: the words that may follow it, such as `broker` → `list show …`. */
-function wordsByPath(program: Command): Map<string, string[]> {
-  const words = new Map<string, string[]>();
-  const visit = (command: Command, path: readonly string[]): void => {
-    const children = command.commands.map((child) => child.name());
-    const options = command.options.flatMap(({ long }) =>
-      long === null || long === undefined ? [] : [long],
-    );
-    words.set(path.join(' '), [...children, ...options, '--help']);
-    for (const child of command.commands) visit(child, [...path, child.name()]);
-  };
-  visit(program, []);
-  return words;
-}
-
-function script(shell: (typeof SHELLS)[number], words: ReadonlyMap<string, readonly string[]>): string {
-  switch (shell) {
-    case 'bash':
-      return `${bashFunction(words)}complete -F _evenkeel evenkeel\n`;
-    case 'zsh':
-      return `autoload -U +X bashcompinit && bashcompinit\n${bashFunction(words)}complete -F _evenkeel evenkeel\n`;
-    case 'fish':
-      return fishLines(words);
-  }
-}
-
-function bashFunction(words: ReadonlyMap<string, readonly string[]>): string {
-  const cases = [...words].map(([path, next]) => `    '${path}') words='${next.join(' ')}' ;;`);
-  return `_evenkeel() {
-  local path='' words='' word
-  for word in "\${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
-    case "$word" in -*) ;; *) path="\${path:+$path }$word" ;; esac
-  done
-  while :; do
-    case "$path" in
-${cases.join('\n')}
-    *) path="\${path% *}"; continue ;;
+const BASH = `_evenkeel() {
+  local line=\${COMP_LINE:0:COMP_POINT} words candidate
+  read -ra words <<< "$line"
+  [[ $line == *[[:space:]] ]] && words+=('')
+  # Bash replaces only what follows the last ":" or "=".
+  local word=\${words[\${#words[@]}-1]}
+  local kept=\${word%"$2"}
+  COMPREPLY=()
+  while IFS=$'\\t' read -r candidate _; do
+    case $candidate in
+      :files) compopt -o default 2>/dev/null; return ;;
+      :directories) compopt -o dirnames 2>/dev/null; return ;;
+      *[=/]) compopt -o nospace 2>/dev/null ;;
     esac
-    break
-  done
-  COMPREPLY=($(compgen -W "$words" -- "\${COMP_WORDS[COMP_CWORD]}"))
+    COMPREPLY+=("\${candidate#"$kept"}")
+  done < <("$1" __complete -- "\${words[@]:1}" 2>/dev/null)
 }
+complete -F _evenkeel evenkeel
 `;
-}
 
-function fishLines(words: ReadonlyMap<string, readonly string[]>): string {
-  const lines = [...words].map(([path, next]) => {
-    const seen =
-      path === '' ? '__fish_use_subcommand' : `__fish_seen_subcommand_from ${path.split(' ').at(-1)}`;
-    return `complete -c evenkeel -f -n '${seen}' -a '${next.join(' ')}'`;
-  });
-  return `${lines.join('\n')}\n`;
+const ZSH = `#compdef evenkeel
+_evenkeel() {
+  local candidate description
+  local -a whole partial
+  while IFS=$'\\t' read -r candidate description; do
+    case $candidate in
+      :files) compset -P '--*='; _files; return ;;
+      :directories) compset -P '--*='; _files -/; return ;;
+      *[=/]) partial+=("\${candidate//:/\\\\:}\${description:+:$description}") ;;
+      *) whole+=("\${candidate//:/\\\\:}\${description:+:$description}") ;;
+    esac
+  done < <("\${words[1]}" __complete -- "\${(@Q)words[2,CURRENT-1]}" "$PREFIX" 2>/dev/null)
+  _describe evenkeel whole -- partial -S ''
+}
+if [[ $funcstack[1] == _evenkeel ]]; then
+  _evenkeel
+else
+  (( $+functions[compdef] )) || { autoload -U compinit && compinit -i }
+  compdef _evenkeel evenkeel
+fi
+`;
+
+const FISH = `function __evenkeel
+    set -l words (commandline -opc)
+    set -l word (commandline -ct)
+    set -l candidates ($words[1] __complete -- $words[2..] "$word" 2>/dev/null)
+    switch "$candidates[1]"
+        case :files
+            complete -C "__evenkeel_file $word"
+        case :directories
+            __fish_complete_directories "$word"
+        case '*'
+            string join -- \\n $candidates
+    end
+end
+complete -c evenkeel -f -a '(__evenkeel)'
+`;
+
+const SCRIPTS = { bash: BASH, zsh: ZSH, fish: FISH };
+
+export function defineCompletion(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .addArgument(new Argument('<shell>', 'shell that the script is for').choices(Object.keys(SCRIPTS)))
+    .example(
+      'completion bash > ~/.local/share/bash-completion/completions/evenkeel',
+      'completion zsh > "${fpath[1]}/_evenkeel"',
+      'completion fish > ~/.config/fish/completions/evenkeel.fish',
+    )
+    .action((shell: keyof typeof SCRIPTS) => environment.out(SCRIPTS[shell]));
 }

@@ -1,14 +1,15 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Command } from 'commander';
 import type { BrokerContent } from '../broker/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { MemberContent } from '../log/index.ts';
 import { bytesText } from '../platform/byte-sizes.ts';
 import { createSystemRandom } from '../platform/random.ts';
 import type { CliEnvironment } from './environment.ts';
-import { outputOption, render } from './output.ts';
+import { outputOption } from './output.ts';
 import { CliExit } from './run.ts';
+import type { CliCommand } from './command.ts';
+import { print } from './print.ts';
 
 /** The exit code if the directory is damaged or void: that of a node or broker that is started on it. */
 const DAMAGED = 70;
@@ -23,15 +24,15 @@ interface Diagnosis {
   readonly content: MemberContent | BrokerContent | null;
 }
 
-/** Adds `doctor`, which checks the data directory of a node or broker without changing it. */
-export function addDoctor(program: Command, environment: CliEnvironment): void {
-  program
-    .command('doctor <dir>')
-    .description('check the data directory of a stopped node or broker, without changing it')
+/** Defines `doctor`, which checks the data directory of a node or broker without changing it. */
+export function defineDoctor(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .argument('<dir>')
+    .example('doctor /var/lib/evenkeel')
     .addOption(outputOption())
-    .action(async (directory: string, { output }: { output: 'table' | 'json' }) => {
+    .action(async (directory: string) => {
       const found = await examine(directory);
-      environment.out(render({ data: found, text: () => diagnosisText(found) }, output));
+      print(command, environment, { data: found, text: () => diagnosisText(found) });
       if (found.problem !== null) throw new CliExit(DAMAGED);
     });
 }

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
+import { isatty } from 'node:tty';
 import type { Clock } from '../../raft/index.ts';
 import { createSystemClock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
-import { createWebSocketNet } from '../platform/net-ws.ts';
+import { printable } from '../command/names.ts';
 import { printableLines } from './output.ts';
 import { openStandardOutput } from './standard-output.ts';
 
@@ -25,6 +25,12 @@ export interface CliEnvironment {
   readonly note: (text: string) => void;
   /** Whether `out` is a terminal. */
   readonly terminal: boolean;
+  /** Returns the present size of that terminal; 80 by 24 without one. */
+  readonly size: () => { readonly columns: number; readonly rows: number };
+  /** Replaces the last line of standard error. Null unless that is a terminal. */
+  readonly status: ((line: string) => void) | null;
+  /** Asks a question and resolves with the reply. Null unless standard input and error are a terminal. */
+  readonly ask: ((question: string) => Promise<string>) | null;
   /** Reads a file's text; `-` is standard input. Rejects with `not_found` or `invalid_argument`. */
   readonly readText: (path: string) => Promise<string>;
   /** Calls back at the first SIGINT, SIGTERM or SIGHUP. Returns a function that removes the callback. */
@@ -44,14 +50,18 @@ export interface ProcessEnvironment extends CliEnvironment {
 export function processEnvironment(): ProcessEnvironment {
   let onLost: (code: string) => void = outputFailed;
   const output = openStandardOutput((code) => onLost(code));
+  const canDraw = process.env['TERM'] !== 'dumb';
   return {
-    net: createWebSocketNet(),
+    net: lazyNet(),
     clock: createSystemClock(),
     env: process.env,
     out: (data) => output.write(data),
     flush: () => output.flush(),
     note: (data) => void process.stderr.write(printableLines(data)),
-    terminal: process.stdout.isTTY,
+    terminal: isatty(1) && canDraw,
+    size: () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 }),
+    status: isatty(2) && canDraw ? status : null,
+    ask: isatty(0) && isatty(2) ? ask : null,
     readText,
     onInterrupt(callback) {
       for (const signal of INTERRUPTS) process.once(signal, callback);
@@ -63,6 +73,30 @@ export function processEnvironment(): ProcessEnvironment {
   };
 }
 
+/** Loads WebSockets at the first use: help and offline commands need none. */
+function lazyNet(): Net {
+  const load = async (): Promise<Net> => (await import('../platform/net-ws.ts')).createWebSocketNet();
+  return {
+    connect: async (...args) => (await load()).connect(...args),
+    listen: async (...args) => (await load()).listen(...args),
+  };
+}
+
+function status(line: string): void {
+  // A line that wraps could not be replaced.
+  process.stderr.write(`\r\u001b[2K${printable(line).slice(0, (process.stderr.columns || 80) - 1)}`);
+}
+
+function ask(question: string): Promise<string> {
+  process.stderr.write(printable(question));
+  return new Promise<string>((resolve) => {
+    process.stdin
+      .once('data', (line) => resolve(String(line)))
+      .once('end', () => resolve(''))
+      .resume();
+  }).finally(() => process.stdin.pause());
+}
+
 /** Ends the process. A closed pipe is not an error, as in `| head`, but an incomplete file is. */
 function outputFailed(code: string): never {
   if (code === 'EPIPE') process.exit(0);
@@ -71,7 +105,7 @@ function outputFailed(code: string): never {
 }
 
 async function readText(path: string): Promise<string> {
-  if (path === '-') return text(process.stdin);
+  if (path === '-') return (await import('node:stream/consumers')).text(process.stdin);
   try {
     return await readFile(path, 'utf8');
   } catch (error) {

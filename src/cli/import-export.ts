@@ -1,25 +1,21 @@
-import type { Command } from 'commander';
 import type { AdminClient } from '../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../placement/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import type { StagedImportItem } from '../wire/index.ts';
-import { render, table, type Column } from './output.ts';
+import { serialize, table, type Column } from './output.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import { durationText } from '../views/duration.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
 
-export function addTransfer(program: Command, environment: CliEnvironment): void {
-  clusterCommand(
-    program.command('export').description('print the cluster as a cluster file'),
-    environment,
-    async ({ client, format }) => {
-      const cluster = await exportCluster(client);
-      // A cluster file is JSON or YAML, never a table.
-      environment.out(render({ data: cluster, text: () => '' }, format === 'yaml' ? 'yaml' : 'json'));
-    },
-  );
-  addImport(program, environment);
+export function defineExport(command: CliCommand, environment: CliEnvironment): void {
+  clusterCommand(command.example('export > cluster.json'), environment, async ({ client, format }) => {
+    const cluster = await exportCluster(client);
+    // A cluster file is JSON or YAML, without the envelope of an answer.
+    environment.out(serialize(cluster, format === 'yaml' ? 'yaml' : 'json'));
+  });
 }
 
 interface ImportOptions {
@@ -29,14 +25,15 @@ interface ImportOptions {
   readonly abort?: string;
 }
 
-function addImport(program: Command, environment: CliEnvironment): void {
-  const command = program
-    .command('import')
-    .description('import a cluster file into an empty cluster')
+export function defineImport(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .usage('[options] --file <path> | --list | --abort <import>')
+    .example('import -f cluster.json', 'import -f cluster.json --overwrite --yes')
     .option('-f, --file <path>', 'the cluster file; - is standard input')
     .option('--overwrite', 'replace all data of a cluster that is not empty')
     .option('--list', 'list unfinished imports instead')
-    .option('--abort <import>', 'abort an unfinished import instead');
+    .option('--abort <import>', 'abort an unfinished import instead')
+    .destructive();
   clusterCommand(command, environment, async (session, options: ImportOptions) => {
     const { file, overwrite, list, abort } = options;
     if ([file, list, abort].filter((given) => given !== undefined).length !== 1) {
@@ -50,11 +47,13 @@ function addImport(program: Command, environment: CliEnvironment): void {
 }
 
 async function importFile(
-  { client, environment, done }: Session,
+  { client, environment, confirm, done }: Session,
   file: string,
   overwrite: boolean,
 ): Promise<void> {
   const cluster = await readClusterFile(environment, file);
+  if (overwrite)
+    await confirm(`replace every broker, resource and assignment with those of ${sourceOf(file)}`);
   const answer = await importCluster(client, cluster, overwrite);
   const { brokers, resources, assignments } = cluster;
   const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;
@@ -65,7 +64,7 @@ const STAGED_COLUMNS: readonly Column<StagedImportItem>[] = [
   { name: 'IMPORT', cell: ({ importId }) => importId },
   { name: 'PARTS', cell: ({ parts }) => parts },
   { name: 'ROWS', cell: ({ rows }) => rows },
-  { name: 'EXPIRES IN', cell: ({ expiresInMs }) => `${Math.ceil(expiresInMs / 60_000)} min` },
+  { name: 'EXPIRES IN', cell: ({ expiresInMs }) => durationText(expiresInMs) },
 ];
 
 async function listImports({ client, show }: Session): Promise<void> {

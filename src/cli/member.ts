@@ -1,11 +1,10 @@
-import type { Command } from 'commander';
 import type { GroupMember, MemberChanged, WaitingMember } from '../node/index.ts';
-import { EvenkeelError } from '../errors.ts';
-import { clusterCommand, type Session } from './cluster-command.ts';
+import { EvenkeelError, parseNoneNamed, type ErrorCode } from '../errors.ts';
+import { clusterCommand, viewCommand, type Session } from './cluster-command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
-
-const POLL_MS = 500;
+import type { CliCommand } from './command.ts';
+import { waitUntil, withWait, type Progress, type WaitOptions } from './wait.ts';
 
 export const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
   { name: 'ID', cell: ({ id }) => id },
@@ -14,20 +13,20 @@ export const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
   { name: 'DIRECTORY', wide: true, cell: ({ directory }) => directory },
 ];
 
-interface WaitOption {
-  readonly wait?: boolean;
-}
-
-export function addMember(program: Command, environment: CliEnvironment): void {
-  const member = program.command('member').description('show and change the members of the Raft group');
-  clusterCommand(
-    member.command('list').description('list the members, and the nodes that wait to become members'),
+export function defineMember(member: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    member
+      .command('list')
+      .description('list the members, and the nodes that wait to become members')
+      .printsNames()
+      .example('member list'),
     environment,
-    async ({ client, show }) => {
-      const { revision, items, applicants } = await client.call('member.list');
+    async ({ client }) => {
+      const data = await client.call('member.list');
+      const { items, applicants } = data;
       const text = (wide: boolean): string =>
         [table(MEMBER_COLUMNS, items, wide), ...applicants.map(applicantText)].join('\n');
-      show({ data: { revision, items, applicants }, text });
+      return { data, names: items.map(({ id }) => id), text };
     },
   );
   addAdd(member, environment);
@@ -42,21 +41,27 @@ export function addMember(program: Command, environment: CliEnvironment): void {
     past: 'is a member again, and copies the log',
   });
   clusterCommand(
-    member.command('remove <id>').description('remove a member for ever: its id cannot be used again'),
+    member
+      .command('remove <member>')
+      .description('remove a member for ever: its id cannot be used again')
+      .destructive()
+      .example('member remove n3'),
     environment,
-    async ({ client, environment: { note }, done }, _options, [id = '']) => {
-      report({ note, done }, `removed ${id}`, await client.call('member.remove', { id }));
+    async (session, _options, [id = '']) => {
+      await session.confirm(`remove member ${id} for ever`);
+      report(session, `removed ${id}`, await session.client.call('member.remove', { id }));
     },
   );
   clusterCommand(
     member
-      .command('update <id>')
+      .command('update <member>')
       .description('tell the group a new peer address of a member')
+      .example('member update n2 --address 10.0.0.9:7501')
       .requiredOption('--address <host:port>', 'where the other nodes reach it'),
     environment,
-    async ({ client, environment: { note }, done }, { address }: { address: string }, [id = '']) => {
-      const answer = await client.call('member.update', { id, address });
-      report({ note, done }, `${id} is at ${address}`, answer);
+    async (session, { address }: { address: string }, [id = '']) => {
+      const answer = await session.client.call('member.update', { id, address });
+      report(session, `${id} is at ${address}`, answer);
     },
   );
 }
@@ -68,102 +73,95 @@ export function applicantText({ id, address, isMember }: WaitingMember): string 
     : `${id} at ${address} waits to become a member: run \`evenkeel member add ${id}\``;
 }
 
-function addAdd(member: Command, environment: CliEnvironment): void {
+function addAdd(member: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
-    member
-      .command('add <id>')
+    withWait(member.command('add <member>'), 'the node runs, and then until it has caught up')
       .description('add a node that runs and waits, as a learner')
+      .example('member add n4 --promote --wait')
       .option(
         '--address <host:port>',
         'where the other nodes reach it (by default the one that the node reports)',
       )
-      .option('--promote', 'make it a voter once it has caught up')
-      .option('--wait', 'wait until the node runs, and then until it has caught up'),
+      .option('--promote', 'make it a voter once it has caught up'),
     environment,
-    async (session, options: WaitOption & { address?: string; promote?: boolean }, [id = '']) => {
+    async (session, options: WaitOptions & { address?: string; promote?: boolean }, [id = '']) => {
       const { address, promote = false, wait = false } = options;
       const params = { id, promote, ...(address === undefined ? {} : { address }) };
-      const answer = await whileRefused(session, wait, 'not_found', () =>
-        session.client.call('member.add', params),
-      );
-      report(withNote(session), `added ${id}${promote ? ', to become a voter' : ' as a learner'}`, answer);
-      if (wait) await untilCaughtUp(session, id, promote);
+      const line = `added ${id}${promote ? ', to become a voter' : ' as a learner'}`;
+      const change = (): Promise<MemberChanged> => session.client.call('member.add', params);
+      if (wait) await changeAndWait(session, { id, line, change, obstacle: 'not_found', votes: promote });
+      else report(session, line, await change());
     },
   );
 }
 
 function addChange(
-  member: Command,
+  member: CliCommand,
   environment: CliEnvironment,
   { verb, description, past }: { verb: 'promote' | 'replace'; description: string; past: string },
 ): void {
   clusterCommand(
-    member
-      .command(`${verb} <id>`)
+    withWait(member.command(`${verb} <member>`), 'that is possible, and then until the member votes')
       .description(description)
-      .option('--wait', 'wait until that is possible, and then until the member votes'),
+      .example(`member ${verb} n3 --wait`),
     environment,
-    async (session, { wait = false }: WaitOption, [id = '']) => {
+    async (session, { wait = false }: WaitOptions, [id = '']) => {
       const obstacle = verb === 'promote' ? 'refused' : 'not_found';
-      const answer = await whileRefused(session, wait, obstacle, () =>
-        session.client.call(`member.${verb}`, { id }),
-      );
-      report(withNote(session), `${id} ${past}`, answer);
-      if (wait) await untilCaughtUp(session, id, true);
+      const line = `${id} ${past}`;
+      const change = (): Promise<MemberChanged> => session.client.call(`member.${verb}`, { id });
+      if (wait) await changeAndWait(session, { id, line, change, obstacle, votes: true });
+      else report(session, line, await change());
     },
   );
 }
 
-type Reporting = Pick<Session, 'done'> & Pick<CliEnvironment, 'note'>;
-
-function withNote({ done, environment }: Session): Reporting {
-  return { done, note: (text) => environment.note(text) };
-}
-
-function report({ done, note }: Reporting, line: string, answer: MemberChanged): void {
+function report({ done, environment: { note } }: Session, line: string, answer: MemberChanged): void {
   done(answer.changed ? line : `${line} (no change)`, answer);
   if (answer.warning !== null) note(`warning: ${answer.warning}\n`);
 }
 
-/** Repeats a call that is refused with this code, and says why once for each reason. */
-async function whileRefused<T>(
-  { environment }: Session,
-  wait: boolean,
-  code: string,
-  call: () => Promise<T>,
-): Promise<T> {
-  let told = '';
-  for (;;) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!wait || !(error instanceof EvenkeelError) || error.code !== code) throw error;
-      if (error.message !== told) environment.note(`waiting: ${error.message}\n`);
-      told = error.message;
-    }
-    await sleep(environment);
-  }
+interface Change {
+  readonly id: string;
+  /** Reports the change. */
+  readonly line: string;
+  readonly change: () => Promise<MemberChanged>;
+  /** The code with which the leader refuses the change until it is possible. */
+  readonly obstacle: ErrorCode;
+  /** Whether the member is to become a voter. */
+  readonly votes: boolean;
 }
 
-/** Waits until the member is ready and, if it is to vote, a voter. Shows how much of the log it has applied. */
-async function untilCaughtUp({ client, environment }: Session, id: string, votes: boolean): Promise<void> {
-  let told = '';
-  for (;;) {
-    const { members } = await client.call('cluster.status', { consistency: 'local' });
-    const member = members.find((each) => each.id === id);
-    if (member === undefined) throw new EvenkeelError('not_found', `${id} is no longer a member`);
-    if (member.ready && (member.voter || !votes)) {
-      environment.note(`${id} has caught up${votes ? ' and votes' : ''}\n`);
-      return;
-    }
-    const last = Math.max(...members.map(({ commitIndex }) => commitIndex ?? 0));
-    const text = `${id} has applied ${member.appliedIndex ?? 0} of ${last} entries\n`;
-    if (text !== told) environment.note(text);
-    told = text;
-    await sleep(environment);
-  }
+/** Repeats a change until it is possible, and then waits until the member has caught up. */
+function changeAndWait(session: Session, { id, line, change, obstacle, votes }: Change): Promise<void> {
+  let isChanged = false;
+  return waitUntil(session, {
+    async check() {
+      try {
+        if (!isChanged) report(session, line, await change());
+        isChanged = true;
+      } catch (error) {
+        if (
+          !(error instanceof EvenkeelError) ||
+          error.code !== obstacle ||
+          parseNoneNamed(error.message) !== null
+        )
+          throw error;
+        return { done: false, text: `waiting: ${error.message}` };
+      }
+      return catchUpProgress(session, id, votes);
+    },
+    afterwards: '`evenkeel member list` shows how far the change is',
+  });
 }
 
-function sleep({ clock }: CliEnvironment): Promise<void> {
-  return new Promise((resolve) => void clock.setTimeout(resolve, POLL_MS));
+async function catchUpProgress({ client }: Session, id: string, votes: boolean): Promise<Progress> {
+  const { members } = await client.call('cluster.status', { consistency: 'local' });
+  const member = members.find((each) => each.id === id);
+  if (member === undefined) throw new EvenkeelError('not_found', `${id} is no longer a member`);
+  if (member.ready && (member.voter || !votes)) {
+    return { done: true, text: `${id} has caught up${votes ? ' and votes' : ''}` };
+  }
+  const applied = member.appliedIndex ?? 0;
+  const last = Math.max(...members.map(({ commitIndex }) => commitIndex ?? 0));
+  return { done: false, text: `${id} has applied ${applied} of ${last} entries`, left: last - applied };
 }

@@ -1,11 +1,14 @@
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import type { MoveRole } from '../../placement/index.ts';
 import type { AdminResult } from '../client/index.ts';
+import { EvenkeelError } from '../errors.ts';
 import type { MoveItem } from '../wire/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
-import { clusterCommand } from './cluster-command.ts';
+import { clusterCommand, viewCommand, type Session } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import { waitUntil, withWait, type Progress, type WaitOptions } from './wait.ts';
 
 const COLUMNS: readonly Column<MoveItem>[] = [
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -19,7 +22,7 @@ const COLUMNS: readonly Column<MoveItem>[] = [
   { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
 ];
 
-interface StartOptions extends Record<string, unknown> {
+interface StartOptions extends WaitOptions {
   readonly role?: MoveRole;
   readonly from?: string;
   readonly to: string;
@@ -27,37 +30,51 @@ interface StartOptions extends Record<string, unknown> {
   readonly expectedGeneration?: number;
 }
 
-export function addMove(program: Command, environment: CliEnvironment): void {
-  const noun = program.command('move').description('list, start and cancel moves of shards');
-  clusterCommand(
-    noun.command('list').description('list moves in flight'),
+export function defineMove(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun.command('list').description('list moves in flight').printsNames().example('move list --watch'),
     environment,
-    async ({ client, show }) => {
-      const { revision, items } = await client.call('move.list');
-      show({ data: { revision, items }, text: (wide) => table(COLUMNS, items, wide) });
+    async ({ client }) => {
+      const data = await client.call('move.list');
+      return {
+        data,
+        names: data.items.map(({ shard }) => shard),
+        text: (wide) => table(COLUMNS, data.items, wide),
+      };
     },
   );
   clusterCommand(
-    noun
-      .command('start <shard>')
+    withWait(noun.command('start <shard>'), 'the move has finished')
       .description('move the leadership, or one copy, of a shard to another broker')
+      .example('move start orders/3 --to b1 --wait', 'move start orders/3 --role follower --from b2 --to b4')
       .addOption(new Option('--role <role>', 'what moves').choices(['leader', 'follower']).default('leader'))
       .option('--from <broker>', 'broker whose copy moves (required for a follower)')
       .requiredOption('--to <broker>', 'broker that gets it')
-      .option('--dry-run', 'show what would happen, but change nothing')
+      .addOption(
+        new Option('--dry-run', 'show what would happen, but change nothing').conflicts([
+          'wait',
+          'waitTimeout',
+        ]),
+      )
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
     environment,
-    async ({ client, show }, options: StartOptions, [shard = '']) => {
+    async (session, options: StartOptions, [shard = '']) => {
       const { role, from, to, dryRun, expectedGeneration } = options;
       const params = { shard, role, from, to, dryRun, expectedGeneration };
-      const answer = await client.call('move.start', params);
-      show({ data: answer, text: () => startedText(answer) });
+      const answer = await session.client.call('move.start', params);
+      if (options.wait !== true) return session.show({ data: answer, text: () => startedText(answer) });
+      session.done(startedText(answer), answer);
+      await waitUntil(session, {
+        check: () => moveProgress(session, answer),
+        afterwards: 'the move continues',
+      });
     },
   );
   clusterCommand(
     noun
       .command('cancel <shard>')
       .description('cancel the move of a shard')
+      .example('move cancel orders/3')
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
     environment,
     async ({ client, done }, { expectedGeneration }: { expectedGeneration?: number }, [shard = '']) => {
@@ -76,4 +93,26 @@ function startedText(started: AdminResult<'move.start'>): string {
   ];
   const verb = written ? 'moving' : 'would move';
   return `${verb} the ${role} of ${shard} from ${from ?? '-'} to ${to ?? '-'}: ${facts.join(', ')}`;
+}
+
+/** Rejects with `refused` if the move has ended and the destination does not have the shard. */
+async function moveProgress({ client }: Session, started: AdminResult<'move.start'>): Promise<Progress> {
+  const { shard, role } = started;
+  const to = started.to ?? '';
+  const { assignment, decision } = await client.call('shard.show', { shard });
+  const { move, leader, inSync, state } = assignment;
+  if (move?.to === to && move.role === role) {
+    const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
+    if (offsets === null) return { done: false, text: `${shard}: ${move.step}` };
+    const copied = Math.min(offsets.followers[to] ?? 0, offsets.leaderOffset);
+    const text = `${shard}: ${to} has ${copied} of ${offsets.leaderOffset} records`;
+    return { done: false, text, left: offsets.leaderOffset - copied };
+  }
+  if (role === 'follower' && inSync.includes(to)) return { done: true, text: `${to} has a copy of ${shard}` };
+  if (role === 'leader' && leader === to) {
+    const done = state !== 'assigning';
+    return { done, text: `${to} ${done ? 'leads' : 'opens'} ${shard}` };
+  }
+  const why = decision === null ? '' : `: ${decision.detail}`;
+  throw new EvenkeelError('refused', `the move has ended, but ${to} is not the ${role} of ${shard}${why}`);
 }

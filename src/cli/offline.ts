@@ -1,4 +1,4 @@
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import {
   DEFAULT_MAX_PASSES,
   EventRefused,
@@ -10,15 +10,17 @@ import {
   type SimStep,
   type Simulation,
 } from '../../placement/index.ts';
-import { AdminClient, DEFAULT_CALL_TIMEOUT_MS } from '../client/index.ts';
+import { AdminClient } from '../client/admin-client.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
-import { outputOption, render, table, type Column } from './output.ts';
+import { outputOption, table, type Column } from './output.ts';
 import { levelsText, listed, planText } from './placement.ts';
 import { CliExit } from './run.ts';
-import { endpointsOf, endpointsOption } from './cluster-command.ts';
+import { addConnectionOptions, connectionOf } from './connection.ts';
 import { exportCluster, readClusterFile, sourceOf } from './import-export.ts';
+import type { CliCommand } from './command.ts';
+import { print } from './print.ts';
 
 /** The exit code of a simulation that still has moves to make after its last pass. */
 const NOT_SETTLED = 1;
@@ -26,33 +28,33 @@ const NOT_SETTLED = 1;
 interface SimulateOptions {
   readonly file?: string;
   readonly live?: true;
-  readonly endpoints?: string;
   readonly events?: string;
   readonly maxPasses?: number;
-  readonly output: 'table' | 'json';
 }
 
-/** Adds `plan` and `simulate`, which run the planner without a cluster (`docs/cluster-file.md`). */
-export function addOffline(program: Command, environment: CliEnvironment): void {
-  program
-    .command('plan')
-    .description('show what the next pass over a cluster file would write, and why')
+/** Defines `plan`, which runs the planner without a cluster (`docs/cluster-file.md`). */
+export function definePlan(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .example('plan -f cluster.json')
     .requiredOption('-f, --file <path>', 'the cluster file; - is standard input')
     .addOption(outputOption())
-    .action(async ({ file, output }: { file: string; output: 'table' | 'json' }) => {
+    .action(async ({ file }: { file: string }) => {
       const cluster = await readClusterFile(environment, file);
       const found = planFile(cluster);
       const { paused } = cluster.policy;
-      environment.out(
-        render({ data: { ...found, paused }, text: () => planText(found, { wide: true, paused }) }, output),
-      );
+      print(command, environment, {
+        data: { ...found, paused },
+        text: () => planText(found, { wide: true, paused }),
+      });
     });
-  const command = program
-    .command('simulate')
-    .description('run passes over a cluster file until there is nothing left to do')
+}
+
+export function defineSimulate(command: CliCommand, environment: CliEnvironment): void {
+  addConnectionOptions(command)
+    .usage('[options] --file <path> | --live')
+    .example('simulate -f cluster.json', 'simulate --live --events events.json')
     .option('-f, --file <path>', 'the cluster file; - is standard input')
     .addOption(new Option('--live', 'start with the state of a running cluster').conflicts('file'))
-    .addOption(endpointsOption())
     .option('--events <path>', 'file of events that happen to the cluster, one after the other')
     .option('--max-passes <n>', `the most passes after each event (${DEFAULT_MAX_PASSES})`, parseCount)
     .addOption(outputOption())
@@ -63,32 +65,32 @@ export function addOffline(program: Command, environment: CliEnvironment): void 
       if (options.file === '-' && options.events === '-') {
         command.error('error: -f and --events cannot both be standard input');
       }
-      await runSimulate(environment, options);
+      await runSimulate(command, environment, options);
     });
 }
 
-async function runSimulate(environment: CliEnvironment, options: SimulateOptions): Promise<void> {
-  const { events: path, maxPasses = DEFAULT_MAX_PASSES, output } = options;
-  const file = await startOf(environment, options);
+async function runSimulate(
+  command: CliCommand,
+  environment: CliEnvironment,
+  options: SimulateOptions,
+): Promise<void> {
+  const { events: path, maxPasses = DEFAULT_MAX_PASSES } = options;
+  const file = await startOf(command, environment, options);
   const events = path === undefined ? [] : await readEvents(environment, path, file);
   const simulation = tellRefusal(sourceOf(path ?? ''), () => simulate(file, { events, maxPasses }));
-  environment.out(render({ data: simulation, text: () => simulationText(simulation, events) }, output));
+  print(command, environment, { data: simulation, text: () => simulationText(simulation, events) });
   if (simulation.settled) return;
   environment.note(`moves remain after ${maxPasses} passes; raise --max-passes\n`);
   throw new CliExit(NOT_SETTLED);
 }
 
-async function startOf(environment: CliEnvironment, options: SimulateOptions): Promise<ClusterFile> {
+async function startOf(
+  command: CliCommand,
+  environment: CliEnvironment,
+  options: SimulateOptions,
+): Promise<ClusterFile> {
   if (options.file !== undefined) return readClusterFile(environment, options.file);
-  if (options.live !== true) {
-    throw new EvenkeelError(
-      'invalid_argument',
-      'give a cluster file with -f, or start from a running cluster with --live',
-    );
-  }
-  const { net, clock } = environment;
-  const endpoints = endpointsOf(options.endpoints, environment);
-  const client = new AdminClient({ net, clock, endpoints, timeoutMs: DEFAULT_CALL_TIMEOUT_MS });
+  const client = new AdminClient(await connectionOf(command, environment));
   try {
     const files = await import('../cluster-file/index.ts');
     return files.readClusterFile(await exportCluster(client), 'the export');

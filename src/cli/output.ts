@@ -1,8 +1,9 @@
 import { Option } from 'commander';
-import { printable } from '../command/index.ts';
+import { printable } from '../command/names.ts';
+import { paint, painted, type Tone } from './colour.ts';
 import { toYaml } from './yaml.ts';
 
-export const FORMATS = ['table', 'wide', 'json', 'yaml'] as const;
+export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type Format = (typeof FORMATS)[number];
 
 /** The option of the offline commands. */
@@ -12,21 +13,28 @@ export function outputOption(): Option {
 
 /** The result of a command, for programs and for people. */
 export interface View {
-  readonly data: unknown;
+  readonly data: object;
+  /** What `-o name` prints, a line each. */
+  readonly names?: readonly string[];
   /** Without a newline at the end. */
   text(wide: boolean): string;
 }
 
-export function render(view: View, format: Format): string {
+export function render(view: View, format: Format, colour = false): string {
   switch (format) {
     case 'json':
-      return `${JSON.stringify(view.data, null, 2)}\n`;
     case 'yaml':
-      return toYaml(view.data);
+      return serialize(view.data, format);
+    case 'name':
+      return (view.names ?? []).map((name) => `${printable(name)}\n`).join('');
     case 'table':
     case 'wide':
-      return `${printableLines(view.text(format === 'wide'))}\n`;
+      return `${painted(printableLines(view.text(format === 'wide')), colour)}\n`;
   }
+}
+
+export function serialize(data: object, format: 'json' | 'yaml'): string {
+  return format === 'yaml' ? toYaml(data) : `${JSON.stringify(data, null, 2)}\n`;
 }
 
 export type Cell = string | number | boolean | null;
@@ -36,6 +44,8 @@ export interface Column<Row> {
   readonly name: string;
   readonly wide?: boolean;
   cell(row: Row): Cell;
+  /** The colour of the cell on a terminal. */
+  tone?(row: Row): Tone | null;
 }
 
 /** Formats a table. Each column is as wide as its longest cell, and numbers are right-aligned. */
@@ -46,15 +56,17 @@ export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]
     grid.reduce((width, cells) => Math.max(width, cellText(cells[i] ?? null).length), name.length),
   );
   const numeric = shown.map((_column, i) => grid.some((cells) => typeof cells[i] === 'number'));
-  const line = (cells: readonly Cell[]): string =>
+  const line = (cells: readonly Cell[], row?: Row): string =>
     cells
       .map((cell, i) => {
-        const width = widths[i] ?? 0;
-        return numeric[i] === true ? cellText(cell).padStart(width) : cellText(cell).padEnd(width);
+        const text = cellText(cell);
+        const gap = ' '.repeat((widths[i] ?? 0) - text.length);
+        const marked = paint(row === undefined ? null : (shown[i]?.tone?.(row) ?? null), text);
+        return numeric[i] === true ? gap + marked : marked + gap;
       })
       .join('  ')
       .trimEnd();
-  return [line(shown.map(({ name }) => name)), ...grid.map(line)].join('\n');
+  return [line(shown.map(({ name }) => name)), ...grid.map((cells, i) => line(cells, rows[i]))].join('\n');
 }
 
 function cellText(cell: Cell): string {
@@ -78,13 +90,18 @@ export function shortened(text: string): string {
 }
 
 /** Returns `b1=4,b2=4`, in the order of the keys. */
-export function countsText(counts: Readonly<Record<string, number>>): string {
-  return Object.entries(counts)
-    .map(([id, count]) => `${id}=${count}`)
+export function pairsText(pairs: Readonly<Record<string, number | string>>): string {
+  return Object.entries(pairs)
+    .map(([key, value]) => `${key}=${value}`)
     .join(',');
 }
 
 /** Returns a resource's name for people: `orders` for a stream, `cache:kv` for a cache. */
 export function resourceText(key: string): string {
   return key.startsWith('stream:') ? key.slice('stream:'.length) : key;
+}
+
+/** Returns `1 copy`, `2 copies`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`;
 }

@@ -1,53 +1,52 @@
-import type { Command } from 'commander';
-import {
-  DEFAULT_POLICY,
-  PAUSED,
-  type Levels,
-  type Plan,
-  type Step,
-  type WaitingRow,
-} from '../../placement/index.ts';
-import { quote } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
+import type { Levels, Plan, Step, WaitingRow } from '../../placement/index.ts';
+import { PAUSED } from '../../placement/model/policy.ts';
 import type { ReplicationRow } from '../views/index.ts';
-import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
-import { countsText, resourceText, table, type Column } from './output.ts';
-import { clusterCommand } from './cluster-command.ts';
+import { pairsText, resourceText, table, type Column } from './output.ts';
+import { clusterCommand, viewCommand } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import { addPolicy } from './policy.ts';
 
-export function addPlacement(program: Command, environment: CliEnvironment): void {
-  const noun = program.command('placement').description('show balance and plans, pause, and set the policy');
-  clusterCommand(
-    noun.command('levels').description('show leaderships per broker, for each resource and in total'),
+export function definePlacement(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('levels')
+      .description('show leaderships per broker, for each resource and in total')
+      .example('placement levels --watch'),
     environment,
-    async ({ client, show }) => {
+    async ({ client }) => {
       const levels = await client.call('placement.levels');
-      show({ data: levels, text: () => levelsText(levels) });
+      return { data: levels, text: () => levelsText(levels) };
     },
   );
   addReplication(noun, environment);
-  clusterCommand(
-    noun.command('plan').description('show what the next pass would write, and why'),
+  viewCommand(
+    noun
+      .command('plan')
+      .description('show what the next pass would write, and why')
+      .example('placement plan -o wide'),
     environment,
-    async ({ client, show }) => {
+    async ({ client }) => {
       const plan = await client.call('placement.plan');
-      show({ data: plan, text: (wide) => planText(plan, { wide, paused: plan.paused }) });
+      return { data: plan, text: (wide) => planText(plan, { wide, paused: plan.paused }) };
     },
   );
   clusterCommand(
-    noun.command('pause').description('pause drains, rebalancing and restores'),
+    noun.command('pause').description('pause drains, rebalancing and restores').example('placement pause'),
     environment,
     async ({ client, done }) => done('paused', await client.call('placement.pause')),
   );
-  clusterCommand(noun.command('resume').description('end a pause'), environment, async ({ client, done }) =>
-    done('resumed', await client.call('placement.resume')),
+  clusterCommand(
+    noun.command('resume').description('end a pause').example('placement resume'),
+    environment,
+    async ({ client, done }) => done('resumed', await client.call('placement.resume')),
   );
   addPolicy(noun, environment);
 }
 
 /** Returns `perf-quorum:b1=4,b2=4,b3=4`. */
 export function levelLine(key: string, counts: Readonly<Record<string, number>>): string {
-  return `${resourceText(key)}:${countsText(counts)}`;
+  return `${resourceText(key)}:${pairsText(counts)}`;
 }
 
 /** Returns a line for each resource, and then the table. */
@@ -90,13 +89,16 @@ const REPLICATION_COLUMNS: readonly Column<Replication>[] = [
   { name: 'LEADERS', cell: ({ resource, leaders }) => levelLine(resource, leaders) },
 ];
 
-function addReplication(noun: Command, environment: CliEnvironment): void {
-  clusterCommand(
-    noun.command('replication').description('show wanted, present and in-sync copies, and leaderless shards'),
+function addReplication(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('replication')
+      .description('show wanted, present and in-sync copies, and leaderless shards')
+      .example('placement replication'),
     environment,
-    async ({ client, show }) => {
-      const { revision, items } = await client.call('placement.replication');
-      show({ data: { revision, items }, text: (wide) => table(REPLICATION_COLUMNS, items, wide) });
+    async ({ client }) => {
+      const data = await client.call('placement.replication');
+      return { data, text: (wide) => table(REPLICATION_COLUMNS, data.items, wide) };
     },
   );
 }
@@ -130,49 +132,4 @@ export function planText(plan: Plan, { wide, paused }: { wide: boolean; paused: 
     ...conflicts.map(({ zone, detail }) => `conflict: zone ${zone}: ${detail}`),
     `minimum leader moves: ${minimumLeaderMoves ?? 'unknown'}`,
   ].join('\n');
-}
-
-function addPolicy(noun: Command, environment: CliEnvironment): void {
-  const command = noun.command('policy [key=value...]');
-  clusterCommand(
-    command
-      .description('show the policy, or change the given keys')
-      .option('--rejoin-lost <who>', 'manual or auto: the same as rejoinLost=<who>')
-      .option('--expected-revision <n>', 'refuse if the policy has another revision', parseCount),
-    environment,
-    async ({ client, show, done }, options: { expectedRevision?: number; rejoinLost?: string }, pairs) => {
-      const { expectedRevision, rejoinLost } = options;
-      const settings = rejoinLost === undefined ? pairs : [...pairs, `rejoinLost=${rejoinLost}`];
-      if (settings.length > 0) {
-        const patch = Object.fromEntries(settings.map(parseSetting));
-        const answer = await client.call('placement.policy.set', { ...patch, expectedRevision });
-        done(`set ${settings.join(' ')}`, answer);
-        return;
-      }
-      if (expectedRevision !== undefined) {
-        command.error('error: --expected-revision is for a change: give a key=value too');
-      }
-      const answer = await client.call('placement.policy.get');
-      const columns: Column<[string, unknown]>[] = [
-        { name: 'KEY', cell: ([key]) => key },
-        { name: 'VALUE', cell: ([, value]) => String(value) },
-      ];
-      show({ data: answer, text: () => table(columns, Object.entries(answer.policy)) });
-    },
-  );
-}
-
-/** Reads `restoreAfterMs=1000`. The node checks the value. */
-function parseSetting(text: string): [string, unknown] {
-  const [, key = '', value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
-  if (!Object.hasOwn(DEFAULT_POLICY, key)) {
-    const keys = Object.keys(DEFAULT_POLICY).join(', ');
-    throw new EvenkeelError(
-      'invalid_argument',
-      `${quote(text)} is not key=value with one of these keys: ${keys}`,
-    );
-  }
-  if (/^\d+$/.test(value)) return [key, Number(value)];
-  if (value === 'null' || value === 'true' || value === 'false') return [key, JSON.parse(value)];
-  return [key, value];
 }

@@ -1,16 +1,18 @@
-import type { Command } from 'commander';
 import { EvenkeelError } from '../errors.ts';
 import type { CliEnvironment } from './environment.ts';
 import { MEMBER_COLUMNS } from './member.ts';
 import { table } from './output.ts';
-import { clusterCommand } from './cluster-command.ts';
+import { clusterCommand, viewCommand } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
 
-export function addRaft(program: Command, environment: CliEnvironment): void {
-  const raft = program.command('raft').description('show and manage the Raft group');
-  clusterCommand(
-    raft.command('status').description('show the Raft state of one node'),
+export function defineRaft(raft: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    raft
+      .command('status')
+      .description('show the Raft state of one node')
+      .example('raft status --endpoints 127.0.0.1:7402'),
     environment,
-    async ({ client, show }) => {
+    async ({ client }) => {
       const status = await client.call('raft.status', {
         consistency: 'local',
       });
@@ -20,12 +22,15 @@ export function addRaft(program: Command, environment: CliEnvironment): void {
         `commit ${commitIndex}  applied ${appliedIndex}  last ${lastIndex}`,
         '',
       ];
-      show({ data: status, text: (wide) => [...lines, table(MEMBER_COLUMNS, members, wide)].join('\n') });
+      return { data: status, text: (wide) => [...lines, table(MEMBER_COLUMNS, members, wide)].join('\n') };
     },
   );
   addTransferLeadership(raft, environment);
   clusterCommand(
-    raft.command('snapshot [member]').description('take a snapshot and compact the log on one member'),
+    raft
+      .command('snapshot [member]')
+      .description('take a snapshot and compact the log on one member')
+      .example('raft snapshot n2'),
     environment,
     async ({ client, done }, _options, [member]) => {
       const answer = await client.call('raft.snapshot', member === undefined ? {} : { member });
@@ -34,11 +39,12 @@ export function addRaft(program: Command, environment: CliEnvironment): void {
   );
 }
 
-function addTransferLeadership(raft: Command, environment: CliEnvironment): void {
+function addTransferLeadership(raft: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
     raft
       .command('transfer [member]')
-      .description('move the Raft leadership to a voter (the one with the longest log)'),
+      .description('move the Raft leadership to a voter (the one with the longest log)')
+      .example('raft transfer n2'),
     environment,
     async ({ client, done }, _options, [member]) => {
       try {
@@ -47,7 +53,8 @@ function addTransferLeadership(raft: Command, environment: CliEnvironment): void
         done(`${answer.to} leads term ${answer.term} instead of ${answer.from}`, answer);
       } catch (error) {
         if (!isLostAnswer(error, member)) throw error;
-        done(`${member} leads`, error.data);
+        const { revision, term, leaderId } = await client.call('raft.status', { consistency: 'local' });
+        done(`${member} leads`, { revision, term, leaderId, from: null, to: member });
       }
     },
   );

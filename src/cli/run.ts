@@ -1,9 +1,10 @@
-import { CommanderError, type Command } from 'commander';
+import { CommanderError } from 'commander';
 import { ERRORS, EvenkeelError } from '../errors.ts';
+import { findCommand, formatOf } from './command-line.ts';
+import type { CliCommand } from './command.ts';
+import { errorEnvelope } from './envelope.ts';
 import type { CliEnvironment } from './environment.ts';
-import { shortened } from './output.ts';
-
-const USAGE = 2;
+import { serialize, shortened } from './output.ts';
 
 /** Ends the command with an exit code and prints nothing. */
 export class CliExit extends Error {
@@ -16,29 +17,41 @@ export class CliExit extends Error {
   }
 }
 
-/** Runs a command line. `argv` is that of the process. Prints errors on stderr and resolves with the exit code. */
+/**
+ * Runs a command line and resolves with the exit code. `argv` is that of the process. An error is a line on stderr, and
+ * with `-o json` or `-o yaml` also an answer on stdout.
+ */
 export async function runProgram(
-  program: Command,
+  program: CliCommand,
   argv: readonly string[],
-  environment: Pick<CliEnvironment, 'note'>,
+  { note, out }: Pick<CliEnvironment, 'note' | 'out'>,
 ): Promise<number> {
+  const args = argv.slice(2);
+  const { command, rest } = await findCommand(program, args);
   try {
-    await program.parseAsync(argv);
+    await program.parseAsync([...command.path.split(' ').filter(Boolean), ...rest], { from: 'user' });
     return 0;
-  } catch (error) {
-    return explain(error, environment);
+  } catch (thrown) {
+    if (thrown instanceof CliExit) return thrown.code;
+    if (thrown instanceof CommanderError && thrown.exitCode === 0) return 0;
+    const error = errorOf(thrown);
+    // Commander has printed its own message already.
+    if (!(thrown instanceof CommanderError)) {
+      const outcome = error.data['outcome'] === 'unknown' ? '; outcome unknown' : '';
+      note(`error: ${shortened(error.message)} (${error.code}${outcome})\n`);
+    }
+    const format = formatOf(args);
+    if (format === 'json' || format === 'yaml') out(serialize(errorEnvelope(command.path, error), format));
+    return ERRORS[error.code].exit;
   }
 }
 
-function explain(error: unknown, { note }: Pick<CliEnvironment, 'note'>): number {
-  if (error instanceof CliExit) return error.code;
-  // Commander has printed its own message already.
-  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
-  if (error instanceof EvenkeelError) {
-    const outcome = error.data['outcome'] === 'unknown' ? '; outcome unknown' : '';
-    note(`error: ${shortened(error.message)} (${error.code}${outcome})\n`);
-    return ERRORS[error.code].exit;
-  }
-  note(`error: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);
-  return 1;
+function errorOf(thrown: unknown): EvenkeelError {
+  if (thrown instanceof EvenkeelError) return thrown;
+  if (thrown instanceof CommanderError)
+    return new EvenkeelError('usage', thrown.message.replace(/^error: /, ''));
+  return new EvenkeelError(
+    'internal',
+    (thrown instanceof Error ? thrown.stack : undefined) ?? String(thrown),
+  );
 }

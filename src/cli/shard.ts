@@ -1,58 +1,73 @@
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import type { Assignment, ResourceKind } from '../../placement/index.ts';
-import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
+import type { AdminAnswer, AdminClient, AdminParams, AdminResult } from '../client/index.ts';
 import { parseCount, resourceArgument } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
-import { clusterCommand } from './cluster-command.ts';
+import { clusterCommand, viewCommand } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
 
 const COLUMNS: readonly Column<Assignment>[] = [
   { name: 'SHARD', cell: ({ shard }) => shard },
   { name: 'LEADER', cell: ({ leader }) => leader },
   { name: 'REPLICAS', cell: ({ replicas }) => replicas.join(',') },
-  { name: 'IN SYNC', cell: ({ inSync }) => inSync.join(',') },
-  { name: 'STATE', cell: ({ state }) => state },
+  {
+    name: 'IN SYNC',
+    cell: ({ inSync }) => inSync.join(','),
+    tone: ({ inSync, replicas }) => (inSync.length < replicas.length ? 'warning' : null),
+  },
+  { name: 'STATE', cell: ({ state }) => state, tone: ({ state }) => (state === 'active' ? null : 'warning') },
   { name: 'MOVE', cell: ({ move }) => move && `${move.role} to ${move.to} (${move.step})` },
   { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
   { name: 'EPOCH', wide: true, cell: ({ epoch }) => epoch },
   { name: 'FAILED MOVES', wide: true, cell: ({ failedMoves }) => failedMoves },
 ];
 
-interface ListOptions extends Record<string, unknown> {
+interface ListOptions {
   readonly kind?: ResourceKind;
   readonly resource?: string;
   readonly leader?: string;
   readonly broker?: string;
 }
 
-export function addShard(program: Command, environment: CliEnvironment): void {
-  const noun = program.command('shard').description('show where shards are, and why');
-  clusterCommand(
+export function defineShard(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
     noun
       .command('list')
       .description('list assignments by resource and number')
+      .printsNames()
+      .example('shard list --resource orders', 'shard list --leader b2 -o name')
       .addOption(new Option('--kind <kind>', 'only of this kind').choices(['stream', 'cache']))
-      .option('--resource <name>', 'only of this resource, such as orders or cache:kv')
+      .option('--resource <resource>', 'only of this resource, such as orders or cache:kv')
       .option('--leader <broker>', 'only if this broker leads')
       .option('--broker <broker>', 'only if this broker has a copy'),
     environment,
-    async ({ client, show }, options: ListOptions) => {
+    async ({ client }, options: ListOptions) => {
       const list = await listShards(client, filterOf(options));
-      show({ data: list, text: (wide) => table(COLUMNS, list.items, wide) });
+      return {
+        data: list,
+        names: list.items.map(({ shard }) => shard),
+        text: (wide) => table(COLUMNS, list.items, wide),
+      };
     },
   );
-  clusterCommand(
-    noun.command('show <shard>').description('show one assignment and the decision that last changed it'),
+  viewCommand(
+    noun
+      .command('show <shard>')
+      .description('show one assignment and the decision that last changed it')
+      .printsNames()
+      .example('shard show orders/3'),
     environment,
-    async ({ client, show }, _options, [shard = '']) => {
+    async ({ client }, _options, [shard = '']) => {
       const answer = await client.call('shard.show', { shard });
-      show({ data: answer, text: () => shownText(answer) });
+      return { data: answer, names: [answer.assignment.shard], text: () => shownText(answer) };
     },
   );
   clusterCommand(
     noun
       .command('explain <shard>')
-      .description('explain why a shard is where it is, and what the next pass would do'),
+      .description('explain why a shard is where it is, and what the next pass would do')
+      .example('shard explain cache:kv/0'),
     environment,
     async ({ client, show }, _options, [shard = '']) => {
       const answer = await client.call('shard.explain', { shard });
@@ -63,9 +78,17 @@ export function addShard(program: Command, environment: CliEnvironment): void {
     noun
       .command('abandon <shard>')
       .description('give up the log of a shard for good, if no in-sync copy will come back')
+      .destructive()
+      .example('shard abandon orders/3')
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
     environment,
-    async ({ client, done }, { expectedGeneration }: { expectedGeneration?: number }, [shard = '']) => {
+    async (
+      { client, confirm, done },
+      { expectedGeneration }: { expectedGeneration?: number },
+      [shard = ''],
+    ) => {
+      const { assignment } = await client.call('shard.show', { shard });
+      await confirm(`give up the records of ${assignment.shard} for ever`);
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);
     },
@@ -79,8 +102,7 @@ function filterOf({ kind, resource, leader, broker }: ListOptions): AdminParams<
   return { kind: resource.includes(':') ? named.kind : kind, resource: named.name, leader, broker };
 }
 
-interface ShardList {
-  readonly revision: number;
+interface ShardList extends AdminAnswer {
   readonly items: Assignment[];
 }
 
@@ -93,7 +115,7 @@ export async function listShards(client: AdminClient, filter: AdminParams<'shard
     items.push(...page.items);
     next = page.next;
   }
-  return { revision: first.revision, items };
+  return { revision: first.revision, term: first.term, leaderId: first.leaderId, items };
 }
 
 type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision'>;

@@ -1,20 +1,18 @@
-import type { Command } from 'commander';
-import { AdminWatch, type Notification } from '../client/index.ts';
+import { AdminWatch } from '../client/admin-watch.ts';
+import type { Notification } from '../client/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
-import { endpointsOf, endpointsOption } from './cluster-command.ts';
+import { addConnectionOptions, connectionOf } from './connection.ts';
+import type { CliCommand } from './command.ts';
 
-export function addWatch(program: Command, environment: CliEnvironment): void {
-  const command = program.command('watch').description('print changes as JSON lines until interrupted');
-  command
-    .addOption(endpointsOption())
+export function defineWatch(command: CliCommand, environment: CliEnvironment): void {
+  addConnectionOptions(command)
+    .example('watch', 'watch --from-revision 120')
     .option('--from-revision <n>', 'start after this revision (now)', parseCount)
     .action(async () => {
-      const { endpoints, fromRevision } = command.opts<{ endpoints?: string; fromRevision?: number }>();
+      const { fromRevision } = command.opts<{ fromRevision?: number }>();
       const watch = new AdminWatch({
-        net: environment.net,
-        clock: environment.clock,
-        endpoints: endpointsOf(endpoints, environment),
+        ...(await connectionOf(command, environment)),
         ...(fromRevision !== undefined && { fromRevision }),
         onNotification(notification) {
           for (const line of lines(notification)) environment.out(`${JSON.stringify(line)}\n`);

@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { buildProgram } from '../../src/cli/index.ts';
-import { leaves, runCli } from '../support/cli.ts';
+import { allCommands, runCli } from '../support/cli.ts';
 import { Cluster, rpc, until } from '../support/cluster.ts';
 import { clusterFile, skewed } from '../support/layouts.ts';
 
@@ -15,8 +14,12 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['broker drain nobody', 3, /nobody.*\(not_found\)/],
   ['broker undrain nobody', 3, /nobody.*\(not_found\)/],
   ['broker remove nobody', 3, /nobody.*\(not_found\)/],
-  ['broker remove b1', 4, /b1 still holds 2 shards \(stream:s\/0, stream:s\/1\): drain it.*\(refused\)/],
-  ['broker remove b1 --wait --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left after 50 ms/],
+  [
+    'broker remove b1 --yes',
+    4,
+    /b1 still holds 2 shards \(stream:s\/0, stream:s\/1\): drain it.*\(refused\)/,
+  ],
+  ['broker remove b1 --yes --wait --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left after 1 s/],
   ['broker drain b/1', 3, /b\/1.*\(invalid_argument\)/],
   [`broker drain ${LONG}`, 3, /\(invalid_argument\)/],
   ['broker drain b1 --wait-timeout soon', 2, /duration like 500ms/],
@@ -32,11 +35,11 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   [`resource create x --shards ${HUGE}`, 2, /whole number/],
   ['resource create x --shards 9007199254740991', 3, /shards.*\((limit_exceeded|invalid_argument)\)/],
   ['resource create x --shards 100001', 3, /shards.*\((limit_exceeded|invalid_argument)\)/],
-  ['resource create x --shards 1 --replication-factor 0', 3, /replicationFactor.*\(invalid_argument\)/],
+  ['resource create x --shards 1 --replication-factor 0', 3, /--replication-factor.*\(invalid_argument\)/],
   [
     'resource create x --shards 1 --replication-factor 17',
     3,
-    /replicationFactor.*\((limit_exceeded|invalid_argument)\)/,
+    /--replication-factor.*\((limit_exceeded|invalid_argument)\)/,
   ],
   ['resource create a/b/c/d --shards 1', 3, /a\/b\/c\/d.*1 to 3.*\(invalid_argument\)/],
   [`resource create ${LONG} --shards 1`, 3, /\(invalid_argument\)/],
@@ -49,13 +52,17 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
     /stream:s is at revision \d+, not 1.*\(conflict\)/,
   ],
   ['resource alter s', 3, /\(invalid_argument\)/],
-  ['resource alter s --replication-factor 99', 3, /replicationFactor.*\((limit_exceeded|invalid_argument)\)/],
+  [
+    'resource alter s --replication-factor 99',
+    3,
+    /--replication-factor.*\((limit_exceeded|invalid_argument)\)/,
+  ],
   ['shard show s', 3, /\(invalid_argument\)/],
   ['shard show s/99', 3, /s\/99.*\(not_found\)/],
   ['shard explain s/99', 3, /stream:s\/99 .*\(not_found\)/],
   ['shard explain none/0', 3, /stream:none\/0 .*\(not_found\)/],
   ['shard abandon s/99', 3, /s\/99.*\(not_found\)/],
-  ['shard abandon s/0', 4, /stream:s\/0: b1.* \(refused\)/],
+  ['shard abandon s/0 --yes', 4, /stream:s\/0: b1.* \(refused\)/],
   [`shard show s/${HUGE}`, 3, /\(invalid_argument\)/],
   ['move start s/0 --to nobody', 3, /nobody.*\(not_found\)/],
   ['move start s/99 --to b2', 3, /stream:s\/99 .*\(not_found\)/],
@@ -64,7 +71,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   [`move start s/0 --to b2 --expected-generation ${HUGE}`, 2, /whole number/],
   ['move start s/0', 2, /required option '--to <broker>' not specified/],
   ['move start s/0 --to b2 --role boss', 2, /Allowed choices are leader, follower/],
-  ['move start s/0 --to b2 --role follower', 3, /"from" is required for a follower.*\(invalid_argument\)/],
+  ['move start s/0 --to b2 --role follower', 3, /--from is required for a follower.*\(invalid_argument\)/],
   ['move cancel s/0', 4, /no move in flight, so there is nothing to cancel \(refused\)/],
   ['move cancel s/99', 3, /stream:s\/99 .*\(not_found\)/],
   ['placement policy nonsense=1', 3, /nonsense.*\(invalid_argument\)/],
@@ -86,7 +93,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['cluster status now', 2, /too many arguments/],
   ['cluster status --timeout 61s', 2, /at most 60s/],
   ['cluster status --endpoints localhost', 3, /endpoint "localhost" is not host:port.*\(invalid_argument\)/],
-  ['cluster status --endpoints http://127.0.0.1:7401', 3, /endpoint "http:.*" is not host:port/],
+  ['cluster status --endpoints ftp://127.0.0.1:7401', 3, /endpoint "ftp:.*" is not host:port/],
   ['cluster status --endpoints ,', 3, /no endpoints given.*\(invalid_argument\)/],
   ['cluster health --output text', 2, /Allowed choices are table, wide, json, yaml/],
   ['raft status n1', 2, /too many arguments/],
@@ -100,13 +107,13 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['member add n9', 3, /n9 does not run yet: start it with .*\(not_found\)/],
   ['member add n9 --address nowhere', 3, /address.*\(invalid_argument\)/],
   ['member promote n9', 3, /no member "n9"; the members are n1, n2, n3 \(not_found\)/],
-  ['member remove n9', 3, /no member "n9".*\(not_found\)/],
+  ['member remove n9 --yes', 3, /no member "n9".*\(not_found\)/],
   ['member replace n9', 3, /no member "n9".*\(not_found\)/],
   ['member update n9 --address 127.0.0.1:1', 3, /no member "n9".*\(not_found\)/],
   ['member update n1', 2, /required option '--address <host:port>' not specified/],
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
   ['broker list b1', 2, /too many arguments/],
-  ['broker undrain', 2, /missing required argument 'id'/],
+  ['broker undrain', 2, /missing required argument 'broker'/],
   ['broker append s/99 value', 3, /s\/99.*\(not_found\)/],
   ['broker append s/0', 2, /missing required argument 'value'/],
   [
@@ -136,7 +143,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   // Contradictory arguments.
   ['placement policy --expected-revision 3', 2, /--expected-revision is for a change/],
   ['move start s/0 --from b2 --to b2', 4, /stream:s\/0: b1 leads it, not b2 \(refused\)/],
-  ['broker remove b1 --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left after 50 ms/],
+  ['broker remove b1 --yes --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left after 1 s/],
   ['stream show cache:s', 3, /is a cache, but the command is for a stream \(invalid_argument\)/],
   ['resource create cache:x --kind stream --shards 1', 3, /is a cache, but the command is for a stream/],
   ['simulate --live -f file.json', 2, /cannot be used with/],
@@ -180,7 +187,7 @@ function spoiled(path: string, command: Command): string[][] {
   return [...lines, ...values.map((value) => [...words, ...given.map(() => value), ...complete])];
 }
 
-const COMMANDS = leaves(buildProgram());
+const COMMANDS = await allCommands();
 
 const FILES = {
   'broken.json': '{',

@@ -122,7 +122,7 @@ describe('a broker that is killed', () => {
     const { code, stderr } = await stage.cluster.cli('cluster', 'health');
     expect([code, stderr]).toEqual([10, expect.anything()]);
     await until('the abandonment', async () => {
-      const { code: exit } = await stage.cluster.cli('shard', 'abandon', shard);
+      const { code: exit } = await stage.cluster.cli('shard', 'abandon', shard, '--yes');
       return exit === 0;
     });
     await until('a new placement', async () => stage.watcher.rows.get(shard)?.leader === 'b2');

@@ -16,12 +16,12 @@ describe('the plan of a running cluster', () => {
   const json = async (...args: string[]): Promise<Record<string, unknown>> => {
     const { code, stdout, stderr } = await stage.cluster.cli(...args, '-o', 'json');
     expect(code, stderr).toBe(0);
-    return JSON.parse(stdout) as Record<string, unknown>;
+    return { ...(JSON.parse(stdout) as object), command: null, revision: null, term: null, leaderId: null };
   };
 
   /** Returns both plans without the envelope of a cluster's result. */
   async function bothPlans(): Promise<[unknown, unknown]> {
-    const { revision: _, term: __, leaderId: ___, ...live } = await json('placement', 'plan');
+    const live = await json('placement', 'plan');
     const path = join(stage.cluster.directory, 'export.json');
     writeFileSync(path, (await stage.cluster.cli('export')).stdout);
     return [live, await json('plan', '-f', path)];

@@ -70,7 +70,7 @@ it('hazard 9: a cluster grows from 1 to 5 nodes and shrinks to another one under
   const ended: Process[] = [];
   for (const node of [0, 1, 2, 3]) {
     const process = cluster.nodes[node];
-    await member(cluster, 4, 'remove', `n${node + 1}`);
+    await member(cluster, 4, 'remove', `n${node + 1}`, '--yes');
     if (process) ended.push(process);
   }
   for (const process of ended) {

@@ -22,12 +22,28 @@ function loadedBy(entry: string): Set<string> {
   return loaded;
 }
 
-test('a client command starts without loading the code of nodes and brokers', () => {
-  const loaded = loadedBy('src/main.ts');
-  expect(loaded).toContain('src/cli/import-export.ts');
-  expect(loaded).toContain('ws');
-  for (const heavy of ['zod', 'level', 'pino', 'prom-client', 'src/server.ts', 'src/wire/index.ts']) {
-    expect(loaded).not.toContain(heavy);
-  }
-  expect(loadedBy('src/serve.ts')).toContain('src/wire/index.ts');
+const packagesOf = (entry: string): string[] =>
+  [...loadedBy(entry)].filter((name) => !/^node:|\.ts$/.test(name));
+const roomsOf = (entry: string): string[] =>
+  [...loadedBy(entry)].filter((name) => /(?<!cli)\/index\.ts$/.test(name));
+
+const NOUN_FILES = [
+  ...readFileSync(join(ROOT, 'src/cli/nouns.ts'), 'utf8').matchAll(/import\('\.\/(.+?)'\)/g),
+].map(([, file]) => `src/cli/${file}`);
+
+test('the binary starts without loading any noun', () => {
+  expect(NOUN_FILES).toContain('src/cli/broker.ts');
+  expect(NOUN_FILES.filter((file) => loadedBy('src/main.ts').has(file))).toEqual([]);
+});
+
+// `plan` and `simulate` need the planner.
+test.each(['src/main.ts', ...new Set(NOUN_FILES)].filter((file) => file !== 'src/cli/offline.ts'))(
+  '%s loads no whole room, and no package but commander',
+  (file) =>
+    expect([...packagesOf(file), ...roomsOf(file)].filter((name) => name !== 'commander')).toEqual([]),
+);
+
+test('a node loads what a client command does not', () => {
+  expect(roomsOf('src/serve.ts')).toContain('src/wire/index.ts');
+  expect(packagesOf('src/serve.ts')).toContain('zod');
 });

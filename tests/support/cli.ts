@@ -1,6 +1,5 @@
-import type { Command } from 'commander';
 import { createSystemClock } from '../../src/platform/clock.ts';
-import { buildProgram, runProgram, type CliEnvironment } from '../../src/cli/index.ts';
+import { buildProgram, runProgram, type CliCommand, type CliEnvironment } from '../../src/cli/index.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import { createWebSocketNet } from '../../src/platform/net-ws.ts';
 
@@ -13,6 +12,8 @@ export interface CliRun {
 export interface CliOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly files?: Readonly<Record<string, string>>;
+  /** Replaces parts of the environment, for example to act like a terminal. */
+  readonly environment?: Partial<CliEnvironment>;
   /** Gets a function that acts like SIGINT. */
   readonly onStart?: (interrupt: () => void, seen: () => CliRun) => void;
 }
@@ -29,6 +30,9 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
     out: (text) => void (out += text),
     note: (text) => void (note += text),
     terminal: false,
+    size: () => ({ columns: 80, rows: 24 }),
+    status: null,
+    ask: null,
     async readText(path) {
       const text = options.files?.[path];
       if (text === undefined) throw new EvenkeelError('not_found', `no such file: ${path}`);
@@ -39,6 +43,7 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
       return () => void interrupts.delete(callback);
     },
     onOutputLost() {},
+    ...options.environment,
   };
   const interrupt = (): void => {
     for (const callback of interrupts) callback('SIGINT');
@@ -48,8 +53,11 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
   return { code, out, note };
 }
 
-/** Every command that does something, with its words: `broker drain`, `plan`. */
-export function leaves(command: Command, path: readonly string[] = []): [string, Command][] {
-  if (command.commands.length === 0) return [[path.join(' '), command]];
-  return command.commands.flatMap((child) => leaves(child, [...path, child.name()]));
+/** Every command but `serve` that does something, with its words: `broker drain`, `plan`. They cannot be run. */
+export async function allCommands(): Promise<[string, CliCommand][]> {
+  const nouns = buildProgram({} as CliEnvironment).commands.filter((noun) => noun.description() !== '');
+  await Promise.all(nouns.map((noun) => noun.load()));
+  const leaves = (command: CliCommand): CliCommand[] =>
+    command.commands.length === 0 ? [command] : command.commands.flatMap(leaves);
+  return nouns.flatMap(leaves).map((command) => [command.path, command]);
 }

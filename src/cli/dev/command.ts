@@ -1,15 +1,15 @@
-import { Option, type Command } from 'commander';
+import { Option } from 'commander';
 import { parseCount, parseDuration, parsePositive } from '../arguments.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { CliExit } from '../run.ts';
 import type { DevOptions } from './run.ts';
+import type { CliCommand } from '../command.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 
-export function addDev(program: Command, environment: CliEnvironment): void {
-  const command = program
-    .command('dev')
-    .description('run a cluster on this machine and watch it being balanced')
+export function defineDev(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .example('dev', 'dev --brokers 5 --data-dir demo')
     .option('--nodes <n>', 'number of control-plane nodes (3)', parseCount)
     .option('--brokers <n>', 'number of brokers (those in the cluster file, else 3)', parseCount)
     .option('--cluster <file>', 'cluster file to start with (a lopsided example)')

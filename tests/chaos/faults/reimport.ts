@@ -38,7 +38,7 @@ export const reimport: Fault = {
 async function importOver({ rig, fail }: Round, file: ClusterFile): Promise<void> {
   const path = join(rig.cluster.directory, 'import.json');
   await writeFile(path, JSON.stringify(file));
-  const { code, stderr } = await rig.cluster.cli('import', '-f', path, '--overwrite');
+  const { code, stderr } = await rig.cluster.cli('import', '-f', path, '--overwrite', '--yes');
   if (code !== 0) fail(`import ended with ${code}: ${stderr}`);
 }
 

@@ -38,14 +38,14 @@ export const CLI: readonly Fault[] = [
   },
   {
     what: 'a failed removal is not reported',
-    file: 'src/cli/broker.ts',
+    file: 'src/cli/broker-remove.ts',
     find: 'if (!isKept) throw error;',
     replace: 'void isKept;',
     tests: ['tests/src/cli/commands.test.ts'],
   },
   {
     what: 'a comma at the end of the endpoints is an error',
-    file: 'src/cli/cluster-command.ts',
+    file: 'src/cli/connection.ts',
     find: "\n    .filter((endpoint) => endpoint !== '')",
     replace: '',
     tests: ['tests/src/cli/commands.test.ts'],
@@ -53,8 +53,8 @@ export const CLI: readonly Fault[] = [
   {
     what: 'a wrong option exits with the code for errors',
     file: 'src/cli/run.ts',
-    find: 'error.exitCode === 0 ? 0 : USAGE',
-    replace: 'error.exitCode',
+    find: "new EvenkeelError('usage',",
+    replace: "new EvenkeelError('internal',",
     tests: ['tests/src/cli/commands.test.ts'],
   },
   {

@@ -13,12 +13,14 @@ describe('arguments of the CLI', () => {
     ['500ms', 500],
     ['10s', 10_000],
     ['1.5m', 90_000],
+    ['4m20s', 260_000],
+    ['7d', 604_800_000],
     ['2h', 7_200_000],
   ])('%s is %i ms', (text, ms) => {
     expect(parseDuration(text)).toBe(ms);
   });
 
-  it.each(['', '10', '0s', '0.4ms', '-1s', '1 s', '1d', '1e3s', '99999999999999h'])(
+  it.each(['', '10', '0s', '0.4ms', '-1s', '1 s', '1w', '1e3s', '99999999999999h'])(
     '"%s" is not a duration',
     (text) => {
       expect(() => parseDuration(text)).toThrow('It must be a duration like 500ms, 10s or 5m.');

@@ -75,13 +75,13 @@ describe('broker remove --down', () => {
       if (id !== 'pod-3')
         harness.ok({ type: 'setLifecycle', broker: id, incarnation, lifecycle: 'down', silentSinceMs: 0 });
     }
-    expect(await run('broker remove --down')).toEqual({
+    expect(await run('broker remove --down --yes')).toEqual({
       code: 0,
       out: '',
       note: 'kept b3: it still has 3 copies\nremoved pod-1, pod-2\n',
     });
     expect([...harness.state.brokers.keys()].sort()).toEqual(['b1', 'b2', 'b3', 'pod-3']);
-    expect((await run('broker remove --down')).note).toMatch(/removed no broker/);
+    expect((await run('broker remove --down --yes')).note).toMatch(/removed no broker/);
   });
 
   it('takes either a broker or --down', async () => {
@@ -318,7 +318,7 @@ describe('formats', () => {
     const { out } = await run('shard list --broker b2 -o json');
     const { revision, items, ...rest } = JSON.parse(out) as { revision: number; items: { shard: string }[] };
     expect(revision).toBe(2);
-    expect(rest).toEqual({});
+    expect(rest).toEqual({ command: 'shard list', term: 3, leaderId: 'n1' });
     expect(items.map(({ shard }) => shard)).toEqual(['cache:kv/0', 'stream:perf-quorum/0']);
     expect(items[1]).toEqual(assignment('stream:perf-quorum/0', ['b1', 'b2']));
   });
@@ -357,14 +357,14 @@ describe('writes', () => {
     });
     expect((await run('stream alter orders --zone-policy default')).code).toBe(0);
     expect(admin.node.state.resources.get('stream:orders')?.zonePolicy).toBeNull();
-    expect((await run('resource delete stream:orders')).note).toBe('deleted stream:orders\n');
+    expect((await run('resource delete stream:orders --yes')).note).toBe('deleted stream:orders\n');
   });
 
   it('the commands cache and stream set the kind', async () => {
     await run('cache create sessions --shards 2 --ephemeral');
     expect(admin.node.state.resources.get('cache:sessions')).toMatchObject({ durable: false, shards: 2 });
     expect((await run('cache delete stream:sessions')).code).toBe(3);
-    expect((await run('resource delete cache:sessions')).code).toBe(0);
+    expect((await run('resource delete cache:sessions --yes')).code).toBe(0);
   });
 
   it('writes carry a request of one session, so that each has one effect', async () => {
@@ -390,7 +390,7 @@ describe('writes', () => {
     expect((await run('broker drain b1')).note).toBe('draining b1\n');
     expect(admin.node.state.brokers.get('b1')).toMatchObject({ drain: true, lifecycle: 'draining' });
     expect((await run('broker undrain b1')).code).toBe(0);
-    const refused = await run('broker remove b1');
+    const refused = await run('broker remove b1 --yes');
     expect(refused.code).toBe(4);
     expect(refused.note).toContain('stream:perf-quorum/0');
   });
@@ -408,7 +408,7 @@ describe('writes', () => {
   }
 
   it('broker remove --wait removes a broker once it has no copies', async () => {
-    const { code, note } = await run('broker remove b2 --wait', {
+    const { code, note } = await run('broker remove b2 --wait --yes', {
       onStart: (_interrupt, seen) => deleteAllWhen(() => seen().note.includes('2 copies left')),
     });
     expect(code).toBe(0);
@@ -418,7 +418,7 @@ describe('writes', () => {
       'removed b2',
       '',
     ]);
-    const late = await run('broker remove b2 --wait');
+    const late = await run('broker remove b2 --wait --yes');
     expect(late.code).toBe(3);
   });
 
@@ -426,6 +426,7 @@ describe('writes', () => {
     admin.node.harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     admin.node.serve('placement.plan', async () => ({
       steps: [],
+      unplaceable: [],
       waiting: [
         { shard: 'cache:kv/0', reason: 'no_room', detail: '1 copy of room is missing' },
         { shard: 'stream:else/0', reason: 'other', detail: 'not of this broker' },
@@ -500,7 +501,7 @@ describe('writes', () => {
       'cancelled the move of cache:kv/0: b3 is dropped\n',
     );
     admin.node.serve('shard.abandon', async (params) => params);
-    expect((await run('shard abandon cache:kv/0 --expected-generation 1')).code).toBe(0);
+    expect((await run('shard abandon cache:kv/0 --expected-generation 1 --yes')).code).toBe(0);
   });
 
   it('raft transfer names the new leader, and succeeds if a retry finds it in place', async () => {
@@ -630,7 +631,7 @@ describe('exit codes', () => {
   it('help exits with 0 and prints to stdout, and a missing command exits with 2', async () => {
     const help = await runCli(['broker', '--help']);
     expect(help.code).toBe(0);
-    expect(help.out).toContain('drain [options] <id>');
+    expect(help.out).toContain('drain <broker>');
     expect((await runCli([])).code).toBe(2);
     expect((await runCli(['nonsense'])).code).toBe(2);
   });

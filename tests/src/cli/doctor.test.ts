@@ -92,6 +92,10 @@ describe('doctor', () => {
     const { code, out } = await doctor('-o', 'json');
     expect(code).toBe(70);
     expect(JSON.parse(out)).toEqual({
+      command: 'doctor',
+      revision: null,
+      term: null,
+      leaderId: null,
       kind: 'node',
       clusterId: 'test',
       id: 'n1',

@@ -44,7 +44,7 @@ describe('import and export', () => {
     });
     expect(Object.keys(file)).toEqual(['version', 'brokers', 'resources', 'assignments', 'policy']);
     expect(parse((await cli(['export', '-o', 'yaml'])).out)).toEqual(file);
-    const again = await cli(['import', '-f', '-', '--overwrite'], { '-': out });
+    const again = await cli(['import', '-f', '-', '--overwrite', '--yes'], { '-': out });
     expect(again.code).toBe(0);
   });
 
@@ -52,7 +52,7 @@ describe('import and export', () => {
     const [part] = importOf({ brokers: [importedBroker('b1'), importedBroker('b2')] }, { importId: '44' });
     admin.node.harness.ok(part);
     const listed = await cli(['import', '--list']);
-    expect(listed.out).toBe('IMPORT  PARTS  ROWS  EXPIRES IN\n44          1     2  60 min\n');
+    expect(listed.out).toBe('IMPORT  PARTS  ROWS  EXPIRES IN\n44          1     2  1 h 0 m\n');
     expect(JSON.parse((await cli(['import', '--list', '-o', 'json'])).out)).toMatchObject({
       items: [{ importId: '44', parts: 1, rows: 2, expiresInMs: 3_600_000 }],
     });
@@ -76,7 +76,7 @@ describe('import and export', () => {
     expect(refused.code).toBe(4);
     expect(refused.note).toContain('overwrite');
     expect(admin.node.state.brokers.has('b9')).toBe(true);
-    expect((await cli(['import', '-f', 'c.json', '--overwrite'], files)).code).toBe(0);
+    expect((await cli(['import', '-f', 'c.json', '--overwrite', '--yes'], files)).code).toBe(0);
     expect([...admin.node.state.brokers.keys()]).toEqual(['b1', 'b2']);
   });
 

@@ -53,7 +53,15 @@ describe('simulate', () => {
     const { code, out, note } = await cli(['simulate', '-f', 'c.json', '-o', 'json']);
     expect({ code, note }).toEqual({ code: 0, note: '' });
     const result = JSON.parse(out) as Simulation;
-    expect(Object.keys(result)).toEqual(['settled', 'passes', 'phases']);
+    expect(Object.keys(result)).toEqual([
+      'command',
+      'revision',
+      'term',
+      'leaderId',
+      'settled',
+      'passes',
+      'phases',
+    ]);
     const [phase] = result.phases;
     expect(Object.keys(phase ?? {})).toEqual([
       'event',

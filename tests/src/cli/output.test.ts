@@ -13,6 +13,6 @@ test('a cell cannot forge a row, steer the terminal or reverse text', () => {
 });
 
 test('the text around tables is escaped line by line', () => {
-  const view = { data: null, text: () => 'why: \u009b2J\nnext' };
+  const view = { data: {}, text: () => 'why: \u009b2J\nnext' };
   expect(render(view, 'table')).toBe('why: \\u009b2J\nnext\n');
 });

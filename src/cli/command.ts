@@ -1,0 +1,94 @@
+import { Command, Help, type Option } from 'commander';
+
+/** By verb: the name that other tools give it. */
+const ALIASES: Readonly<Record<string, string>> = { list: 'ls', show: 'describe' };
+
+/**
+ * A command of the CLI: a noun, a verb or the program. The placeholder of a value says how a shell completes it, as in
+ * `<broker>` or `<path>` (`candidates.ts`).
+ */
+export class CliCommand extends Command {
+  declare readonly commands: readonly CliCommand[];
+  /** Command lines without the leading `evenkeel`. */
+  readonly examples: string[] = [];
+  /** Whether the command takes `-o name`. */
+  hasNames = false;
+  #define: (() => Promise<void>) | null = null;
+
+  override createCommand(name = ''): CliCommand {
+    const command = new CliCommand(name);
+    const alias = ALIASES[name];
+    return alias === undefined ? command : command.alias(alias);
+  }
+
+  override createHelp(): Help {
+    return new CliHelp();
+  }
+
+  /** Adds command lines to the help, without the leading `evenkeel`. A test parses each of them. */
+  example(...lines: string[]): this {
+    this.examples.push(...lines);
+    return this;
+  }
+
+  /** Allows `-o name`. The command's view then gives `names`. */
+  printsNames(): this {
+    this.hasNames = true;
+    return this;
+  }
+
+  /** Adds `--yes`. The command calls `Session.confirm` before it destroys anything. */
+  destructive(): this {
+    return this.option('-y, --yes', 'do not ask; required without a terminal');
+  }
+
+  /** Defers the command's verbs, options and action until `load`. */
+  lazily(define: () => Promise<void>): this {
+    this.#define = define;
+    return this;
+  }
+
+  async load(): Promise<void> {
+    const define = this.#define;
+    this.#define = null;
+    await define?.();
+  }
+
+  /** Returns the subcommand with this name or alias. */
+  child(word: string | undefined): CliCommand | undefined {
+    return this.commands.find((each) => [each.name(), ...each.aliases()].some((name) => name === word));
+  }
+
+  /** The words that name the command, such as `broker drain`; empty for the program. */
+  get path(): string {
+    return this.parent instanceof CliCommand ? `${this.parent.path} ${this.name()}`.trim() : '';
+  }
+}
+
+/** Shows required options in the usage line, and examples at the end. */
+class CliHelp extends Help {
+  override commandUsage(command: Command): string {
+    const required = command.options.filter(({ mandatory }) => mandatory);
+    return [super.commandUsage(command), ...required.map(({ flags }) => flags.replace(/^-\w, /, ''))].join(
+      ' ',
+    );
+  }
+
+  override subcommandTerm(command: Command): string {
+    return super.subcommandTerm(command).replace(' [options]', '');
+  }
+
+  override optionDescription(option: Option): string {
+    return `${option.mandatory ? 'required: ' : ''}${super.optionDescription(option)}`;
+  }
+
+  override formatHelp(command: CliCommand, helper: Help): string {
+    const lines = examplesOf(command).map((line) => `  evenkeel ${line}\n`);
+    return `${super.formatHelp(command, helper)}\nExamples:\n${lines.join('')}`;
+  }
+}
+
+/** A noun without examples of its own shows the first one of each verb. */
+function examplesOf({ examples, commands }: CliCommand): string[] {
+  return examples.length > 0 ? examples : commands.flatMap((verb) => examplesOf(verb).slice(0, 1));
+}

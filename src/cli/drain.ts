@@ -1,0 +1,40 @@
+import type { AdminClient } from '../client/index.ts';
+import { clusterCommand, type Session } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
+import { counted } from './output.ts';
+import { listShards } from './shard.ts';
+import { waitUntil, withWait, type WaitOptions } from './wait.ts';
+import { waitingReasons } from './waiting-reasons.ts';
+
+/** Adds `broker drain`. */
+export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
+  const command = withWait(noun.command('drain <broker>'), 'it has no copies')
+    .description('move everything off a broker and give it nothing new')
+    .printsNames()
+    .example('broker drain b2 --wait', 'broker drain b2 --wait-timeout 10m');
+  clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
+    session.done(`draining ${id}`, await session.client.call('broker.drain', { id }), [id]);
+    if (wait === true) await waitUntilEmpty(session, id, 'the drain continues');
+  });
+}
+
+/** @param afterwards - what an error says about the broker if the wait ends before it is empty. */
+export function waitUntilEmpty(session: Session, id: string, afterwards: string): Promise<void> {
+  const { client } = session;
+  return waitUntil(session, {
+    async check() {
+      const { leaders, copies } = (await client.call('broker.show', { id })).broker;
+      const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
+      return { done: copies === 0, text, left: leaders + copies };
+    },
+    reasons: () => drainReasons(client, id),
+    afterwards,
+  });
+}
+
+/** Returns why the planner cannot move the broker's shards. */
+async function drainReasons(client: AdminClient, id: string): Promise<string[]> {
+  const onBroker = new Set((await listShards(client, { broker: id })).items.map(({ shard }) => shard));
+  return waitingReasons(client, (shard) => onBroker.has(shard));
+}

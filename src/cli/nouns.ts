@@ -1,0 +1,106 @@
+import type { CliCommand } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
+
+/** A first word of the command line. Only the noun that runs is loaded, so that a short command starts fast. */
+export interface Noun {
+  readonly name: string;
+  /** Its line in the help. A noun without one is hidden. */
+  readonly summary?: string;
+  /** Resolves with the function that gives the noun its verbs, or its options and action. */
+  load(): Promise<(noun: CliCommand, environment: CliEnvironment) => void>;
+}
+
+/** Every noun but `serve`, which the binary adds. */
+export const NOUNS: readonly Noun[] = [
+  {
+    name: 'cluster',
+    summary: 'show the state of the whole cluster',
+    load: async () => (await import('./cluster.ts')).defineCluster,
+  },
+  {
+    name: 'raft',
+    summary: 'show and manage the Raft group',
+    load: async () => (await import('./raft.ts')).defineRaft,
+  },
+  {
+    name: 'member',
+    summary: 'show and change the members of the Raft group',
+    load: async () => (await import('./member.ts')).defineMember,
+  },
+  {
+    name: 'broker',
+    summary: 'list, drain, remove and run brokers',
+    load: async () => (await import('./broker.ts')).defineBroker,
+  },
+  {
+    name: 'resource',
+    summary: 'manage streams and caches',
+    load: async () => (await import('./resource.ts')).defineResource,
+  },
+  {
+    name: 'stream',
+    summary: 'manage streams',
+    load: async () => (await import('./resource.ts')).defineResource,
+  },
+  {
+    name: 'cache',
+    summary: 'manage caches',
+    load: async () => (await import('./resource.ts')).defineResource,
+  },
+  {
+    name: 'shard',
+    summary: 'show where shards are, and why',
+    load: async () => (await import('./shard.ts')).defineShard,
+  },
+  {
+    name: 'move',
+    summary: 'list, start and cancel moves of shards',
+    load: async () => (await import('./move.ts')).defineMove,
+  },
+  {
+    name: 'placement',
+    summary: 'show balance and plans, pause, and set the policy',
+    load: async () => (await import('./placement.ts')).definePlacement,
+  },
+  {
+    name: 'watch',
+    summary: 'print changes as JSON lines until interrupted',
+    load: async () => (await import('./watch.ts')).defineWatch,
+  },
+  {
+    name: 'export',
+    summary: 'print the cluster as a cluster file',
+    load: async () => (await import('./import-export.ts')).defineExport,
+  },
+  {
+    name: 'import',
+    summary: 'import a cluster file into an empty cluster',
+    load: async () => (await import('./import-export.ts')).defineImport,
+  },
+  {
+    name: 'plan',
+    summary: 'show what the planner would do with a cluster file, and why',
+    load: async () => (await import('./offline.ts')).definePlan,
+  },
+  {
+    name: 'simulate',
+    summary: 'run passes over a cluster file until there is nothing left to do',
+    load: async () => (await import('./offline.ts')).defineSimulate,
+  },
+  {
+    name: 'doctor',
+    summary: 'check the data directory of a stopped node or broker, without changing it',
+    load: async () => (await import('./doctor.ts')).defineDoctor,
+  },
+  {
+    name: 'dev',
+    summary: 'run a cluster on this machine and watch it being balanced',
+    load: async () => (await import('./dev/command.ts')).defineDev,
+  },
+  {
+    name: 'completion',
+    summary: 'print a script that completes commands, options and names',
+    load: async () => (await import('./completion.ts')).defineCompletion,
+  },
+  { name: '__complete', load: async () => (await import('./candidates.ts')).defineCandidates },
+];

@@ -1,0 +1,25 @@
+import { PAUSED } from '../../placement/model/policy.ts';
+import type { AdminClient } from '../client/index.ts';
+import { counted } from './output.ts';
+
+/** Returns why the planner does not move or place some shards: a line for each reason. */
+export async function waitingReasons(
+  client: AdminClient,
+  concerns: (shard: string) => boolean,
+): Promise<string[]> {
+  const { waiting, unplaceable, paused } = await client.call('placement.plan');
+  const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
+  const counts = new Map<string, number>();
+  for (const { reason, detail } of rows) {
+    const line = `${reason}: ${detail}`;
+    counts.set(line, (counts.get(line) ?? 0) + 1);
+  }
+  const lines = [
+    ...(paused ? [PAUSED] : []),
+    ...[...counts].map(([line, count]) => `${count} waiting, ${line}`),
+  ];
+  const withoutCapacity = rows.filter(({ reason }) => reason === 'no_room').length;
+  if (withoutCapacity === 0) return lines;
+  const copies = counted(withoutCapacity, 'copy', 'copies');
+  return [...lines, `other brokers lack capacity for ${copies}: add brokers or raise maxShards`];
+}
