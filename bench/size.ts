@@ -50,9 +50,11 @@ async function phase(name: string, run: () => Promise<unknown>): Promise<void> {
   const nodes = await Promise.all(
     NODES.map(async (node) => {
       const figures = await metricsOf(cluster, node);
-      const delay = (quantile: string): string =>
-        ((figures.get(`evenkeel_event_loop_delay_seconds{quantile="${quantile}"}`) ?? 0) * 1_000).toFixed(0);
-      const text = `${delay('0.999')}, ${delay('1')}, ${residentMib(cluster, node)}`;
+      const delay = (percentile: string): string =>
+        ((figures.get(`evenkeel_event_loop_delay_seconds{percentile="${percentile}"}`) ?? 0) * 1_000).toFixed(
+          0,
+        );
+      const text = `${delay('99.9')}, ${delay('100')}, ${residentMib(cluster, node)}`;
       return { leads: leaderId === `n${node + 1}`, text };
     }),
   );

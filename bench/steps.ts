@@ -9,7 +9,7 @@ import type * as placementModule from '../placement/index.ts';
 import { brokerSettings, defaultsOf, type Assignment, type Resource } from '../placement/index.ts';
 import type * as watchModule from '../src/wire/broker/watch.ts';
 import type { Command } from '../src/command/index.ts';
-import type { ControlNode } from '../src/node/index.ts';
+import { Activity, type ControlNode } from '../src/node/index.ts';
 import type * as feederModule from '../src/control/planner/state-feeder.ts';
 import type * as figuresModule from '../src/metrics/index.ts';
 import type * as jsonModule from '../src/platform/json-in-slices.ts';
@@ -171,7 +171,11 @@ async function answering(member: Member, name: string, params: object): Promise<
 function watching(log: Log, command: Command): Begin {
   return () => {
     const member = new Member(log);
-    const node = { state: member.machine.view, feed: member.ring } as unknown as ControlNode;
+    const node = {
+      state: member.machine.view,
+      feed: member.ring,
+      activity: new Activity(),
+    } as unknown as ControlNode;
     const gate = new SnapshotGate();
     const host = {
       ...{ gate, node, clock: shared, unreadBytes: () => 0, tooSlow: () => undefined },

@@ -21,6 +21,7 @@ import {
   serveSnapshot,
   serveToPeers,
   serveTransfer,
+  timeApply,
   type Surfaces,
 } from './node/index.ts';
 import type { ServeConfig } from './config.ts';
@@ -142,6 +143,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     logger,
   });
 
+  timeApply(machine, node.activity, clock);
   serveTransfer(node, { raft, clock });
   serveSnapshot(node, raft);
   const membership = {
@@ -168,6 +170,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     disk: () => diskWatch.status,
     usedBytes: () => disk.usedBytes(dataDir),
     log: () => raft.status(),
+    sessions: () => machine.sessionCount,
     onSync: (listener) => syncs.onSync(listener),
   };
 
@@ -206,7 +209,14 @@ function startSurfaces(
   stoppers.add(() => control.stop());
   const brokers = createBrokerSurface({ node, clock: shared });
   stoppers.add(() => brokers.drain());
-  const metrics = createMetrics({ node, control, storage, clock: shared, ofProcess: processMetrics });
+  const metrics = createMetrics({
+    node,
+    control,
+    storage,
+    brokers,
+    clock: shared,
+    ofProcess: processMetrics,
+  });
   const admin = createAdminSurface({
     node,
     clock: shared,

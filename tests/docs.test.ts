@@ -13,7 +13,6 @@ import {
 import { parseClusterFile } from '../src/cluster-file/index.ts';
 import { layers } from '../scripts/import-rules.ts';
 import { FAULTS } from '../src/sim/index.ts';
-import { RPC_METHODS } from '../src/wire/index.ts';
 import { allCommands } from './support/cli.ts';
 import { NODE_FLAGS } from './support/cluster.ts';
 import { tableOf } from './support/field-docs.ts';
@@ -21,28 +20,6 @@ import { tableOf } from './support/field-docs.ts';
 const ROOT = join(import.meta.dirname, '..');
 const root = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
 const doc = (name: string): string => root(join('docs', name));
-
-describe('docs/api.md', () => {
-  const COMMON = ['deadlineMs', 'consistency', 'requestId'];
-
-  it.each(RPC_METHODS.map((method) => [method.name, method] as const))('has %s as it is', (name, method) => {
-    const { kind, http, summary, params } = method;
-    const route = http === null ? 'WebSocket only' : `\`${http.verb} /v1${http.path}\``;
-    const setsPolicy = 'paused' in params.shape;
-    const own = Object.keys(params.shape).filter((key) => !COMMON.includes(key));
-    const names = own.filter((key) => !setsPolicy || !(key in policyFields)).map((key) => `\`${key}\``);
-    if (setsPolicy) names.unshift('the keys of [the policy](cluster-file.md)');
-    const listed = names.length === 0 ? '-' : names.join(', ');
-    expect(doc('api.md').split('\n')).toContain(
-      `| \`${name}\` | ${kind} | ${route} | ${listed} | ${summary} |`,
-    );
-  });
-
-  it('has no method that does not exist', () => {
-    const rows = doc('api.md').match(/^\| `[a-zA-Z.]+` \| (read|write) \|/gm) ?? [];
-    expect(rows).toHaveLength(RPC_METHODS.length);
-  });
-});
 
 describe('the flags that a node is started with', () => {
   const flags = NODE_FLAGS.join(' ');

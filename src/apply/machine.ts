@@ -74,6 +74,11 @@ export class Machine implements StateMachine {
     return results;
   }
 
+  /** How many client sessions the state has. */
+  get sessionCount(): number {
+    return this.#state.sessions.rows.size;
+  }
+
   get isPartWay(): boolean {
     return this.#state.isFrozen;
   }

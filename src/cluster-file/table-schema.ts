@@ -25,7 +25,8 @@ export function rowSchema<T extends FieldTable>(
   values: ValueSchemas,
 ): z.ZodObject<SchemasOf<T>, z.core.$strict> {
   const fields = Object.entries(table).map(([key, field]) => {
-    const schema = fieldSchema(field, values);
+    const plain = fieldSchema(field, values);
+    const schema = field.meaning === undefined ? plain : plain.describe(field.meaning);
     return [key, field.optional === true ? schema.exactOptional() : schema];
   });
   return z.strictObject(Object.fromEntries(fields) as SchemasOf<T>);

@@ -1,11 +1,18 @@
-import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
-import { collectDefaultMetrics, Registry } from 'prom-client';
-import { gauge } from './gauge.ts';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { MS_PER_SECOND, type Described } from './metric.ts';
 
 const LOOP_RESOLUTION_MS = 10;
-const LOOP_QUANTILES = ['0.5', '0.99', '0.999'];
-const NS_PER_SECOND = 1e9;
-const MS_PER_SECOND = 1_000;
+const NS_PER_MS = 1e6;
+/** Defaults of prom-client: gauges named like counters, and a copy of `LOOP_DELAY` that can be NaN. */
+const LEFT_OUT = /^nodejs_(active_\w+_total|eventloop_lag_\w+)$/;
+
+export const LOOP_DELAY = {
+  name: 'event_loop_delay_seconds',
+  type: 'gauge',
+  help: 'Delay of timers in the event loop since the last scrape',
+  labels: { percentile: ['50', '99', '99.9', '100'] },
+} as const satisfies Described;
 
 /** The metrics of the process a node runs in: memory, garbage collection and event loop delay. */
 export interface ProcessMetrics {
@@ -20,28 +27,27 @@ export function createProcessMetrics(node: string): ProcessMetrics {
   const registry = new Registry();
   registry.setDefaultLabels({ node });
   collectDefaultMetrics({ register: registry });
+  for (const { name } of registry.getMetricsAsArray()) {
+    if (LEFT_OUT.test(name)) registry.removeSingleMetric(name);
+  }
   const loop = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
   loop.enable();
-  addLoop(registry, loop);
-  return { exposition: () => registry.metrics() };
-}
-
-function addLoop(registry: Registry, loop: IntervalHistogram): void {
-  const described = {
-    name: 'event_loop_delay_seconds',
-    help: 'Delay of timers in the event loop since the last scrape',
-    labelNames: ['quantile'],
-  };
-  gauge(registry, described, () => {
-    const rows = LOOP_QUANTILES.map(
-      (quantile) => [{ quantile }, loop.percentile(Number(quantile) * 100)] as const,
-    );
-    const all = [...rows, [{ quantile: '1' }, loop.max] as const];
-    loop.reset();
-    // The histogram measures the time between two runs of a timer, including the timer's own period.
-    return all.map(([labels, ns]) => [
-      labels,
-      Math.max(0, ns / NS_PER_SECOND - LOOP_RESOLUTION_MS / MS_PER_SECOND),
-    ]);
+  const { name, help, labels } = LOOP_DELAY;
+  const delay = new Gauge({
+    name: `evenkeel_${name}`,
+    help,
+    labelNames: Object.keys(labels),
+    registers: [registry],
   });
+  return {
+    exposition: () => {
+      for (const percentile of labels.percentile) {
+        // The histogram measures the time between two runs of a timer, including the timer's own period.
+        const lateMs = loop.percentile(Number(percentile)) / NS_PER_MS - LOOP_RESOLUTION_MS;
+        delay.set({ percentile }, Math.max(0, lateMs) / MS_PER_SECOND);
+      }
+      loop.reset();
+      return registry.metrics();
+    },
+  };
 }

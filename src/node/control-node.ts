@@ -1,6 +1,7 @@
 import type { Command, Proposed, ProposeOptions } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { ChangeFeed } from '../watch/index.ts';
+import type { Activity } from './activity.ts';
 import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } from './services.ts';
 
 /** The view of a node that broker sessions, admin RPC, HTTP and `control` work with. `server.ts` builds it. */
@@ -10,6 +11,7 @@ export interface ControlNode {
   /** This node's applied state. It may be behind the leader's. */
   readonly state: StateView;
   readonly feed: ChangeFeed;
+  readonly activity: Activity;
   leadership(): Leadership;
   /**
    * Calls `listener` with each change of `leadership()`.

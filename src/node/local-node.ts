@@ -7,6 +7,7 @@ import {
   type Proposed,
   type ProposeOptions,
 } from '../command/index.ts';
+import { Activity, reported } from './activity.ts';
 import { ClusterTime } from './cluster-time.ts';
 import { DiskGuard } from './disk-guard.ts';
 import type { ControlNode, Leadership, RaftStatusView } from './control-node.ts';
@@ -37,6 +38,7 @@ export class LocalNode implements ControlNode {
   readonly state: StateView;
   readonly feed: ChangeFeed;
   readonly clock: Clock;
+  readonly activity = new Activity();
   readonly #options: LocalNodeOptions;
   readonly #proposer: Proposer;
   readonly #services: Partial<Services> = {};
@@ -62,7 +64,12 @@ export class LocalNode implements ControlNode {
       onLeadership: (listener) => this.onLeadership(listener),
       clusterTimeMs: () => this.clusterTimeMs(),
       refusal: () => this.#disks.refusal(),
-      proposeHere: (data, deadlineMs) => raft.propose(data, clock.now() + deadlineMs),
+      proposeHere: (data, deadlineMs) => {
+        const beganAtMs = clock.now();
+        return reported(raft.propose(data, beganAtMs + deadlineMs), (ending) => {
+          if (ending === 'ok') this.activity.emit('committed', clock.now() - beganAtMs);
+        });
+      },
       forward: (leaderId, data, deadlineMs) => peers.call(leaderId, PROPOSE_METHOD, data, deadlineMs),
     });
     peers.serve(PROPOSE_METHOD, (data, { deadlineMs }) => this.#proposer.accept(data, deadlineMs));
@@ -79,7 +86,9 @@ export class LocalNode implements ControlNode {
   }
 
   propose(command: Command, options: ProposeOptions): Promise<Proposed> {
-    return this.#proposer.propose(command, options);
+    return reported(this.#proposer.propose(command, options), (ending) =>
+      this.activity.emit('proposed', ending),
+    );
   }
 
   async readBarrier(deadlineMs: number): Promise<void> {

@@ -1,4 +1,6 @@
 export { durationText } from './duration.ts';
 export { countLevels, countSpreads } from './levels.ts';
+export { countLoads, type Load } from './loads.ts';
+export { MOVE_RESULTS, moveResult, type MoveResult } from './move-result.ts';
 export { inSlices, inTurns, perRevisionInSlices } from './per-revision.ts';
 export { countReplication, sumReplication, type ReplicationRow } from './replication.ts';

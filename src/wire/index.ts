@@ -3,6 +3,7 @@ export type { NodeHealth } from './http/health.ts';
 export { PeerTransport, type PeerService, type PeerTransportOptions } from './peer/transport.ts';
 export type { PeerIdentity } from './peer/codec.ts';
 export { RPC_METHODS, findMethod, type AdminMethods } from './rpc/registry.ts';
+export { CALL_ERRORS } from './rpc/call-errors.ts';
 export type { RpcMethod } from './rpc/method.ts';
 export { createBrokerSurface, type BrokerSurface } from './broker/route.ts';
 export type { MemberRow } from './rpc/methods/cluster.ts';

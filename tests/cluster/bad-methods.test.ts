@@ -29,7 +29,7 @@ const shape = z.object({
 
 /** The parameters of a method with their JSON types, and whether `null` has a meaning. */
 const properties = (method: RpcMethod): { param: string; type: string; nullable: boolean }[] => {
-  const schema = shape.parse(z.toJSONSchema(method.params, { io: 'input', unrepresentable: 'any' }));
+  const schema = shape.parse(z.toJSONSchema(method.params, { io: 'input', metadata: z.registry() }));
   return Object.entries(schema.properties).map(([param, { type, anyOf = [] }]) => {
     const types = [type, ...anyOf.map((each) => each.type)].filter((each) => each !== undefined);
     return { param, type: types.find((each) => each !== 'null') ?? '', nullable: types.includes('null') };

@@ -29,12 +29,12 @@ describe('/metrics of a real quorum', () => {
     return figures;
   }
 
-  /** Waits until every node shows these values; `undefined` means that the metric is absent. */
-  async function everywhere(figures: Readonly<Record<string, number | undefined>>): Promise<void> {
+  /** Waits until every node shows these values. */
+  async function everywhere(figures: Figures): Promise<void> {
     for (const node of [0, 1, 2]) await shown(node, figures);
   }
 
-  async function shown(node: number, figures: Readonly<Record<string, number | undefined>>): Promise<void> {
+  async function shown(node: number, figures: Figures): Promise<void> {
     await until(JSON.stringify(figures), async () => {
       const now = await scrape(node);
       const wrong = Object.entries(figures).filter(
@@ -45,6 +45,11 @@ describe('/metrics of a real quorum', () => {
         `n${node + 1}: ${wrong.map(([name]) => `${name} is ${now[`placement_${name}`]}`).join(', ')}`,
       );
     });
+  }
+
+  async function sum(name: string): Promise<number> {
+    const nodes = await Promise.all([0, 1, 2].map(scrape));
+    return nodes.reduce((all, figures) => all + (figures[name] ?? 0), 0);
   }
 
   const leader = (): Promise<number> => stage.cluster.leader();
@@ -61,25 +66,51 @@ describe('/metrics of a real quorum', () => {
     await stage.set(clusterFile(three, [skew, level], { paused: true }), { flags: FLAGS });
     await everywhere({
       ...{ paused: 1, max_leader_spread_per_resource: 4, resources_out_of_level: 1 },
-      ...{ leader_spread_total: 4, copy_spread_total: 6, leaderless: 0, under_replicated: 0 },
+      ...{ leader_spread: 4, copy_spread: 6, leaderless: 0, under_replicated: 0 },
     });
     await shown(await leader(), { minimum_leader_moves: 2 });
     await rpc(stage.cluster.address(0), 'placement.resume');
     await stage.level();
     await everywhere({
       ...{ paused: 0, max_leader_spread_per_resource: 0, resources_out_of_level: 0 },
-      ...{ leader_spread_total: 0, copy_spread_total: 0, leaderless: 0, under_replicated: 0 },
+      ...{ leader_spread: 0, copy_spread: 0, leaderless: 0, under_replicated: 0 },
     });
     const node = await leader();
-    await shown(node, { minimum_leader_moves: 0, 'steps_total{step="cutOver",reason="balance"}': 2 });
+    await shown(node, {
+      minimum_known: 1,
+      minimum_leader_moves: 0,
+      'steps_total{step="cutOver",reason="balance"}': 2,
+    });
     const figures = await scrape(node);
     expect(figures['placement_passes_total']).toBeGreaterThan(0);
     expect(figures['placement_failed_passes_total']).toBe(0);
     expect(figures['placement_last_pass_seconds']).toBeGreaterThan(0);
+    expect(figures['placement_moves_total{reason="balance",result="finished"}']).toBe(2);
+    expect(figures['placement_move_seconds_count{role="leader",result="finished"}']).toBe(2);
+    expect(figures['broker_leaders{broker="b3"}']).toBe(3);
+    expect(figures['broker_copies{broker="b3"}']).toBe(7);
+    const peer = `{peer="n${((node + 1) % 3) + 1}"}`;
+    const busy = [
+      'leader_changes_total',
+      'proposals_total{result="ok"}',
+      'commit_seconds_sum',
+      'apply_seconds_sum',
+    ];
+    for (const name of busy) expect(figures[`raft_${name}`], name).toBeGreaterThan(0);
+    expect(figures['state_sessions']).toBeGreaterThan(0);
+    await until('a peer without lag', async () => {
+      const now = await scrape(node);
+      return (
+        now[`raft_peer_lag_entries${peer}`] === 0 && (now[`raft_peer_round_trip_seconds${peer}`] ?? 0) > 0
+      );
+    });
+    await until('a heartbeat', async () => (await sum('broker_heartbeats_total{result="ok"}')) > 0);
+    expect(await sum('broker_connections')).toBeGreaterThanOrEqual(3);
+    expect(await sum('watches{surface="broker"}')).toBeGreaterThanOrEqual(3);
     // The delay is measured from one scrape to the next.
     await until(
       'a delay',
-      async () => ((await scrape(node))['event_loop_delay_seconds{quantile="0.999"}'] ?? 0) > 0,
+      async () => ((await scrape(node))['event_loop_delay_seconds{percentile="99.9"}'] ?? 0) > 0,
     );
   });
 
@@ -98,7 +129,7 @@ describe('/metrics of a real quorum', () => {
       'steps_total{step="join",reason="drain"}': 2,
     });
     stage.release();
-    await everywhere({ [joining]: undefined });
+    await everywhere({ [joining]: 0 });
     await shown(await leader(), {
       'steps_total{step="seat",reason="drain"}': 2,
       'waiting{reason="no_room"}': 2,
@@ -110,21 +141,22 @@ describe('/metrics of a real quorum', () => {
     const { to } = await rpc<{ to: string }>(stage.cluster.address(0), 'raft.transfer');
     const next = Number(to.slice(1)) - 1;
     // While a cap is in the way, the minimum number of moves cannot be proven.
-    await shown(next, { 'waiting{reason="no_room"}': 2, minimum_leader_moves: Number.NaN });
-    await shown(old, { 'waiting{reason="no_room"}': undefined });
+    await shown(next, { 'waiting{reason="no_room"}': 2, minimum_known: 0 });
+    await shown(old, { 'waiting{reason="no_room"}': 0 });
 
     await rpc(stage.cluster.address(0), 'broker.undrain', { id: 'b2' });
     await stage.level();
-    await shown(next, { minimum_leader_moves: 0 });
-    await shown(old, { minimum_leader_moves: Number.NaN });
+    await shown(next, { minimum_known: 1, minimum_leader_moves: 0 });
+    await shown(old, { minimum_known: 0 });
     const led = rows().filter((row) => row.leader === 'b3').length;
     const held = rows().filter(({ replicas }) => replicas.includes('b3')).length;
     expect(led).toBe(2);
     stage.kill('b3');
     await everywhere({ under_replicated: held, leaderless: 0 });
+    expect((await scrape(next))['broker_up{broker="b3"}']).toBe(0);
     await shown(next, {
       'steps_total{step="promote",reason="failover"}': led,
-      'unplaceable{reason="only_copy_unavailable"}': undefined,
+      'unplaceable{reason="only_copy_unavailable"}': 0,
     });
 
     const last = rows().filter(({ inSync }) => inSync.length === 1 && inSync[0] === 'b1').length;

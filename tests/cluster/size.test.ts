@@ -45,7 +45,7 @@ describe('a quorum with many shards', () => {
     const figures = await metricsOf(cluster, leader);
     expect(figures.get('evenkeel_state_assignments')).toBe(SHARDS);
     expect(figures.get('evenkeel_placement_max_leader_spread_per_resource')).toBe(1);
-    expect(figures.get('evenkeel_placement_leader_spread_total')).toBeLessThanOrEqual(1);
+    expect(figures.get('evenkeel_placement_leader_spread')).toBeLessThanOrEqual(1);
     expect(figures.get('evenkeel_placement_minimum_leader_moves')).toBe(0);
 
     const follower = (leader + 1) % 3;

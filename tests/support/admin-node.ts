@@ -1,5 +1,11 @@
 import type { Clock } from '../../raft/index.ts';
-import type { ControlNode, DiskStatus, Leadership, RaftStatusView } from '../../src/node/index.ts';
+import {
+  Activity,
+  type ControlNode,
+  type DiskStatus,
+  type Leadership,
+  type RaftStatusView,
+} from '../../src/node/index.ts';
 import { createSystemClock } from '../../src/platform/clock.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import type { Command, Proposed, ProposeOptions } from '../../src/command/index.ts';
@@ -24,6 +30,7 @@ export class HarnessNode implements ControlNode {
   readonly clusterId = 'test';
   readonly harness: Harness;
   readonly feed;
+  readonly activity = new Activity();
   readonly proposed: { command: Command; options: ProposeOptions }[] = [];
   readonly services = new Map<string, Service>();
   members: RaftStatusView['members'] = [
@@ -156,13 +163,23 @@ export class AdminNode {
     const storage: StorageFigures = {
       disk: () => this.disk,
       usedBytes: async () => 5_000,
-      log: () => ({ firstIndex: 11, lastIndex: 20, logBytes: 700, snapshotIndex: 15, snapshotBytes: 900 }),
+      log: () => ({
+        firstIndex: 11,
+        lastIndex: 20,
+        logBytes: 700,
+        snapshotIndex: 15,
+        snapshotBytes: 900,
+        progress: {},
+        pendingProposals: 0,
+      }),
+      sessions: () => 0,
       onSync: (listener) => listener(2),
     };
     const metrics = createMetrics({
       node: this.node,
       control,
       storage,
+      brokers: { connections: 0 },
       clock: this.clock,
       ofProcess: PROCESS,
     });

@@ -8,7 +8,13 @@ import {
   type Proposed,
   type ProposeOptions,
 } from '../../src/command/index.ts';
-import { ClusterTime, type ControlNode, type Leadership, type RaftStatusView } from '../../src/node/index.ts';
+import {
+  Activity,
+  ClusterTime,
+  type ControlNode,
+  type Leadership,
+  type RaftStatusView,
+} from '../../src/node/index.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import { errorOf } from '../../src/state/index.ts';
 import { ChangeRing, type RingLimits } from '../../src/watch/index.ts';
@@ -116,6 +122,7 @@ export class LocalQuorum {
 
 /** One node of the quorum. */
 export class LocalMember implements ControlNode {
+  readonly activity = new Activity();
   readonly nodeId: string;
   readonly clusterId: string;
   readonly clock: Clock;

@@ -6,7 +6,14 @@ import {
   type BrokerCodec,
   type BrokerErrorBody,
 } from '../../protocol/index.ts';
-import type { AnswerOf, BrokerServices, ControlNode, ParamsOf, SessionParams } from '../../node/index.ts';
+import {
+  reported,
+  type AnswerOf,
+  type BrokerServices,
+  type ControlNode,
+  type ParamsOf,
+  type SessionParams,
+} from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection } from '../../platform/net.ts';
 import type { BrokerRow } from '../../state/index.ts';
@@ -130,7 +137,9 @@ export class BrokerSession {
       case 'register':
         return this.#register(request);
       case 'heartbeat':
-        return this.#ask('broker.heartbeat', this.#signed(request.incarnation));
+        return reported(this.#ask('broker.heartbeat', this.#signed(request.incarnation)), (ending) =>
+          node.activity.emit('heartbeat', ending),
+        );
       case 'report':
         return this.#ask('broker.report', { ...this.#signed(request.incarnation), shards: request.shards });
       case 'confirm':

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../../raft/index.ts';
 import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
-import type { ControlNode } from '../../node/index.ts';
+import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow, Change, ChangeSet } from '../../state/index.ts';
 import { filterChanges, matchesFilter, type WatchFilter } from '../../watch/index.ts';
 import { watchedAssignment, watchedBroker, watchedChange } from './rows.ts';
@@ -66,7 +66,8 @@ export interface WatchHost {
  * repeats. The change ring is its only buffer: it reads nothing from the ring while the connection is full, and starts
  * over with a snapshot if the ring no longer has the next change.
  */
-export class BrokerWatch {
+export class BrokerWatch implements OpenWatch {
+  readonly surface = 'broker';
   readonly #host: WatchHost;
   readonly #id: number;
   readonly #filter: WatchFilter;
@@ -87,6 +88,10 @@ export class BrokerWatch {
     this.#filter = broker === null ? {} : { broker };
   }
 
+  get sentRevision(): number {
+    return this.#revision;
+  }
+
   /**
    * Starts the watch.
    *
@@ -100,6 +105,7 @@ export class BrokerWatch {
     // Deferred, so that the response with the watch's id goes first.
     this.#host.clock.defer(() => {
       if (this.#ended) return;
+      this.#host.node.activity.watches.add(this);
       this.#armProgress();
       if (!resumes) return this.#enterGate();
       this.#follow();
@@ -108,6 +114,7 @@ export class BrokerWatch {
   }
 
   end(): void {
+    this.#host.node.activity.watches.delete(this);
     this.#ended = true;
     this.#pause();
     this.#leaveGate();

@@ -99,6 +99,11 @@ export function sendError(
   sendJson(response, status, { error: { ...data, message } });
 }
 
+/** HEAD is served like GET: Node leaves the body out. */
+export function verbOf({ method }: IncomingMessage): string | undefined {
+  return method === 'HEAD' ? 'GET' : method;
+}
+
 /** Sends 405 and the verbs that the path takes. */
 export function sendWrongVerb(response: ServerResponse, caller: Caller, verbs: readonly string[]): void {
   response.setHeader('allow', verbs.join(', '));

@@ -11,6 +11,7 @@ import {
   sendJson,
   sendReply,
   sendWrongVerb,
+  verbOf,
 } from './respond.ts';
 import { serveV1 } from './v1.ts';
 import type { Caller } from '../rpc/call.ts';
@@ -102,7 +103,7 @@ function parseTarget(target: string): URL {
 }
 
 function takes(request: IncomingMessage, response: ServerResponse, caller: Caller, verb: string): boolean {
-  if (request.method === verb) return true;
+  if (verbOf(request) === verb) return true;
   sendWrongVerb(response, caller, [verb]);
   return false;
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Clock } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseStrictJson } from '../../platform/strict-json.ts';
-import { readJsonBody, sendError, sendReply, sendWrongVerb } from './respond.ts';
+import { readJsonBody, sendError, sendReply, sendWrongVerb, verbOf } from './respond.ts';
 import type { Caller } from '../rpc/call.ts';
 import { RPC_METHODS } from '../rpc/registry.ts';
 import type { HttpVerb, RpcMethod } from '../rpc/method.ts';
@@ -48,7 +48,7 @@ export async function serveV1(
 ): Promise<void> {
   const segments = path.slice(1).split('/').map(decodeSegment);
   const matching = ROUTES.filter((route) => matches(route, segments));
-  const route = matching.find(({ verb }) => verb === request.method);
+  const route = matching.find(({ verb }) => verb === verbOf(request));
   if (route === undefined) {
     if (matching.length === 0) {
       sendError(response, caller, new EvenkeelError('not_found', `the path /v1${path} does not exist`));

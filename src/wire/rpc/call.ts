@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../../raft/index.ts';
-import type { ControlNode } from '../../node/index.ts';
+import { reported, type ControlNode } from '../../node/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { AnswerMemory, type Reply } from './answer-memory.ts';
 import type { Answer, CommonParams, RpcContext, RpcMethod, Subscriber } from './method.ts';
@@ -67,7 +67,15 @@ export class Caller {
    * Runs a method. Resolves with the whole result as text, `{revision, term, leaderId, …}`; rejects with an
    * EvenkeelError.
    */
-  async call(method: RpcMethod, params: unknown, options: CallOptions): Promise<Reply> {
+  call(method: RpcMethod, params: unknown, options: CallOptions): Promise<Reply> {
+    const { node, clock } = this.#options;
+    const beganAtMs = clock.now();
+    return reported(this.#answer(method, params, options), (ending) =>
+      node.activity.emit('called', method.name, ending, clock.now() - beganAtMs),
+    );
+  }
+
+  async #answer(method: RpcMethod, params: unknown, options: CallOptions): Promise<Reply> {
     if (this.#calls >= MAX_CALLS) {
       throw new EvenkeelError(
         'overloaded',
@@ -125,6 +133,7 @@ export class Caller {
         };
         method.run(params, start).then(resolve, reject);
       });
+      if (method.isDocument) return answer;
       const { node } = this.#options;
       const { term, leaderId } = node.leadership();
       return { revision: node.state.revision, term, leaderId, ...answer };

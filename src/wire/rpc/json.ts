@@ -73,7 +73,9 @@ class Answering {
       return this.fault(null, INVALID_REQUEST, '"id" must be a string, a number or null');
     }
     if (typeof method !== 'string') return this.fault(known, INVALID_REQUEST, '"method" must be a string');
-    const reply = await this.#run(known, method, params);
+    // OpenRPC tools send an empty list to a method without params.
+    const isEmpty = Array.isArray(params) && params.length === 0;
+    const reply = await this.#run(known, method, isEmpty ? {} : params);
     if (id !== undefined) return reply;
     reply.release();
     return null;

@@ -73,6 +73,8 @@ export interface RpcMethod {
   readonly params: z.ZodObject;
   /** The result without `{revision, term, leaderId}`, which every result has. */
   readonly answer: z.ZodObject;
+  /** The result is a fixed document in a standard format: it has no envelope, and needs no leader. */
+  readonly isDocument: boolean;
   /** `null` if the method needs a connection to push on, and so has no plain HTTP form. */
   readonly http: HttpRoute | null;
   /** Checks the parameters and runs the method. Rejects with an EvenkeelError. */
@@ -88,8 +90,19 @@ export interface CommonParams {
   readonly request: RequestRef | null;
 }
 
-const deadlineMs = z.int().min(1).max(MAX_DEADLINE_MS).default(DEFAULT_DEADLINE_MS);
-const READ_PARAMS = { deadlineMs, consistency: z.enum(['linearizable', 'local']).default('linearizable') };
+const deadlineMs = z
+  .int()
+  .min(1)
+  .max(MAX_DEADLINE_MS)
+  .default(DEFAULT_DEADLINE_MS)
+  .describe('how long the call may take from its arrival');
+const READ_PARAMS = {
+  deadlineMs,
+  consistency: z
+    .enum(['linearizable', 'local'])
+    .default('linearizable')
+    .describe('`linearizable` includes every acknowledged write; `local` reads this node at once'),
+};
 const requestId = z.string().check((context) => {
   try {
     parseRequestId(context.value);
@@ -98,7 +111,12 @@ const requestId = z.string().check((context) => {
     context.issues.push({ code: 'custom', message: error.message, input: context.value });
   }
 });
-const WRITE_PARAMS = { deadlineMs, requestId: requestId.optional() };
+const WRITE_PARAMS = {
+  deadlineMs,
+  requestId: requestId
+    .optional()
+    .describe('`<session>:<n>`: the write takes effect once, however often it is sent'),
+};
 
 /** A method whose types are known: `AdminMethods` is made of them, and checks what clients send and read. */
 export interface TypedMethod<
@@ -119,6 +137,7 @@ interface Definition<N extends string, P extends z.ZodRawShape, A extends z.ZodR
   readonly summary: string;
   readonly params: P;
   readonly answer: A;
+  readonly isDocument?: true;
   readonly http: HttpRoute | null;
   handler(context: RpcContext, params: z.output<z.ZodObject<P>>): Answer | Promise<Answer>;
 }
@@ -151,12 +170,13 @@ function define<
     summary: definition.summary,
     params,
     answer: z.object(definition.answer),
+    isDocument: definition.isDocument ?? false,
     http: definition.http,
     async run(raw, start) {
       const checked = parseParams(definition.name, params, raw);
       const given = commonParams(checked);
       const context = start(given);
-      if (given.consistency === 'linearizable' && kind === 'read') {
+      if (!definition.isDocument && given.consistency === 'linearizable' && kind === 'read') {
         await context.node.readBarrier(context.remainingMs());
       }
       // The schema of `checked` has every key of `P`.

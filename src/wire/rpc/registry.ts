@@ -1,5 +1,6 @@
 import { BROKER_METHODS } from './methods/broker.ts';
 import { CLUSTER_METHODS } from './methods/cluster.ts';
+import { describing } from './methods/describe.ts';
 import { HEALTH_METHODS } from './methods/health.ts';
 import { IMPORT_METHODS } from './methods/import.ts';
 import { MEMBER_METHODS } from './methods/member.ts';
@@ -13,8 +14,7 @@ import type { z } from 'zod';
 import type { RpcMethod } from './method.ts';
 import { WATCH_METHODS } from './methods/watch.ts';
 
-/** Every method, once: JSON-RPC over WebSocket, JSON-RPC by POST and plain HTTP are made from this list. */
-export const RPC_METHODS = [
+const ADMIN_METHODS = [
   ...CLUSTER_METHODS,
   ...HEALTH_METHODS,
   ...RAFT_METHODS,
@@ -29,13 +29,16 @@ export const RPC_METHODS = [
   ...WATCH_METHODS,
 ];
 
+/** Every method, once: JSON-RPC over WebSocket, JSON-RPC by POST and plain HTTP are made from this list. */
+export const RPC_METHODS: readonly RpcMethod[] = [...ADMIN_METHODS, ...describing(ADMIN_METHODS)];
+
 const byName = new Map<string, RpcMethod>(RPC_METHODS.map((method) => [method.name, method]));
 
 export function findMethod(name: string): RpcMethod | undefined {
   return byName.get(name);
 }
 
-type Registered = (typeof RPC_METHODS)[number];
+type Registered = (typeof ADMIN_METHODS)[number];
 
 /** Each method by name: whether it writes, the params it takes and the answer it gives, as its schemas have them. */
 export type AdminMethods = {

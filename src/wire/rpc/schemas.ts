@@ -31,7 +31,9 @@ export const shardSchema = checked((shard) =>
   parseShard(wholeShard(shard)) === null
     ? `${quote(shard)} is not a shard: write <kind>:<name>/<number>`
     : null,
-).transform(wholeShard);
+)
+  .overwrite(wholeShard)
+  .describe('the shard, as in `stream:orders/3`');
 export const zonePolicySchema = z.enum(ZONE_POLICIES);
 const withinLimits = ({ min, max }: { min: number; max: number }): z.ZodInt => z.int().min(min).max(max);
 export const shardCountSchema = withinLimits(resourceSettings.shards);
@@ -63,7 +65,7 @@ const VALUES: ValueSchemas = {
 
 /** The rows of the cluster file, every field present. */
 export const moveRowSchema = rowSchema(moveFields, VALUES);
-export const assignmentRowSchema = rowSchema(assignmentFields, VALUES);
-export const brokerRowSchema = rowSchema(brokerFields, VALUES);
-export const resourceRowSchema = rowSchema(resourceFields, VALUES);
-export const policySchema = rowSchema(policyFields, VALUES);
+export const assignmentRowSchema = rowSchema(assignmentFields, VALUES).meta({ id: 'Assignment' });
+export const brokerRowSchema = rowSchema(brokerFields, VALUES).meta({ id: 'Broker' });
+export const resourceRowSchema = rowSchema(resourceFields, VALUES).meta({ id: 'Resource' });
+export const policySchema = rowSchema(policyFields, VALUES).meta({ id: 'Policy' });

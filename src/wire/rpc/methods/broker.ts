@@ -2,39 +2,20 @@ import { z } from 'zod';
 import { brokerRow, compareStrings } from '../../../../placement/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { BrokerRow } from '../../../state/index.ts';
-import { inSlices, perRevisionInSlices } from '../../../views/index.ts';
+import { countLoads, type Load } from '../../../views/index.ts';
 import { brokerRowSchema, counterSchema, idSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 
-const brokerItem = brokerRowSchema.extend({
-  leaders: counterSchema,
-  copies: counterSchema,
-  addresses: z.record(z.string(), z.string()),
-  labels: z.record(z.string(), z.string()),
-});
+const brokerItem = brokerRowSchema
+  .extend({
+    leaders: counterSchema.describe('how many shards it leads'),
+    copies: counterSchema.describe('how many copies it has, including those that a move is making'),
+    addresses: z.record(z.string(), z.string()).describe('where clients and other brokers reach it, by name'),
+    labels: z.record(z.string(), z.string()).describe('the labels of its registration'),
+  })
+  .meta({ id: 'BrokerItem' });
 export type BrokerItem = z.output<typeof brokerItem>;
-const byId = { id: idSchema };
-
-interface Load {
-  leaders: number;
-  copies: number;
-}
-
-/** By broker: how many shards it leads and how many copies it has now. Moves in flight count as not finished. */
-const loads = perRevisionInSlices(async (state, clock): Promise<ReadonlyMap<string, Load>> => {
-  const byBroker = new Map<string, Load>();
-  for (const id of state.brokers.keys()) byBroker.set(id, { leaders: 0, copies: 0 });
-  // Rows are immutable, so this list stays as it is while the state changes.
-  await inSlices(state.assignments.list(), clock, ({ leader, replicas }) => {
-    for (const broker of replicas) {
-      const load = byBroker.get(broker);
-      if (load === undefined) continue;
-      load.copies += 1;
-      if (broker === leader) load.leaders += 1;
-    }
-  });
-  return byBroker;
-});
+const byId = { id: idSchema.describe('the id of the broker') };
 
 function brokerView(row: BrokerRow, byBroker: ReadonlyMap<string, Load>): BrokerItem {
   const { leaders, copies } = byBroker.get(row.id) ?? { leaders: 0, copies: 0 };
@@ -46,13 +27,13 @@ const list = defineRead({
   name: 'broker.list',
   summary: 'Returns every broker, with its numbers of leaderships and copies',
   params: {},
-  answer: { items: z.array(brokerItem) },
+  answer: { items: z.array(brokerItem).describe('sorted by id') },
   http: { verb: 'GET', path: '/brokers' },
   async handler({ node: { state }, clock, admitLarge }) {
     await admitLarge();
     const { revision } = state;
     const rows = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
-    const byBroker = await loads(state, clock);
+    const byBroker = await countLoads(state, clock);
     return { revision, items: rows.map((row) => brokerView(row, byBroker)) };
   },
 });
@@ -62,13 +43,13 @@ const show = defineRead({
   name: 'broker.show',
   summary: 'Returns one broker, with its numbers of leaderships and copies',
   params: byId,
-  answer: { broker: brokerItem },
+  answer: { broker: brokerItem.describe('the broker') },
   http: { verb: 'GET', path: '/brokers/{id}' },
   async handler({ node: { state }, clock }, { id }) {
     const { revision } = state;
     const row = state.brokers.get(id);
     if (row === undefined) throw new EvenkeelError('not_found', `the broker "${id}" does not exist`);
-    return { revision, broker: brokerView(row, await loads(state, clock)) };
+    return { revision, broker: brokerView(row, await countLoads(state, clock)) };
   },
 });
 
@@ -102,7 +83,12 @@ const remove = defineWrite({
   name: 'broker.remove',
   summary:
     'Removes a broker that has no copies, or refuses and names shards; with goneIncarnation, only if that incarnation is down or has left',
-  params: { ...byId, goneIncarnation: counterSchema.optional() },
+  params: {
+    ...byId,
+    goneIncarnation: counterSchema
+      .optional()
+      .describe('remove it only if this incarnation is down or has left'),
+  },
   answer: {},
   http: { verb: 'DELETE', path: '/brokers/{id}' },
   async handler(context, { id, goneIncarnation }) {

@@ -11,7 +11,10 @@ import { applicantSchema } from './member.ts';
  */
 export const MEMBER_TIMEOUT_MS = 1_000;
 
-const hashAt = z.object({ index: counterSchema, hash: z.string() });
+const hashAt = z.object({
+  index: counterSchema.describe('the last applied index that is a multiple of 1,000'),
+  hash: z.string().describe('the hash of the state at that index'),
+});
 const nodeStatus = z.object({
   role: z.enum(['leader', 'follower', 'candidate', 'learner']),
   term: counterSchema,
@@ -23,24 +26,28 @@ const nodeStatus = z.object({
 }) satisfies z.ZodType<NodeStatus>;
 
 const memberRow = z.object({
-  id: z.string(),
-  address: z.string(),
-  role: z.enum(['leader', 'follower', 'candidate', 'learner', 'unreachable']),
-  voter: z.boolean(),
-  term: counterSchema.nullable(),
-  commitIndex: counterSchema.nullable(),
-  appliedIndex: counterSchema.nullable(),
-  stateHash: z.string().nullable(),
-  hashAt: hashAt.nullable(),
-  ready: z.boolean(),
+  id: z.string().describe('the id of the member'),
+  address: z.string().describe('its peer address'),
+  role: z
+    .enum(['leader', 'follower', 'candidate', 'learner', 'unreachable'])
+    .describe('`unreachable` if it did not reply within a second; its figures are `null` then'),
+  voter: z.boolean().describe('whether it counts towards the quorum'),
+  term: counterSchema.nullable().describe('its Raft term'),
+  commitIndex: counterSchema.nullable().describe('the highest index that it knows to be committed'),
+  appliedIndex: counterSchema.nullable().describe('the highest index that it has applied'),
+  stateHash: z.string().nullable().describe('equal on all members at equal `appliedIndex`'),
+  hashAt: hashAt.nullable().describe('compares members while writes continue'),
+  ready: z.boolean().describe('whether it knows a leader and has caught up'),
 });
 export type MemberRow = z.output<typeof memberRow>;
 
 const placementStatus = z.object({
-  paused: z.boolean(),
-  level: z.boolean().nullable(),
-  leaderMovesLeft: counterSchema.nullable(),
-  movesInFlight: counterSchema,
+  paused: z.boolean().describe('whether placement is paused'),
+  level: z.boolean().nullable().describe('whether nothing is left to move; `null` if unknown'),
+  leaderMovesLeft: counterSchema
+    .nullable()
+    .describe('the minimum of leadership moves still needed; `null` if unknown'),
+  movesInFlight: counterSchema.describe('moves that have started and not ended'),
 }) satisfies z.ZodType<PlacementStatus>;
 
 /** Registers the service that other members call for their `cluster.status`. */
@@ -89,11 +96,16 @@ const status = defineRead({
   summary: 'Returns the state of every member, and how far placement is',
   params: {},
   answer: {
-    clusterId: z.string(),
-    members: z.array(memberRow),
-    applicants: z.array(applicantSchema),
-    placement: placementStatus,
-    state: z.object({ bytes: counterSchema, maxBytes: counterSchema }),
+    clusterId: z.string().describe('the id of the cluster'),
+    members: z.array(memberRow).describe('sorted by id'),
+    applicants: z.array(applicantSchema).describe('nodes that wait to become members'),
+    placement: placementStatus.describe('the progress of placement'),
+    state: z
+      .object({
+        bytes: counterSchema.describe('the size of a snapshot'),
+        maxBytes: counterSchema.describe('the size at which writes that add something are refused'),
+      })
+      .describe('the size of the replicated state'),
   },
   http: { verb: 'GET', path: '/cluster/status' },
   async handler(context) {

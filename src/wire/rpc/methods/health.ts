@@ -11,7 +11,11 @@ import { defineRead, type RpcContext } from '../method.ts';
 /** The check of the state's size fails above this, %. */
 const MAX_STATE_PERCENT = 80;
 
-const checkRow = z.object({ name: z.string(), ok: z.boolean(), detail: z.string() });
+const checkRow = z.object({
+  name: z.string().describe('a stable name of the check'),
+  ok: z.boolean().describe('whether it passed'),
+  detail: z.string().describe('for people: the finding, and what to do'),
+});
 export type HealthCheck = z.output<typeof checkRow>;
 
 const diskStatus = z.object({
@@ -28,7 +32,10 @@ const health = defineRead({
   summary:
     'Checks whether an operator has to act: Raft leader, members, their disks, state hashes, shards without leader or copies, missing brokers, failing moves, paused or blocked placement',
   params: {},
-  answer: { healthy: z.boolean(), checks: z.array(checkRow) },
+  answer: {
+    healthy: z.boolean().describe('whether every check passed'),
+    checks: z.array(checkRow).describe('every check, passed or not'),
+  },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
     const [members, disks, concerns] = await Promise.all([

@@ -17,7 +17,10 @@ import { defineRead, defineWrite } from '../method.ts';
 /** The most bytes in one part of an import, as JSON. */
 const MAX_IMPORT_PART_BYTES = 256 * 1024;
 
-const importId = z.string().regex(/^[1-9]\d{0,15}$/, 'must be the importId that import.begin returned');
+const importId = z
+  .string()
+  .regex(/^[1-9]\d{0,15}$/, 'must be the importId that import.begin returned')
+  .describe('the id of the import, from `import.begin`');
 
 const exported = defineRead({
   role: 'view',
@@ -25,16 +28,23 @@ const exported = defineRead({
   summary: 'Returns the whole cluster as a cluster file',
   params: {},
   answer: {
-    cluster: z.strictObject({
-      version: z.literal(1),
-      timeMs: counterSchema.exactOptional(),
-      brokers: z.array(brokerRowSchema),
-      resources: z.array(resourceRowSchema),
-      assignments: z.array(assignmentRowSchema),
-      policy: policySchema,
-      phase: counterSchema.exactOptional(),
-      phaseOf: z.string().exactOptional(),
-    }),
+    cluster: z
+      .strictObject({
+        version: z.literal(1).describe('the version of the format'),
+        timeMs: counterSchema.exactOptional().describe('the cluster time of the export'),
+        brokers: z.array(brokerRowSchema).describe('every broker'),
+        resources: z.array(resourceRowSchema).describe('every stream and cache'),
+        assignments: z.array(assignmentRowSchema).describe('every placed shard'),
+        policy: policySchema.describe('the placement policy'),
+        phase: counterSchema
+          .exactOptional()
+          .describe('the current phase, to which `moved` of an assignment refers'),
+        phaseOf: z
+          .string()
+          .exactOptional()
+          .describe('a hash of the brokers, resources and policy of that phase'),
+      })
+      .describe('the cluster file'),
   },
   http: { verb: 'GET', path: '/export' },
   async handler(context) {
@@ -53,7 +63,11 @@ const begin = defineWrite({
   name: 'import.begin',
   summary: 'Begins an import: its parts are staged under the importId and become visible with the commit',
   params: {},
-  answer: { importId, maxPartBytes: counterSchema, maxParts: counterSchema },
+  answer: {
+    importId,
+    maxPartBytes: counterSchema.describe('the most bytes in one part, as JSON'),
+    maxParts: counterSchema.describe('the most parts of one import'),
+  },
   http: { verb: 'POST', path: '/imports' },
   async handler(context) {
     // A session's number is never reused, and an import's id needs no more than that.
@@ -77,10 +91,11 @@ const part = defineWrite({
     part: z
       .int()
       .min(0)
-      .max(MAX_IMPORT_PARTS - 1),
-    brokers: z.array(brokerRowSchema).default([]),
-    resources: z.array(resourceRowSchema).default([]),
-    assignments: z.array(assignmentRowSchema).default([]),
+      .max(MAX_IMPORT_PARTS - 1)
+      .describe('the number of this part, from 0'),
+    brokers: z.array(brokerRowSchema).default([]).describe('brokers to stage'),
+    resources: z.array(resourceRowSchema).default([]).describe('streams and caches to stage'),
+    assignments: z.array(assignmentRowSchema).default([]).describe('assignments to stage'),
   },
   answer: {},
   http: { verb: 'PUT', path: '/imports/{importId}/parts/{part}' },
@@ -102,10 +117,13 @@ const commit = defineWrite({
   summary: 'Replaces the state with the staged parts; only with `overwrite` if the cluster is not empty',
   params: {
     importId,
-    parts: z.int().min(0).max(MAX_IMPORT_PARTS),
-    timeMs: counterSchema.nullable().default(null),
-    policy: policySchema,
-    overwrite: z.boolean().default(false),
+    parts: z.int().min(0).max(MAX_IMPORT_PARTS).describe('how many parts were staged'),
+    timeMs: counterSchema
+      .nullable()
+      .default(null)
+      .describe('the cluster time at which the file was exported'),
+    policy: policySchema.describe('the policy of the file'),
+    overwrite: z.boolean().default(false).describe('replace a cluster that is not empty'),
   },
   answer: {},
   http: { verb: 'POST', path: '/imports/{importId}/commit' },
@@ -118,9 +136,9 @@ const commit = defineWrite({
 
 const stagedImport = z.object({
   importId,
-  parts: counterSchema,
-  rows: counterSchema,
-  expiresInMs: counterSchema,
+  parts: counterSchema.describe('parts staged so far'),
+  rows: counterSchema.describe('rows in those parts'),
+  expiresInMs: counterSchema.describe('the time until it is dropped, unless another part arrives'),
 });
 export type StagedImportItem = z.output<typeof stagedImport>;
 
@@ -130,7 +148,7 @@ const list = defineRead({
   summary:
     'Returns the imports that are neither committed nor aborted; each expires an hour after its last part',
   params: {},
-  answer: { items: z.array(stagedImport) },
+  answer: { items: z.array(stagedImport).describe('the oldest first') },
   http: { verb: 'GET', path: '/imports' },
   handler({ node }) {
     const nowMs = node.clusterTimeMs();

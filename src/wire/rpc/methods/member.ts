@@ -4,31 +4,43 @@ import { parseAddress } from '../../../platform/address.ts';
 import { defineRead, defineWrite, type Answer, type RpcContext } from '../method.ts';
 import { counterSchema, idSchema } from '../schemas.ts';
 
-export const configuredSchema = z.object({
-  id: z.string(),
-  address: z.string(),
-  directory: z.string(),
-  voter: z.boolean(),
-});
-/** `isMember`: the group has a member with this id, which has lost its data directory. */
-export const applicantSchema = z.object({
-  id: z.string(),
-  address: z.string(),
-  directory: z.string(),
-  isMember: z.boolean(),
-  waitingMs: counterSchema,
-});
+export const configuredSchema = z
+  .object({
+    id: z.string().describe('the id of the member'),
+    address: z.string().describe('its peer address'),
+    directory: z.string().describe('the id of its data directory'),
+    voter: z.boolean().describe('whether it counts towards the quorum'),
+  })
+  .meta({ id: 'Member' });
+export const applicantSchema = z
+  .object({
+    id: z.string().describe('the id of the node'),
+    address: z.string().describe('its peer address'),
+    directory: z.string().describe('the id of its data directory'),
+    isMember: z.boolean().describe('whether a member has this id: then it has lost its data directory'),
+    waitingMs: counterSchema.describe('how long it has waited'),
+  })
+  .meta({ id: 'Applicant' });
 const addressSchema = z
   .string()
-  .refine((text) => (parseAddress(text)?.port ?? 0) > 0, 'it must be host:port, as in 10.0.0.4:7501');
-const changedSchema = { id: idSchema, changed: z.boolean(), warning: z.string().nullable() };
+  .refine((text) => (parseAddress(text)?.port ?? 0) > 0, 'it must be host:port, as in 10.0.0.4:7501')
+  .describe('its peer address, `host:port`');
+const memberId = idSchema.describe('the id of the node');
+const changedSchema = {
+  id: memberId,
+  changed: z.boolean().describe('false if the group was like that already'),
+  warning: z.string().nullable().describe('a risk of the new configuration, for people'),
+};
 
 const list = defineRead({
   role: 'view',
   name: 'member.list',
   summary: 'Returns the members in the Raft configuration, and the nodes that wait to become members',
   params: {},
-  answer: { items: z.array(configuredSchema), applicants: z.array(applicantSchema) },
+  answer: {
+    items: z.array(configuredSchema).describe('the members, sorted by id'),
+    applicants: z.array(applicantSchema).describe('nodes that wait to become members'),
+  },
   http: { verb: 'GET', path: '/members' },
   handler: ({ node }) => {
     const { members, applicants } = node.raftStatus();
@@ -41,7 +53,11 @@ const add = defineWrite({
   name: 'member.add',
   summary:
     'Adds a node that runs and waits, as a learner; with `promote` it becomes a voter once it has caught up',
-  params: { id: idSchema, address: addressSchema.optional(), promote: z.boolean().default(false) },
+  params: {
+    id: memberId,
+    address: addressSchema.optional(),
+    promote: z.boolean().default(false).describe('make it a voter once it has caught up'),
+  },
   answer: changedSchema,
   http: { verb: 'POST', path: '/members' },
   handler: (context, { id, address = null, promote }) =>
@@ -52,7 +68,7 @@ const promote = defineWrite({
   role: 'admin',
   name: 'member.promote',
   summary: 'Makes a voter of a learner that has caught up',
-  params: { id: idSchema },
+  params: { id: memberId },
   answer: changedSchema,
   http: { verb: 'POST', path: '/members/{id}/promote' },
   handler: (context, { id }) => change(context, { action: 'promote', id }),
@@ -62,7 +78,7 @@ const remove = defineWrite({
   role: 'admin',
   name: 'member.remove',
   summary: 'Removes a member for ever; a leader hands over first',
-  params: { id: idSchema },
+  params: { id: memberId },
   answer: changedSchema,
   http: { verb: 'DELETE', path: '/members/{id}' },
   handler: (context, { id }) => change(context, { action: 'remove', id }),
@@ -72,7 +88,7 @@ const replace = defineWrite({
   role: 'admin',
   name: 'member.replace',
   summary: 'Takes back a member that lost its data directory and waits with an empty one',
-  params: { id: idSchema },
+  params: { id: memberId },
   answer: changedSchema,
   http: { verb: 'POST', path: '/members/{id}/replace' },
   handler: (context, { id }) => change(context, { action: 'replace', id }),
@@ -82,7 +98,7 @@ const update = defineWrite({
   role: 'admin',
   name: 'member.update',
   summary: 'Tells the group a new peer address of a member',
-  params: { id: idSchema, address: addressSchema },
+  params: { id: memberId, address: addressSchema },
   answer: changedSchema,
   http: { verb: 'PATCH', path: '/members/{id}' },
   handler: (context, { id, address }) => change(context, { action: 'update', id, address }),

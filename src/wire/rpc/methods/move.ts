@@ -14,15 +14,21 @@ import {
 import { resourceFilter } from './shard.ts';
 import { defineRead, defineWrite } from '../method.ts';
 
-const moveItem = moveRowSchema.extend({ shard: shardSchema, generation: counterSchema });
+const moveItem = moveRowSchema.extend({
+  shard: shardSchema,
+  generation: counterSchema.describe('the generation of the shard'),
+});
 export type MoveItem = z.output<typeof moveItem>;
 
 const list = defineRead({
   role: 'view',
   name: 'move.list',
   summary: 'Returns the moves in flight',
-  params: { kind: kindSchema.optional(), resource: nameSchema.optional() },
-  answer: { items: z.array(moveItem) },
+  params: {
+    kind: kindSchema.optional().describe('only moves of this kind of resource'),
+    resource: nameSchema.optional().describe('only moves of the resource with this name'),
+  },
+  answer: { items: z.array(moveItem).describe('sorted by shard') },
   http: { verb: 'GET', path: '/shard-moves' },
   async handler({ node: { state }, clock, admitLarge }, { kind, resource }) {
     await admitLarge();
@@ -37,19 +43,18 @@ const list = defineRead({
   },
 });
 
-/** `written` is false for a dry run, and `generation` then the one the shard has. */
 const moveAnswer = {
-  generation: counterSchema,
-  written: z.boolean(),
-  step: z.string(),
+  generation: counterSchema.describe('the generation of the shard after the call'),
+  written: z.boolean().describe('false for a dry run'),
+  step: z.string().describe('the step that was decided'),
   shard: shardSchema,
-  role: z.enum(['leader', 'follower']),
-  from: idSchema.nullable(),
-  to: idSchema.nullable(),
-  copies: z.boolean(),
-  drops: idSchema.nullable(),
-  zonesBefore: counterSchema,
-  zonesAfter: counterSchema,
+  role: z.enum(['leader', 'follower']).describe('what moves: the leadership or a copy'),
+  from: idSchema.nullable().describe('the broker that hands over, or whose copy leaves'),
+  to: idSchema.nullable().describe('the destination'),
+  copies: z.boolean().describe('whether the step starts a copy of the data'),
+  drops: idSchema.nullable().describe('the broker that loses its copy'),
+  zonesBefore: counterSchema.describe('zones with a copy before'),
+  zonesAfter: counterSchema.describe('zones with a copy afterwards'),
 };
 
 const start = defineWrite({
@@ -59,11 +64,13 @@ const start = defineWrite({
     'Moves the leadership or one copy of a shard to another broker, or refuses and says why that is unsafe',
   params: {
     shard: shardSchema,
-    role: z.enum(['leader', 'follower']).default('leader'),
-    from: idSchema.optional(),
-    to: idSchema,
-    dryRun: z.boolean().default(false),
-    expectedGeneration: generationSchema.optional(),
+    role: z.enum(['leader', 'follower']).default('leader').describe('what to move: the leadership or a copy'),
+    from: idSchema.optional().describe('the broker whose copy moves; required for a follower'),
+    to: idSchema.describe('the destination'),
+    dryRun: z.boolean().default(false).describe('decide, but write nothing'),
+    expectedGeneration: generationSchema
+      .optional()
+      .describe('refuse with `stale` unless the shard has this generation'),
   },
   answer: moveAnswer,
   http: { verb: 'POST', path: '/shard-moves' },
@@ -89,8 +96,13 @@ const cancel = defineWrite({
   role: 'operate',
   name: 'move.cancel',
   summary: 'Cancels a move: the destination is dropped, or after the fence the old leader serves again',
-  params: { shard: shardSchema, expectedGeneration: generationSchema.optional() },
-  answer: { ...moveAnswer, detail: z.string() },
+  params: {
+    shard: shardSchema,
+    expectedGeneration: generationSchema
+      .optional()
+      .describe('refuse with `stale` unless the shard has this generation'),
+  },
+  answer: { ...moveAnswer, detail: z.string().describe('what was done, for people') },
   http: { verb: 'DELETE', path: '/shard-moves/{shard}' },
   async handler(context, { shard, expectedGeneration }) {
     const request = context.request;

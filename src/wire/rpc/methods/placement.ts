@@ -7,14 +7,18 @@ import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 
 const counts = z.record(z.string(), counterSchema);
 const levelsAnswer = {
-  leaders: z.record(z.string(), counts),
-  leadersTotal: counts,
-  copiesTotal: counts,
-  maxLeaderSpreadPerResource: counterSchema,
-  leaderSpreadTotal: counterSchema,
-  copySpreadTotal: counterSchema,
-  maxCopySpreadPerResource: counterSchema,
-  minZonesPerShard: counterSchema,
+  leaders: z.record(z.string(), counts).describe('leaderships by resource, then by broker'),
+  leadersTotal: counts.describe('leaderships by broker'),
+  copiesTotal: counts.describe('copies by broker'),
+  maxLeaderSpreadPerResource: counterSchema.describe(
+    'most leaderships on a live broker minus fewest, for the worst resource',
+  ),
+  leaderSpreadTotal: counterSchema.describe('most leaderships on a live broker minus fewest'),
+  copySpreadTotal: counterSchema.describe('most copies on a live broker minus fewest'),
+  maxCopySpreadPerResource: counterSchema.describe(
+    'most copies on a live broker minus fewest, for the worst resource',
+  ),
+  minZonesPerShard: counterSchema.describe('the fewest zones that the copies of a shard span'),
 };
 
 const levels = defineRead({
@@ -33,14 +37,16 @@ const levels = defineRead({
 });
 
 const replicationRow = z.object({
-  resource: z.string(),
-  copiesWanted: counterSchema,
-  copiesHeld: counterSchema,
-  copiesInSync: counterSchema,
-  leaderless: counterSchema,
-  handingOver: counterSchema,
-  short: counterSchema,
-  leaders: counts,
+  resource: z.string().describe('the key of the resource, as in `stream:orders`'),
+  copiesWanted: counterSchema.describe('shards times replication factor'),
+  copiesHeld: counterSchema.describe('copies that brokers have'),
+  copiesInSync: counterSchema.describe('copies with every acknowledged record'),
+  leaderless: counterSchema.describe('shards without a serving leader'),
+  handingOver: counterSchema.describe(
+    'those of them that a leader is opening, or that are fenced for a move',
+  ),
+  short: counterSchema.describe('shards with fewer in-sync copies than wanted'),
+  leaders: counts.describe('leaderships by broker'),
 });
 
 const replication = defineRead({
@@ -49,7 +55,7 @@ const replication = defineRead({
   summary:
     'Returns for each resource the copies wanted, present and in sync, shards without leader or copies, and leaderships by broker',
   params: {},
-  answer: { items: z.array(replicationRow) },
+  answer: { items: z.array(replicationRow).describe('sorted by resource') },
   http: { verb: 'GET', path: '/placement/replication' },
   async handler({ node: { state }, clock, admitLarge }) {
     await admitLarge();
@@ -69,15 +75,19 @@ const plan = defineRead({
   summary: 'Returns what the next pass would write, and why',
   params: {},
   answer: {
-    steps: z.array(unchecked<Step>()),
-    waiting: z.array(unchecked<WaitingRow>()),
-    unplaceable: z.array(unchecked<WaitingRow>()),
-    unspread: z.array(unchecked<UnspreadRow>()),
-    conflicts: z.array(unchecked<ConflictRow>()),
-    minimumLeaderMoves: counterSchema.nullable(),
-    nextDeadlineMs: z.number().nullable(),
-    levels: z.object(levelsAnswer),
-    paused: z.boolean(),
+    steps: z.array(unchecked<Step>()).describe('the writes of the next pass, in order'),
+    waiting: z.array(unchecked<WaitingRow>()).describe('shards whose next step has to wait'),
+    unplaceable: z.array(unchecked<WaitingRow>()).describe('shards that no broker can serve now'),
+    unspread: z.array(unchecked<UnspreadRow>()).describe('shards in fewer zones than wanted'),
+    conflicts: z
+      .array(unchecked<ConflictRow>())
+      .describe('zones whose brokers should have more copies than the zone policy allows'),
+    minimumLeaderMoves: counterSchema
+      .nullable()
+      .describe('the minimum of leadership moves still needed; `null` if it cannot be proven'),
+    nextDeadlineMs: z.number().nullable().describe('the cluster time at which a waiting step may be due'),
+    levels: z.object(levelsAnswer).describe('leaderships and copies by broker'),
+    paused: z.boolean().describe('whether placement is paused'),
   },
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context) {
@@ -121,7 +131,10 @@ const getPolicy = defineRead({
   name: 'placement.policy.get',
   summary: 'Returns the policy, and the revision to give as `expectedRevision`',
   params: {},
-  answer: { policy: policySchema, policyRevision: counterSchema },
+  answer: {
+    policy: policySchema.describe('the placement policy'),
+    policyRevision: counterSchema.describe('the revision of its last change'),
+  },
   http: { verb: 'GET', path: '/placement/policy' },
   handler: ({ node: { state } }) => ({ policy: state.policy, policyRevision: state.policyRevision }),
 });
@@ -132,7 +145,12 @@ const changePolicy = defineWrite({
   role: 'admin',
   name: 'placement.policy.set',
   summary: 'Changes the given keys of the policy and keeps the others',
-  params: { ...changeable, expectedRevision: counterSchema.optional() },
+  params: {
+    ...changeable,
+    expectedRevision: counterSchema
+      .optional()
+      .describe('refuse with `conflict` unless this is the `policyRevision`'),
+  },
   answer: {},
   http: { verb: 'PATCH', path: '/placement/policy' },
   handler(context, { expectedRevision, ...given }) {

@@ -10,13 +10,13 @@ const status = defineRead({
   summary: 'Returns the Raft state of the node that gets the call',
   params: {},
   answer: {
-    nodeId: z.string(),
-    role: z.enum(['leader', 'follower', 'candidate', 'learner']),
-    commitIndex: counterSchema,
-    appliedIndex: counterSchema,
-    lastIndex: counterSchema,
-    members: z.array(configuredSchema),
-    ready: z.boolean(),
+    nodeId: z.string().describe('the id of this node'),
+    role: z.enum(['leader', 'follower', 'candidate', 'learner']).describe('its Raft role'),
+    commitIndex: counterSchema.describe('the highest index that it knows to be committed'),
+    appliedIndex: counterSchema.describe('the highest index that it has applied'),
+    lastIndex: counterSchema.describe('the last index in its log'),
+    members: z.array(configuredSchema).describe('its Raft configuration'),
+    ready: z.boolean().describe('whether it knows a leader and has caught up'),
   },
   http: { verb: 'GET', path: '/raft' },
   handler({ node }) {
@@ -29,8 +29,13 @@ const transfer = defineWrite({
   role: 'admin',
   name: 'raft.transfer',
   summary: 'Moves the Raft leadership to the given voter, or to the one with the longest log',
-  params: { to: idSchema.optional() },
-  answer: { from: idSchema, to: idSchema, term: counterSchema, leaderId: idSchema },
+  params: { to: idSchema.optional().describe('the voter that should lead') },
+  answer: {
+    from: idSchema.describe('the old leader'),
+    to: idSchema.describe('the new leader'),
+    term: counterSchema.describe('the term of the new leader'),
+    leaderId: idSchema.describe('the new leader'),
+  },
   http: { verb: 'POST', path: '/raft/transfer' },
   async handler(context, { to }) {
     const params = { to: to ?? null, deadlineMs: context.remainingMs() };
@@ -44,8 +49,11 @@ const snapshot = defineWrite({
   role: 'admin',
   name: 'raft.snapshot',
   summary: 'Takes a snapshot and compacts the log, on the given member or the node that gets the call',
-  params: { member: idSchema.optional() },
-  answer: { id: idSchema, index: counterSchema },
+  params: { member: idSchema.optional().describe('the member that takes the snapshot') },
+  answer: {
+    id: idSchema.describe('the member that took the snapshot'),
+    index: counterSchema.describe('the last log index that it covers'),
+  },
   http: { verb: 'POST', path: '/raft/snapshot' },
   async handler(context, { member }) {
     const { node } = context;

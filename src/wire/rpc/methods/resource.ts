@@ -15,11 +15,17 @@ import {
 } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';
 
-const resourceItem = resourceRowSchema.extend({ resourceRevision: counterSchema });
+const resourceItem = resourceRowSchema
+  .extend({ resourceRevision: counterSchema.describe('the revision of its last change') })
+  .meta({ id: 'ResourceItem' });
 export type ResourceItem = z.output<typeof resourceItem>;
-const byName = { kind: kindSchema.default('stream'), name: nameSchema };
-/** A `resourceRevision` from a read. The write is refused if the resource has changed since. */
-const expectedRevision = counterSchema.optional();
+const byName = {
+  kind: kindSchema.default('stream').describe('the kind of the resource'),
+  name: nameSchema.describe('the name of the resource'),
+};
+const expectedRevision = counterSchema
+  .optional()
+  .describe('refuse with `conflict` unless this is the `resourceRevision`');
 
 /** `resourceRevision` is the revision of the resource's last change, to give as `expectedRevision`. */
 function resourceView(row: ResourceRow): ResourceItem {
@@ -30,8 +36,8 @@ const list = defineRead({
   role: 'view',
   name: 'resource.list',
   summary: 'Returns the streams and caches',
-  params: { kind: kindSchema.optional() },
-  answer: { items: z.array(resourceItem) },
+  params: { kind: kindSchema.optional().describe('only resources of this kind') },
+  answer: { items: z.array(resourceItem).describe('sorted by kind and name') },
   http: { verb: 'GET', path: '/resources' },
   async handler({ node: { state }, admitLarge }, { kind }) {
     await admitLarge();
@@ -46,7 +52,7 @@ const show = defineRead({
   name: 'resource.show',
   summary: 'Returns one stream or cache',
   params: byName,
-  answer: { resource: resourceItem },
+  answer: { resource: resourceItem.describe('the stream or cache') },
   http: { verb: 'GET', path: '/resources/{kind}/{name}' },
   handler({ node: { state } }, { kind, name }) {
     const row = state.resources.get(resourceKey({ kind, name }));
@@ -65,11 +71,16 @@ const create = defineWrite({
   summary: 'Creates a stream or cache; the next pass places its shards',
   params: {
     ...byName,
-    shards: shardCountSchema,
-    replicationFactor: replicationFactorSchema.default(1),
-    durable: z.boolean().default(true),
-    zonePolicy: zonePolicySchema.nullable().default(null),
-    labels: labelsSchema.default({}),
+    shards: shardCountSchema.describe('how many shards it has'),
+    replicationFactor: replicationFactorSchema
+      .default(1)
+      .describe("copies of each shard, including the leader's"),
+    durable: z.boolean().default(true).describe('whether its records must survive the loss of a leader'),
+    zonePolicy: zonePolicySchema
+      .nullable()
+      .default(null)
+      .describe('how copies spread over zones; `null` follows the policy'),
+    labels: labelsSchema.default({}).describe('any text for your own use'),
   },
   answer: {},
   http: { verb: 'POST', path: '/resources' },
@@ -87,10 +98,13 @@ const alter = defineWrite({
   params: {
     ...byName,
     expectedRevision,
-    shards: shardCountSchema.optional(),
-    replicationFactor: replicationFactorSchema.optional(),
-    zonePolicy: zonePolicySchema.nullable().optional(),
-    labels: labelPatchSchema.optional(),
+    shards: shardCountSchema.optional().describe('the new number of shards'),
+    replicationFactor: replicationFactorSchema.optional().describe('the new number of copies of each shard'),
+    zonePolicy: zonePolicySchema
+      .nullable()
+      .optional()
+      .describe('how copies spread over zones; `null` follows the policy'),
+    labels: labelPatchSchema.optional().describe('labels to set; `null` removes one'),
   },
   answer: {},
   http: { verb: 'PATCH', path: '/resources/{kind}/{name}' },

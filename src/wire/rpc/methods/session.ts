@@ -10,7 +10,7 @@ const open = defineWrite({
   name: 'session.open',
   summary: 'Opens a session; each numbered request in it takes effect once, even if it is sent again',
   params: {},
-  answer: { session: generationSchema },
+  answer: { session: generationSchema.describe('the first half of each `requestId`') },
   http: { verb: 'POST', path: '/sessions' },
   async handler(context) {
     const { revision, value } = await context.propose({ type: 'openSession' });

@@ -29,19 +29,20 @@ import { defineRead, defineWrite } from '../method.ts';
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;
 
-const decision = z.object({
-  step: z.string(),
-  reason: z.string(),
-  rule: z.string(),
-  detail: z.string(),
-  revision: counterSchema,
-});
+const decision = z
+  .object({
+    step: z.string().describe('the step that was written'),
+    reason: z.string().describe('why it was written'),
+    rule: z.string().describe('a stable code of the rule that decided'),
+    detail: z.string().describe('the decision, for people'),
+    revision: counterSchema.describe('the revision of the write'),
+  })
+  .meta({ id: 'Decision' });
 
-/** What the shard's leader last reported; `null` if it has not since this Raft leader was elected. */
 const offsets = z.object({
-  generation: counterSchema,
-  leaderOffset: counterSchema,
-  followers: z.record(z.string(), counterSchema),
+  generation: counterSchema.describe('the generation of the report'),
+  leaderOffset: counterSchema.describe("the end of the leader's log"),
+  followers: z.record(z.string(), counterSchema).describe("the end of each follower's log"),
 });
 
 interface Wanted {
@@ -72,14 +73,17 @@ const list = defineRead({
   name: 'shard.list',
   summary: 'Returns assignments by resource and number, filtered by resource, leader or broker',
   params: {
-    kind: kindSchema.optional(),
-    resource: nameSchema.optional(),
-    leader: idSchema.optional(),
-    broker: idSchema.optional(),
-    limit: z.int().min(1).max(MAX_SHARD_ROWS).default(MAX_SHARD_ROWS),
-    after: shardSchema.optional(),
+    kind: kindSchema.optional().describe('only shards of this kind of resource'),
+    resource: nameSchema.optional().describe('only shards of the resource with this name'),
+    leader: idSchema.optional().describe('only shards that this broker leads'),
+    broker: idSchema.optional().describe('only shards with a copy on this broker'),
+    limit: z.int().min(1).max(MAX_SHARD_ROWS).default(MAX_SHARD_ROWS).describe('the most rows to return'),
+    after: shardSchema.optional().describe('begin after this shard: the `next` of the last call'),
   },
-  answer: { items: z.array(assignmentRowSchema), next: z.string().nullable() },
+  answer: {
+    items: z.array(assignmentRowSchema).describe('sorted by resource and number'),
+    next: z.string().nullable().describe('pass it as `after` to get more; `null` after the last row'),
+  },
   http: { verb: 'GET', path: '/shard-assignments' },
   async handler({ node: { state }, clock, admitLarge }, { kind, resource, leader, broker, limit, after }) {
     await admitLarge();
@@ -138,7 +142,12 @@ const show = defineRead({
   name: 'shard.show',
   summary: 'Returns one assignment and the decision that last changed it',
   params: { shard: shardSchema },
-  answer: { assignment: assignmentRowSchema, decision: decision.nullable() },
+  answer: {
+    assignment: assignmentRowSchema.describe('where the shard is'),
+    decision: decision
+      .nullable()
+      .describe('the decision that last placed or moved it; `null` if it was imported'),
+  },
   http: { verb: 'GET', path: '/shard-assignments/{shard}' },
   handler({ node: { state } }, { shard }) {
     const row = state.assignments.get(shard);
@@ -154,12 +163,14 @@ const explain = defineRead({
   params: { shard: shardSchema },
   answer: {
     shard: shardSchema,
-    assignment: assignmentRowSchema.nullable(),
-    decision: decision.nullable(),
-    place: z.array(z.string()),
-    offsets: offsets.nullable(),
-    next: z.array(unchecked<Pick<Step, 'step' | 'role' | 'from' | 'to' | 'reason' | 'why'>>()),
-    waiting: z.array(unchecked<WaitingRow>()),
+    assignment: assignmentRowSchema.nullable().describe('where the shard is; `null` if it is not placed yet'),
+    decision: decision.nullable().describe('the decision that last placed or moved it'),
+    place: z.array(z.string()).describe('why it is there, for people'),
+    offsets: offsets.nullable().describe('the last report of its leader to this Raft leader'),
+    next: z
+      .array(unchecked<Pick<Step, 'step' | 'role' | 'from' | 'to' | 'reason' | 'why'>>())
+      .describe('the steps that the next pass would write for it'),
+    waiting: z.array(unchecked<WaitingRow>()).describe('what it waits for'),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },
   async handler(context, { shard }) {
@@ -171,7 +182,12 @@ const abandon = defineWrite({
   role: 'admin',
   name: 'shard.abandon',
   summary: 'Gives up the log of a shard for good, if none of its in-sync copies will come back',
-  params: { shard: shardSchema, expectedGeneration: generationSchema.optional() },
+  params: {
+    shard: shardSchema,
+    expectedGeneration: generationSchema
+      .optional()
+      .describe('refuse with `stale` unless the shard has this generation'),
+  },
   answer: { shard: shardSchema },
   http: { verb: 'POST', path: '/shard-assignments/{shard}/abandon' },
   async handler(context, { shard, expectedGeneration }) {

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../../../raft/index.ts';
 import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/index.ts';
-import type { ControlNode } from '../../../node/index.ts';
+import type { ControlNode, OpenWatch } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { AssignmentRow, Change, ChangeSet } from '../../../state/index.ts';
 import { counterSchema } from '../schemas.ts';
@@ -18,8 +18,12 @@ const watch = defineRead({
   role: 'view',
   name: 'watch',
   summary: "Sends each revision's changes in order as `watch.changes` notifications, over the WebSocket only",
-  params: { fromRevision: counterSchema.optional() },
-  answer: { watchId: counterSchema },
+  params: {
+    fromRevision: counterSchema
+      .optional()
+      .describe('continue after this revision; without it the watch begins now'),
+  },
+  answer: { watchId: counterSchema.describe('each notification of this watch has it') },
   http: null,
   handler({ node, clock, subscriber }, { fromRevision }) {
     if (subscriber === null) {
@@ -49,7 +53,7 @@ const unwatch = defineRead({
   role: 'view',
   name: 'unwatch',
   summary: 'Ends a watch of this connection',
-  params: { watchId: counterSchema },
+  params: { watchId: counterSchema.describe('the watch to end') },
   answer: {},
   http: null,
   handler({ subscriber }, { watchId }) {
@@ -68,7 +72,8 @@ interface Snapshot {
 }
 
 /** One watch. It follows the change ring, or sends a snapshot and then follows the ring from there. */
-class Watch {
+class Watch implements OpenWatch {
+  readonly surface = 'admin';
   readonly #node: ControlNode;
   readonly #clock: Clock;
   readonly #subscriber: Subscriber;
@@ -88,7 +93,12 @@ class Watch {
     this.#watchId = watchId;
   }
 
+  get sentRevision(): number {
+    return this.#sent;
+  }
+
   start(fromRevision: number): void {
+    this.#node.activity.watches.add(this);
     this.#sent = fromRevision;
     // Deferred, so that the response with the watch's number goes before its first notification.
     this.#clock.defer(() => {
@@ -98,6 +108,7 @@ class Watch {
   }
 
   end(): void {
+    this.#node.activity.watches.delete(this);
     this.#ended = true;
     this.#stopFollowing();
     if (this.#progress !== null) this.#clock.clearTimeout(this.#progress);

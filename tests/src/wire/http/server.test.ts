@@ -216,14 +216,14 @@ describe('/metrics', () => {
     expect(value('placement_steps_total{step="stage",reason="balance"')).toBe('4');
     expect(value('placement_refused_total{code="stale"')).toBe('3');
     expect(value('placement_last_pass_seconds')).toBe('0.005');
-    expect(lines.some((line) => line.startsWith('evenkeel_event_loop_delay_seconds{quantile="0.99"'))).toBe(
+    expect(lines.some((line) => line.startsWith('evenkeel_event_loop_delay_seconds{percentile="99"'))).toBe(
       true,
     );
-    expect(lines.some((line) => line.startsWith('evenkeel_event_loop_delay_seconds{quantile="0.999"'))).toBe(
+    expect(lines.some((line) => line.startsWith('evenkeel_event_loop_delay_seconds{percentile="99.9"'))).toBe(
       true,
     );
-    expect(value('placement_waiting')).toBeUndefined();
-    expect(value('placement_minimum_leader_moves')?.toLowerCase()).toBe('nan');
+    expect(value('placement_waiting')).toBe('0');
+    expect(value('placement_minimum_known')).toBe('0');
   });
 
   it('on the leader counts the entries of the last plan by reason', async () => {
@@ -243,9 +243,13 @@ describe('/metrics', () => {
     const text = await (await fetch(`${admin.url}/metrics`)).text();
     const values = text
       .split('\n')
-      .filter((line) => /^evenkeel_placement_(waiting|unplaceable|unspread|minimum)/.test(line))
+      .filter(
+        (line) =>
+          /^evenkeel_placement_(waiting|unplaceable|unspread|minimum)/.test(line) && !line.endsWith(' 0'),
+      )
       .map((line) => line.replace(/,?node="n\d"/, '').replace('evenkeel_placement_', ''));
     expect(values.sort()).toEqual([
+      'minimum_known{} 1',
       'minimum_leader_moves{} 7',
       'unplaceable{reason="only_copy_unavailable"} 3',
       'unspread{reason="zone_full"} 1',

@@ -115,7 +115,7 @@ describe('the registry', () => {
   it('has each method once, with a summary', () => {
     const names = RPC_METHODS.map(({ name }) => name);
     expect(new Set(names).size).toBe(names.length);
-    expect(Object.keys(GOOD).concat(PUSHING).sort()).toEqual([...names].sort());
+    expect(Object.keys(GOOD).concat(PUSHING, 'rpc.discover', 'openapi').sort()).toEqual([...names].sort());
     for (const { summary } of RPC_METHODS) expect(summary.length).toBeGreaterThan(10);
   });
 
@@ -150,7 +150,7 @@ describe.each(Object.keys(GOOD))('%s', (name) => {
   if (method === undefined) throw new Error(`the method ${name} does not exist`);
   const properties = z
     .object({ properties: z.record(z.string(), z.looseObject({ type: z.string().optional() })) })
-    .parse(z.toJSONSchema(method.params, { io: 'input', unrepresentable: 'any' })).properties;
+    .parse(z.toJSONSchema(method.params, { io: 'input', metadata: z.registry() })).properties;
 
   it('returns a result that fits its schema, in the envelope', async () => {
     const { result, error } = await admin.call(name, good);
@@ -185,7 +185,7 @@ describe.each(Object.keys(GOOD))('%s', (name) => {
   it('refuses a call without a required parameter', async () => {
     const { required = [] } = z
       .object({ required: z.array(z.string()).optional() })
-      .parse(z.toJSONSchema(method.params, { io: 'input', unrepresentable: 'any' }));
+      .parse(z.toJSONSchema(method.params, { io: 'input', metadata: z.registry() }));
     for (const key of required) {
       const { [key]: _left, ...rest } = good;
       const { error } = await admin.call(name, rest);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Timer } from '../../../../../raft/index.ts';
-import type { ControlNode } from '../../../../../src/node/control-node.ts';
+import { Activity, type ControlNode } from '../../../../../src/node/index.ts';
 import { ShardMap, type Change } from '../../../../../src/state/index.ts';
 import { ChangeRing } from '../../../../../src/watch/index.ts';
 import { BrokerWatch, CHANGES_AT_ONCE, SnapshotGate } from '../../../../../src/wire/broker/watch.ts';
@@ -63,7 +63,7 @@ class TimedClock extends StepClock {
 
 function nodeOf(ring: ChangeRing): ControlNode {
   const state = { revision: 0, resources: new Map(), brokers: new Map(), assignments: new ShardMap() };
-  return { feed: ring, state } as unknown as ControlNode;
+  return { feed: ring, state, activity: new Activity() } as unknown as ControlNode;
 }
 
 describe('a revision with many changes', () => {

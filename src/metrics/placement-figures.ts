@@ -1,6 +1,13 @@
 import type { Clock } from '../../raft/index.ts';
 import type { StateView } from '../state/index.ts';
-import { countReplication, countSpreads, perRevisionInSlices, sumReplication } from '../views/index.ts';
+import {
+  countLoads,
+  type Load,
+  countReplication,
+  countSpreads,
+  perRevisionInSlices,
+  sumReplication,
+} from '../views/index.ts';
 
 /** The figures about placement that metrics show. */
 export interface PlacementFigures {
@@ -10,6 +17,8 @@ export interface PlacementFigures {
   readonly copySpreadTotal: number;
   readonly underReplicated: number;
   readonly leaderless: number;
+  readonly handingOver: number;
+  readonly loads: ReadonlyMap<string, Load>;
   readonly moves: readonly MoveCount[];
 }
 
@@ -32,7 +41,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     moves.set(`${step} ${reason}`, row);
   }
   const spreads = await countSpreads(state, clock);
-  const { leaderless, short } = sumReplication(await countReplication(state, clock));
+  const { leaderless, handingOver, short } = sumReplication(await countReplication(state, clock));
   return {
     maxLeaderSpread: spreads.maxLeaderSpreadPerResource,
     outOfLevel: spreads.resourcesOutOfLevel,
@@ -40,6 +49,8 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     copySpreadTotal: spreads.copySpreadTotal,
     underReplicated: short,
     leaderless,
+    handingOver,
+    loads: await countLoads(state, clock),
     moves: [...moves.values()],
   };
 }

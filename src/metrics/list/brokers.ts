@@ -1,0 +1,45 @@
+import { isServing, LIFECYCLES } from '../../../placement/index.ts';
+import type { BrokerRow } from '../../state/index.ts';
+import { counter, gauge, type Metric } from '../metric.ts';
+import type { Scrape } from '../sources.ts';
+
+function perBroker(name: string, help: string, read: (row: BrokerRow, scrape: Scrape) => number): Metric {
+  return gauge(
+    name,
+    help,
+    (scrape) =>
+      Array.from(scrape.node.state.brokers.values(), (row) => [{ broker: row.id }, read(row, scrape)]),
+    { broker: [] },
+  );
+}
+
+export const BROKER_METRICS = [
+  gauge(
+    'state_brokers',
+    'Brokers by lifecycle',
+    ({ node }) => Array.from(node.state.brokers.values(), ({ lifecycle }) => [{ lifecycle }, 1]),
+    { lifecycle: LIFECYCLES },
+  ),
+  perBroker('broker_up', '1 if the broker is live or draining', (row) => Number(isServing(row))),
+  perBroker('broker_draining', '1 if the broker is draining', ({ lifecycle }) =>
+    Number(lifecycle === 'draining'),
+  ),
+  perBroker(
+    'broker_leaders',
+    'Shards that the broker leads',
+    ({ id }, { placement }) => placement.loads.get(id)?.leaders ?? 0,
+  ),
+  perBroker(
+    'broker_copies',
+    'Copies on the broker',
+    ({ id }, { placement }) => placement.loads.get(id)?.copies ?? 0,
+  ),
+  gauge('broker_connections', 'Connections of brokers to this node', ({ brokers }) => brokers.connections),
+  counter({
+    name: 'broker_heartbeats_total',
+    help: 'Heartbeats that this node passed to the leader, by whether they renewed the lease',
+    labels: { result: ['ok', 'failed'] },
+    follow: ({ node }, count) =>
+      node.activity.on('heartbeat', (ending) => count({ result: ending === 'ok' ? 'ok' : 'failed' })),
+  }),
+];

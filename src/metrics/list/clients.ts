@@ -1,0 +1,45 @@
+import { CALL_ERRORS, RPC_METHODS } from '../../wire/index.ts';
+import { counter, gauge, histogram, type Reading } from '../metric.ts';
+import type { Scrape } from '../sources.ts';
+
+const METHODS = RPC_METHODS.map(({ name }) => name);
+const SURFACES = ['admin', 'broker'];
+/** Few, because each method has them all. Seconds. */
+const CALL_BUCKETS = [0.001, 0.01, 0.1, 1, 10];
+
+function watchLag({ node: { activity, feed } }: Scrape): Reading {
+  const most = new Map<string, number>();
+  for (const { surface, sentRevision } of activity.watches) {
+    most.set(surface, Math.max(most.get(surface) ?? 0, feed.revision - sentRevision));
+  }
+  return Array.from(most, ([surface, lag]) => [{ surface }, lag]);
+}
+
+export const CLIENT_METRICS = [
+  counter({
+    name: 'rpc_calls_total',
+    help: 'Admin calls over WebSocket and HTTP, by method and by `ok` or error code',
+    labels: { method: METHODS, code: ['ok', ...CALL_ERRORS] },
+    follow: ({ node }, count) => node.activity.on('called', (method, code) => count({ method, code })),
+  }),
+  histogram({
+    name: 'rpc_call_seconds',
+    help: 'Time from the start of an admin call until its answer is ready to send',
+    labels: { method: METHODS },
+    buckets: CALL_BUCKETS,
+    follow: ({ node }, observe) =>
+      node.activity.on('called', (method, _code, tookMs) => observe(tookMs, { method })),
+  }),
+  gauge('state_sessions', 'Client sessions that keep answers for retries', ({ storage }) =>
+    storage.sessions(),
+  ),
+  gauge(
+    'watches',
+    'Watches that this node serves',
+    ({ node }) => Array.from(node.activity.watches, ({ surface }) => [{ surface }, 1]),
+    { surface: SURFACES },
+  ),
+  gauge('watch_lag_revisions', 'Revisions not yet sent to the slowest watch', watchLag, {
+    surface: SURFACES,
+  }),
+];

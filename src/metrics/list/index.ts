@@ -1,0 +1,19 @@
+import type { Metric } from '../metric.ts';
+import { BROKER_METRICS } from './brokers.ts';
+import { CLIENT_METRICS } from './clients.ts';
+import { MOVE_METRICS } from './moves.ts';
+import { PLACEMENT_METRICS } from './placement.ts';
+import { PLANNER_METRICS } from './planner.ts';
+import { RAFT_METRICS } from './raft.ts';
+import { STORAGE_METRICS } from './storage.ts';
+
+/** Every metric of a node, by topic. `/metrics` and docs/metrics.md are made from this list. */
+export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
+  Raft: RAFT_METRICS,
+  'Disk and state': STORAGE_METRICS,
+  Clients: CLIENT_METRICS,
+  Brokers: BROKER_METRICS,
+  Placement: PLACEMENT_METRICS,
+  Moves: MOVE_METRICS,
+  Planner: PLANNER_METRICS,
+};

@@ -1,0 +1,40 @@
+import { gauge } from '../metric.ts';
+
+export const PLACEMENT_METRICS = [
+  gauge('placement_paused', '1 if placement is paused', ({ node }) => Number(node.state.policy.paused)),
+  gauge(
+    'placement_leaderless',
+    'Shards without a serving leader, including shards not placed yet',
+    ({ placement }) => placement.leaderless,
+  ),
+  gauge(
+    'placement_handing_over',
+    'Leaderless shards that a leader is opening, or that are fenced for a move',
+    ({ placement }) => placement.handingOver,
+  ),
+  gauge(
+    'placement_under_replicated',
+    'Shards with fewer in-sync copies than wanted',
+    ({ placement }) => placement.underReplicated,
+  ),
+  gauge(
+    'placement_resources_out_of_level',
+    'Resources of which a broker leads more or less than its share',
+    ({ placement }) => placement.outOfLevel,
+  ),
+  gauge(
+    'placement_max_leader_spread_per_resource',
+    'Most leaders on a broker minus fewest, for the worst resource',
+    ({ placement }) => placement.maxLeaderSpread,
+  ),
+  gauge(
+    'placement_leader_spread',
+    'Most leaders on a broker minus fewest, over all resources',
+    ({ placement }) => placement.leaderSpreadTotal,
+  ),
+  gauge(
+    'placement_copy_spread',
+    'Most copies on a broker minus fewest, over all resources',
+    ({ placement }) => placement.copySpreadTotal,
+  ),
+];

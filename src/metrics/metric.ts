@@ -1,0 +1,76 @@
+import type { Scrape, Sources } from './sources.ts';
+
+export const MS_PER_SECOND = 1_000;
+/** For work that takes between a fraction of a millisecond and a deadline. Seconds. */
+export const LATENCY_BUCKETS = [0.000_1, 0.000_3, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
+
+export type Labels = Readonly<Record<string, string>>;
+/** One number, or numbers with their labels. Numbers with the same labels are added up. */
+export type Reading = number | readonly (readonly [Labels, number])[];
+
+/** What docs/metrics.md says of a metric. */
+export interface Described {
+  /** Without `evenkeel_`. */
+  readonly name: string;
+  readonly type: 'gauge' | 'counter' | 'histogram';
+  readonly help: string;
+  /** The values of each label. Every combination starts at 0. Empty if the cluster decides them, like ids. */
+  readonly labels?: Readonly<Record<string, readonly string[]>>;
+}
+
+/** Another part of the node has the value, and each scrape reads it. */
+interface Read extends Described {
+  readonly type: 'gauge' | 'counter';
+  read(scrape: Scrape): Reading;
+}
+
+/** Counts events. `follow` is called once, at the start. */
+interface Counted extends Described {
+  readonly type: 'counter';
+  follow(sources: Sources, count: (labels?: Labels) => void): void;
+}
+
+/** Sorts durations into buckets. `follow` is called once, at the start. */
+interface Timed extends Described {
+  readonly type: 'histogram';
+  /** Seconds. */
+  readonly buckets: readonly number[];
+  follow(sources: Sources, observe: (tookMs: number, labels?: Labels) => void): void;
+}
+
+export type Metric = Read | Counted | Timed;
+
+export function gauge(
+  name: string,
+  help: string,
+  read: Read['read'],
+  labels: Described['labels'] = {},
+): Metric {
+  return { name, type: 'gauge', help, labels, read };
+}
+
+/** A counter that another part of the node keeps. */
+export function total(
+  name: string,
+  help: string,
+  read: Read['read'],
+  labels: Described['labels'] = {},
+): Metric {
+  return { name, type: 'counter', help, labels, read };
+}
+
+export function counter(metric: Omit<Counted, 'type'>): Metric {
+  return { ...metric, type: 'counter' };
+}
+
+export function histogram(metric: Omit<Timed, 'type'>): Metric {
+  return { ...metric, type: 'histogram' };
+}
+
+/** Returns every combination of the known values of a metric's labels. */
+export function knownSeries({ labels = {} }: Described): Labels[] {
+  return Object.entries(labels).reduce<Labels[]>(
+    (sets, [name, values]) => sets.flatMap((set) => values.map((value) => ({ ...set, [name]: value }))),
+    [{}],
+  );
+}

@@ -1,0 +1,74 @@
+import type { Clock, RaftStatus } from '../../raft/index.ts';
+import type { LastPlan, PassStats } from '../control/index.ts';
+import type { ControlNode, DiskStatus, RaftStatusView } from '../node/index.ts';
+import { placementFigures, type PlacementFigures } from './placement-figures.ts';
+
+/** How long a scrape waits for another member, ms. */
+const PROBE_MS = 1_000;
+
+/** What the metrics read of this node's disk, log and state machine. */
+export interface StorageFigures {
+  readonly disk: () => DiskStatus;
+  /** The size of the data directory. */
+  usedBytes(): Promise<number>;
+  readonly log: () => Pick<
+    RaftStatus,
+    | 'firstIndex'
+    | 'lastIndex'
+    | 'logBytes'
+    | 'snapshotIndex'
+    | 'snapshotBytes'
+    | 'progress'
+    | 'pendingProposals'
+  >;
+  /** How many client sessions the state has. */
+  sessions(): number;
+  /** Calls the listener after each sync. */
+  onSync(listener: (tookMs: number) => void): void;
+}
+
+/** The parts of a node that the metrics read. */
+export interface Sources {
+  readonly node: ControlNode;
+  readonly control: {
+    /** Counted since the process started. */
+    readonly stats: PassStats;
+    /** Null if this node is not the leader or has not planned yet. */
+    readonly lastPlan: LastPlan | null;
+  };
+  readonly storage: StorageFigures;
+  readonly brokers: { readonly connections: number };
+  readonly clock: Clock;
+}
+
+interface Probe {
+  readonly peer: string;
+  /** Null if the peer did not reply. */
+  readonly roundTripMs: number | null;
+}
+
+/** The sources, and the figures that take time to get. One scrape gets them once. */
+export interface Scrape extends Sources {
+  readonly peers: readonly Probe[];
+  readonly usedBytes: number;
+  readonly placement: PlacementFigures;
+  readonly raft: RaftStatusView;
+}
+
+export async function scrape(sources: Sources): Promise<Scrape> {
+  const { node, storage, clock } = sources;
+  // First and alone: the counting below would add to the round trips.
+  const others = node.raftStatus().members.filter(({ id }) => id !== node.nodeId);
+  const peers = await Promise.all(others.map(({ id }) => probe(sources, id)));
+  const usedBytes = await storage.usedBytes();
+  const placement = await placementFigures(node.state, clock);
+  return { ...sources, peers, usedBytes, placement, raft: node.raftStatus() };
+}
+
+function probe({ node, clock }: Sources, peer: string): Promise<Probe> {
+  const beganAtMs = clock.now();
+  return node.askMember(peer, 'node.status', {}, PROBE_MS).then(
+    () => ({ peer, roundTripMs: clock.now() - beganAtMs }),
+    () => ({ peer, roundTripMs: null }),
+  );
+}

@@ -1,0 +1,30 @@
+import { ERRORS } from '../../errors.ts';
+import { CALL_ERRORS } from '../rpc/call-errors.ts';
+import type { Answer, RpcMethod } from '../rpc/method.ts';
+import { API_INFO, fieldsOf, SchemaBook } from './schema-book.ts';
+
+/** Returns the OpenRPC 1.3 document of the methods. */
+export function openRpc(methods: readonly RpcMethod[]): Answer {
+  const book = new SchemaBook();
+  return {
+    openrpc: '1.3.2',
+    info: API_INFO,
+    methods: methods.map((method) => ({
+      name: method.name,
+      summary: method.summary,
+      'x-role': method.role,
+      paramStructure: 'by-name',
+      params: fieldsOf(book.convert(method.params))
+        .map((param) => ({ ...param, description: param.schema.description }))
+        // The specification wants the required params first.
+        .sort((a, b) => Number(b.required) - Number(a.required)),
+      result: { name: 'result', schema: book.result(method) },
+    })),
+    components: {
+      errors: Object.fromEntries(
+        CALL_ERRORS.map((code) => [code, { code: ERRORS[code].rpc, message: code }]),
+      ),
+      schemas: book.schemas,
+    },
+  };
+}

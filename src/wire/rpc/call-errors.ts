@@ -1,0 +1,20 @@
+import { ERRORS, type ErrorCode } from '../../errors.ts';
+
+/** Only brokers, other members, a starting node or a client itself meet these. */
+const OF_OTHERS: ReadonlySet<ErrorCode> = new Set([
+  'must_register',
+  'stale_incarnation',
+  'wrong_cluster',
+  'not_member',
+  'member_removed',
+  'directory_in_use',
+  'wrong_directory',
+  'old_directory',
+  'corrupt',
+  'address_in_use',
+  'insecure_listen',
+  'unreachable',
+] as const);
+
+/** The errors with which an admin call can end. */
+export const CALL_ERRORS = (Object.keys(ERRORS) as ErrorCode[]).filter((code) => !OF_OTHERS.has(code));

@@ -1,0 +1,105 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { METRICS } from '../../../src/metrics/index.ts';
+import { AdminNode } from '../../support/admin-node.ts';
+import { needs } from '../../support/installed.ts';
+import { RpcSocket } from '../../support/rpc-socket.ts';
+
+const DEPLOY = join(import.meta.dirname, '../../../deploy/prometheus');
+
+let admin: AdminNode;
+beforeEach(async () => {
+  admin = await AdminNode.start();
+  admin.node.harness.register('b1');
+  admin.node.members = [...admin.node.members, { id: 'n2', address: 'n2:1', directory: 'd2', voter: true }];
+});
+afterEach(() => admin.stop());
+
+const text = async (): Promise<string> => (await fetch(`${admin.url}/metrics`)).text();
+
+async function series(): Promise<Record<string, number>> {
+  const lines = (await text()).replaceAll(/node="n1",|,?node="n1"/g, '').matchAll(/^evenkeel_(\S+) (\S+)$/gm);
+  return Object.fromEntries(Array.from(lines, ([, name = '', value]) => [name, Number(value)]));
+}
+
+function promtool(args: readonly string[], input = ''): void {
+  const { status, stdout, stderr } = spawnSync('promtool', args, { input, cwd: DEPLOY, encoding: 'utf8' });
+  expect(status, stdout + stderr).toBe(0);
+}
+
+describe('the metrics of a node', () => {
+  it('pass promtool', async (context) => {
+    needs(context, 'promtool');
+    promtool(['check', 'metrics'], await text());
+  });
+
+  it('are all there from the start, and none is NaN', async () => {
+    const texts = await Promise.all([text(), text()]);
+    expect(texts.join('')).not.toMatch(/ nan$/im);
+    const names = Object.values(METRICS)
+      .flat()
+      .map(({ name, type }) => (type === 'histogram' ? `${name}_count` : name));
+    expect(names.filter((name) => !texts[0].includes(`\nevenkeel_${name}{`))).toEqual([]);
+  });
+
+  it('count calls by method and code in series that were at 0', async () => {
+    const before = await series();
+    for (const id of ['b1', 'b1', 'b9']) await admin.call('broker.show', { id });
+    await admin.call('no.such.method');
+    const after = await series();
+    expect(Object.keys(after)).toEqual(Object.keys(before));
+    expect(after['rpc_calls_total{method="broker.show",code="ok"}']).toBe(2);
+    expect(after['rpc_calls_total{method="broker.show",code="not_found"}']).toBe(1);
+    expect(after['rpc_call_seconds_count{method="broker.show"}']).toBe(3);
+  });
+
+  it('count watches until they end, and show the lag of the slowest', async () => {
+    const socket = await RpcSocket.open(admin.address);
+    const { watchId } = await socket.call('watch');
+    const { activity, harness, state } = admin.node;
+    for (const id of ['b2', 'b3']) {
+      activity.watches.add({ surface: 'broker', sentRevision: state.revision });
+      harness.register(id);
+    }
+    expect(await series()).toMatchObject({
+      'watches{surface="admin"}': 1,
+      'watch_lag_revisions{surface="admin"}': 0,
+      'watch_lag_revisions{surface="broker"}': 2,
+    });
+    await socket.call('unwatch', { watchId });
+    expect((await series())['watches{surface="admin"}']).toBe(0);
+    socket.close();
+  });
+
+  it('show whether a peer replies', async () => {
+    expect((await series())['raft_peer_up{peer="n2"}']).toBe(0);
+    admin.node.onAskMember = async () => ({});
+    expect((await series())['raft_peer_up{peer="n2"}']).toBe(1);
+  });
+
+  it.each(['/metrics', '/livez', '/readyz', '/v1/brokers'])('HEAD %s has no body', async (path) => {
+    const response = await fetch(admin.url + path, { method: 'HEAD' });
+    expect([response.status, await response.text()]).toEqual([200, '']);
+  });
+});
+
+describe('the alert rules', () => {
+  it('fire in their cases, and only then', (context) => {
+    needs(context, 'promtool');
+    promtool(['check', 'config', 'prometheus.yml']);
+    promtool(['test', 'rules', 'alerts.test.yml']);
+  });
+
+  it('name only series that a node has', async () => {
+    const known = Object.keys(await series());
+    const rules = readFileSync(join(DEPLOY, 'alerts.yml'), 'utf8');
+    for (const [all, name, labels = ''] of rules.matchAll(/evenkeel_(\w+)(?:\{(.*?)\})?/g)) {
+      expect(
+        known.some((one) => one.startsWith(`${name}{`) && one.includes(labels)),
+        all,
+      ).toBe(true);
+    }
+  });
+});
