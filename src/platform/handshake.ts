@@ -16,7 +16,8 @@ export function handshakeOf({ socket, headers }: IncomingMessage): Handshake {
   return { host: socket.remoteAddress ?? '', headers, encrypted, certificate };
 }
 
-function verifiedCertificate(socket: TLSSocket): Certificate | null {
+/** Returns the certificate of the other end; null if it has none, or one that is not trusted. */
+export function verifiedCertificate(socket: TLSSocket): Certificate | null {
   if (!certificates.has(socket)) {
     const presented = socket.authorized ? socket.getPeerX509Certificate() : undefined;
     certificates.set(socket, presented === undefined ? null : describeCertificate(presented));

@@ -7,7 +7,8 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 export interface Net {
   /**
    * Opens a connection to `ws://address/path`.
-   * @throws EvenkeelError `unreachable` if it is refused or times out
+   * @throws EvenkeelError `unreachable` if it is refused or times out. If a server answered, `data.handshake` is
+   *   `refused` (by the server), `untrusted` (its certificate) or `plain` (it does not use TLS).
    */
   connect(address: string, options: ConnectOptions): Promise<Connection>;
   listen(address: string, options: ListenOptions): Promise<Listener>;
@@ -27,6 +28,7 @@ export interface ConnectOptions {
    * in browsers (RFC 6455, 10.3); members run no such scripts.
    */
   readonly unmasked?: boolean;
+  readonly tls?: DialTls;
 }
 
 export interface Route {
@@ -46,6 +48,62 @@ export interface ListenOptions {
   readonly routes: Readonly<Record<string, Route>>;
   /** Handles plain HTTP on the same port. The simulator has none. */
   readonly http?: (request: IncomingMessage, response: ServerResponse) => void;
+  /** HTTP paths that are served even without TLS, and beyond the limits on connections. */
+  readonly probes?: readonly string[];
+  /** Names that `Host` may have, beside IP addresses, `localhost` and the names in the listener's certificate. */
+  readonly hosts?: readonly string[];
+  /** 2,500 by default. */
+  readonly maxConnectionsPerAddress?: number | undefined;
+  readonly tls?: ListenTls | undefined;
+  /** The listener has turned a client away. Strangers decide how often that happens. */
+  readonly onRefused?: ((refused: Refused) => void) | undefined;
+}
+
+/** What a listener turns clients away for. */
+export const REFUSAL_KINDS = ['certificate', 'handshake', 'host', 'limit', 'origin', 'plain'] as const;
+export type RefusalKind = (typeof REFUSAL_KINDS)[number];
+
+export interface Refused {
+  readonly kind: RefusalKind;
+  /** The client's IP address; empty if it has left already. */
+  readonly host: string;
+  readonly reason: string;
+}
+
+/** What one end of a TLS connection trusts and shows, as PEM texts. */
+export interface TlsKeys {
+  /** One or more CA certificates. Without them, the public CAs that Node trusts. */
+  readonly ca?: string | undefined;
+  /** This end's certificate, followed by any intermediate ones. */
+  readonly cert?: string | undefined;
+  /** The private key of `cert`. */
+  readonly key?: string | undefined;
+}
+
+/** Keys that may change while a process runs. */
+export interface RotatingKeys {
+  /** The same object until they change. */
+  readonly current: TlsKeys;
+  /** Calls back when a CA is no longer trusted. Returns a function that removes the callback. */
+  onDistrust(callback: () => void): () => void;
+}
+
+/** Judges a verified certificate. Returns what is wrong, in words that follow "the certificate", or null. */
+type CertificateCheck = (certificate: Certificate) => string | null;
+
+export interface DialTls {
+  readonly keys: TlsKeys;
+  /** Replaces the check of the host name. */
+  readonly check?: CertificateCheck;
+}
+
+export interface ListenTls {
+  /** When a CA is no longer trusted, the listener drops all clients that have shown a certificate. */
+  readonly keys: RotatingKeys;
+  /** Whether the port also serves clients without TLS. */
+  readonly allowPlain: boolean;
+  /** With this, each TLS client needs a certificate that passes. Without it, a client may show none. */
+  readonly check?: CertificateCheck;
 }
 
 export interface Listener {
@@ -74,6 +132,11 @@ export interface Connection {
   close(code: number, reason: string): void;
   /** Drops the connection at once, without a close message. */
   terminate(): void;
+  /**
+   * Drops the connection once more than `maxBytes` have arrived, even in an unfinished message: for as long as the other
+   * end is a stranger. Returns a function that lifts the limit. Simulated connections do not have it.
+   */
+  limitInput?(maxBytes: number): () => void;
   /** The receiver owns the bytes: they never alias a shared buffer. */
   onMessage: (data: string | Uint8Array) => void;
   /** Called once. */

@@ -51,14 +51,14 @@ function textOf(dice: Dice): string {
 
 /** Malformed HTTP; the connection is dropped half-way. */
 const HTTP_LIES = [
-  'POST /rpc HTTP/1.1\r\nhost: h\r\ncontent-type: application/json\r\ncontent-length: 99999999999999\r\n\r\n{"a"',
-  'POST /rpc HTTP/1.1\r\nhost: h\r\ncontent-type: application/json\r\ncontent-length: -1\r\n\r\n{}',
-  'POST /rpc HTTP/1.1\r\nhost: h\r\ncontent-type: application/json\r\ntransfer-encoding: chunked\r\n\r\nffffffffffffffff\r\n{',
-  'GET /v1/%ff%00 HTTP/1.1\r\nhost: h\r\n\r\n',
-  'GET /v1/__proto__/constructor HTTP/1.1\r\nhost: h\r\n\r\n',
-  'PATCH /v1/resources/stream/__proto__ HTTP/1.1\r\nhost: h\r\ncontent-type: application/json\r\ncontent-length: 2\r\n\r\n{}',
-  `GET /${'x'.repeat(60_000)} HTTP/1.1\r\nhost: h\r\n\r\n`,
-  'GET /rpc HTTP/1.1\r\nhost: h\r\nupgrade: websocket\r\nconnection: upgrade\r\nsec-websocket-key: x\r\n\r\n',
+  'POST /rpc HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 99999999999999\r\n\r\n{"a"',
+  'POST /rpc HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: -1\r\n\r\n{}',
+  'POST /rpc HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ntransfer-encoding: chunked\r\n\r\nffffffffffffffff\r\n{',
+  'GET /v1/%ff%00 HTTP/1.1\r\nhost: localhost\r\n\r\n',
+  'GET /v1/__proto__/constructor HTTP/1.1\r\nhost: localhost\r\n\r\n',
+  'PATCH /v1/resources/stream/__proto__ HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 2\r\n\r\n{}',
+  `GET /${'x'.repeat(60_000)} HTTP/1.1\r\nhost: localhost\r\n\r\n`,
+  'GET /rpc HTTP/1.1\r\nhost: localhost\r\nupgrade: websocket\r\nconnection: upgrade\r\nsec-websocket-key: x\r\n\r\n',
   'GET //// HTTP/1.1\r\nhost: [\r\norigin: null\r\n\r\n',
 ] as const;
 

@@ -12,8 +12,6 @@ export const BODY_TIMEOUT_MS = 10_000;
 /** How often the node checks a client that reads slowly, ms. */
 const POLL_MS = 1_000;
 
-const HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
-
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   send(response, status, 'application/json; charset=utf-8', `${JSON.stringify(body)}\n`);
 }
@@ -26,7 +24,6 @@ export async function sendReply(response: ServerResponse, reply: Reply, clock: C
   try {
     if (response.headersSent || response.destroyed) return;
     response.writeHead(200, {
-      ...HEADERS,
       'content-type': 'application/json; charset=utf-8',
       'content-length': reply.bytes + 1,
     });
@@ -81,7 +78,6 @@ export function sendText(response: ServerResponse, status: number, body: string)
 export function send(response: ServerResponse, status: number, contentType: string, body: string): void {
   if (response.headersSent || response.destroyed) return;
   response.writeHead(status, {
-    ...HEADERS,
     'content-type': contentType,
     'content-length': Buffer.byteLength(body),
   });

@@ -291,7 +291,7 @@ describe('a web page', () => {
 
 describe('a client that sends its request slowly', () => {
   const begin =
-    'POST /rpc HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\ncontent-length: 100\r\n\r\n{"json';
+    'POST /rpc HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 100\r\n\r\n{"json';
 
   async function dial(to: AdminNode): Promise<Socket> {
     const socket = connect(Number(new URL(to.url).port), '127.0.0.1');
@@ -389,7 +389,7 @@ describe('a client that does not read its response', () => {
     const socket = connect({ port: Number(new URL(unread.url).port), host: '127.0.0.1' });
     let length = 0;
     const closed = new Promise((resolve) => socket.once('close', resolve).once('error', () => undefined));
-    socket.write('GET /v1/resources HTTP/1.1\r\nHost: x\r\n\r\n');
+    socket.write('GET /v1/resources HTTP/1.1\r\nHost: localhost\r\n\r\n');
     while (timers.size === 0) await new Promise((resolve) => setImmediate(resolve));
     let quietTurns = 0;
     for (; quietTurns < 100; quietTurns = timers.size === 0 ? quietTurns + 1 : 0) {

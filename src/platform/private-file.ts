@@ -1,0 +1,38 @@
+import { closeSync, fstatSync, openSync, readFileSync, type Stats } from 'node:fs';
+import { EvenkeelError } from '../errors.ts';
+
+/**
+ * Reads a text file that an option names.
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function readPublicFile(path: string): string {
+  return read(path).text;
+}
+
+/**
+ * Reads a file with a secret. Only its owner may have access to it. If root owns it for another user, its group may
+ * read it too: Kubernetes mounts secrets that way.
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function readPrivateFile(path: string): string {
+  const { text, stats } = read(path);
+  const forbidden = stats.uid === 0 && process.getuid?.() !== 0 ? 0o037 : 0o077;
+  if (process.platform === 'win32' || !stats.isFile() || (stats.mode & forbidden) === 0) return text;
+  const mode = (stats.mode & 0o777).toString(8);
+  const message = `other users have access to ${path} (mode ${mode}): run \`chmod 600 ${path}\``;
+  throw new EvenkeelError('invalid_argument', message);
+}
+
+function read(path: string): { text: string; stats: Stats } {
+  let file: number | undefined;
+  try {
+    file = openSync(path, 'r');
+    return { stats: fstatSync(file), text: readFileSync(file, 'utf8') };
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    const why = code === 'ENOENT' ? 'it does not exist' : code;
+    throw new EvenkeelError('invalid_argument', `cannot read ${path}: ${why}`);
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}

@@ -1,0 +1,53 @@
+import { STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { BROWSER_HEADERS } from './browser-rules.ts';
+
+/** Why a listener turns a request away before any handler sees it. */
+export interface Refusal {
+  readonly status: number;
+  readonly reason: string;
+}
+
+/** Repeats the body, because a WebSocket client reads only the head of a response. */
+const REASON_HEADER = 'evenkeel-refusal';
+const MAX_REASON_LENGTH = 300;
+/** How long a refused client may take to read the response, ms. */
+const LINGER_MS = 1_000;
+
+export function refuseRequest(response: ServerResponse, refusal: Refusal): void {
+  const { headers, body } = responseTo(refusal);
+  response.writeHead(refusal.status, headers).end(body);
+}
+
+/** Responds on a socket that the HTTP server does not own, and closes it even if the client does not. */
+export function refuseSocket(socket: Duplex, refusal: Refusal): void {
+  const { headers, body } = responseTo(refusal);
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  const drop = setTimeout(() => socket.destroy(), LINGER_MS).unref();
+  socket.on('error', () => {}).once('close', () => clearTimeout(drop));
+  socket.end(`HTTP/1.1 ${refusal.status} ${STATUS_CODES[refusal.status]}\r\n${lines.join('')}\r\n${body}`);
+  socket.resume();
+}
+
+/** Returns why a server refused an upgrade, safe to print. */
+export function reasonOf({ statusCode, headers }: IncomingMessage): string {
+  const reason = headers[REASON_HEADER];
+  return `${typeof reason === 'string' ? plain(reason) : 'it refused the upgrade'} (status ${statusCode})`;
+}
+
+function responseTo({ reason }: Refusal): { headers: Record<string, string>; body: string } {
+  const body = `${plain(reason)}\n`;
+  const headers = {
+    ...BROWSER_HEADERS,
+    connection: 'close',
+    'content-type': 'text/plain; charset=utf-8',
+    'content-length': String(body.length),
+    [REASON_HEADER]: plain(reason),
+  };
+  return { headers, body };
+}
+
+/** A reason may quote the other end. */
+function plain(text: string): string {
+  return text.slice(0, MAX_REASON_LENGTH).replaceAll(/[^ -~]/g, '?');
+}

@@ -1,0 +1,134 @@
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { WebSocket, type RawData } from 'ws';
+import { handshakeOf } from './handshake.ts';
+import type { Connection, Handshake } from './net.ts';
+import { Liveness, PING_EVERY_MS } from './silence.ts';
+
+/** How long a peer may take to reply to a close before its socket is dropped. */
+export const CLOSE_GRACE_MS = 1_000;
+const MAX_REASON_BYTES = 123;
+
+/** Events that arrive before the owner can set its handlers wait until the end of that turn. */
+export class WebSocketConnection implements Connection {
+  onMessage: (data: string | Uint8Array) => void = () => {};
+  onClose: (code: number, reason: string) => void = () => {};
+  readonly remoteAddress: string;
+  readonly handshake: Handshake;
+  readonly #socket: WebSocket;
+  readonly #stream: Socket;
+  readonly #pings: NodeJS.Timeout;
+  #early: (() => void)[] | null = [];
+  readonly #liveness = new Liveness();
+  #gathering = false;
+
+  constructor(socket: WebSocket, upgrade: IncomingMessage, remoteAddress: string) {
+    this.#socket = socket;
+    this.#stream = upgrade.socket;
+    this.handshake = handshakeOf(upgrade);
+    this.remoteAddress = remoteAddress;
+    this.#pings = setInterval(() => this.#ping(), PING_EVERY_MS);
+    this.#pings.unref();
+    socket.on('message', (data, isBinary) => {
+      const owned = isBinary ? ownBytes(data) : bytesOf(data).toString('utf8');
+      this.#emit(() => this.onMessage(owned));
+    });
+    // The `close` event follows and carries the reason: an oversized or malformed frame, or a reset.
+    socket.on('error', () => {});
+    socket.once('close', (code, reason) => {
+      clearInterval(this.#pings);
+      this.#emit(() => this.onClose(code, reason.toString('utf8')));
+    });
+    setImmediate(() => {
+      const early = this.#early ?? [];
+      this.#early = null;
+      for (const event of early) event();
+    });
+  }
+
+  get subprotocol(): string {
+    return this.#socket.protocol;
+  }
+
+  get bufferedBytes(): number {
+    return this.#socket.bufferedAmount;
+  }
+
+  send(data: string | Uint8Array, more = false): void {
+    if (this.#socket.readyState !== WebSocket.OPEN) return;
+    // A `close` event follows a failed send.
+    this.#socket.send(data, { binary: typeof data !== 'string', fin: !more }, () => {});
+    this.#gather();
+  }
+
+  close(code: number, reason: string): void {
+    this.#socket.close(code, clipped(reason));
+    const drop = setTimeout(() => this.#socket.terminate(), CLOSE_GRACE_MS);
+    drop.unref();
+    this.#socket.once('close', () => clearTimeout(drop));
+  }
+
+  terminate(): void {
+    this.#socket.terminate();
+  }
+
+  limitInput(maxBytes: number): () => void {
+    let left = maxBytes;
+    const count = ({ length }: Buffer): void => {
+      left -= length;
+      if (left < 0) this.terminate();
+    };
+    this.#stream.on('data', count);
+    return () => void this.#stream.off('data', count);
+  }
+
+  /**
+   * Sends the first message of a turn at once and all others in one write: one applied entry may cause
+   * hundreds of replies.
+   */
+  #gather(): void {
+    if (this.#gathering) return;
+    this.#gathering = true;
+    this.#stream.cork();
+    process.nextTick(() => {
+      this.#gathering = false;
+      this.#stream.uncork();
+    });
+  }
+
+  #emit(event: () => void): void {
+    if (this.#early === null) event();
+    else this.#early.push(event);
+  }
+
+  /**
+   * Checks for silence after reading the waiting input, so that a stall of this process does not count
+   * against the peer.
+   */
+  #ping(): void {
+    setImmediate(() => {
+      if (this.#liveness.isSilent(this.#stream.bytesRead)) {
+        this.#socket.terminate();
+        return;
+      }
+      if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
+    });
+  }
+}
+
+/** The protocol allows 123 bytes; a character takes at most four. */
+function clipped(reason: string): string {
+  return Buffer.byteLength(reason) > MAX_REASON_BYTES ? reason.slice(0, MAX_REASON_BYTES / 4) : reason;
+}
+
+/** `ws` returns views of a shared read buffer. A copy keeps that buffer from staying in memory. */
+function ownBytes(data: RawData): Uint8Array {
+  const bytes = bytesOf(data);
+  if (bytes.byteLength === bytes.buffer.byteLength) return bytes;
+  return new Uint8Array(bytes);
+}
+
+function bytesOf(data: RawData): Buffer {
+  if (Array.isArray(data)) return Buffer.concat(data);
+  return data instanceof ArrayBuffer ? Buffer.from(data) : data;
+}

@@ -1,0 +1,158 @@
+import { createServer as createHttpServer, type IncomingMessage, type Server as HttpServer } from 'node:http';
+import { createServer, type Server, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { WebSocketServer } from 'ws';
+import { EvenkeelError } from '../errors.ts';
+import { parseAddress } from './address.ts';
+import { BROWSER_HEADERS, isForKnownHost, isFromForeignPage } from './browser-rules.ts';
+import type { Listener, ListenOptions, Route } from './net.ts';
+import { refuseRequest, refuseSocket } from './refusal.ts';
+import { SocketGate, type Restriction } from './socket-gate.ts';
+import { CLOSE_GRACE_MS, WebSocketConnection } from './ws-connection.ts';
+
+/** The head of a request or upgrade: its size in bytes, and how long a client may take to send it, ms. */
+const HEAD_LIMITS = { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, connectionsCheckingInterval: 2_000 };
+
+const FOREIGN_PAGE: Restriction = {
+  kind: 'origin',
+  status: 403,
+  reason: 'requests from web pages of another origin are refused',
+};
+const UNKNOWN_HOST: Restriction = {
+  kind: 'host',
+  status: 403,
+  reason: 'this node does not go by that host name: use its IP address, or add the name to --allowed-hosts',
+};
+
+/** `Net.listen` on a real port. A socket passes the gate, then HTTP, and then may become a WebSocket. */
+export async function listen(address: string, options: ListenOptions): Promise<Listener> {
+  const parsed = parseAddress(address);
+  if (parsed === null) {
+    throw new EvenkeelError(
+      'invalid_argument',
+      `${address} is not an address: give host:port, for example 127.0.0.1:7401`,
+    );
+  }
+  const { host, port } = parsed;
+  const open = new Set<WebSocketConnection>();
+  const restrictions = new WeakMap<Socket, Restriction>();
+  const server = createServer({ allowHalfOpen: true, noDelay: true });
+  await bind(server, address, host, port);
+  const http = serveHttp(options, { host, open, restrictions });
+  const gate = new SocketGate(options, (socket, restriction) => {
+    if (restriction !== null) restrictions.set(socket, restriction);
+    http.emit('connection', socket);
+  });
+  server.on('connection', (socket) => gate.accept(socket));
+  // The process has run out of file descriptors. The port stays open.
+  server.on('error', ({ message }) => options.onRefused?.({ kind: 'limit', host: '', reason: message }));
+  const close = async (): Promise<void> => {
+    const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+    gate.close();
+    for (const connection of open) connection.close(1001, 'shutting down');
+    http.close();
+    const drop = setTimeout(() => http.closeAllConnections(), CLOSE_GRACE_MS);
+    await closed;
+    clearTimeout(drop);
+  };
+  return { address: boundAddress(server, host), close };
+}
+
+function serveHttp(
+  options: ListenOptions,
+  parts: { host: string; open: Set<WebSocketConnection>; restrictions: WeakMap<Socket, Restriction> },
+): HttpServer {
+  const { routes, http, probes = [], hosts = [] } = options;
+  const names = new Set([parts.host, ...hosts].map((name) => name.toLowerCase()));
+  const screen = (request: IncomingMessage, isProbe: boolean): Restriction | undefined => {
+    // Without HTTP a page can only upgrade, and then its browser sends an origin.
+    const mayBePage = http !== undefined || request.headers.origin !== undefined;
+    let refusal = isProbe ? undefined : parts.restrictions.get(request.socket);
+    if (isFromForeignPage(request)) refusal ??= FOREIGN_PAGE;
+    if (mayBePage && !isForKnownHost(request, names)) refusal ??= UNKNOWN_HOST;
+    if (refusal !== undefined) options.onRefused?.({ ...refusal, host: request.socket.remoteAddress ?? '' });
+    return refusal;
+  };
+  const server = createHttpServer(HEAD_LIMITS, (request, response) => {
+    const refusal = screen(request, probes.includes(pathOf(request)));
+    if (refusal !== undefined) return refuseRequest(response, refusal);
+    if (http === undefined)
+      return refuseRequest(response, { status: 404, reason: 'this port serves only WebSockets' });
+    for (const [name, value] of Object.entries(BROWSER_HEADERS)) response.setHeader(name, value);
+    if (parts.restrictions.has(request.socket)) response.setHeader('connection', 'close');
+    http(request, response);
+  });
+  const upgrades = new Map(
+    Object.entries(routes).map(([path, route]) => [path, upgradeTo(route, parts.open)]),
+  );
+  server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+    const refusal = screen(request, false);
+    const upgrade = upgrades.get(pathOf(request));
+    if (refusal === undefined && upgrade !== undefined) upgrade(request, socket, head);
+    else refuseSocket(socket, refusal ?? { status: 404, reason: `no such path: ${pathOf(request)}` });
+  });
+  // The server has no port of its own, and enforces its time limits only from this event on.
+  server.emit('listening');
+  return server;
+}
+
+function pathOf({ url = '' }: IncomingMessage): string {
+  return url.split('?', 1)[0] ?? '';
+}
+
+type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+
+function upgradeTo(route: Route, open: Set<WebSocketConnection>): Upgrade {
+  const known = [...route.subprotocols, ...(route.optionalSubprotocols ?? [])];
+  const sockets = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    perMessageDeflate: false,
+    maxPayload: route.maxPayloadBytes,
+    handleProtocols: (offered) => known.find((name) => offered.has(name)) ?? false,
+  });
+  return (request, socket, head) => {
+    if (route.subprotocols.length > 0 && !offersOneOf(request, route.subprotocols)) {
+      const reason = `offer one of these subprotocols: ${route.subprotocols.join(', ')}`;
+      refuseSocket(socket, { status: 400, reason });
+      return;
+    }
+    sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      const { remoteAddress, remotePort } = request.socket;
+      const connection = new WebSocketConnection(webSocket, request, `${remoteAddress}:${remotePort}`);
+      open.add(connection);
+      webSocket.once('close', () => open.delete(connection));
+      route.onConnection(connection);
+    });
+  };
+}
+
+function bind(server: Server, address: string, host: string, port: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      reject(
+        error.code === 'EADDRINUSE'
+          ? new EvenkeelError(
+              'address_in_use',
+              `${address} is in use by another program: stop it or choose another address`,
+            )
+          : new EvenkeelError('invalid_argument', `cannot listen on ${address}: ${error.message}`),
+      );
+    });
+    server.listen({ host, port }, () => {
+      server.removeAllListeners('error');
+      resolve();
+    });
+  });
+}
+
+function boundAddress(server: Server, host: string): string {
+  const bound = server.address();
+  if (bound === null || typeof bound === 'string') throw new Error('a listener without an address');
+  return host.includes(':') ? `[${host}]:${bound.port}` : `${host}:${bound.port}`;
+}
+
+function offersOneOf(request: IncomingMessage, wanted: readonly string[]): boolean {
+  const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',');
+  return offered.some((name) => wanted.includes(name.trim()));
+}

@@ -1,0 +1,210 @@
+import { once } from 'node:events';
+import http from 'node:http';
+import https from 'node:https';
+import { connect, type Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { afterEach, expect, test, vi } from 'vitest';
+import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
+import type { Connection, ListenOptions, Refused, TlsKeys } from '../../../src/platform/net.ts';
+import { HANDSHAKE_TIMEOUT_MS } from '../../../src/platform/socket-gate.ts';
+import { MAX_SPARE_PER_ADDRESS } from '../../../src/platform/socket-shares.ts';
+import { withTls } from '../../../src/platform/tls.ts';
+import { fixedKeys, TestAuthority } from '../../support/certificates.ts';
+
+const authority = await TestAuthority.create();
+const node = await authority.issue('member/n1', { hosts: ['127.0.0.1', 'n1.example.org'] });
+const ann = await authority.issue('admin/ann');
+const { ca } = node;
+const tls = { keys: fixedKeys(node), allowPlain: false };
+const net = createWebSocketNet();
+const undo: (() => unknown)[] = [];
+
+afterEach(async () => {
+  vi.useRealTimers();
+  for (const step of undo.splice(0).reverse()) await step();
+});
+
+async function listen(options: Partial<ListenOptions> = {}) {
+  const accepted: Connection[] = [];
+  const refused: Refused[] = [];
+  const listener = await net.listen('127.0.0.1:0', {
+    routes: { '/ws': { subprotocols: [], maxPayloadBytes: 9, onConnection: (each) => accepted.push(each) } },
+    http: (_, response) => response.end(),
+    probes: ['/livez'],
+    onRefused: (each) => refused.push(each),
+    ...options,
+  });
+  undo.push(() => listener.close());
+  const at = { host: '127.0.0.1', port: Number(listener.address.split(':')[1]) };
+  /** With TLS if `ca` is given. */
+  const get = (path: string, more: https.RequestOptions = {}) =>
+    new Promise<http.IncomingMessage>((resolve, reject) => {
+      const request = (more.ca === undefined ? http : https).get({ ...at, path, agent: false, ...more });
+      request.on('response', (response) => resolve(response.resume())).on('error', reject);
+    });
+  return {
+    ...{ accepted, refused, get },
+    status: async (path: string, more?: https.RequestOptions) => (await get(path, more)).statusCode,
+    dial: (keys: TlsKeys | null, headers = {}) =>
+      (keys === null ? net : withTls(net, keys)).connect(listener.address, {
+        path: '/ws',
+        maxPayloadBytes: 9,
+        timeoutMs: 30_000,
+        headers,
+      }),
+    async idle(count: number): Promise<Socket[]> {
+      const sockets = Array.from({ length: count }, () =>
+        connect(at)
+          .on('error', () => {})
+          .resume(),
+      );
+      undo.push(() => sockets.forEach((socket) => socket.destroy()));
+      await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+      return sockets;
+    },
+  };
+}
+
+test('a TLS listener tells the certificate of a client that shows one, and refuses a false one', async () => {
+  const { dial, accepted } = await listen({ tls });
+  await dial({ ca });
+  await dial(ann);
+  const forged = await (await TestAuthority.create()).issue('admin/ann');
+  await expect(dial({ ...forged, ca })).rejects.toThrow(
+    'the client certificate is not signed by a trusted CA',
+  );
+  expect(accepted.map(({ handshake }) => handshake)).toMatchObject([
+    { encrypted: true, certificate: null },
+    { encrypted: true, certificate: { uris: ['evenkeel://test/admin/ann'] } },
+  ]);
+});
+
+test('a client refuses a server of another CA, of another host, or without TLS', async () => {
+  await expect((await listen({ tls })).dial({})).rejects.toThrow('is not signed by a trusted CA');
+  const keys = fixedKeys(await authority.issue('member/n1', { hosts: ['elsewhere'] }));
+  await expect((await listen({ tls: { ...tls, keys } })).dial({ ca })).rejects.toThrow(
+    'does not name this host',
+  );
+  await expect((await listen()).dial({ ca })).rejects.toThrow('it does not use TLS');
+});
+
+test('a TLS listener refuses TLS 1.2, and serves only its probes in plain text', async () => {
+  const { status, dial, refused } = await listen({ tls });
+  await expect(status('/', { ca, maxVersion: 'TLSv1.2' })).rejects.toThrow('protocol version');
+  expect(await status('/', { ca })).toBe(200);
+  expect(await status('/livez?verbose')).toBe(200);
+  expect(await status('/livez/../v1')).toBe(426);
+  await expect(dial(null)).rejects.toThrow('this port needs TLS');
+  expect(refused.map(({ kind }) => kind)).toEqual(['handshake', 'plain', 'plain']);
+});
+
+test('a TLS listener resumes no session, so it checks a certificate each time', async () => {
+  const reused: boolean[] = [];
+  const { get } = await listen({
+    tls,
+    http: ({ socket }, response) => {
+      reused.push((socket as TLSSocket).isSessionReused());
+      response.end();
+    },
+  });
+  const agent = new https.Agent();
+  for (let i = 0; i < 2; i += 1) await get('/', { ...ann, agent });
+  expect(reused).toEqual([false, false]);
+});
+
+test('when a CA is no longer trusted, a listener drops the clients with certificates and no others', async () => {
+  let distrust = (): void => {};
+  const onDistrust = (callback: () => void) => {
+    distrust = callback;
+    return () => {};
+  };
+  const { dial, accepted } = await listen({ tls: { ...tls, keys: { current: node, onDistrust } } });
+  const [without, certified] = [await dial({ ca }), await dial(ann)];
+  distrust();
+  await Promise.all(
+    [certified, accepted[1]!].map((end) => new Promise((resolve) => (end.onClose = resolve))),
+  );
+  accepted[0]?.send('here');
+  expect(await new Promise((resolve) => (without.onMessage = resolve))).toBe('here');
+});
+
+test.each(['evil.example:7401', 'localhost.evil.example', '127.0.0.1.evil.example', 'evil@localhost'])(
+  'a page that has rebound the name %s can neither read nor upgrade',
+  async (host) => {
+    const { status, dial } = await listen();
+    expect(await status('/', { headers: { host } })).toBe(403);
+    await expect(dial(null, { host, origin: `http://${host}` })).rejects.toThrow('403');
+  },
+);
+
+test('a listener goes by IP addresses, localhost, listed names and the names of its certificate', async () => {
+  const { status } = await listen({ tls, hosts: ['Listed.example'] });
+  const by = (host: string) => status('/', { ca, servername: 'n1.example.org', headers: { host } });
+  const known = [
+    '10.0.0.1:1',
+    '[::1]:7401',
+    'localhost',
+    'listed.EXAMPLE:80',
+    'n1.example.org',
+    'n1.example.org:1',
+  ];
+  for (const host of known) expect(await by(host), host).toBe(200);
+  expect(await by('n2.example.org')).toBe(403);
+});
+
+test.each([
+  ['cross-site', 403],
+  ['same-site', 403],
+  ['same-origin', 200],
+  ['none', 200],
+])(
+  'a GET with Sec-Fetch-Site %s gets status %i, and the headers that restrain browsers',
+  async (site, statusCode) => {
+    const response = await (await listen()).get('/', { headers: { 'sec-fetch-site': site } });
+    expect(response.statusCode).toBe(statusCode);
+    expect(response.headers).toMatchObject({
+      'content-security-policy': expect.stringMatching(/^default-src 'self';.*frame-ancestors 'none'$/),
+      'x-content-type-options': 'nosniff',
+      'cache-control': 'no-store',
+    });
+  },
+);
+
+test('a request with more than 16 KiB of headers gets status 431', async () => {
+  expect(await (await listen()).status('/', { headers: { long: 'x'.repeat(16 * 1024) } })).toBe(431);
+});
+
+test('idle sockets use up the share of their address, but never shut the probes', async () => {
+  const { idle, status, dial } = await listen({ tls, maxConnectionsPerAddress: 5 });
+  const sockets = await idle(5 + 2 * MAX_SPARE_PER_ADDRESS);
+  expect([await status('/livez'), await status('/livez', { ca }), await status('/', { ca })]).toEqual([
+    200, 200, 429,
+  ]);
+  await expect(dial({ ca })).rejects.toThrow('this address has 5 open connections');
+  for (const socket of sockets) socket.destroy();
+  await vi.waitFor(() => dial({ ca }), 30_000);
+});
+
+test('idle sockets do not keep out a client that the listener knows by its certificate', async () => {
+  const { idle, dial, accepted } = await listen({
+    tls: { ...tls, check: () => null },
+    maxConnectionsPerAddress: 1,
+  });
+  await idle(1);
+  const known = await dial(ann);
+  await idle(2 * MAX_SPARE_PER_ADDRESS);
+  await dial(ann);
+  accepted[0]?.send('here');
+  expect(await new Promise((resolve) => (known.onMessage = resolve))).toBe('here');
+});
+
+test('a socket that is silent, or stops within its handshake, is closed after the time limit', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const { idle, status } = await listen({ tls });
+  const sockets = await idle(2);
+  sockets[1]?.write(Uint8Array.of(22, 3, 1));
+  await status('/', { ca });
+  vi.advanceTimersByTime(HANDSHAKE_TIMEOUT_MS);
+  await Promise.all(sockets.map((socket) => once(socket, 'close')));
+  expect(await status('/', { ca })).toBe(200);
+});
