@@ -7,9 +7,11 @@ import { DEFAULT_BROKER_TIMINGS, checkTimings, type BrokerTimings } from './cont
 import { EvenkeelError } from './errors.ts';
 import { MAX_GROUP_MEMBERS } from './node/index.ts';
 import { LOG_LEVELS, type LogLevel } from './platform/log-levels.ts';
+import { DEFAULT_CONNECTIONS_PER_ADDRESS, MAX_CONNECTIONS } from './platform/socket-shares.ts';
+import type { ListenerConfig, TlsConfig } from './wire/index.ts';
 
 /** The configuration of one node. Times are in ms. */
-export interface ServeConfig {
+export interface ServeConfig extends ListenerConfig {
   readonly nodeId: string;
   readonly clusterId: string;
   /**
@@ -50,6 +52,27 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
   option('members', 'list', 'peer addresses of all nodes: n1=host:port,n2=host:port,...'),
   option('listen', 'host:port', 'address for brokers, RPC and HTTP', '127.0.0.1:7401'),
   option('peer-listen', 'host:port', 'address for the other nodes; by default the one in --members', ''),
+  option(
+    'tls-dir',
+    'path',
+    'directory with ca.crt, tls.crt and tls.key; turns TLS on for both addresses',
+    '',
+  ),
+  option('peer-tls', 'mode', 'with --tls-dir: require (default), or accept to allow nodes without TLS', ''),
+  option(
+    'client-tls',
+    'mode',
+    'with --tls-dir: require (default), or accept to allow clients without TLS',
+    '',
+  ),
+  option('peer-names', 'list', 'DNS names of nodes whose certificates have no URI: n1=name,n2=name,...', ''),
+  option('allowed-hosts', 'list', 'further host names by which clients reach this node: name,name,...', ''),
+  option(
+    'max-connections-per-address',
+    'n',
+    'client connections that one IP address may have',
+    DEFAULT_CONNECTIONS_PER_ADDRESS,
+  ),
   option('data-dir', 'path', 'directory for the log, the term and snapshots'),
   option(
     'disk-reserve',
@@ -124,12 +147,32 @@ const milliseconds = z
   .transform(Number)
   .refine((value) => value <= MAX_MS, `it must be at most ${MAX_MS}`);
 
+const tlsMode = z.enum(['', 'accept', 'require'], 'it must be accept or require');
+const list = z.string().transform((text) => (text === '' ? [] : text.split(',').map((part) => part.trim())));
+const hostName = z
+  .string()
+  .regex(/^\w[\w.-]*$/, 'it must list host names, without ports or wildcards')
+  .toLowerCase();
+const peerNames = list
+  .transform((parts) => parts.map((part) => part.split('=')))
+  .pipe(z.array(z.tuple([id, hostName], 'it must list id=name')))
+  .refine((pairs) => new Set(new Map(pairs).values()).size === pairs.length, 'it has an id or a name twice');
+
 const serveSchema = z.object({
   nodeId: id,
   clusterId: id,
   members: z.string().transform(parseMembers),
   listen: address,
   peerListen: z.union([z.literal(''), address]),
+  tlsDir: z.string(),
+  peerTls: tlsMode,
+  clientTls: tlsMode,
+  peerNames,
+  allowedHosts: list.pipe(z.array(hostName)),
+  maxConnectionsPerAddress: z
+    .string()
+    .transform(Number)
+    .pipe(z.int(`it must be a whole number from 1 to ${MAX_CONNECTIONS}`).min(1).max(MAX_CONNECTIONS)),
   dataDir: z.string().min(1, 'it must name a directory'),
   diskReserve: size,
   initialClusterState: z.enum(['new', 'existing']),
@@ -161,11 +204,15 @@ export function readServeConfig(
     throw invalid(`${at?.flag} (${at?.environment}): ${issue?.message}`);
   }
   const { nodeId, members, peerListen, insecure, raftHeartbeatMs, electionTimeoutMs, ...rest } = parsed.data;
-  const { heartbeatMs, leaseMs, expiryMs, marginMs, diskReserve, ...plain } = rest;
+  const { heartbeatMs, leaseMs, expiryMs, marginMs, diskReserve } = rest;
+  const { clusterId, listen, dataDir, initialClusterState, logLevel } = rest;
   const own = members.get(nodeId);
   if (own === undefined) throw invalid(`--members does not name this node, ${quote(nodeId)}`);
   const config: ServeConfig = {
-    ...plain,
+    ...{ clusterId, listen, dataDir, initialClusterState, logLevel },
+    tls: tlsOf(parsed.data),
+    allowedHosts: rest.allowedHosts,
+    maxConnectionsPerAddress: rest.maxConnectionsPerAddress,
     nodeId,
     members,
     peerListen: peerListen === '' ? own : peerListen,
@@ -176,6 +223,24 @@ export function readServeConfig(
   checkRelations(config);
   if (!insecure) checkLoopback(config);
   return config;
+}
+
+function tlsOf({
+  tlsDir,
+  peerTls,
+  clientTls,
+  peerNames,
+}: z.infer<typeof serveSchema>): TlsConfig | undefined {
+  if (tlsDir !== '') {
+    return {
+      directory: tlsDir,
+      peers: peerTls || 'require',
+      clients: clientTls || 'require',
+      peerNames: new Map(peerNames),
+    };
+  }
+  if (peerTls === '' && clientTls === '' && peerNames.length === 0) return undefined;
+  throw invalid('--peer-tls, --client-tls and --peer-names need --tls-dir');
 }
 
 function valueOf(

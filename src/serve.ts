@@ -71,6 +71,11 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
     processMetrics: createProcessMetrics(config.nodeId),
     onFatal: (error) => stoppedItself(error),
   });
+  if (config.tls !== undefined) {
+    // With keys to read again, SIGHUP no longer asks the node to stop. A failed start is reported below.
+    const reload = (): void => void starting.then((node) => node.reloadKeys()).catch(() => {});
+    process.removeAllListeners('SIGHUP').on('SIGHUP', reload);
+  }
   let node: RunningNode | Interrupt | Error;
   try {
     node = await Promise.race([starting, interrupted, fatal]);

@@ -38,7 +38,13 @@ import { unawaited } from './platform/unawaited.ts';
 import type { StateView } from './state/index.ts';
 import { VERSION } from './version.ts';
 import { ChangeRing, type ChangeFeed } from './watch/index.ts';
-import { createAdminSurface, createBrokerSurface, PeerTransport } from './wire/index.ts';
+import {
+  createAdminSurface,
+  createBrokerSurface,
+  PeerTransport,
+  prepareListeners,
+  type ListenerSettings,
+} from './wire/index.ts';
 
 /** What one control-plane node is built from. */
 export interface NodeOptions {
@@ -75,6 +81,8 @@ export interface RunningNode {
   /** The bound address for brokers, RPC and HTTP. */
   readonly address: string;
   readonly peerAddress: string;
+  /** Reads the TLS files now, and logs the outcome. The node also does that within a second of a change. */
+  reloadKeys(): Promise<void>;
   /** Transfers the leadership if it has it, sends its clients to other nodes and closes everything. */
   stop(): Promise<void>;
 }
@@ -114,15 +122,17 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningNode> {
   const { config, clock, net, disk, random, logger } = options;
   const { nodeId: memberId, clusterId } = config;
+  const listeners = await prepareListeners(options);
+  stoppers.add(() => listeners.keys?.stop());
   const syncs = new SyncTimes(clock);
   const { dataDir } = config;
   const directory = await openDataDirectory({ disk, random, directory: dataDir, clusterId, memberId, syncs });
   let storage: RaftStorage | null = directory.storage;
   // The storage must be closed here until Raft owns it.
   stoppers.add(() => storage?.close());
-  const door = await FrontDoor.open(net, config.listen);
+  const door = await FrontDoor.open(net, config.listen, listeners.client);
   stoppers.add(() => door.close());
-  const peers = createPeers(options, directory);
+  const peers = createPeers(options, directory, listeners);
   await peers.start();
   stoppers.add(() => peers.stop());
   const configuration = await joinGroup(options, { directory, peers, door });
@@ -181,6 +191,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     raft,
     address: door.address,
     peerAddress: peers.address,
+    reloadKeys: async () => listeners.keys?.reload(),
     stop: async () => {
       health.isDraining = true;
       await handOver({ raft, clock }, logger);
@@ -259,7 +270,11 @@ function watchDisk(
   return watch;
 }
 
-function createPeers(options: NodeOptions, directory: DataDirectory): PeerTransport {
+function createPeers(
+  options: NodeOptions,
+  directory: DataDirectory,
+  listeners: ListenerSettings,
+): PeerTransport {
   const { config, net, clock, random, logger } = options;
   const bootId = [0, 1].map(() => random.nextUint32().toString(16).padStart(8, '0')).join('');
   return new PeerTransport({
@@ -267,6 +282,8 @@ function createPeers(options: NodeOptions, directory: DataDirectory): PeerTransp
     self: { ...directory.identity, bootId, bootCount: directory.bootCount },
     listen: config.peerListen,
     peers: config.members,
+    ...listeners.peer,
+    hasLog: directory.hasState,
     onExcluded: (error) => {
       logger.fatal({ code: error.code }, error.message);
       unawaited(endExcluded(error, directory, options));

@@ -31,7 +31,10 @@ export interface BrokerClientHandlers {
   onView?: (update: ViewUpdate) => void;
   /** A heartbeat was accepted. */
   onHeartbeat?: (answer: BrokerAnswers['heartbeat']) => void;
-  /** The cluster refused the registration for a reason that waiting does not change. The client still retries. */
+  /**
+   * The cluster refused the registration for a reason that waiting does not change, or the handshake with a node
+   * failed, for example over a certificate (`unreachable`). The client still retries.
+   */
   onRefused?: (error: EvenkeelError) => void;
   /** Another process has registered as this broker. The client has stopped for good. */
   onReplaced?: () => void;

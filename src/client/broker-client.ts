@@ -205,7 +205,9 @@ export class BrokerClient {
           if (this.#connection === connection) this.#lost(code);
         },
       });
-    } catch {
+    } catch (error) {
+      if (error instanceof EvenkeelError && 'handshake' in error.data)
+        this.#options.handlers.onRefused?.(error);
       this.#scheduleDial();
       return;
     }

@@ -7,6 +7,8 @@ export type { BrokerClientHandlers, BrokerClientOptions } from './broker-client-
 export { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 export { createSystemClock } from '../platform/clock.ts';
 export { createWebSocketNet } from '../platform/net-ws.ts';
+export type { TlsKeys } from '../platform/net.ts';
+export { withTls } from '../platform/tls.ts';
 export { createSystemRandom } from '../platform/random.ts';
 export { BrokerView, type ViewUpdate } from './broker-view.ts';
 export { Lease, type Moment } from './lease.ts';

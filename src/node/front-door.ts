@@ -5,7 +5,7 @@ import {
   MAX_RPC_MESSAGE_BYTES,
   MSGPACK_SUBPROTOCOL,
 } from '../protocol/index.ts';
-import type { Connection, Listener, Net, Route } from '../platform/net.ts';
+import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net.ts';
 
 /** The handlers of a node that serves. */
 export interface Surfaces {
@@ -36,13 +36,19 @@ export class FrontDoor {
   }
 
   /** Rejects with `address_in_use`. */
-  static async open(net: Net, address: string): Promise<FrontDoor> {
+  static async open(
+    net: Net,
+    address: string,
+    settings: Omit<ListenOptions, 'routes'> = {},
+  ): Promise<FrontDoor> {
     const behind: Behind = { surfaces: null, waitsFor: 'starting' };
     const admit = (pick: 'broker' | 'rpc') => (connection: Connection) => {
       if (behind.surfaces === null) connection.close(TRY_AGAIN_LATER, 'this node is starting');
       else behind.surfaces[pick].onConnection(connection);
     };
     const listener = await net.listen(address, {
+      ...settings,
+      probes: ['/livez', '/readyz'],
       routes: {
         '/broker': {
           subprotocols: [JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL],

@@ -122,7 +122,7 @@ const UNUSABLE: ReadonlyMap<string, string> = new Map([
 
 async function makeDirectory(directory: string): Promise<void> {
   try {
-    await mkdir(directory, { recursive: true });
+    await mkdir(directory, { recursive: true, mode: 0o700 });
     await access(directory, constants.W_OK | constants.X_OK);
     await syncDirectory(dirname(resolve(directory)));
   } catch (error) {
@@ -156,7 +156,7 @@ async function readWhole(path: string): Promise<Uint8Array | null> {
 async function replaceFile(path: string, data: Uint8Array): Promise<void> {
   const beside = `${path}.new`;
   try {
-    const file = await open(beside, 'w');
+    const file = await open(beside, 'w', 0o600);
     try {
       await file.writeFile(data);
       await file.sync();

@@ -12,3 +12,4 @@ export type { BrokerItem } from './rpc/methods/broker.ts';
 export type { ResourceItem } from './rpc/methods/resource.ts';
 export type { MoveItem } from './rpc/methods/move.ts';
 export type { StagedImportItem } from './rpc/methods/import.ts';
+export { prepareListeners, type ListenerConfig, type ListenerSettings, type TlsConfig } from './listeners.ts';

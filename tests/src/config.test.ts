@@ -12,6 +12,8 @@ test('readServeConfig takes flags first, then defaults', () => {
     listen: '127.0.0.1:7401',
     peerListen: '127.0.0.1:7501',
     dataDir: '/data',
+    allowedHosts: [],
+    maxConnectionsPerAddress: 2_500,
     diskReserveBytes: 512 * 1024 * 1024,
     initialClusterState: 'existing',
     logLevel: 'info',

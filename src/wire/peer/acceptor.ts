@@ -19,10 +19,14 @@ import {
 } from './codec.ts';
 import { LastHeader } from './header.ts';
 import { LANE_RULES, PEER_SUBPROTOCOL } from './lanes.ts';
+import type { MemberNames } from './member-names.ts';
+import { MAX_CONFIGURATION_BYTES } from './messages.ts';
 
 /** How long a new connection may take to send its hello, ms; then it is closed. */
 export const HELLO_TIMEOUT_MS = 5_000;
-/** The most connections without a hello. */
+/** What a connection may send before it is welcomed: a hello with the largest roster. */
+export const MAX_HELLO_BYTES = MAX_CONFIGURATION_BYTES + 64 * 1024;
+/** The most connections without a hello: with each member's certificate, and without any. */
 export const MAX_UNGREETED = 64;
 /** The most requests of one peer that run at once. Further ones are refused as `overloaded`. */
 export const MAX_RUNNING_REQUESTS = 4_096;
@@ -39,6 +43,8 @@ export interface AcceptorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly self: PeerIdentity;
+  /** Only with TLS. */
+  readonly names?: MemberNames | undefined;
   readonly admit: (hello: HelloFrame) => EvenkeelError | null;
   readonly roster: () => Roster | null;
   readonly onHello: (identity: PeerIdentity) => void;
@@ -54,7 +60,8 @@ export class PeerAcceptor {
   readonly #options: AcceptorOptions;
   /** By member and lane. */
   readonly #greeted = new Map<string, { readonly connection: Connection; readonly hello: HelloFrame }>();
-  #ungreeted = 0;
+  /** Each with the member that its certificate names, if it has one. */
+  readonly #ungreeted = new Map<Connection, MemberId | undefined>();
   /** By member: why it was refused last. A refused member tries again and again. */
   readonly #refusals = new Map<MemberId, string>();
 
@@ -88,37 +95,46 @@ export class PeerAcceptor {
   }
 
   #accept(connection: Connection, lane: Lane): void {
-    if (this.#ungreeted >= MAX_UNGREETED) {
+    const owner = this.#ownerOf(connection);
+    if ([...this.#ungreeted.values()].filter((other) => other === owner).length >= MAX_UNGREETED) {
+      connection.limitInput?.(0);
       connection.close(CLOSE_LATER, 'too many connections without a hello: retry later');
       return;
     }
-    this.#ungreeted += 1;
+    this.#ungreeted.set(connection, owner);
+    const liftLimit = connection.limitInput?.(MAX_HELLO_BYTES);
     const { clock } = this.#options;
     const timer = clock.setTimeout(
       () => connection.close(CLOSE_PROTOCOL, `no hello within ${HELLO_TIMEOUT_MS} ms`),
       HELLO_TIMEOUT_MS,
     );
-    let waiting = true;
     const stopWaiting = (): void => {
-      if (!waiting) return;
-      waiting = false;
-      this.#ungreeted -= 1;
+      this.#ungreeted.delete(connection);
       clock.clearTimeout(timer);
     };
     connection.onClose = stopWaiting;
     connection.onMessage = (data) => {
       stopWaiting();
       connection.onMessage = () => {};
-      this.#guard(connection, () => this.#greet(connection, lane, data));
+      this.#guard(connection, () => {
+        if (this.#greet(connection, lane, data)) liftLimit?.();
+      });
     };
   }
 
-  #greet(connection: Connection, lane: Lane, data: string | Uint8Array): void {
+  #ownerOf({ handshake }: Connection): MemberId | undefined {
+    const certificate = handshake?.certificate ?? null;
+    return certificate === null ? undefined : this.#options.names?.membersOf(certificate)[0];
+  }
+
+  /** @returns whether the peer is welcome */
+  #greet(connection: Connection, lane: Lane, data: string | Uint8Array): boolean {
     const { self, admit, onHello, roster } = this.#options;
     const hello = decoded(data);
     if (hello.kind !== 'hello')
       throw new EvenkeelError('protocol_error', `the first frame must be a hello, not ${hello.kind}`);
-    const refusal = refusalOf(hello, lane, self) ?? admit(hello);
+    const refusal =
+      impostorRefusal(hello, this.#ownerOf(connection)) ?? refusalOf(hello, lane, self) ?? admit(hello);
     if (refusal !== null) {
       const { code, message } = refusal;
       this.#logRefusal(hello.memberId, connection.remoteAddress, refusal);
@@ -126,7 +142,8 @@ export class PeerAcceptor {
       const told = hello.clusterId === self.clusterId ? roster() : null;
       connection.send(encodePeerFrame({ kind: 'refused', code, message, roster: told }));
       connection.close(CLOSE_REFUSED, code);
-      return;
+      connection.limitInput?.(0);
+      return false;
     }
     this.#refusals.delete(hello.memberId);
     const key = `${hello.memberId} ${lane}`;
@@ -142,6 +159,7 @@ export class PeerAcceptor {
     };
     connection.send(encodePeerFrame({ kind: 'welcome', ...self, protocol: PEER_PROTOCOL, roster: roster() }));
     onHello(hello);
+    return true;
   }
 
   /** Logs each reason once, not for each attempt. */
@@ -246,6 +264,11 @@ function decoded(data: string | Uint8Array, last?: LastHeader): PeerFrame {
   if (typeof data === 'string')
     throw new EvenkeelError('protocol_error', 'expected a binary frame from the peer, not text');
   return decodePeerFrame(data, last);
+}
+
+function impostorRefusal({ memberId }: HelloFrame, owner: MemberId | undefined): EvenkeelError | null {
+  if (owner === undefined || owner === memberId) return null;
+  return new EvenkeelError('refused', `the client certificate names member ${owner}, not ${memberId}`);
 }
 
 function refusalOf(hello: HelloFrame, lane: Lane, self: PeerIdentity): EvenkeelError | null {

@@ -143,6 +143,11 @@ export class Admission {
     return own?.members[id]?.directory === directory || agreed?.members[id]?.directory === directory;
   }
 
+  /** By this member's own log, or by the roster. */
+  isRemoved(id: MemberId): boolean {
+    return [this.#own, this.#roster?.configuration].some((known) => known?.removed.includes(id) === true);
+  }
+
   #strangerRefusal({ memberId, directoryId }: PeerIdentity): EvenkeelError {
     const newest = this.#newest;
     if (newest === null)

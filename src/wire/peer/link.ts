@@ -158,7 +158,7 @@ export class PeerLink {
     else if (this.#state === 'waiting') this.#connect('connecting');
   }
 
-  /** Connects again, because the data directory expected of the peer has changed. */
+  /** Connects again, because the data directory expected of the peer has changed, or the trusted CAs. */
   redial(): void {
     if (this.#state === 'open') this.#lost();
   }

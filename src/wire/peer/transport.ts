@@ -10,13 +10,17 @@ import type {
 } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Logger } from '../../platform/logger.ts';
-import type { Listener, Net } from '../../platform/net.ts';
+import type { Listener, Net, Refused } from '../../platform/net.ts';
 import type { Applicant } from '../../node/index.ts';
 import { PeerAcceptor } from './acceptor.ts';
 import { Admission } from './admission.ts';
 import { CHUNK_METHOD, decodeChunkRequest, encodeChunk } from './chunks.ts';
 import type { HelloFrame, PeerIdentity, RequestFrame, Roster } from './codec.ts';
 import { PeerLink } from './link.ts';
+import { listenTls, netTo, type PeerTls } from './tls.ts';
+
+/** Far more than the lanes of the largest group need if all its members share one address. */
+const MAX_CONNECTIONS_PER_ADDRESS = 512;
 
 export interface PeerTransportOptions {
   readonly net: Net;
@@ -36,6 +40,11 @@ export interface PeerTransportOptions {
    * once.
    */
   readonly onExcluded?: (error: EvenkeelError) => void;
+  readonly tls?: PeerTls;
+  /** The listener has turned a connection away before its hello. */
+  readonly onRefused?: (refused: Refused) => void;
+  /** Whether this member starts with a log, so that `configure` will tell which members were removed. */
+  readonly hasLog?: boolean;
 }
 
 /** Runs one method for a peer. A rejection crosses the wire as code, message and data. */
@@ -58,6 +67,9 @@ export class PeerTransport implements Transport {
   readonly #services = new Map<string, PeerService>();
   readonly #acceptor: PeerAcceptor;
   readonly #admission: Admission;
+  /** Rosters that wait until the log is read, by the member that told them; null from then on. */
+  #toldEarly: Map<MemberId, Roster | null> | null;
+  readonly #unsubscribe: (() => void) | undefined;
   #excluded = false;
   #handler: TransportHandler | null = null;
   #listener: Listener | null = null;
@@ -66,12 +78,15 @@ export class PeerTransport implements Transport {
 
   constructor(options: PeerTransportOptions) {
     this.#options = options;
-    const { clock, logger, self, peers } = options;
+    const { clock, logger, self, peers, tls, hasLog = false } = options;
+    this.#toldEarly = tls !== undefined && hasLog ? new Map() : null;
+    this.#unsubscribe = tls?.keys.onDistrust(() => this.#links.forEach((link) => link.redial()));
     this.#admission = new Admission(self, peers, clock);
     this.#acceptor = new PeerAcceptor({
       clock,
       logger,
       self,
+      names: tls?.names,
       admit: (hello) => this.#greeted(hello),
       roster: () => this.roster,
       onHello: (identity) => this.#links.get(identity.memberId)?.heard(identity),
@@ -127,6 +142,7 @@ export class PeerTransport implements Transport {
 
   async stop(): Promise<void> {
     this.#stopped = true;
+    this.#unsubscribe?.();
     for (const link of this.#links.values()) link.stop();
     await this.#starting?.catch(() => {});
     await this.#listener?.close();
@@ -175,10 +191,16 @@ export class PeerTransport implements Transport {
   ): void {
     this.#admission.configure(configuration, index, isCommitted);
     this.#follow();
+    const told = this.#toldEarly ?? [];
+    this.#toldEarly = null;
+    for (const [from, roster] of told) this.#learn(roster, from);
   }
 
-  #learn(roster: Roster | null): void {
-    if (this.#admission.learn(roster)) this.#follow();
+  /** A removed member still has a valid certificate, and could forge a roster that lets it in again. */
+  #learn(roster: Roster | null, from: MemberId): void {
+    if (this.#options.tls !== undefined && this.#admission.isRemoved(from)) return;
+    if (this.#toldEarly !== null) this.#toldEarly.set(from, roster);
+    else if (this.#admission.learn(roster)) this.#follow();
   }
 
   /**
@@ -231,17 +253,22 @@ export class PeerTransport implements Transport {
   }
 
   async #listen(): Promise<void> {
-    const { net, listen } = this.#options;
-    this.#listener = await net.listen(listen, { routes: this.#acceptor.routes() });
+    const { net, listen, tls, onRefused } = this.#options;
+    this.#listener = await net.listen(listen, {
+      routes: this.#acceptor.routes(),
+      maxConnectionsPerAddress: MAX_CONNECTIONS_PER_ADDRESS,
+      tls: tls === undefined ? undefined : listenTls(tls),
+      onRefused,
+    });
     if (!this.#stopped) this.#dialMissing();
   }
 
   #dialMissing(): void {
-    const { self, net, clock, random, logger, peers } = this.#options;
+    const { self, net, clock, random, logger, peers, tls } = this.#options;
     for (const [peer, address] of this.#admission.addresses) {
       if (peer === self.memberId || this.#links.has(peer)) continue;
       const link = new PeerLink({
-        net,
+        net: tls === undefined ? net : netTo(peer, net, tls),
         clock,
         random,
         logger,
@@ -251,7 +278,7 @@ export class PeerTransport implements Transport {
         admit: (identity, theirs) => this.#admit(identity, theirs, peer),
         ownAddress: () => peers.get(self.memberId) ?? this.address,
         roster: () => this.roster,
-        onRoster: (roster) => this.#learn(roster),
+        onRoster: (roster) => this.#learn(roster, peer),
         onRefused: (code, message) => {
           if (code === 'old_directory') this.#exclude(new EvenkeelError(code, message));
         },
@@ -276,7 +303,7 @@ export class PeerTransport implements Transport {
 
   /** Another member has said hello. Returns why it is not let in, or `null`. */
   #greeted(hello: HelloFrame): EvenkeelError | null {
-    if (hello.clusterId === this.#options.self.clusterId) this.#learn(hello.roster);
+    if (hello.clusterId === this.#options.self.clusterId) this.#learn(hello.roster, hello.memberId);
     const refusal = this.#admission.refusal(hello, hello.roster) ?? this.#admitBeside(hello);
     if (refusal?.code === 'not_member') this.#admission.note(hello);
     return refusal;

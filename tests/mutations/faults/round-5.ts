@@ -159,8 +159,9 @@ export const ROUND_5: readonly Fault[] = [
   {
     what: 'connections of members that dial at the same time are cut five seconds after their hello',
     file: 'src/wire/peer/acceptor.ts',
-    find: 'this.#ungreeted -= 1;\n      clock.clearTimeout(timer);',
-    replace: 'this.#ungreeted -= 1;\n      if (this.#ungreeted === 0) clock.clearTimeout(timer);',
+    find: 'this.#ungreeted.delete(connection);\n      clock.clearTimeout(timer);',
+    replace:
+      'this.#ungreeted.delete(connection);\n      if (this.#ungreeted.size === 0) clock.clearTimeout(timer);',
     tests: ['tests/src/wire/peer/slow-link.test.ts'],
   },
   {

@@ -52,7 +52,7 @@ async function listen(options: Partial<ListenOptions> = {}) {
         timeoutMs: 30_000,
         headers,
       }),
-    async idle(count: number): Promise<Socket[]> {
+    idle: async (count: number): Promise<Socket[]> => {
       const sockets = Array.from({ length: count }, () =>
         connect(at)
           .on('error', () => {})
