@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Process, until } from '../support/cluster.ts';
+import { Process, rpc, until } from '../support/cluster.ts';
 
 /** Returns the processes that the process `parent` started, and theirs. */
 function descendants(parent: number): number[] {
@@ -45,6 +45,7 @@ describe('evenkeel dev', () => {
     expect(one.stdout).toMatch(/^leader spread: 1 at most per resource, 1 in total$/m);
     expect(one.stdout).toMatch(/^leadership moves done 13, proven minimum 13$/m);
     expect(one.stdout.match(/^moved the leadership of /gm)).toHaveLength(13);
+    expect(one.stdout).toMatch(/^starting n1, n2, n3$[^]*^quorum up[^]*^importing[^]*^waiting for b/m);
     const data = dataDirectory(one);
     expect(data).not.toBe('');
     expect(existsSync(data)).toBe(false);
@@ -53,14 +54,15 @@ describe('evenkeel dev', () => {
   it('ends cleanly on SIGINT, and continues where it was with the same data directory', async () => {
     const directory = newDirectory();
     const first = dev('--port', '0', '--data-dir', directory);
-    await first.line(/^raft leader n\d/);
+    // In the middle of the start, while dev has paused placement.
+    await first.line(/^waiting for b/);
     const pids = descendants(first.child.pid ?? 0);
     expect(pids).toHaveLength(6);
     expect(await first.kill('SIGINT')).toEqual({ code: 0, signal: null });
     expect(pids.filter(alive)).toEqual([]);
     const second = dev('--data-dir', directory, '--until-level');
     expect((await second.exited).code).toBe(0);
-    expect(second.stderr).toContain('has a cluster already');
+    expect(second.stdout).toContain('has a cluster already');
     expect(second.stdout).toMatch(/^perf-quorum:b1=4,b2=4,b3=4$/m);
     const other = dev('--data-dir', directory, '--nodes', '1');
     expect((await other.exited).code).toBe(3);
@@ -91,17 +93,27 @@ describe('evenkeel dev', () => {
     writeFileSync(file, JSON.stringify({ version: 1, brokers, resources, assignments, policy }));
     const one = dev('--port', '0', '--nodes', '1', '--cluster', file, '--until-level', '--timeout', '1s');
     expect((await one.exited).code).toBe(1);
-    expect(one.stderr).toContain('not level after 1000 ms');
+    expect(one.stderr).toContain('not level after 1 s: placement is paused');
     expect(one.stdout).toMatch(/^s:b1=4,b2=0,b3=0$/m);
   });
 
-  it('names the port that is in use', async () => {
-    const first = dev('--port', '0', '--nodes', '1');
+  it('names a port in use, and continues a cluster that is paused, draining and short of a broker', async () => {
+    const directory = newDirectory();
+    const first = dev('--port', '0', '--nodes', '1', '--data-dir', directory);
     await first.line(/^raft leader n1/);
     const port = /endpoints 127\.0\.0\.1:(\d+)/.exec(first.stdout)?.[1] ?? '';
     const second = dev('--nodes', '1', '--port', port);
     expect((await second.exited).code).toBe(1);
     expect(second.stderr).toContain(port);
+    await rpc(`127.0.0.1:${port}`, 'placement.pause');
+    await rpc(`127.0.0.1:${port}`, 'broker.drain', { id: 'b2' });
     await first.kill('SIGINT');
+    rmSync(join(directory, 'broker-b3'), { recursive: true });
+    writeFileSync(join(directory, 'broker-b3'), 'not a directory');
+    const again = dev('--data-dir', directory);
+    for (const line of [/^b3 has ended$/, /^b2 draining$/, /^state: paused$/, /placement resume$/])
+      await again.line(line);
+    expect(again.stdout).not.toContain('going on without');
+    await again.kill('SIGINT');
   });
 });

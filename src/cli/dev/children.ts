@@ -1,7 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EvenkeelError } from '../../errors.ts';
 
@@ -9,22 +8,24 @@ const STOP_TIMEOUT_MS = 5_000;
 /** How many lines of a child's log an error shows. */
 const LINES_OF_LOG = 5;
 
-/** One process of this same program. Its log goes to `<name>.log`. */
+/** One process of this same program. */
 export class Child {
   readonly name: string;
   readonly logPath: string;
   readonly #process: ChildProcess;
   readonly #exited: Promise<void>;
-  #readyLine: string | null = null;
-  readonly #ready: Promise<string>;
+  /** Where it listens, once it has said that it is ready. */
+  address: string | null = null;
 
-  constructor(name: string, args: readonly string[], logDirectory: string) {
+  constructor(name: string, args: readonly string[], logPath: string) {
     this.name = name;
-    this.logPath = join(logDirectory, `${name}.log`);
+    this.logPath = logPath;
     const [main = ''] = process.argv.slice(1);
     const leash = new URL(`./leash${import.meta.filename.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url);
     const child = spawn(process.execPath, [...process.execArgv, '--import', leash.href, main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      // Ctrl-C must reach only `dev`, which stops the brokers before the nodes.
+      detached: true,
     });
     child.stderr?.pipe(createWriteStream(this.logPath, { flags: 'a' }));
     this.#process = child;
@@ -32,13 +33,9 @@ export class Child {
       child.once('exit', () => resolve());
       child.once('error', () => resolve());
     });
-    this.#ready = new Promise((resolve) => {
-      if (child.stdout === null) return;
-      createInterface(child.stdout).on('line', (line) => {
-        if (this.#readyLine !== null || !line.startsWith('ready ')) return;
-        this.#readyLine = line;
-        resolve(line);
-      });
+    if (child.stdout === null) return;
+    createInterface(child.stdout).on('line', (line) => {
+      this.address ??= /^ready .*listen=(\S+)/.exec(line)?.[1] ?? null;
     });
   }
 
@@ -46,16 +43,12 @@ export class Child {
     return this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
-  /** Resolves with the child's `ready` line. If it ends before, rejects with `internal` and the end of its log. */
-  async ready(): Promise<string> {
-    const line = await Promise.race([this.#ready, this.#exited.then(() => null)]);
-    if (line !== null) return line;
+  /** Rejects with `internal` and the end of its log if the child has ended. */
+  async check(): Promise<void> {
+    if (this.running) return;
     const log = await readFile(this.logPath, 'utf8').catch(() => '');
     const last = log.trimEnd().split('\n').slice(-LINES_OF_LOG).join('\n');
-    throw new EvenkeelError(
-      'internal',
-      `${this.name} ended before it was ready; see ${this.logPath}:\n${last}`,
-    );
+    throw new EvenkeelError('internal', `${this.name} ended during the start; see ${this.logPath}:\n${last}`);
   }
 
   async stop(): Promise<void> {

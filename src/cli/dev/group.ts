@@ -33,7 +33,6 @@ export class Group {
     return join(this.#options.dataDirectory, 'logs');
   }
 
-  /** Resolves once every node is ready. */
   async startNodes(): Promise<void> {
     const { ports, dataDirectory } = this.#options;
     await mkdir(this.logDirectory, { recursive: true });
@@ -49,15 +48,11 @@ export class Group {
         'data-dir': join(dataDirectory, id),
         'initial-cluster-state': 'new',
       });
-      this.nodes.push(new Child(id, ['serve', ...args], this.logDirectory));
+      this.nodes.push(this.#start(id, ['serve', ...args], id));
     }
-    await Promise.all(this.nodes.map((node) => node.ready()));
   }
 
-  /** Resolves once every broker has registered. */
-  async startBrokers(brokers: readonly DevBroker[]): Promise<void> {
-    if (this.#stopped)
-      throw new EvenkeelError('unavailable', 'dev was interrupted before the brokers started');
+  startBrokers(brokers: readonly DevBroker[]): void {
     const { dataDirectory, copyRate } = this.#options;
     for (const { id, ...settings } of brokers) {
       const args = flags({
@@ -68,9 +63,13 @@ export class Group {
         ...settings,
         'copy-rate': copyRate ?? null,
       });
-      this.brokers.push(new Child(`broker-${id}`, ['broker', 'run', ...args], this.logDirectory));
+      this.brokers.push(this.#start(id, ['broker', 'run', ...args], `broker-${id}`));
     }
-    await Promise.all(this.brokers.map((broker) => broker.ready()));
+  }
+
+  #start(name: string, args: readonly string[], log: string): Child {
+    if (this.#stopped) throw new EvenkeelError('unavailable', `dev was interrupted before ${name} started`);
+    return new Child(name, args, join(this.logDirectory, `${log}.log`));
   }
 
   async stop(): Promise<void> {

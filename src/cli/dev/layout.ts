@@ -1,4 +1,4 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import {
@@ -19,7 +19,7 @@ const DEFAULT_NODES = 3;
 const MAX_NODES = 7;
 const DEFAULT_BROKERS = 3;
 const MAX_BROKERS = 32;
-const DEFAULT_PORT = 7401;
+export const DEFAULT_PORT = 7401;
 const LAYOUT_FILE = 'dev.json';
 
 const devBrokerFields = { id: brokerFields.id, ...brokerSettings };
@@ -32,6 +32,8 @@ export interface Layout {
   readonly brokers: readonly DevBroker[];
   /** The cluster file to start with. */
   readonly cluster: string;
+  /** No start has been completed. The next one finishes the import, and ends the pause that came with it. */
+  readonly isNew: boolean;
 }
 
 export interface LayoutOptions {
@@ -45,6 +47,7 @@ const layoutSchema = z.strictObject({
   ports: z.array(z.strictObject({ client: z.int(), peer: z.int() })).min(1),
   brokers: z.array(rowSchema(devBrokerFields, FILE_VALUES)),
   cluster: z.string(),
+  isNew: z.boolean().default(false),
 });
 
 /** Returns the layout of a data directory that was used before, else `null`. */
@@ -60,7 +63,7 @@ export async function keptLayout(directory: string, options: LayoutOptions): Pro
     throw new EvenkeelError('invalid_argument', message);
   }
   const layout = readLayout(text, path);
-  await checkFree(layout.ports);
+  await checkFree(layout.ports, `the cluster in ${directory} needs it, so stop the other program`);
   return layout;
 }
 
@@ -81,14 +84,16 @@ export async function newLayout(
   const nodes = inRange('--nodes', options.nodes ?? DEFAULT_NODES, MAX_NODES);
   const file = await readClusterFile(environment, cluster);
   const brokers = brokersOf(file.brokers, options.brokers);
-  return { ports: await choosePorts(nodes, options.port, DEFAULT_PORT), brokers, cluster };
+  return { ports: await choosePorts(nodes, options.port, DEFAULT_PORT), brokers, cluster, isNew: true };
 }
 
 /** Writes the layout to the data directory. Rejects with `invalid_argument` if that fails. */
 export async function keepLayout(directory: string, layout: Layout): Promise<void> {
   try {
     await mkdir(directory, { recursive: true });
-    await writeFile(join(directory, LAYOUT_FILE), `${JSON.stringify(layout, null, 2)}\n`);
+    const path = join(directory, LAYOUT_FILE);
+    await writeFile(`${path}.new`, `${JSON.stringify(layout, null, 2)}\n`);
+    await rename(`${path}.new`, path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new EvenkeelError('invalid_argument', `cannot write to --data-dir ${directory}: ${reason}`);

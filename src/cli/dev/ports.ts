@@ -35,7 +35,7 @@ export async function choosePorts(
     peer: from + PEER_OFFSET + i,
   }));
   try {
-    await checkFree(wanted);
+    await checkFree(wanted, 'choose others with --port');
     return wanted;
   } catch (error) {
     if (first !== undefined) throw error;
@@ -44,7 +44,7 @@ export async function choosePorts(
 }
 
 /** Rejects with `address_in_use`, naming the ports, if some are in use. */
-export async function checkFree(ports: readonly NodePorts[]): Promise<void> {
+export async function checkFree(ports: readonly NodePorts[], advice: string): Promise<void> {
   const taken: number[] = [];
   for (const port of ports.flatMap(({ client, peer }) => [client, peer])) {
     const reserved = await reserve(port);
@@ -52,10 +52,7 @@ export async function checkFree(ports: readonly NodePorts[]): Promise<void> {
     else await reserved.release();
   }
   if (taken.length > 0) {
-    throw new EvenkeelError(
-      'address_in_use',
-      `port ${taken.join(', ')} is in use; choose others with --port`,
-    );
+    throw new EvenkeelError('address_in_use', `port ${taken.join(', ')} is in use; ${advice}`);
   }
 }
 

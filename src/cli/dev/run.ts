@@ -2,24 +2,30 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { AdminClient, AdminWatch } from '../../client/index.ts';
+import { AdminClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { durationText } from '../../views/index.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { listShards } from '../shard.ts';
-import { importCluster, readClusterFile } from '../import-export.ts';
+import { counted } from '../output.ts';
+import { EventLog } from './event-log.ts';
+import { follow } from './follow.ts';
+import type { Setting } from './frame.ts';
 import { Group } from './group.ts';
 import {
+  DEFAULT_PORT,
   keepLayout,
   keptLayout,
   newLayout,
-  type DevBroker,
   type Layout,
   type LayoutOptions,
 } from './layout.ts';
-import { MoveCounter } from './moves.ts';
-import { Screen, type Frame } from './screen.ts';
+import { Screen } from './screen.ts';
+import { sleep, startCluster, type Dev } from './start.ts';
+import { programName } from './suggestions.ts';
 
 const FRAME_MS = 250;
+/** How long a terminal shows the cluster before anything moves, ms. */
+const HOLD_MS = 3_000;
 /** The time limit of one call, long enough for an election. */
 const CALL_TIMEOUT_MS = 15_000;
 
@@ -29,6 +35,9 @@ export interface DevOptions extends LayoutOptions {
   readonly untilLevel?: boolean;
 }
 
+/** Why a run ends: the reason for exit code 1, or null for 0. */
+type Failure = string | null;
+
 /**
  * Runs `dev` until it is interrupted, or balanced with `--until-level`. Resolves with the exit code once every process
  * ended.
@@ -37,31 +46,47 @@ export async function runDev(
   environment: CliEnvironment,
   options: DevOptions & { readonly timeoutMs: number },
 ): Promise<number> {
+  const { net, clock, out, note } = environment;
+  const { untilLevel = false } = options;
   const kept = options.dataDir === undefined ? null : await keptLayout(options.dataDir, options);
   const layout = kept ?? (await newLayout(environment, { cluster: lopsided(), ...options }));
   const dataDirectory = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'evenkeel-dev-')));
   await keepLayout(dataDirectory, layout);
   const group = new Group({ ports: layout.ports, dataDirectory, copyRate: options.copyRate });
-  const interrupted = new Promise<'interrupted'>((resolve) => {
-    environment.onInterrupt(() => resolve('interrupted'));
+  const client = new AdminClient({ net, clock, endpoints: group.endpoints, timeoutMs: CALL_TIMEOUT_MS });
+  const stopped = new Promise<Failure>((resolve) => {
+    environment.onInterrupt(() => resolve(untilLevel ? 'interrupted before the cluster was level' : null));
+    environment.onOutputLost((why) => resolve(`cannot write the output: ${why}; dev stops`));
   });
-  const outputLost = new Promise<string>((resolve) => environment.onOutputLost(resolve));
-  let failed = true;
+  // npm passes Ctrl-C on, so it may come twice. The second must not cut the clean-up short.
+  process.on('SIGINT', ignore);
+  const setting = settingOf(environment, layout, group, kept === null && options.port === undefined);
+  const display = environment.terminal
+    ? new Screen(environment, setting)
+    : new EventLog(out, setting, !untilLevel);
+  const ending = new AbortController();
+  const dev = { environment, layout, group, client, display, signal: ending.signal };
+  let failure: Failure | undefined;
   try {
-    const dev = new Dev(environment, group, options);
-    const code = await Promise.race([
-      dev.run(layout),
-      interrupted.then(() => dev.interrupt()),
-      outputLost.then((why) => dev.outputLost(why)),
-    ]);
-    failed = false;
-    return code;
+    failure = await Promise.race([stopped, show(dev, dataDirectory, untilLevel ? options.timeoutMs : null)]);
   } finally {
+    ending.abort();
+    client.close();
+    display.end();
+    const running = [...group.brokers, ...group.nodes].filter((child) => child.running);
+    if (running.length > 0) out(`stopping ${running.map(({ name }) => name).join(', ')}\n`);
     await group.stop();
-    if (options.dataDir === undefined && !failed) await rm(dataDirectory, { recursive: true, force: true });
-    else environment.note(`data and logs are in ${dataDirectory}\n`);
+    if (options.dataDir === undefined && failure !== undefined) {
+      await rm(dataDirectory, { recursive: true, force: true });
+      out(`removed ${dataDirectory}\n`);
+    } else note(`data and logs are in ${dataDirectory}\n`);
+    process.off('SIGINT', ignore);
   }
+  if (failure !== null) note(`error: ${failure}\n`);
+  return failure === null ? 0 : 1;
 }
+
+function ignore(): void {}
 
 /** Returns the path of the packaged example. Sources and built files are at different depths. */
 function lopsided(): string {
@@ -69,168 +94,52 @@ function lopsided(): string {
   return fileURLToPath(new URL(`${root}examples/lopsided.json`, import.meta.url));
 }
 
-/** Runs the cluster of `dev` and shows its state. */
-class Dev {
-  readonly #environment: CliEnvironment;
-  readonly #group: Group;
-  readonly #options: DevOptions & { readonly timeoutMs: number };
-  readonly #client: AdminClient;
-  #screen: Screen | null = null;
-  #watch: AdminWatch | null = null;
-  #frame: Frame | null = null;
-  #ended = false;
-
-  constructor(
-    environment: CliEnvironment,
-    group: Group,
-    options: DevOptions & { readonly timeoutMs: number },
-  ) {
-    this.#environment = environment;
-    this.#group = group;
-    this.#options = options;
-    const { net, clock } = environment;
-    this.#client = new AdminClient({ net, clock, endpoints: group.endpoints, timeoutMs: CALL_TIMEOUT_MS });
-  }
-
-  /**
-   * Resolves with the exit code. With `--until-level` it ends once balanced or at the time limit, else it never ends.
-   */
-  async run(layout: Layout): Promise<number> {
-    await this.#group.startNodes();
-    const resume = await this.#begin(layout);
-    await this.#group.startBrokers(layout.brokers);
-    await this.#waitForBrokers(layout.brokers);
-    const minimum = (await this.#client.call('placement.plan')).minimumLeaderMoves;
-    const counter = await this.#follow();
-    if (resume) await this.#client.call('placement.resume');
-    return this.#show(counter, minimum);
-  }
-
-  /** Called on a signal. Returns the exit code. */
-  interrupt(): number {
-    this.#finish(null);
-    return this.#options.untilLevel === true ? 1 : 0;
-  }
-
-  /** Called when the output cannot be written: without it `dev` has no use. Returns the exit code. */
-  outputLost(why: string): number {
-    this.#finish(null);
-    this.#environment.note(`error: cannot write the output: ${why}; dev stops\n`);
-    return 1;
-  }
-
-  /**
-   * Imports the cluster, paused, so that nothing moves before the brokers run. Returns whether to end the pause later.
-   */
-  async #begin({ cluster }: Layout): Promise<boolean> {
-    const { items } = await this.#client.call('resource.list');
-    if (items.length > 0) {
-      this.#environment.note('the data directory has a cluster already: nothing is imported\n');
-      return false;
-    }
-    const file = await readClusterFile(this.#environment, cluster);
-    await importCluster(this.#client, { ...file, policy: { ...file.policy, paused: true } }, true);
-    return !file.policy.paused;
-  }
-
-  async #waitForBrokers(brokers: readonly DevBroker[]): Promise<void> {
-    for (;;) {
-      const { items } = await this.#client.call('broker.list');
-      const shards = await listShards(this.#client, {});
-      const live = new Set(items.filter(({ lifecycle }) => lifecycle === 'live').map(({ id }) => id));
-      const opened = shards.items.every(({ state }) => state !== 'assigning');
-      if (brokers.every(({ id }) => live.has(id)) && opened) return;
-      await this.#sleep();
-    }
-  }
-
-  /** Counts moves from now on. */
-  async #follow(): Promise<MoveCounter> {
-    const { revision, items } = await listShards(this.#client, {});
-    const counter = new MoveCounter(items, revision);
-    const { net, clock } = this.#environment;
-    this.#watch = new AdminWatch({
-      net,
-      clock,
-      endpoints: this.#group.endpoints,
-      fromRevision: revision,
-      onNotification: (notification) => counter.take(notification),
-    });
-    void this.#watch.run().catch((error: unknown) => {
-      if (!this.#ended)
-        this.#environment.note(`error: the watch ended: ${String(error)}; moves are no longer counted\n`);
-    });
-    return counter;
-  }
-
-  async #show(counter: MoveCounter, minimum: number | null): Promise<number> {
-    const { clock } = this.#environment;
-    this.#screen = new Screen(this.#environment, [
-      `evenkeel dev: ${this.#group.nodes.length} nodes, ${this.#group.brokers.length} brokers, logs in ${this.#group.logDirectory}`,
-      `endpoints ${this.#group.endpoints.join(',')}`,
-    ]);
-    const expiresAt = clock.now() + this.#options.timeoutMs;
-    for (;;) {
-      if (this.#ended) return 1;
-      const frame = await this.#take(counter, minimum);
-      // Interrupted during the calls: the terminal already shows the prompt again.
-      if (this.#isEnded()) return 1;
-      this.#frame = frame ?? this.#frame;
-      if (frame !== null) this.#screen.show(frame);
-      if (this.#options.untilLevel === true) {
-        if (frame !== null && isLevel(frame)) return this.#finish(0);
-        if (clock.now() >= expiresAt) {
-          this.#finish(1);
-          this.#environment.note(`the cluster is not level after ${this.#options.timeoutMs} ms\n`);
-          return 1;
-        }
-      }
-      if (!this.#group.nodes.some((node) => node.running)) {
-        throw new EvenkeelError(
-          'unavailable',
-          `every node has ended; see their logs in ${this.#group.logDirectory}`,
-        );
-      }
-      await this.#sleep();
-    }
-  }
-
-  /** Returns `null` while the cluster cannot respond (during an election): the last frame stays. */
-  async #take(counter: MoveCounter, minimum: number | null): Promise<Frame | null> {
-    try {
-      const status = await this.#client.call('cluster.status', { consistency: 'local' });
-      const levels = await this.#client.call('placement.levels');
-      const moves = await this.#client.call('move.list');
-      const { term, leaderId, members, placement } = status;
-      const finished = [...counter.finished];
-      const seen = counter.revision >= Math.max(status.revision, levels.revision, moves.revision);
-      return { term, leaderId, members, levels, placement, moves: moves.items, finished, seen, minimum };
-    } catch (error) {
-      if (error instanceof EvenkeelError && error.retriable) return null;
-      throw error;
-    }
-  }
-
-  #finish(code: number | null): number {
-    this.#ended = true;
-    this.#watch?.stop();
-    this.#client.close();
-    this.#screen?.end(this.#frame);
-    return code ?? 0;
-  }
-
-  /** A method, so that the compiler does not assume that the value survives an `await`. */
-  #isEnded(): boolean {
-    return this.#ended;
-  }
-
-  #sleep(): Promise<void> {
-    return new Promise((resolve) => void this.#environment.clock.setTimeout(resolve, FRAME_MS));
-  }
+function settingOf(
+  environment: CliEnvironment,
+  { ports, brokers }: Layout,
+  group: Group,
+  wantsUsualPorts: boolean,
+): Setting {
+  const [first] = group.endpoints;
+  const isUsual = ports[0]?.client === DEFAULT_PORT;
+  return {
+    banner: [
+      `evenkeel dev: ${counted(ports.length, 'node')}, ${counted(brokers.length, 'broker')}, logs in ${group.logDirectory}`,
+      `endpoints ${group.endpoints.join(',')}`,
+    ],
+    warnings: wantsUsualPorts && !isUsual ? [`USUAL PORTS TAKEN: this is ${first}`] : [],
+    // The variable may name a real cluster, and the suggestions must not drain a broker there.
+    exports: isUsual && !environment.env['EVENKEEL_ENDPOINTS'] ? [] : [`export EVENKEEL_ENDPOINTS=${first}`],
+    program: programName(environment),
+  };
 }
 
-/** Whether the planner has nothing to do, no move is under way, and the frame counts every move. */
-function isLevel({ placement, moves, levels, seen }: Frame): boolean {
-  if (placement.level !== true || moves.length > 0 || !seen) return false;
-  return levels.maxLeaderSpreadPerResource <= 1 && levels.leaderSpreadTotal <= 1;
+/** Starts the cluster and shows it. With a time limit it ends once the cluster is level, else never. */
+async function show(dev: Dev, dataDirectory: string, limitMs: number | null): Promise<Failure> {
+  const { environment, layout, group, client, display } = dev;
+  const mustResume = await startCluster(dev);
+  const take = await follow(dev);
+  if (mustResume) {
+    const first = environment.terminal ? await take() : null;
+    if (first !== null) {
+      display.show({ ...first, state: 'starting' });
+      await sleep(dev, HOLD_MS);
+    }
+    await client.call('placement.resume');
+    // Frames are local reads. After this read, the node that serves them knows of the resume.
+    await client.call('placement.policy.get');
+  }
+  await keepLayout(dataDirectory, { ...layout, isNew: false });
+  const beganAtMs = environment.clock.now();
+  while (group.nodes.some(({ running }) => running)) {
+    const frame = await take();
+    if (frame !== null) display.show(frame);
+    if (limitMs !== null && frame?.isLevel === true) return null;
+    if (limitMs !== null && environment.clock.now() - beganAtMs >= limitMs) {
+      const why = frame?.state === 'paused' ? ': placement is paused' : '';
+      return `the cluster is not level after ${durationText(limitMs)}${why}`;
+    }
+    await sleep(dev, FRAME_MS);
+  }
+  throw new EvenkeelError('unavailable', `every node has ended; see their logs in ${group.logDirectory}`);
 }

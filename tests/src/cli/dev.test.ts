@@ -1,10 +1,8 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../../../placement/index.ts';
-import type { CliEnvironment } from '../../../src/cli/index.ts';
 import { MoveCounter } from '../../../src/cli/dev/moves.ts';
 import { choosePorts } from '../../../src/cli/dev/ports.ts';
-import { Screen, type Frame } from '../../../src/cli/dev/screen.ts';
 import { runCli } from '../../support/cli.ts';
 import { assignment } from '../../support/rows.ts';
 
@@ -33,7 +31,8 @@ describe('MoveCounter', () => {
     expect(counter.finished).toEqual([]);
     counter.take(changes(8, assignment(shard, ['b1', 'b2'], { leader: 'b2' })));
     counter.take(changes(9, assignment(shard, ['b1', 'b2'], { leader: 'b2', state: 'active' })));
-    expect(counter.finished).toEqual([{ shard, from: 'b1', to: 'b2' }]);
+    expect(counter.finished).toEqual([{ shard, from: 'b1', to: 'b2', reason: 'balance', led: [1, 0] }]);
+    expect(counter.leaders()).toEqual({ 'stream:s': { b2: 1 } });
     expect(counter.revision).toBe(9);
   });
 
@@ -72,67 +71,6 @@ describe('choosePorts', () => {
     await expect(choosePorts(1, taken, 7401)).rejects.toMatchObject({ code: 'address_in_use' });
     const [free] = await choosePorts(1, undefined, taken);
     expect(free?.client).not.toBe(taken);
-  });
-});
-
-describe('Screen', () => {
-  const frame: Frame = {
-    term: 2,
-    leaderId: 'n1',
-    members: [{ id: 'n1', role: 'leader' }],
-    levels: {
-      leaders: { 'stream:s': { b1: 1, b2: 1 } },
-      leadersTotal: { b1: 1, b2: 1 },
-      copiesTotal: { b1: 2, b2: 2 },
-      maxLeaderSpreadPerResource: 0,
-      leaderSpreadTotal: 0,
-      copySpreadTotal: 0,
-      maxCopySpreadPerResource: 0,
-      minZonesPerShard: 2,
-    },
-    placement: { paused: false, level: true, leaderMovesLeft: 0, movesInFlight: 0 },
-    moves: [{ shard, from: 'b1', to: 'b2', step: 'fenced' }],
-    finished: [{ shard, from: 'b1', to: 'b2' }],
-    seen: true,
-    minimum: 1,
-  };
-  const show = (terminal: boolean): string => {
-    let out = '';
-    const environment = { terminal, out: (text: string) => void (out += text) } as CliEnvironment;
-    const screen = new Screen(environment, ['banner']);
-    screen.show(frame);
-    screen.show(frame);
-    screen.end(frame);
-    return out;
-  };
-
-  it('prints a line for each event without a terminal', () => {
-    expect(show(false).split('\n').slice(0, 6)).toEqual([
-      'banner',
-      'raft leader n1, term 2',
-      'moved the leadership of stream:s/0 from b1 to b2 (1 of 1)',
-      '',
-      's:b1=1,b2=1',
-      '',
-    ]);
-    expect(show(false)).toMatch(/leadership moves done 1, proven minimum 1\n$/);
-    expect(show(false)).not.toContain('\u001B');
-  });
-
-  it('stops showing the minimum once the cluster needs more moves than at the start', () => {
-    let out = '';
-    const environment = { terminal: false, out: (text: string) => void (out += text) } as CliEnvironment;
-    const screen = new Screen(environment, []);
-    screen.show({ ...frame, finished: [...frame.finished, { shard, from: 'b2', to: 'b1' }] });
-    expect(out).toContain('from b1 to b2 (1 of 1)\n');
-    expect(out).toContain('from b2 to b1 (2)\n');
-  });
-
-  it('redraws in place on a terminal, and shows the cursor at the end', () => {
-    const out = show(true);
-    expect(out.startsWith('\u001B[?25l')).toBe(true);
-    expect(out.lastIndexOf('\u001B[?25h')).toBeGreaterThan(out.lastIndexOf('\u001B[?25l'));
-    expect(out).toContain('stream:s/0  b1 -> b2  fenced');
   });
 });
 

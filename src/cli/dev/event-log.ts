@@ -1,0 +1,53 @@
+import { painted } from '../colour.ts';
+import { printableLines } from '../output.ts';
+import { levelsText } from '../placement.ts';
+import { countText, type Display, type Frame, type Setting } from './frame.ts';
+import { suggestions } from './suggestions.ts';
+
+/** Prints a line for each event, for a pipe or a file. */
+export class EventLog implements Display {
+  readonly #out: (text: string) => void;
+  readonly #setting: Setting;
+  #maySuggest: boolean;
+  #frame: Frame | null = null;
+  #ended = false;
+
+  constructor(out: (text: string) => void, setting: Setting, maySuggest: boolean) {
+    this.#out = out;
+    this.#setting = setting;
+    this.#maySuggest = maySuggest;
+    for (const line of [...setting.warnings, ...setting.banner]) this.step(line);
+  }
+
+  step(text: string): void {
+    if (!this.#ended) this.#out(`${painted(printableLines(text), false)}\n`);
+  }
+
+  show(frame: Frame): void {
+    const last = this.#frame;
+    this.#frame = frame;
+    const { state, term, leaderId, troubles, finished, minimum } = frame;
+    if (last?.term !== term || last.leaderId !== leaderId)
+      this.step(`raft leader ${leaderId ?? 'none'}, term ${term}`);
+    for (const trouble of troubles) if (last?.troubles.includes(trouble) !== true) this.step(trouble);
+    let done = last?.finished.length ?? 0;
+    for (const { shard, from, to } of finished.slice(done)) {
+      done += 1;
+      this.step(`moved the leadership of ${shard} from ${from} to ${to} (${countText(done, minimum)})`);
+    }
+    if (state === last?.state || state === 'starting' || state === 'levelling') return;
+    this.step(`state: ${state}`);
+    if (this.#maySuggest)
+      this.step(['try in another terminal:', ...suggestions(frame, this.#setting)].join('\n  '));
+    this.#maySuggest = false;
+  }
+
+  end(): void {
+    if (this.#frame !== null) {
+      const { levels, finished, minimum } = this.#frame;
+      const proven = minimum === null ? 'minimum not proven' : `proven minimum ${minimum}`;
+      this.step(`\n${levelsText(levels)}\nleadership moves done ${finished.length}, ${proven}`);
+    }
+    this.#ended = true;
+  }
+}

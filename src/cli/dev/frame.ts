@@ -1,0 +1,60 @@
+import { splitShard, type Broker, type Levels } from '../../../placement/index.ts';
+import type { FinishedMove } from './moves.ts';
+
+/** The state of the cluster at one moment. */
+export interface Frame {
+  /** `starting`: `dev` has paused placement itself, and resumes it soon. */
+  readonly state: 'starting' | 'paused' | 'levelling' | 'waiting' | 'level' | 'no quorum';
+  /** Nothing is left to move, and `finished` has every move. A paused cluster can be level too. */
+  readonly isLevel: boolean;
+  readonly term: number;
+  readonly leaderId: string | null;
+  readonly brokers: readonly Pick<Broker, 'id' | 'lifecycle'>[];
+  /** Nodes and brokers that are not in their usual state, as in `b2 draining`. */
+  readonly troubles: readonly string[];
+  /** Leaderships by resource and broker: at the start, and after the moves in `finished`. */
+  readonly before: Levels['leaders'];
+  readonly now: Levels['leaders'];
+  readonly finished: readonly FinishedMove[];
+  /** The fewest leadership moves needed from the start; `null` if that cannot be proven. */
+  readonly minimum: number | null;
+  /** As `evenkeel placement levels` shows them. */
+  readonly levels: Levels;
+}
+
+/** What stays the same while `dev` runs. */
+export interface Setting {
+  readonly banner: readonly string[];
+  /** Facts that the user must not miss. */
+  readonly warnings: readonly string[];
+  /** The lines that another shell needs before it can reach this cluster. */
+  readonly exports: readonly string[];
+  /** How the user starts this program. */
+  readonly program: string;
+}
+
+/** Where `dev` shows what it does. */
+export interface Display {
+  /** Says what the start is doing now. */
+  step(text: string): void;
+  show(frame: Frame): void;
+  /** Leaves the last frame behind. Nothing is shown afterwards. */
+  end(): void;
+}
+
+/** Returns the frame with only its first `count` moves made. */
+export function rewound(frame: Frame, count: number): Frame {
+  if (count >= frame.finished.length) return frame;
+  const now = { ...frame.now };
+  for (const { shard, from, to, led } of frame.finished.slice(count).reverse()) {
+    const { resource } = splitShard(shard);
+    now[resource] = { ...now[resource], [from]: led[0], [to]: led[1] };
+  }
+  const state = frame.state === 'level' ? 'levelling' : frame.state;
+  return { ...frame, state, now, finished: frame.finished.slice(0, count) };
+}
+
+/** The minimum is that of the start. A later change of the cluster may need more moves. */
+export function countText(done: number, minimum: number | null): string {
+  return minimum === null || done > minimum ? String(done) : `${done} of ${minimum}`;
+}

@@ -1,0 +1,74 @@
+import { compareStrings } from '../../../placement/index.ts';
+import { paint } from '../colour.ts';
+import { resourceText } from '../output.ts';
+import type { Frame } from './frame.ts';
+
+const GAP = '   ';
+
+interface Row {
+  readonly name: string;
+  /** For each broker, and then the spread. */
+  readonly cells: readonly (readonly [before: number, now: number])[];
+}
+
+export interface LeaderTable {
+  readonly head: string;
+  /** The resource with the widest spread, before or now, comes first. */
+  readonly resources: readonly string[];
+  readonly total: string;
+  /** Brokers whose column does not fit. */
+  readonly hiddenBrokers: number;
+}
+
+/** Cuts a text to a width. */
+export function clipped(text: string, width: number): string {
+  return text.length <= width ? text : `${text.slice(0, Math.max(0, width - 1))}…`;
+}
+
+/** Formats `before → now` for each resource and broker, in lines of at most `columns` characters. */
+export function leaderTable(frame: Frame, columns: number): LeaderTable {
+  const keys = Object.keys(frame.now);
+  const worst = ({ cells }: Row): number => Math.max(...(cells.at(-1) ?? []));
+  const resources = keys
+    .map((key) => rowOf(frame, resourceText(key), [key]))
+    .sort((a, b) => worst(b) - worst(a) || compareStrings(a.name, b.name));
+  const total = rowOf(frame, 'total', keys);
+  const digits = String(Math.max(...total.cells.flat())).length;
+  const heads = [...frame.brokers.map(({ id }) => id), 'spread'];
+  const width = Math.min(12, Math.max(2 * digits + 3, ...heads.map(({ length }) => length)));
+  const longest = resources.reduce((most, { name }) => Math.max(most, name.length), 'LEADERS'.length);
+  const nameWidth = Math.min(longest, Math.floor(columns / 3));
+  const fitting = Math.floor((columns - nameWidth) / (GAP.length + width));
+  const line = (name: string, cells: readonly string[]): string =>
+    [clipped(name, nameWidth).padEnd(nameWidth), ...cells.slice(0, fitting)].join(GAP);
+  const text = ({ name, cells }: Row): string => {
+    const tone = (cells.at(-1)?.[1] ?? 0) <= 1 || frame.state === 'level' ? 'good' : 'warning';
+    return line(
+      name,
+      cells.map(
+        ([before, now]) =>
+          `${before} → `.padStart(width - digits) + paint(tone, String(now).padStart(digits)),
+      ),
+    );
+  };
+  return {
+    head: line(
+      'LEADERS',
+      heads.map((head) => clipped(head, width).padStart(width)),
+    ),
+    resources: resources.map(text),
+    total: text(total),
+    hiddenBrokers: Math.max(0, frame.brokers.length - fitting),
+  };
+}
+
+/** Adds up some resources. The spread compares live brokers, because no other is meant to lead. */
+function rowOf({ brokers, before, now }: Frame, name: string, keys: readonly string[]): Row {
+  const counts = (leaders: Frame['now']): number[] => {
+    const all = brokers.map(({ id }) => keys.reduce((sum, key) => sum + (leaders[key]?.[id] ?? 0), 0));
+    const live = all.filter((_, i) => brokers[i]?.lifecycle === 'live');
+    return [...all, live.length === 0 ? 0 : Math.max(...live) - Math.min(...live)];
+  };
+  const present = counts(now);
+  return { name, cells: counts(before).map((count, i) => [count, present[i] ?? 0]) };
+}

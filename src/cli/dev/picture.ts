@@ -1,0 +1,139 @@
+import { paint, painted, type Tone } from '../colour.ts';
+import { counted, resourceText } from '../output.ts';
+import { countText, type Frame, type Setting } from './frame.ts';
+import { clipped, leaderTable } from './leader-table.ts';
+import type { FinishedMove } from './moves.ts';
+import { suggestions } from './suggestions.ts';
+
+const MAX_MOVES = 15;
+
+export interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+/** What a small terminal keeps, the most important first. */
+const PARTS = [
+  'status',
+  'warning',
+  'worst',
+  'suggestion',
+  'legend',
+  'lastMove',
+  'total',
+  'nextWorst',
+  'gap',
+  'recentMove',
+  'raft',
+  'banner',
+  'resource',
+  'olderMove',
+] as const;
+
+interface Line {
+  readonly part: (typeof PARTS)[number];
+  readonly text: string;
+}
+
+/** Returns the screen while the cluster starts: as many of the last steps as fit. */
+export function startPicture(
+  steps: readonly string[],
+  { banner, warnings }: Setting,
+  { columns, rows }: Size,
+): string[] {
+  const loud = warnings.map((text) => paint('bad', clipped(text, columns)));
+  const lines = [...banner, '', ...steps].map((text) => clipped(text, columns));
+  return [...loud, ...lines.slice(-Math.max(1, rows - loud.length))].slice(-rows);
+}
+
+/** Returns the screen for a frame, with the marks of `paint`. It fits the size, and begins with the status. */
+export function picture(frame: Frame, setting: Setting, size: Size, mayTry = true): string[] {
+  const line = (part: Line['part'], text = '', tone: Tone | null = null): Line => ({
+    part,
+    text: paint(tone, clipped(text, size.columns)),
+  });
+  const table = leaderTable(frame, size.columns);
+  const resources = table.resources.map((text, i): Line => ({
+    part: i < 1 ? 'worst' : i < 5 ? 'nextWorst' : 'resource',
+    text,
+  }));
+  const moves = frame.finished
+    .slice(-MAX_MOVES)
+    .reverse()
+    .map((move, i) => line(i < 1 ? 'lastMove' : i < 3 ? 'recentMove' : 'olderMove', moveText(move)));
+  // A command that is cut off is useless, so the terminal wraps it.
+  const commands = suggestions(frame, setting).map((text): Line => ({ part: 'suggestion', text }));
+  const isAtRest = mayTry && frame.state !== 'starting' && frame.state !== 'levelling';
+  const legend = line('legend');
+  const kept = fit(size, [
+    line('status', ...status(frame)),
+    ...setting.warnings.map((text) => line('warning', text, 'bad')),
+    ...(frame.troubles.length === 0 ? [] : [line('warning', frame.troubles.join(', '), 'warning')]),
+    ...setting.banner.map((text) => line('banner', text)),
+    line('raft', `raft leader ${frame.leaderId ?? 'none'}, term ${frame.term}`),
+    line('gap'),
+    { part: 'worst', text: table.head },
+    ...resources,
+    { part: 'total', text: table.total },
+    legend,
+    ...(moves.length === 0 ? [] : [line('gap'), line('recentMove', 'LAST MOVES'), ...moves]),
+    ...(isAtRest
+      ? [line('gap'), line('suggestion', 'TRY in another terminal (Ctrl-C here stops all)'), ...commands]
+      : []),
+  ]);
+  const hidden = resources.filter((row) => !kept.includes(row)).length;
+  return kept.map((each) =>
+    each === legend ? legendText(hidden, table.hiddenBrokers, size.columns) : each.text,
+  );
+}
+
+/** Leaves out the least important lines until the rest fits. */
+function fit({ columns, rows }: Size, lines: readonly Line[]): Line[] {
+  const kept = new Set<Line>();
+  let used = 0;
+  for (const line of lines.toSorted((a, b) => PARTS.indexOf(a.part) - PARTS.indexOf(b.part))) {
+    used += Math.max(1, Math.ceil(painted(line.text, false).length / columns));
+    if (used > rows) break;
+    kept.add(line);
+  }
+  return lines.filter((line) => kept.has(line));
+}
+
+function status({ state, finished: { length: done }, minimum }: Frame): [text: string, tone: Tone] {
+  switch (state) {
+    case 'starting':
+      return [
+        minimum ? `LOPSIDED: levelling begins in a moment` : 'READY: placement begins in a moment',
+        'warning',
+      ];
+    case 'levelling':
+      return [`LEVELLING: ${countText(done, minimum)} leadership moves done`, 'warning'];
+    case 'level':
+      if (done === 0) return ['LEVEL: nothing to move', 'good'];
+      return [
+        `LEVEL after ${counted(done, 'move')}${done === minimum ? ', the proven minimum' : ''}`,
+        'good',
+      ];
+    case 'waiting':
+      return ['WAITING: `placement plan` says for what', 'warning'];
+    case 'paused':
+      return ['PAUSED: nothing moves until `placement resume`', 'warning'];
+    case 'no quorum':
+      return ['NO QUORUM: this is the last known state', 'bad'];
+  }
+}
+
+function moveText({ shard, from, to, reason, led }: FinishedMove): string {
+  const counts = reason === 'balance' ? `: led ${led[0]} against ${led[1]}` : '';
+  return `${resourceText(shard)} ${from} → ${to}, ${reason}${counts}`;
+}
+
+function legendText(rows: number, brokers: number, columns: number): string {
+  const hidden = [
+    ...(rows > 0 ? [counted(rows, 'row')] : []),
+    ...(brokers > 0 ? [counted(brokers, 'broker')] : []),
+  ];
+  const short = `shards led, before → now${hidden.length === 0 ? '' : `; ${hidden.join(', ')} hidden`}`;
+  const long = `${short}; spread is most minus fewest`;
+  return long.length <= columns ? long : clipped(short, columns);
+}

@@ -1,0 +1,100 @@
+import { basename } from 'node:path';
+import type { AdminClient } from '../../client/index.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { importCluster, readClusterFile } from '../import-export.ts';
+import { listShards } from '../shard.ts';
+import type { Child } from './children.ts';
+import type { Display } from './frame.ts';
+import type { Group } from './group.ts';
+import type { Layout } from './layout.ts';
+
+const POLL_MS = 100;
+/** After this time a start goes on without what it waits for, and the frames show what is missing. Ms. */
+const PATIENCE_MS = 30_000;
+
+/** The parts of one run of `dev`. */
+export interface Dev {
+  readonly environment: CliEnvironment;
+  readonly layout: Layout;
+  readonly group: Group;
+  readonly client: AdminClient;
+  readonly display: Display;
+  /** Aborted when the run ends. */
+  readonly signal: AbortSignal;
+}
+
+/** Waits, and throws if the run has ended meanwhile. */
+export async function sleep({ environment, signal }: Dev, ms: number): Promise<void> {
+  await new Promise<void>((resolve) => void environment.clock.setTimeout(resolve, ms));
+  signal.throwIfAborted();
+}
+
+/**
+ * Starts the nodes, imports the cluster and starts the brokers. A cluster from an earlier run continues as it was left.
+ *
+ * @returns whether placement is paused only for the start, so that the caller must resume it.
+ */
+export async function startCluster(dev: Dev): Promise<boolean> {
+  const { layout, group, client, display } = dev;
+  await group.startNodes();
+  await waitFor(dev, 'starting', () => lacking(dev, group.nodes, ({ address }) => address !== null));
+  if (!group.nodes.some(({ running }) => running)) await group.nodes[0]?.check();
+  display.step('waiting for a quorum');
+  const { items, leaderId } = await client.call('resource.list');
+  display.step(`quorum up: ${leaderId} leads`);
+  const file = layout.isNew ? await readClusterFile(dev.environment, layout.cluster) : null;
+  if (file !== null && items.length === 0) {
+    display.step(`importing ${basename(layout.cluster)}`);
+    // Paused, so that nothing moves before the brokers run.
+    await importCluster(client, { ...file, policy: { ...file.policy, paused: true } }, true);
+  } else display.step('the data directory has a cluster already: nothing is imported');
+  await startBrokers(dev);
+  return file !== null && !file.policy.paused;
+}
+
+async function startBrokers(dev: Dev): Promise<void> {
+  const { layout, group, client } = dev;
+  group.startBrokers(layout.brokers);
+  await waitFor(dev, 'waiting for', async () => {
+    // The row of an import or an earlier run says `live` too. Only a registration has the new address.
+    const { items } = await client.call('broker.list');
+    const known = items.flatMap(({ addresses }) => Object.values(addresses));
+    return lacking(
+      dev,
+      group.brokers,
+      ({ address }) => address !== null && known.some((one) => one.includes(address)),
+    );
+  });
+  if (!layout.isNew) return;
+  await waitFor(dev, 'opening the shards of', async () => {
+    const { items } = await listShards(client, {});
+    return [
+      ...new Set(items.filter(({ state }) => state === 'assigning').map(({ leader }) => leader)),
+    ].sort();
+  });
+}
+
+/** Returns the running processes that are not there yet. A new cluster must not lose any. */
+async function lacking(
+  { layout }: Dev,
+  children: readonly Child[],
+  isThere: (child: Child) => boolean,
+): Promise<string[]> {
+  if (layout.isNew) for (const child of children) await child.check();
+  return children.filter((child) => child.running && !isThere(child)).map(({ name }) => name);
+}
+
+/** Waits until `look` names nothing, and says whenever the names change. */
+async function waitFor(dev: Dev, doing: string, look: () => Promise<readonly string[]>): Promise<void> {
+  const { clock } = dev.environment;
+  const endMs = clock.now() + PATIENCE_MS;
+  let said = '';
+  while (clock.now() < endMs) {
+    const names = (await look()).join(', ');
+    if (names === '') return;
+    if (names !== said) dev.display.step(`${doing} ${names}`);
+    said = names;
+    await sleep(dev, POLL_MS);
+  }
+  dev.display.step(`going on without ${said}: see ${dev.group.logDirectory}`);
+}

@@ -1,0 +1,46 @@
+import { execSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { needs } from '../support/installed.ts';
+import { Tmux } from '../support/tmux.ts';
+
+it('a second evenkeel dev shows its levelling in terminals of three sizes', async (context) => {
+  needs(context, 'tmux');
+  // If this fails, the port is taken already.
+  const first = createServer()
+    .on('error', () => {})
+    .listen(7401, '127.0.0.1');
+  const terminal = new Tmux(50, 12);
+  onTestFinished(() => {
+    terminal.close();
+    first.close();
+  });
+  terminal.type('node dist/src/main.js dev --nodes 1', 'Enter');
+  await terminal.shows(/^USUAL PORTS TAKEN: this is 127\.0\.0\.1:\d+\n[^]*starting n1/);
+  await terminal.shows(/^LOPSIDED.*\nUSUAL[^]*LEADERS.*\nperf-quorum +1 → +1 +1 → +1 +10 → 10\n/);
+  await terminal.shows(/^LEVELLING: [1-9]\d? of 13/);
+
+  const small = await terminal.shows(/^LEVEL after 13 moves, the proven minimum\nUSUAL[^]*drain b2$/);
+  expect(small).toMatch(/LEADERS.*\nperf-quorum +1 → +4 +1 → +4 +10 → +4\n/);
+  expect(small).toMatch(/^shards led, before → now; \d rows hidden$/m);
+  expect(small).toMatch(/^\S+ b\d → b\d, balance: led \d+ against \d$/m);
+
+  terminal.resize(200, 60);
+  const large = await terminal.shows(/^LEVEL after[^]*LAST MOVES\n(.+ → .+\n){13}[^]*drain b2$/);
+  terminal.resize(80, 24);
+  await terminal.shows(
+    /^LEVEL after[^]*spread\n(.+ → .+\n){5}total[^]*LAST MOVES\n(.+ → .+\n){3,5}\nTRY[^]*drain b2$/,
+  );
+  terminal.resize(50, 12);
+  expect(await terminal.shows(/^LEVEL after[^]*rows hidden[^]*drain b2$/)).toBe(small);
+
+  execSync(small.split('\n').slice(-4).join(' && '), { stdio: 'pipe' });
+  await terminal.shows(/^b2 draining$/m);
+
+  terminal.resize(200, 60);
+  terminal.type('C-c');
+  await terminal.shows(/LEADERS[^]*\nstopping b1, b2, b3, n1\nremoved \S+\n/);
+  expect(terminal.isRestored).toBe(true);
+  expect(existsSync(/logs in (.+)\/logs/.exec(large)?.[1] ?? '.')).toBe(false);
+});
