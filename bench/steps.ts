@@ -13,6 +13,7 @@ import { Activity, type ControlNode } from '../src/node/index.ts';
 import type * as feederModule from '../src/control/planner/state-feeder.ts';
 import type * as figuresModule from '../src/metrics/index.ts';
 import type * as jsonModule from '../src/platform/json-in-slices.ts';
+import { Semaphore } from '../src/platform/semaphore.ts';
 import type * as turnsModule from '../src/platform/one-per-turn.ts';
 import type * as wireModule from '../src/wire/index.ts';
 import { StepClock } from '../tests/support/step-clock.ts';
@@ -46,7 +47,7 @@ const { StateFeeder } = await built<typeof feederModule>('src/control/planner/st
 const { placementFigures } = await built<typeof figuresModule>('src/metrics/index.js');
 const { jsonInSlices } = await built<typeof jsonModule>('src/platform/json-in-slices.js');
 const { onePerTurn } = await built<typeof turnsModule>('src/platform/one-per-turn.js');
-const { BrokerWatch, SnapshotGate } = await built<typeof watchModule>('src/wire/broker/watch.js');
+const { BrokerWatch, MAX_SNAPSHOTS_AT_ONCE } = await built<typeof watchModule>('src/wire/broker/watch.js');
 const { RPC_METHODS } = await built<typeof wireModule>('src/wire/index.js');
 
 const REPORTED = 10_000;
@@ -176,7 +177,7 @@ function watching(log: Log, command: Command): Begin {
       feed: member.ring,
       activity: new Activity(),
     } as unknown as ControlNode;
-    const gate = new SnapshotGate();
+    const gate = new Semaphore(MAX_SNAPSHOTS_AT_ONCE);
     const host = {
       ...{ gate, node, clock: shared, unreadBytes: () => 0, tooSlow: () => undefined },
       push: (message: object) => void JSON.stringify(message),

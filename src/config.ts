@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
+import { ACCESS_FLAGS, accessConfigOf, accessFlags, type AccessConfig } from './access/index.ts';
 import { parseAddress } from './platform/address.ts';
 import { parseBytes } from './platform/byte-sizes.ts';
 import { idProblem, quote } from './command/index.ts';
@@ -29,6 +30,10 @@ export interface ServeConfig extends ListenerConfig {
   readonly logLevel: LogLevel;
   readonly raft: { readonly heartbeatMs: number; readonly electionTimeoutMs: number };
   readonly broker: BrokerTimings;
+  /** Who may call the node. By default everybody. */
+  readonly access?: AccessConfig;
+  /** Size of the state above which nothing may enlarge it. The default, 400 MiB, is also the most. */
+  readonly maxStateBytes?: number;
 }
 
 /** One option of `serve`: a flag and its environment variable. The flag takes precedence. */
@@ -87,6 +92,7 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
     'existing',
   ),
   option('insecure', null, 'allow addresses beyond loopback without access control'),
+  ...ACCESS_FLAGS.map((flag) => option(...flag)),
   option('log-level', 'level', LOG_LEVELS.join(', '), 'info'),
   option(
     'election-timeout-ms',
@@ -184,6 +190,7 @@ const serveSchema = z.object({
   leaseMs: milliseconds,
   expiryMs: milliseconds,
   marginMs: milliseconds,
+  ...accessFlags.shape,
 });
 
 /**
@@ -219,6 +226,8 @@ export function readServeConfig(
     diskReserveBytes: diskReserve,
     raft: { heartbeatMs: raftHeartbeatMs, electionTimeoutMs },
     broker: { heartbeatMs, leaseMs, expiryMs, marginMs },
+    access: accessConfigOf(rest, rest.tlsDir !== ''),
+    maxStateBytes: rest.maxStateBytes,
   };
   checkRelations(config);
   if (!insecure) checkLoopback(config);

@@ -8,6 +8,7 @@ import {
   type StateMachine,
   type Transport,
 } from '../raft/index.ts';
+import { Guard, OPEN_ACCESS, prepareAccess, type PreparedAccess } from './access/index.ts';
 import { Machine } from './apply/index.ts';
 import {
   askPeer,
@@ -125,6 +126,8 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   const listeners = await prepareListeners(options);
   stoppers.add(() => listeners.keys?.stop());
   const syncs = new SyncTimes(clock);
+  const access = await prepareAccess(config.access ?? OPEN_ACCESS, options);
+  stoppers.add(() => access.auditSink?.close());
   const { dataDir } = config;
   const directory = await openDataDirectory({ disk, random, directory: dataDir, clusterId, memberId, syncs });
   let storage: RaftStorage | null = directory.storage;
@@ -149,6 +152,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     raft,
     state: machine.view,
     feed,
+    maxStateBytes: config.maxStateBytes,
     peers,
     logger,
   });
@@ -184,7 +188,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     onSync: (listener) => syncs.onSync(listener),
   };
 
-  door.serve(startSurfaces(options, { node, health, storage: figures }, stoppers));
+  door.serve(startSurfaces(options, { node, health, storage: figures, access }, stoppers));
   logLeadership(node, logger);
   return {
     node,
@@ -207,10 +211,11 @@ function startSurfaces(
     readonly node: LocalNode;
     readonly health: { readonly isStorageOpen: boolean; readonly isDraining: boolean };
     readonly storage: StorageFigures;
+    readonly access: PreparedAccess;
   },
   stoppers: Stoppers,
 ): Surfaces {
-  const { config, clock, logger, processMetrics = null } = options;
+  const { config, clock, random, logger, processMetrics = null } = options;
   const { node, health, storage } = parts;
   // Raft and its sockets may use every turn. All other sliced work shares the turns.
   const shared = onePerTurn(clock);
@@ -218,18 +223,23 @@ function startSurfaces(
   const control = new Control({ node, clock: shared, timings: config.broker, planner, log: logger });
   control.start();
   stoppers.add(() => control.stop());
-  const brokers = createBrokerSurface({ node, clock: shared });
+  const guard = new Guard({ ...parts.access, node, clock, random, logger });
+  guard.start();
+  stoppers.add(() => guard.stop());
+  const brokers = createBrokerSurface({ node, guard, clock: shared });
   stoppers.add(() => brokers.drain());
   const metrics = createMetrics({
     node,
     control,
     storage,
     brokers,
+    guard,
     clock: shared,
     ofProcess: processMetrics,
   });
   const admin = createAdminSurface({
     node,
+    guard,
     clock: shared,
     health: { storageOpen: () => health.isStorageOpen, draining: () => health.isDraining },
     metrics,

@@ -1,1 +1,10 @@
+export { AUDIT_TAIL_LINES } from './audit.ts';
+export type { Credentials } from './credentials.ts';
+export { Guard } from './guard.ts';
+export { OPEN_ACCESS, type AccessConfig } from './options.ts';
+export type { Pass } from './pass.ts';
+export { ANONYMOUS, isRole, type Need } from './principal.ts';
+export { BYTES_PER_REQUEST, QUOTAS, type Quota } from './quota.ts';
 export { mintToken } from './token.ts';
+export { prepareAccess, type PreparedAccess } from './prepare.ts';
+export { ACCESS_FLAGS, accessConfigOf, accessFlags } from './flags.ts';

@@ -15,15 +15,16 @@ export function bytesOf(row: unknown): number {
  * @returns the refusal, or `null` if there is enough space
  */
 export function growthProblem(
-  state: Pick<ClusterState, 'bytes' | 'unplacedShards'>,
+  state: Pick<ClusterState, 'bytes' | 'unplacedShards'> & { readonly maxBytes?: number | undefined },
   what: string,
   bytes: number,
 ): Outcome | null {
+  const maxBytes = Math.min(state.maxBytes ?? Infinity, MAX_STATE_BYTES);
   const planned = state.bytes + state.unplacedShards * SHARD_BYTES;
-  if (bytes <= 0 || planned + bytes <= MAX_STATE_BYTES) return null;
+  if (bytes <= 0 || planned + bytes <= maxBytes) return null;
   return refuse(
     'limit_exceeded',
-    `${what} takes ${bytes} bytes of the state, which has ${planned} of at most ${MAX_STATE_BYTES}: ` +
+    `${what} takes ${bytes} bytes of the state, which has ${planned} of at most ${maxBytes}: ` +
       'delete resources, shorten labels or abort imports first',
   );
 }

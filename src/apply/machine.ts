@@ -20,6 +20,7 @@ import { setPolicy } from './policy.ts';
 import { confirm, report } from './report.ts';
 import { abandonShard, alterResource, createResource, deleteResource } from './resource.ts';
 import { once, openSession } from './session.ts';
+import { createToken, revokeToken, useTokens } from './token.ts';
 import { liveView } from './view.ts';
 
 /** After about this many rows, and at most twice as many, `apply` returns so that other work can run. */
@@ -118,9 +119,10 @@ export class Machine implements StateMachine {
       state.end();
       return null;
     }
-    const { timeMs, request, inTerm, command } = decodeCommand(entry.data);
+    const { timeMs, request, inTerm, maxStateBytes, command } = decodeCommand(entry.data);
     if (rowsOf(state, command) > ROWS_PER_SLICE) state.freeze();
     state.begin(entry.index, timeMs);
+    state.maxBytes = maxStateBytes;
     // Check the term before the session: a refused command has not run, so its retry must not get a stored answer.
     const result =
       inTerm === null || inTerm === entry.term
@@ -157,6 +159,9 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'importPart':
     case 'abortImport':
     case 'openSession':
+    case 'createToken':
+    case 'revokeToken':
+    case 'useTokens':
       return 1;
   }
 }
@@ -230,6 +235,12 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
     case 'abortImport':
       return abortImport(state, command);
     case 'openSession':
-      return openSession(state);
+      return openSession(state, command.owner);
+    case 'createToken':
+      return createToken(state, command);
+    case 'revokeToken':
+      return revokeToken(state, command);
+    case 'useTokens':
+      return useTokens(state, command);
   }
 }

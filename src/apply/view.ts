@@ -51,6 +51,9 @@ export function liveView(current: () => StateView): StateView {
     get stagedImports() {
       return current().stagedImports;
     },
+    get tokens() {
+      return current().tokens;
+    },
     get stateHash() {
       return current().stateHash;
     },

@@ -1,7 +1,7 @@
 import type { Clock, Random } from '../../raft/index.ts';
 import { settingsOf, type BrokerSettings } from '../../placement/model/broker.ts';
 import type { Registration } from '../protocol/index.ts';
-import { BrokerClient } from '../client/index.ts';
+import { type TokenSource, BrokerClient } from '../client/index.ts';
 import type { Disk } from '../platform/disk.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Listener, Net, Route } from '../platform/net.ts';
@@ -21,6 +21,8 @@ export interface BrokerOptions extends Partial<BrokerSettings> {
   readonly clusterId: string;
   /** Addresses of one or more nodes of the control plane, `host:port`. */
   readonly endpoints: readonly string[];
+  /** Has the role `broker:<id>`. */
+  readonly token?: TokenSource | undefined;
   /** Where this broker listens for other brokers and for clients, `host:port`; port 0 takes a free one. */
   readonly listen: string;
   readonly dataDir: string;
@@ -160,6 +162,7 @@ export class Broker {
       clock,
       random,
       endpoints,
+      token: this.#options.token,
       clusterId,
       registration: this.#registration(listener.address),
       store: directory.identity,

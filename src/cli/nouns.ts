@@ -78,6 +78,16 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./import-export.ts')).defineImport,
   },
   {
+    name: 'security',
+    summary: 'manage certificates and tokens',
+    load: async () => (await import('./security.ts')).defineSecurity,
+  },
+  {
+    name: 'audit',
+    summary: 'show who did what',
+    load: async () => (await import('./audit.ts')).defineAudit,
+  },
+  {
     name: 'plan',
     summary: 'show what the planner would do with a cluster file, and why',
     load: async () => (await import('./offline.ts')).definePlan,

@@ -3,6 +3,7 @@ import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
 import { RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
+import type { TokenSource } from './token-source.ts';
 
 /** How long one node may take to accept a connection, ms. */
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -21,6 +22,8 @@ export interface AdminClientOptions {
   readonly endpoints: readonly string[];
   /** How long one call may take with its retries, ms. 10,000 by default. */
   readonly timeoutMs?: number;
+  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. */
+  readonly token?: TokenSource | undefined;
 }
 
 type Params = Readonly<Record<string, unknown>>;
@@ -46,6 +49,7 @@ export class AdminClient {
   readonly #clock: Clock;
   readonly #endpoints: readonly string[];
   readonly #timeoutMs: number;
+  readonly #token: TokenSource | undefined;
   #link: RpcLink | null = null;
   /** The endpoint to try first for the next connection, counted on and on. */
   #next = 0;
@@ -56,6 +60,7 @@ export class AdminClient {
     if (options.endpoints.length === 0)
       throw new EvenkeelError('invalid_argument', 'no endpoints given: give the host:port of a node');
     this.#net = options.net;
+    this.#token = options.token;
     this.#clock = options.clock;
     this.#endpoints = options.endpoints;
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
@@ -91,7 +96,12 @@ export class AdminClient {
 
   async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {
     for (let opened = 0; ; opened += 1) {
-      const session = await this.#openSession(expiresAt);
+      const session = await this.#openSession(expiresAt).catch((error: unknown) => {
+        if (error instanceof EvenkeelError && error.code === 'permission_denied') return null;
+        throw error;
+      });
+      // Every write needs at least the role of `session.open`. Its own denial names the role that is missing.
+      if (session === null) return this.#retry({ method, params, expiresAt });
       const requestId = `${session}:${(this.#lastRequest += 1)}`;
       try {
         return await this.#retry({ method, params: { ...params, requestId }, expiresAt });
@@ -136,6 +146,11 @@ export class AdminClient {
         if (!(error instanceof EvenkeelError)) throw error;
         uncertain ||= sent && UNCERTAIN.has(error.code);
         if (ELSEWHERE.has(error.code)) this.#moveOn();
+        // The node closes this connection. The next one reads the token again.
+        if (error.code === 'unauthenticated') {
+          this.close();
+          if (tries === 1 && typeof this.#token === 'function') continue;
+        }
         const remainingMs = attempt.expiresAt - this.#clock.now();
         // If no node listens, say so at once. But after a write was sent, keep trying: its outcome is still to be learned.
         const hopeless = !error.retriable || (error.code === 'unreachable' && !sent && !uncertain);
@@ -160,7 +175,7 @@ export class AdminClient {
       const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
       if (timeoutMs <= 0) break;
       try {
-        this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs);
+        this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, this.#token);
         return this.#link;
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
@@ -199,5 +214,7 @@ function conclude(
     const message = `no node confirmed the write in time, so it may or may not have taken effect: ${error.message}`;
     return new EvenkeelError('deadline_exceeded', message, { ...error.data, outcome: 'unknown', tries });
   }
-  return new EvenkeelError(error.code, error.message, { ...error.data, tries });
+  // The credentials lapsed between two tries, so nobody can ask what became of the first.
+  const open = write && uncertain && error.code === 'unauthenticated' && { outcome: 'unknown' };
+  return new EvenkeelError(error.code, error.message, { ...error.data, ...open, tries });
 }

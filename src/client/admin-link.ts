@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../raft/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Connection, Net } from '../platform/net.ts';
+import { readToken, type TokenSource } from './token-source.ts';
 
 /** The largest answer that the client accepts, bytes: an export of a million shards. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
@@ -48,9 +49,16 @@ export class RpcLink {
   }
 
   /** Connects to one node. Rejects with `unreachable`. */
-  static async open(net: Net, clock: Clock, endpoint: string, timeoutMs: number): Promise<RpcLink> {
+  static async open(
+    net: Net,
+    clock: Clock,
+    endpoint: string,
+    timeoutMs: number,
+    token?: TokenSource,
+  ): Promise<RpcLink> {
+    const login = token !== undefined && { headers: { authorization: `Bearer ${await readToken(token)}` } };
     try {
-      const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs };
+      const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);
     } catch (error) {
       if (error instanceof EvenkeelError && error.code === 'unreachable') throw error;

@@ -42,6 +42,8 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'resource.alter': true,
   'resource.create': true,
   'resource.delete': true,
+  'security.token.create': true,
+  'security.token.revoke': true,
   'session.open': true,
   'shard.abandon': true,
 };

@@ -2,6 +2,7 @@ import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
 import { RpcLink, type Notification } from './admin-link.ts';
+import type { TokenSource } from './token-source.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -12,6 +13,8 @@ export interface AdminWatchOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly endpoints: readonly string[];
+  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. */
+  readonly token?: TokenSource | undefined;
   /** The last revision that the caller has seen. Without it the watch starts with the next change. */
   readonly fromRevision?: number;
   /** Called with each notification, in order: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
@@ -62,8 +65,8 @@ export class AdminWatch {
 
   /** Watches over one connection. Resolves when it breaks. */
   async #follow(endpoint: string): Promise<void> {
-    const { net, clock } = this.#options;
-    const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS);
+    const { net, clock, token } = this.#options;
+    const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, token);
     this.#link = link;
     const gone = new Promise<void>((resolve) => {
       link.onLost = resolve;

@@ -4,6 +4,7 @@ import type { Net } from '../platform/net.ts';
 import type { BrokerAnswers, Registration } from '../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
 import type { StoreCount } from './store-count.ts';
+import type { TokenSource } from './token-source.ts';
 
 /** How a `BrokerClient` reaches the cluster, and the broker that it registers. */
 export interface BrokerClientOptions {
@@ -12,6 +13,8 @@ export interface BrokerClientOptions {
   readonly random: Random;
   /** Addresses of one or more nodes of the cluster, `host:port`. They are tried in turn. */
   readonly endpoints: readonly string[];
+  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. */
+  readonly token?: TokenSource | undefined;
   readonly clusterId: string;
   readonly registration: Registration;
   /** The identity of the broker's store, if it keeps records. The registration itself then has no store id. */

@@ -16,6 +16,7 @@ import { BrokerConnection } from './broker-connection.ts';
 import type { BrokerClientOptions } from './broker-client-options.ts';
 import { BrokerView } from './broker-view.ts';
 import { Lease } from './lease.ts';
+import { readToken } from './token-source.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -226,6 +227,7 @@ export class BrokerClient {
   }
 
   async #join(connection: BrokerConnection): Promise<void> {
+    if (this.#options.token !== undefined) connection.token = await readToken(this.#options.token);
     await this.#register(connection);
     if (this.#connection !== connection) return;
     this.#ready = true;

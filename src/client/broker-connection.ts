@@ -22,6 +22,8 @@ export class BrokerConnection {
   readonly #codec: BrokerCodec;
   readonly #pending = new Map<number, Pending>();
   #lastId = 0;
+  /** Sent with the first request, which logs the connection in. */
+  token: string | null = null;
   #closed = false;
   /** When the last message arrived, ms on the monotonic clock. */
   heardAtMs: number;
@@ -61,7 +63,8 @@ export class BrokerConnection {
         );
       }, timeoutMs);
       this.#pending.set(id, { resolve: (answer) => resolve(answer as BrokerAnswers[T]), reject, timer });
-      this.#connection.send(this.#codec.encode({ id, type, ...fields }));
+      const login = id === 1 && this.token !== null && { token: this.token };
+      this.#connection.send(this.#codec.encode({ id, type, ...fields, ...login }));
     });
   }
 

@@ -13,3 +13,4 @@ export { createSystemRandom } from '../platform/random.ts';
 export { BrokerView, type ViewUpdate } from './broker-view.ts';
 export { Lease, type Moment } from './lease.ts';
 export type { StoreCount } from './store-count.ts';
+export type { TokenSource } from './token-source.ts';

@@ -27,14 +27,16 @@ export function decodeCommand(data: Uint8Array): CommandEnvelope {
   const timeMs = f.integer('timeMs');
   const request = f.nullable('request', (key) => {
     const r = f.fields(key);
-    const read = { session: r.integer('session'), n: r.integer('n') };
+    const sender = r.has('principal') && { principal: r.string('principal') };
+    const read = { session: r.integer('session'), n: r.integer('n'), ...sender };
     r.end();
     return read;
   });
   const inTerm = f.nullable('inTerm', (key) => f.integer(key));
+  const limit = f.has('maxStateBytes') && { maxStateBytes: f.integer('maxStateBytes') };
   const command = f.read('command', readCommand);
   f.end();
-  return { version, timeMs, request, inTerm, command };
+  return { version, timeMs, request, inTerm, command, ...limit };
 }
 
 /** Returns the largest size in bytes of an entry with this command. */

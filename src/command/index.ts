@@ -11,7 +11,7 @@ export {
   type ShardName,
 } from './names.ts';
 export type { Problem } from './problem.ts';
-export type { Proposed, ProposeOptions } from './proposal.ts';
+export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
 export { fromRaft, Proposer, type ProposalPath } from './proposer.ts';
 export { UnknownCommand } from './read-command.ts';
 export { parseRequestId } from './request-id.ts';

@@ -28,6 +28,13 @@ export const MAX_KEPT_COUNTER = 2 ** 51;
 
 export const MAX_IMPORT_PARTS = 10_000;
 
+/** Two for each broker, so that all can be replaced at once, and some for people. */
+export const MAX_TOKENS = 10_000;
+/** Tokens whose use one entry notes. */
+export const MAX_TOKENS_PER_ENTRY = 500;
+/** An expired token stays in the list at least this long, so that an operator can see why a client is refused. */
+export const EXPIRED_TOKEN_KEPT_MS = 7 * 24 * 3_600_000;
+
 /**
  * The size of a snapshot above which commands that enlarge the state are refused. Every member has the state in memory,
  * where it takes up to four times as much, and twice that while the member restores a snapshot of a peer.

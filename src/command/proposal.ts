@@ -1,7 +1,15 @@
+/** A request of a session. `requestId` writes it as `<session>:<n>`. */
+export interface RequestRef {
+  readonly session: number;
+  readonly n: number;
+  /** The sender, who must own the session. Absent without access control. */
+  readonly principal?: string;
+}
+
 export interface ProposeOptions {
   /** Relative to the call. */
   readonly deadlineMs: number;
-  readonly request?: { readonly session: number; readonly n: number };
+  readonly request?: RequestRef;
   /**
    * Propose only if this node is the leader in this term; otherwise fail with `no_leader`. The command is
    * never forwarded, because a deposed leader's decision must not reach a new one.

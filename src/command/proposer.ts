@@ -2,8 +2,10 @@ import { Packr } from 'msgpackr';
 import { RaftError, type Timer } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { checkPlainMsgpack } from '../platform/plain-msgpack.ts';
+import { containsToken } from '../platform/secrets.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
 import { decodeCommand, encodeCommand, entryLimit } from './codec.ts';
+import { MAX_STATE_BYTES } from './limits.ts';
 import type { Proposed, ProposeOptions } from './proposal.ts';
 import { SilentLeader, unlessSilent, type LeaderNews } from './silent-leader.ts';
 import { CAN_WAIT, COMMAND_VERSION, type Command, type CommandEnvelope } from './types.ts';
@@ -12,6 +14,8 @@ import { commandProblem } from './validate.ts';
 /** What the proposer needs from the node. All durations are in ms from now. */
 export interface ProposalPath extends LeaderNews {
   readonly nodeId: string;
+  /** The limit on the size of the state while this node leads. `MAX_STATE_BYTES` by default. */
+  readonly maxStateBytes?: number;
   clusterTimeMs(): number;
   /** Returns the reason why this leader refuses commands that can wait (`CAN_WAIT`), or null. */
   refusal(): EvenkeelError | null;
@@ -37,9 +41,12 @@ const packr = new Packr({ useRecords: false, mapsAsObjects: true });
  */
 export class Proposer {
   readonly #path: ProposalPath;
+  readonly #limit: Pick<CommandEnvelope, 'maxStateBytes'>;
 
   constructor(path: ProposalPath) {
     this.#path = path;
+    const { maxStateBytes = MAX_STATE_BYTES } = path;
+    this.#limit = maxStateBytes < MAX_STATE_BYTES ? { maxStateBytes } : {};
   }
 
   /** Implements `ControlNode.propose`. */
@@ -81,14 +88,14 @@ export class Proposer {
   async accept(data: Uint8Array, deadlineMs: number): Promise<Uint8Array> {
     const { leaderId } = this.#path.leadership();
     if (leaderId !== this.#path.nodeId) throw noLeader(leaderId);
-    const envelope = decodeForwarded(data);
+    const { maxStateBytes: _ofFollower, ...envelope } = decodeForwarded(data);
     if (envelope.inTerm !== null) {
       throw new EvenkeelError('protocol_error', 'a command bound to one term must not be forwarded');
     }
     checkCommand(envelope.command);
     this.#checkSpace(envelope.command);
     // Use the leader's time, because a follower's cluster time stands still.
-    const entry = encodeCommand({ ...envelope, timeMs: this.#timeMs() });
+    const entry = encodeCommand({ ...envelope, ...this.#limit, timeMs: this.#timeMs() });
     return packr.pack(await this.#proposeHere(entry, deadlineMs));
   }
 
@@ -106,8 +113,15 @@ export class Proposer {
       request: options.request ?? null,
       inTerm: options.inTerm ?? null,
       command,
+      ...this.#limit,
     });
     checkSize(command, data);
+    if (containsToken(data)) {
+      throw new EvenkeelError(
+        'invalid_argument',
+        'a name or label contains a token, which every reader would see: remove it',
+      );
+    }
     try {
       decodeCommand(data);
     } catch (error) {

@@ -10,6 +10,8 @@ import {
   type FieldTable,
   type RowOf,
 } from '../../placement/index.ts';
+import { tokenFields } from '../state/index.ts';
+import type { RequestRef } from './proposal.ts';
 export type { CommandResult } from '../state/index.ts';
 
 /** The version written into every entry. A member stops applying when it meets a higher one (hazard 36). */
@@ -24,9 +26,14 @@ export interface CommandEnvelope {
    * Identifies a client's request, so that a retry has no second effect: it gets the stored result of
    * (session, n).
    */
-  readonly request: { readonly session: number; readonly n: number } | null;
+  readonly request: RequestRef | null;
   /** The term the command was decided in. It is applied only if its entry has that term; null: in any term. */
   readonly inTerm: number | null;
+  /**
+   * The leader's limit on the size of the state, if it is below `MAX_STATE_BYTES`. The entry carries it, so that all
+   * members decide alike, and proposals in flight cannot pass the limit together.
+   */
+  readonly maxStateBytes?: number;
   readonly command: Command;
 }
 
@@ -113,7 +120,12 @@ export const COMMANDS = {
   },
   /** Discards the parts of the import. */
   abortImport: { importId: text },
-  openSession: {},
+  /** `owner` is the principal. Absent without access control. */
+  openSession: { owner: { ...text, optional: true } },
+  createToken: { token: { type: 'record', of: tokenFields } },
+  revokeToken: { name: text },
+  /** `atMs` is ms since 1970. */
+  useTokens: { ids: { type: 'list', of: text }, atMs: counter },
 } as const satisfies Readonly<Record<string, FieldTable>>;
 
 export type Command = {

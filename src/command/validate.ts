@@ -49,6 +49,11 @@ export function commandProblem(command: Command): Problem | null {
       );
     case 'setLifecycle':
       return tooMany('brokers not heard', command.unheard?.length ?? 0, limits.MAX_BROKERS);
+    case 'createToken':
+      return wrap(idProblem('token name', command.token.name));
+    case 'useTokens':
+      return tooMany('tokens of an entry', command.ids.length, limits.MAX_TOKENS_PER_ENTRY);
+    case 'revokeToken':
     case 'setDrain':
     case 'removeBroker':
     case 'deleteResource':

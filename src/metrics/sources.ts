@@ -1,4 +1,5 @@
 import type { Clock, RaftStatus } from '../../raft/index.ts';
+import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
 import type { ControlNode, DiskStatus, RaftStatusView } from '../node/index.ts';
 import { placementFigures, type PlacementFigures } from './placement-figures.ts';
@@ -36,6 +37,7 @@ export interface Sources {
     /** Null if this node is not the leader or has not planned yet. */
     readonly lastPlan: LastPlan | null;
   };
+  readonly guard: Guard;
   readonly storage: StorageFigures;
   readonly brokers: { readonly connections: number };
   readonly clock: Clock;

@@ -12,6 +12,8 @@ export interface ControlNode {
   readonly state: StateView;
   readonly feed: ChangeFeed;
   readonly activity: Activity;
+  /** The size of the state above which this node, as leader, lets nothing enlarge it. */
+  readonly maxStateBytes: number;
   leadership(): Leadership;
   /**
    * Calls `listener` with each change of `leadership()`.

@@ -4,6 +4,7 @@ import {
   MAX_BROKER_REQUEST_BYTES,
   MAX_RPC_MESSAGE_BYTES,
   MSGPACK_SUBPROTOCOL,
+  RPC_SUBPROTOCOL,
 } from '../protocol/index.ts';
 import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net.ts';
 
@@ -55,7 +56,12 @@ export class FrontDoor {
           maxPayloadBytes: MAX_BROKER_REQUEST_BYTES,
           onConnection: admit('broker'),
         },
-        '/rpc': { subprotocols: [], maxPayloadBytes: MAX_RPC_MESSAGE_BYTES, onConnection: admit('rpc') },
+        '/rpc': {
+          subprotocols: [],
+          optionalSubprotocols: [RPC_SUBPROTOCOL],
+          maxPayloadBytes: MAX_RPC_MESSAGE_BYTES,
+          onConnection: admit('rpc'),
+        },
       },
       http: (request, response) => {
         if (behind.surfaces !== null) behind.surfaces.http(request, response);

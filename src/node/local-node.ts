@@ -1,6 +1,7 @@
 import { RaftError, type Clock, type RaftNode, type RaftState } from '../../raft/index.ts';
 import {
   fromRaft,
+  MAX_STATE_BYTES,
   Proposer,
   unlessSilent,
   type Command,
@@ -27,6 +28,7 @@ export interface LocalNodeOptions {
   readonly raft: RaftNode;
   readonly state: StateView;
   readonly feed: ChangeFeed;
+  readonly maxStateBytes: number | undefined;
   readonly peers: PeerCaller;
   readonly logger: Logger;
 }
@@ -39,6 +41,7 @@ export class LocalNode implements ControlNode {
   readonly feed: ChangeFeed;
   readonly clock: Clock;
   readonly activity = new Activity();
+  readonly maxStateBytes: number;
   readonly #options: LocalNodeOptions;
   readonly #proposer: Proposer;
   readonly #services: Partial<Services> = {};
@@ -53,6 +56,7 @@ export class LocalNode implements ControlNode {
     this.clusterId = options.clusterId;
     this.state = options.state;
     this.feed = options.feed;
+    this.maxStateBytes = options.maxStateBytes ?? MAX_STATE_BYTES;
     this.clock = options.clock;
     const { clock, raft, peers, nodeId, state, logger } = options;
     this.#disks = new DiskGuard(this, { raft, clock }, logger);
@@ -60,6 +64,7 @@ export class LocalNode implements ControlNode {
     this.#proposer = new Proposer({
       nodeId,
       clock,
+      maxStateBytes: this.maxStateBytes,
       leadership: () => this.#leadership,
       onLeadership: (listener) => this.onLeadership(listener),
       clusterTimeMs: () => this.clusterTimeMs(),

@@ -1,17 +1,16 @@
 import type { Assignment, MoveRequest, Plan, Step } from '../../placement/index.ts';
+import type { RequestRef } from '../command/index.ts';
 import type { Decision } from '../state/index.ts';
 
 /** The parameters of a service that takes none. */
 export type NoParams = Readonly<Record<string, never>>;
 
-/** The session and number under which a retry of the same request has one effect. */
-export type RequestRef = { readonly session: number; readonly n: number } | null;
-
 export interface ShardParams {
   readonly shard: string;
   /** Refused with `stale` if the shard is at another generation; `null`: any will do. */
   readonly expectedGeneration: number | null;
-  readonly request: RequestRef;
+  /** Under it a retry of the same request has one effect. */
+  readonly request: RequestRef | null;
 }
 
 export interface MoveParams extends ShardParams, MoveRequest {

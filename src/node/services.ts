@@ -47,6 +47,11 @@ export interface MemberServices {
   /** Served before the member has a group, and so before it is a `ControlNode`. */
   'node.bootstrap': (params: NoParams) => Promise<BootstrapAnswer>;
   'node.status': (params: NoParams) => Promise<NodeStatus>;
+  /** The newest lines of the member's audit log with a sequence number above `after`. */
+  'node.audit': (params: {
+    readonly after: number;
+    readonly limit: number;
+  }) => Promise<{ readonly lines: readonly string[] }>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

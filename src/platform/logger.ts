@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import type { LogLevel } from './log-levels.ts';
+import { withoutSecrets } from './secrets.ts';
 
 /**
  * Writes log lines for operators: first the fields, then a sentence. Include `term` and `index` if they are
@@ -35,6 +36,7 @@ export function createLogger(options: {
       level: options.level,
       base: { node: options.node },
       timestamp: pino.stdTimeFunctions.isoTime,
+      hooks: { streamWrite: withoutSecrets },
       formatters: { level: (label) => ({ level: label }) },
     },
     destination,

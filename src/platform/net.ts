@@ -137,6 +137,9 @@ export interface Connection {
    * end is a stranger. Returns a function that lifts the limit. Simulated connections do not have it.
    */
   limitInput?(maxBytes: number): () => void;
+  /** Stops reading from the socket until `resume`. Messages that were read already still arrive. */
+  pause?(): void;
+  resume?(): void;
   /** The receiver owns the bytes: they never alias a shared buffer. */
   onMessage: (data: string | Uint8Array) => void;
   /** Called once. */

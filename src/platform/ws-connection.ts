@@ -68,6 +68,14 @@ export class WebSocketConnection implements Connection {
     this.#socket.once('close', () => clearTimeout(drop));
   }
 
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
   terminate(): void {
     this.#socket.terminate();
   }

@@ -1,12 +1,19 @@
 import { DEFAULT_POLICY, MoveSlots, resourceKey, type Policy } from '../../placement/index.ts';
 import { hashRow, StateHash } from './hash.ts';
-import { canonicalAssignment, canonicalBroker, canonicalPolicy, canonicalResource } from './rows.ts';
+import {
+  canonicalAssignment,
+  canonicalBroker,
+  canonicalPolicy,
+  canonicalResource,
+  canonicalValue,
+} from './rows.ts';
 import { PreviousRows } from './previous-rows.ts';
 import { Sessions } from './sessions.ts';
 import type { ShardRows } from './shard-map.ts';
 import { ShardSet } from './shard-set.ts';
 import { StagedImports, type StagedImport } from './staged-imports.ts';
 import { ShardTable, Table } from './table.ts';
+import type { TokenRow } from './tokens.ts';
 import type { AssignmentRow, BrokerRow, Change, ChangeSet, ResourceRow, StateView } from './types.ts';
 
 /** `hashAt` is updated at every multiple of this index, so that members can compare their states under load. */
@@ -64,6 +71,9 @@ export class ClusterState implements StateView {
   readonly #assignments = new ShardTable<AssignmentRow>(this.#hash, 'assignment', canonicalAssignment);
   readonly sessions = new Sessions(this.#hash);
   readonly imports = new StagedImports(this.#hash);
+  readonly tokenTable = new Table<string, TokenRow>(this.#hash, 'token', canonicalValue);
+  /** The limit on `bytes` that the entry being applied carries, if it has one. It ends with the entry. */
+  maxBytes: number | undefined;
   readonly slots = new MoveSlots();
   readonly #shardsOn = new Map<string, ShardSet>();
   readonly #copies = new Map<string, number>();
@@ -101,6 +111,9 @@ export class ClusterState implements StateView {
   get moving(): ReadonlyMap<string, AssignmentRow> {
     return this.#moving;
   }
+  get tokens(): ReadonlyMap<string, TokenRow> {
+    return this.tokenTable.rows;
+  }
   get policy(): Policy {
     return this.#header.policy;
   }
@@ -123,7 +136,7 @@ export class ClusterState implements StateView {
   /** The size of a snapshot of the state, or slightly more. */
   get bytes(): number {
     const tables = this.#brokers.bytes + this.#resources.bytes + this.#assignments.bytes;
-    return HEADER_BYTES + tables + this.sessions.bytes + this.imports.bytes;
+    return HEADER_BYTES + tables + this.sessions.bytes + this.imports.bytes + this.tokenTable.bytes;
   }
 
   /** Number of shards that are not placed yet. */
@@ -169,6 +182,7 @@ export class ClusterState implements StateView {
       stateHash: this.stateHash,
       bytes: this.bytes,
       stagedImports: this.stagedImports,
+      tokens: this.tokens,
       brokers: this.#brokers.freeze(),
       resources: this.#resources.freeze(),
       assignments: this.#assignments.freeze(),

@@ -17,4 +17,5 @@ export {
   type StagedImport,
 } from './staged-imports.ts';
 export { storeOf } from './store-of.ts';
+export { tokenFields, type TokenRow } from './tokens.ts';
 export * from './types.ts';

@@ -1,5 +1,6 @@
 import { assignmentFields, brokerFields, policyFields, resourceFields } from '../../placement/index.ts';
 import { readerOf } from './read-table.ts';
+import { tokenRowFields } from './tokens.ts';
 import { assignmentRowFields, brokerRowFields, resourceRowFields } from './types.ts';
 
 export const readPolicy = readerOf(policyFields);
@@ -12,4 +13,5 @@ export const readAssignment = readerOf(assignmentFields);
 /** Readers of the rows of the state. */
 export const readBrokerRow = readerOf(brokerRowFields);
 export const readResourceRow = readerOf(resourceRowFields);
+export const readTokenRow = readerOf(tokenRowFields);
 export const readAssignmentRow = readerOf(assignmentRowFields);

@@ -1,5 +1,6 @@
 import type { StateHash } from './hash.ts';
 import { canonicalValue } from './rows.ts';
+import { SessionShares } from './session-shares.ts';
 import { Table } from './table.ts';
 import type { CommandResult } from './types.ts';
 
@@ -13,6 +14,9 @@ export const SESSION_WINDOW = 128;
  */
 export const MAX_SESSION_BYTES = 32 * 1024 * 1024;
 
+/** In a full table, a principal with this part of the sessions, or of the bytes, pushes out only its own. */
+const FAIR_SHARE = 0.1;
+
 /** A client's session. It keeps answers, so that a retry has no second effect and gets the first answer. */
 export interface SessionRow {
   readonly session: number;
@@ -20,6 +24,8 @@ export interface SessionRow {
   readonly lastUsedIndex: number;
   /** The state no longer knows whether a request below this number ran. */
   readonly floor: number;
+  /** The principal that opened it. Absent without access control. */
+  readonly owner?: string;
 }
 
 export interface AnswerRow {
@@ -35,6 +41,7 @@ export class Sessions {
   readonly #answers: Table<string, AnswerRow>;
   /** By session: the request numbers whose answers are kept, in ascending order. */
   readonly #window = new Map<number, number[]>();
+  readonly #shares = new SessionShares();
 
   constructor(hash: StateHash) {
     this.#sessions = new Table<number, SessionRow>(hash, 'session', canonicalValue);
@@ -53,10 +60,9 @@ export class Sessions {
     return this.#sessions.bytes + this.#answers.bytes;
   }
 
-  open(index: number): void {
-    if (this.rows.size >= MAX_SESSIONS) this.#removeLongestUnused();
-    this.#sessions.put(index, { session: index, lastUsedIndex: index, floor: 0 });
-    this.#window.set(index, []);
+  open(index: number, owner?: string): void {
+    if (this.rows.size >= MAX_SESSIONS) this.#evict(owner ?? '', 'sessions');
+    this.load({ session: index, lastUsedIndex: index, floor: 0, ...(owner !== undefined && { owner }) });
   }
 
   /** Returns the answer to a request, `new` if it has not run, or `expired` if the state no longer knows. */
@@ -69,14 +75,17 @@ export class Sessions {
   /** Marks the session as the most recently used. */
   touch(session: number, index: number): void {
     const row = this.#sessions.delete(session);
-    if (row !== undefined) this.#sessions.put(session, { ...row, lastUsedIndex: index });
+    if (row === undefined) return;
+    this.#sessions.put(session, { ...row, lastUsedIndex: index });
+    this.#shares.place(row.owner ?? '', session, true);
   }
 
   /** Keeps an answer. Call `touch` first, so that this session is not the one removed to save space. */
   keep(session: number, n: number, result: CommandResult): void {
     this.#insert({ session, n, result });
     this.#cutWindow(session);
-    while (this.bytes > MAX_SESSION_BYTES && this.rows.size > 1) this.#removeLongestUnused();
+    const owner = this.#ownerOf(session);
+    while (this.bytes > MAX_SESSION_BYTES && this.rows.size > 1) this.#evict(owner, 'bytes');
   }
 
   #cutWindow(session: number): void {
@@ -85,7 +94,7 @@ export class Sessions {
     const oldest = window.shift();
     const row = this.rows.get(session);
     if (oldest === undefined || row === undefined) throw new Error(`session ${session} is not open`);
-    this.#answers.delete(answerKey(session, oldest));
+    this.#deleteAnswer(session, oldest);
     this.#sessions.put(session, { ...row, floor: oldest + 1 });
   }
 
@@ -93,6 +102,7 @@ export class Sessions {
   load(row: SessionRow): void {
     this.#sessions.put(row.session, row);
     this.#window.set(row.session, []);
+    this.#shares.place(row.owner ?? '', row.session, row.lastUsedIndex > row.session);
   }
 
   /** Loads an answer from a snapshot. Its session must be loaded already. */
@@ -105,16 +115,30 @@ export class Sessions {
     let at = window.length;
     while (at > 0 && (window[at - 1] ?? 0) > row.n) at--;
     window.splice(at, 0, row.n);
+    const before = this.#answers.bytes;
     this.#answers.put(answerKey(row.session, row.n), row);
+    this.#shares.grow(this.#ownerOf(row.session), this.#answers.bytes - before);
   }
 
-  #removeLongestUnused(): void {
-    const [longestUnused] = this.rows.keys();
-    if (longestUnused !== undefined) this.#remove(longestUnused);
+  #deleteAnswer(session: number, n: number): void {
+    const before = this.#answers.bytes;
+    this.#answers.delete(answerKey(session, n));
+    this.#shares.grow(this.#ownerOf(session), this.#answers.bytes - before);
+  }
+
+  #evict(actor: string, scarce: 'sessions' | 'bytes'): void {
+    const fair = FAIR_SHARE * (scarce === 'bytes' ? MAX_SESSION_BYTES : MAX_SESSIONS);
+    const victim = this.#shares.victim(actor, scarce, fair) ?? this.rows.keys().next().value;
+    if (victim !== undefined) this.#remove(victim);
+  }
+
+  #ownerOf(session: number): string {
+    return this.rows.get(session)?.owner ?? '';
   }
 
   #remove(session: number): void {
-    for (const n of this.#windowOf(session)) this.#answers.delete(answerKey(session, n));
+    for (const n of this.#windowOf(session)) this.#deleteAnswer(session, n);
+    this.#shares.remove(this.#ownerOf(session), session);
     this.#window.delete(session);
     this.#sessions.delete(session);
   }

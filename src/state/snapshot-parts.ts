@@ -14,6 +14,8 @@ import type { AssignmentRow } from './types.ts';
 
 /** Raise this with every change of the format. A member refuses a snapshot of another version. */
 export const SNAPSHOT_VERSION = 1;
+/** The keys of every snapshot. `tokens` follows them if the cluster has any. */
+export const SNAPSHOT_KEYS = 8;
 
 /** Rows in one part. It takes about 2 ms to encode. */
 const ROWS_PER_PART = 500;
@@ -29,6 +31,7 @@ export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
   const { policy, ...header } = state.header;
   return encode({
     header: { ...header, policy: canonicalPolicy(policy) },
+    tokens: [...state.tokens.values()],
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
     assignments: state.assignments.list(),
@@ -40,6 +43,7 @@ export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
 
 interface Captured {
   readonly header: Plain;
+  readonly tokens: Row<ClusterState['tokens']>[];
   readonly brokers: Row<ClusterState['brokers']>[];
   readonly resources: Row<ClusterState['resources']>[];
   readonly assignments: AssignmentRow[];
@@ -51,8 +55,9 @@ interface Captured {
 type Row<Table> = Table extends ReadonlyMap<unknown, infer R> ? R : never;
 
 function* encode(rows: Captured): Generator<Uint8Array, void> {
-  const { brokers, resources, sessions, answers, imports } = rows;
-  yield joined([mapHeader(8), ...['version', SNAPSHOT_VERSION, 'header', rows.header].map(packed)]);
+  const { brokers, resources, sessions, answers, imports, tokens } = rows;
+  const keys = tokens.length === 0 ? SNAPSHOT_KEYS : SNAPSHOT_KEYS + 1;
+  yield joined([mapHeader(keys), ...['version', SNAPSHOT_VERSION, 'header', rows.header].map(packed)]);
   brokers.sort((x, y) => compareStrings(x.id, y.id));
   yield* list('brokers', brokers, canonicalBroker);
   const keyed = resources.map((row) => ({ key: resourceKey(row), row }));
@@ -67,6 +72,8 @@ function* encode(rows: Captured): Generator<Uint8Array, void> {
   imports.sort((x, y) => x.firstIndex - y.firstIndex || x.part - y.part);
   // Each has about a thousand rows.
   yield* list('imports', imports, canonicalValue, 1);
+  tokens.sort((x, y) => compareStrings(x.id, y.id));
+  if (tokens.length > 0) yield* list('tokens', tokens, canonicalValue);
 }
 
 /** Sorts the rows, and yields empty parts meanwhile. */

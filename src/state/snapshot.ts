@@ -9,16 +9,16 @@ import {
   readPolicy,
   readResource,
   readResourceRow,
+  readTokenRow,
 } from './read-rows.ts';
 import { readResult } from './result.ts';
 import { atOnce, SequenceReader, type Steps } from './sequence-reader.ts';
 import type { AnswerRow, SessionRow } from './sessions.ts';
-import { SNAPSHOT_VERSION, snapshotParts } from './snapshot-parts.ts';
+import { SNAPSHOT_KEYS, SNAPSHOT_VERSION, snapshotParts } from './snapshot-parts.ts';
 import type { StagedPart } from './staged-imports.ts';
 
 /** Rows that one step of `decodeInSteps` loads: about 4 ms. */
 export const ROWS_PER_STEP = 200;
-const KEYS = 8;
 
 /** Encodes the whole state at once (`snapshotParts`). */
 export function encodeSnapshot(state: ClusterState): Uint8Array {
@@ -53,7 +53,9 @@ export function* decodeInSteps(): Steps<ClusterState> {
 }
 
 function* decode(reader: SequenceReader): Steps<ClusterState> {
-  if ((yield* reader.mapHeader()) !== KEYS) throw new Error(`it is not a map of ${KEYS} keys`);
+  const keys = yield* reader.mapHeader();
+  const hasTokens = keys === SNAPSHOT_KEYS + 1;
+  if (keys !== SNAPSHOT_KEYS && !hasTokens) throw new Error(`it is not a map of ${SNAPSHOT_KEYS} keys`);
   yield* key(reader, 'version');
   const version = asInteger(yield* reader.value(), 'snapshot.version');
   if (version !== SNAPSHOT_VERSION) {
@@ -72,6 +74,12 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   yield* list(reader, 'answers', (item, at) => state.sessions.loadAnswer(readAnswer(item, at)));
   // Each has about a thousand rows.
   yield* list(reader, 'imports', (item, at) => state.imports.load(readPart(item, at)), 1);
+  if (hasTokens) {
+    yield* list(reader, 'tokens', (item, at) => {
+      const row = readTokenRow(item, at);
+      state.tokenTable.put(row.id, row);
+    });
+  }
   yield* reader.end();
   state.loadHeader(header);
   return state;
@@ -125,6 +133,7 @@ function readSession(value: unknown, path: string): SessionRow {
     session: f.integer('session'),
     lastUsedIndex: f.integer('lastUsedIndex'),
     floor: f.integer('floor'),
+    ...(f.has('owner') && { owner: f.string('owner') }),
   };
   f.end();
   return row;

@@ -12,6 +12,7 @@ import {
 import type { ErrorCode } from '../errors.ts';
 import type { ShardRows } from './shard-map.ts';
 import type { StagedImport } from './staged-imports.ts';
+import type { TokenRow } from './tokens.ts';
 
 const revision = { type: 'counter', meaning: 'log index of its last change' } as const;
 const { addresses, labels, storeId, starts } = registrationFields;
@@ -120,6 +121,8 @@ export interface StateView {
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */
   readonly stagedImports: readonly StagedImport[];
+  /** By id. Watchers and exports never see them, and their changes make no revision. */
+  readonly tokens: ReadonlyMap<string, TokenRow>;
   /** 16 hex digits. Equal on all members at equal `appliedIndex`. */
   readonly stateHash: string;
   /** The state hash at the last applied index that is a multiple of 1,000. */

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '../../raft/index.ts';
+import type { Guard } from '../access/index.ts';
 import type { ControlNode } from '../node/index.ts';
 import type { Route } from '../platform/net.ts';
 import type { NodeHealth } from './http/health.ts';
@@ -11,6 +12,7 @@ import { RpcSockets } from './rpc/socket.ts';
 export interface AdminSurfaceOptions {
   readonly node: ControlNode;
   readonly clock: Clock;
+  readonly guard: Guard;
   readonly health: NodeHealth;
   readonly metrics: MetricsSource;
   /** The version of this package. */

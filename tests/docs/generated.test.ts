@@ -5,6 +5,7 @@ import { parse } from 'yaml';
 import { LOOP_DELAY, METRICS, type Described } from '../../src/metrics/index.ts';
 import { methodReference, methodTable } from './api-reference.ts';
 import { readPage, ROOT, table } from './pages.ts';
+import { roleTables } from './roles.ts';
 
 /** A label with more values than this is shown by its name alone. */
 const MAX_VALUES_SHOWN = 4;
@@ -50,6 +51,7 @@ it.each([
   ['docs/api.md', 'reference', methodReference],
   ['docs/metrics.md', 'metrics', metrics],
   ['docs/metrics.md', 'alerts', alerts],
+  ['docs/security.md', 'roles', roleTables],
 ])('%s has the %s of the sources (UPDATE=1 writes them)', (page, name, generate) => {
   const section = new RegExp(`(?<=<!-- generated: ${name} -->\n)[^]*?(?=<!-- end -->)`);
   const wanted = `\n${generate()}\n\n`;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { OPEN_ACCESS } from '../../src/access/index.ts';
 import { SERVE_OPTIONS, readServeConfig } from '../../src/config.ts';
 
 const MEMBERS = 'n1=127.0.0.1:7501,n2=127.0.0.1:7502,n3=[::1]:7503';
@@ -15,6 +16,8 @@ test('readServeConfig takes flags first, then defaults', () => {
     allowedHosts: [],
     maxConnectionsPerAddress: 2_500,
     diskReserveBytes: 512 * 1024 * 1024,
+    access: OPEN_ACCESS,
+    maxStateBytes: 400 * 1024 * 1024,
     initialClusterState: 'existing',
     logLevel: 'info',
     raft: { heartbeatMs: 100, electionTimeoutMs: 1_000 },

@@ -8,13 +8,19 @@ import {
 } from '../../src/node/index.ts';
 import { createSystemClock } from '../../src/platform/clock.ts';
 import { EvenkeelError } from '../../src/errors.ts';
-import type { Command, Proposed, ProposeOptions } from '../../src/command/index.ts';
+import {
+  MAX_STATE_BYTES,
+  type Command,
+  type Proposed,
+  type ProposeOptions,
+} from '../../src/command/index.ts';
 import type { LastPlan } from '../../src/control/index.ts';
 import { createMetrics, createProcessMetrics, type StorageFigures } from '../../src/metrics/index.ts';
 import { createWebSocketNet } from '../../src/platform/net-ws.ts';
 import type { Listener } from '../../src/platform/net.ts';
 import { createAdminSurface, type AdminSurface } from '../../src/wire/index.ts';
 import { Harness } from '../src/apply/harness.ts';
+import { openGuard } from './open-guard.ts';
 
 const PROCESS = createProcessMetrics('n1');
 
@@ -28,6 +34,7 @@ type Service = (params: never) => Promise<unknown>;
 export class HarnessNode implements ControlNode {
   readonly nodeId = 'n1';
   readonly clusterId = 'test';
+  readonly maxStateBytes = MAX_STATE_BYTES;
   readonly harness: Harness;
   readonly feed;
   readonly activity = new Activity();
@@ -175,7 +182,10 @@ export class AdminNode {
       sessions: () => 0,
       onSync: (listener) => listener(2),
     };
+    const guard = openGuard(this.node, this.clock);
+    guard.start();
     const metrics = createMetrics({
+      guard,
       node: this.node,
       control,
       storage,
@@ -184,6 +194,7 @@ export class AdminNode {
       ofProcess: PROCESS,
     });
     this.surface = createAdminSurface({
+      guard,
       node: this.node,
       clock: this.clock,
       health: { storageOpen: () => this.health.storageOpen, draining: () => this.health.draining },

@@ -6,6 +6,7 @@ import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner } from '../../src/contro
 import { SimDisk, SimNetwork, SimProcess, SimWorld } from '../../src/sim/index.ts';
 import { createBrokerSurface, type BrokerSurface } from '../../src/wire/index.ts';
 import { LocalQuorum, type LocalMember } from './local-control-plane.ts';
+import { openGuard } from './open-guard.ts';
 
 export interface WorldNode {
   readonly process: SimProcess;
@@ -79,7 +80,11 @@ export class BrokerWorld {
       log: QUIET,
     });
     control.start();
-    const surface = createBrokerSurface({ node, clock: process.clock });
+    const surface = createBrokerSurface({
+      node,
+      guard: openGuard(node, process.clock),
+      clock: process.clock,
+    });
     const listener = await this.network
       .netOf(process)
       .listen(`${id}:1`, { routes: { '/broker': surface.route } });

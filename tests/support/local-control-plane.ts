@@ -4,6 +4,7 @@ import { Machine } from '../../src/apply/index.ts';
 import {
   encodeCommand,
   COMMAND_VERSION,
+  MAX_STATE_BYTES,
   type Command,
   type Proposed,
   type ProposeOptions,
@@ -123,6 +124,7 @@ export class LocalQuorum {
 /** One node of the quorum. */
 export class LocalMember implements ControlNode {
   readonly activity = new Activity();
+  readonly maxStateBytes = MAX_STATE_BYTES;
   readonly nodeId: string;
   readonly clusterId: string;
   readonly clock: Clock;

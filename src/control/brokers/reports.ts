@@ -70,7 +70,10 @@ export class ReportBook {
     const now: ShardOffsets = {
       generation: report.generation,
       leaderOffset: report.leaderOffset,
-      followers: report.followers,
+      // Only those of its copies: a hostile broker could otherwise keep a megabyte here for each shard.
+      followers: Object.fromEntries(
+        Object.entries(report.followers).filter(([id]) => row.replicas.includes(id)),
+      ),
       destination,
       destinationOffset,
       progressAtMs: rose ? options.nowMs : known.progressAtMs,

@@ -1,4 +1,5 @@
 import type { Metric } from '../metric.ts';
+import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS } from './clients.ts';
 import { MOVE_METRICS } from './moves.ts';
@@ -12,6 +13,7 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Raft: RAFT_METRICS,
   'Disk and state': STORAGE_METRICS,
   Clients: CLIENT_METRICS,
+  Access: ACCESS_METRICS,
   Brokers: BROKER_METRICS,
   Placement: PLACEMENT_METRICS,
   Moves: MOVE_METRICS,

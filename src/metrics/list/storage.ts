@@ -1,4 +1,3 @@
-import { MAX_STATE_BYTES } from '../../command/index.ts';
 import { gauge, histogram, LATENCY_BUCKETS } from '../metric.ts';
 
 export const STORAGE_METRICS = [
@@ -43,7 +42,7 @@ export const STORAGE_METRICS = [
   gauge(
     'state_max_bytes',
     'Size at which commands that enlarge the state are refused',
-    () => MAX_STATE_BYTES,
+    ({ node }) => node.maxStateBytes,
   ),
   gauge('state_resources', 'Streams and caches', ({ node }) => node.state.resources.size),
   gauge('state_assignments', 'Shards placed', ({ node }) => node.state.assignments.size),

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../raft/index.ts';
+import type { Guard } from '../../access/index.ts';
 import {
   CLOSE,
   JSON_SUBPROTOCOL,
@@ -7,9 +8,10 @@ import {
 } from '../../protocol/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import type { Connection, Route } from '../../platform/net.ts';
+import { Semaphore } from '../../platform/semaphore.ts';
 import type { Change } from '../../state/index.ts';
 import { BrokerSession } from './session.ts';
-import { SnapshotGate } from './watch.ts';
+import { MAX_SNAPSHOTS_AT_ONCE } from './watch.ts';
 
 /** The most broker connections of one node. Further ones are closed with 1013. */
 export const MAX_BROKER_CONNECTIONS = 10_000;
@@ -26,20 +28,23 @@ export interface BrokerSurface {
 export function createBrokerSurface(options: {
   readonly node: ControlNode;
   readonly clock: Clock;
+  readonly guard: Guard;
 }): BrokerSurface {
-  return new Surface(options.node, options.clock);
+  return new Surface(options.node, options.clock, options.guard);
 }
 
 class Surface implements BrokerSurface {
   readonly route: Route;
   readonly #node: ControlNode;
   readonly #clock: Clock;
+  readonly #guard: Guard;
   readonly #sessions = new Set<BrokerSession>();
-  readonly #gate = new SnapshotGate();
+  readonly #gate = new Semaphore(MAX_SNAPSHOTS_AT_ONCE);
   #draining = false;
   #unsubscribe: () => void = () => {};
 
-  constructor(node: ControlNode, clock: Clock) {
+  constructor(node: ControlNode, clock: Clock, guard: Guard) {
+    this.#guard = guard;
     this.#node = node;
     this.#clock = clock;
     this.route = {
@@ -76,6 +81,7 @@ class Surface implements BrokerSurface {
     const host = {
       node: this.#node,
       clock: this.#clock,
+      guard: this.#guard,
       gate: this.#gate,
       ended: (ended: BrokerSession) => this.#sessions.delete(ended),
     };

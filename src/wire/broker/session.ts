@@ -1,4 +1,5 @@
 import type { Clock } from '../../../raft/index.ts';
+import type { Guard, Pass, Quota } from '../../access/index.ts';
 import {
   brokerCodec,
   CLOSE,
@@ -17,11 +18,14 @@ import {
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection } from '../../platform/net.ts';
 import type { BrokerRow } from '../../state/index.ts';
-import { unawaited } from '../../platform/unawaited.ts';
-import { readEnvelope, readRequest, ProtocolFault, type BrokerRequest } from './requests.ts';
+import { withoutSecrets } from '../../platform/secrets.ts';
+import { inSeries, type Gate } from '../../platform/semaphore.ts';
+import { GuardedConnection } from '../guarded-connection.ts';
+import { runGuarded } from './guarded.ts';
+import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { lastStart } from './last-start.ts';
 import { resolve, waitForRevision } from './resolve.ts';
-import { BrokerWatch, type SnapshotGate } from './watch.ts';
+import { BrokerWatch } from './watch.ts';
 
 /** The most requests of one connection without a response. Heartbeats have a limit of their own. */
 export const MAX_REQUESTS_IN_FLIGHT = 64;
@@ -33,7 +37,8 @@ export const MAX_UNREAD_ANSWER_BYTES = 64 * 1024 * 1024;
 const LEADER_DEADLINE_MS = 10_000;
 
 export interface SessionHost {
-  readonly gate: SnapshotGate;
+  readonly gate: Gate;
+  readonly guard: Guard;
   readonly node: ControlNode;
   readonly clock: Clock;
   /** Called once, when the connection has closed. */
@@ -49,8 +54,9 @@ type Request<T extends BrokerRequest['type']> = Extract<BrokerRequest, { type: T
 export class BrokerSession {
   readonly #host: SessionHost;
   readonly #connection: Connection;
+  readonly #guarded: GuardedConnection;
   readonly #codec: BrokerCodec;
-  readonly #watches = new Map<number, BrokerWatch>();
+  readonly #watches = new Map<number, { end(): void }>();
   #lastWatchId = 0;
   #inFlight = 0;
   #heartbeatsInFlight = 0;
@@ -63,8 +69,11 @@ export class BrokerSession {
     this.#host = host;
     this.#connection = connection;
     this.#codec = brokerCodec(connection.subprotocol);
-    connection.onMessage = (frame) => this.#take(frame);
-    connection.onClose = () => this.#ended();
+    this.#guarded = new GuardedConnection(connection, host, {
+      tokenIn: (frame) => tokenIn(frame, this.#codec),
+      onMessage: (frame, pass) => this.#take(frame, pass),
+      onEnd: () => this.#ended(),
+    });
   }
 
   /**
@@ -79,13 +88,10 @@ export class BrokerSession {
   }
 
   close(code: number, reason: string): void {
-    if (this.#closed) return;
-    this.#connection.close(code, reason);
-    this.#ended();
+    this.#guarded.close(code, withoutSecrets(reason));
   }
 
-  #take(frame: string | Uint8Array): void {
-    if (this.#closed) return;
+  async #take(frame: string | Uint8Array, pass: Pass): Promise<void> {
     if (this.#connection.bufferedBytes > MAX_UNREAD_ANSWER_BYTES) {
       this.close(CLOSE.tryLater, 'the broker does not read its responses: connect again');
       return;
@@ -99,7 +105,7 @@ export class BrokerSession {
       this.close(CLOSE.protocol, why);
       return;
     }
-    const { id, type, fields } = envelope;
+    const { id, type } = envelope;
     const isHeartbeat = type === 'heartbeat';
     const limit = isHeartbeat ? MAX_HEARTBEATS_IN_FLIGHT : MAX_REQUESTS_IN_FLIGHT;
     if ((isHeartbeat ? this.#heartbeatsInFlight : this.#inFlight) >= limit) {
@@ -107,19 +113,16 @@ export class BrokerSession {
       this.#sendError(id, new EvenkeelError('overloaded', message));
       return;
     }
-    unawaited(this.#handle(id, type, fields, isHeartbeat));
+    await this.#handle(envelope, pass, isHeartbeat);
   }
 
-  async #handle(
-    id: number,
-    type: string,
-    fields: Readonly<Record<string, unknown>>,
-    isHeartbeat: boolean,
-  ): Promise<void> {
+  async #handle(envelope: ReturnType<typeof readEnvelope>, pass: Pass, isHeartbeat: boolean): Promise<void> {
+    const { id, type } = envelope;
+    const { guard } = this.#host;
     if (isHeartbeat) this.#heartbeatsInFlight++;
     else this.#inFlight++;
     try {
-      const result = await this.#run(readRequest(type, fields));
+      const result = await runGuarded(envelope, { guard, pass }, (request) => this.#run(request, pass.quota));
       this.#send({ id, type: `${type}.ok`, ...result });
     } catch (error) {
       this.#sendError(id, error);
@@ -131,7 +134,7 @@ export class BrokerSession {
     }
   }
 
-  async #run(request: BrokerRequest): Promise<BrokerAnswers[keyof BrokerAnswers]> {
+  async #run(request: BrokerRequest, quota: Quota): Promise<BrokerAnswers[keyof BrokerAnswers]> {
     const { node } = this.#host;
     switch (request.type) {
       case 'register':
@@ -151,7 +154,7 @@ export class BrokerSession {
       case 'resolve':
         return resolve(node, request);
       case 'watch':
-        return this.#watch(request);
+        return this.#watch(request, quota);
       case 'unwatch':
         return this.#unwatch(request.watchId);
     }
@@ -200,18 +203,19 @@ export class BrokerSession {
     return this.#self;
   }
 
-  async #watch(request: Request<'watch'>): Promise<BrokerAnswers['watch']> {
+  async #watch(request: Request<'watch'>, quota: Quota): Promise<BrokerAnswers['watch']> {
     const { node, clock } = this.#host;
     if (this.#watches.size >= MAX_WATCHES) {
       const message = `this connection already has ${MAX_WATCHES} watches: end one with unwatch`;
       throw new EvenkeelError('limit_exceeded', message);
     }
+    const release = quota.take('watches');
     const watchId = ++this.#lastWatchId;
     const watch = new BrokerWatch(
       {
         node,
         clock,
-        gate: this.#host.gate,
+        gate: inSeries(quota.turns, this.#host.gate),
         push: (message) => this.#send(message),
         unreadBytes: () => this.#connection.bufferedBytes,
         tooSlow: () => this.close(CLOSE.tryLater, 'the broker does not read its watch: connect again'),
@@ -220,10 +224,16 @@ export class BrokerSession {
       request.broker,
     );
     // Before the wait, so that waiting watches count towards the limit.
-    this.#watches.set(watchId, watch);
+    this.#watches.set(watchId, {
+      end() {
+        release();
+        watch.end();
+      },
+    });
     try {
       if (request.fromRevision !== null) await waitForRevision(node, clock, request.fromRevision);
     } catch (error) {
+      release();
       this.#watches.delete(watchId);
       throw error;
     }
@@ -255,7 +265,6 @@ export class BrokerSession {
   }
 
   #ended(): void {
-    if (this.#closed) return;
     this.#closed = true;
     for (const watch of this.#watches.values()) watch.end();
     this.#watches.clear();
@@ -270,6 +279,16 @@ export class BrokerSession {
   }
 }
 
+/** A malformed frame has none. It is refused once it is handled. */
+function tokenIn(frame: string | Uint8Array, codec: BrokerCodec): string | null {
+  try {
+    const { token } = readEnvelope(codec.decode(frame)).fields;
+    return typeof token === 'string' ? token : null;
+  } catch {
+    return null;
+  }
+}
+
 function isReplaced(error: unknown): boolean {
   return error instanceof EvenkeelError && error.data['replaced'] === true;
 }
@@ -280,5 +299,10 @@ function errorBody(error: unknown): BrokerErrorBody {
     return { code: 'internal', message, retriable: false };
   }
   const { code, message, retriable, data } = error;
-  return { code, message, retriable, ...(Object.keys(data).length === 0 ? {} : { data }) };
+  return {
+    code,
+    message: withoutSecrets(message),
+    retriable,
+    ...(Object.keys(data).length === 0 ? {} : { data }),
+  };
 }

@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../../raft/index.ts';
 import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
+import type { Gate } from '../../platform/semaphore.ts';
 import type { AssignmentRow, BrokerRow, Change, ChangeSet } from '../../state/index.ts';
 import { filterChanges, matchesFilter, type WatchFilter } from '../../watch/index.ts';
 import { watchedAssignment, watchedBroker, watchedChange } from './rows.ts';
@@ -30,29 +31,8 @@ const UNREAD_POLL_MS = 20;
 /** The most snapshots that one node sends at once. Others wait, so that small, urgent messages do not. */
 export const MAX_SNAPSHOTS_AT_ONCE = 4;
 
-/** Lets a limited number of snapshots through at a time, in order of arrival. */
-export class SnapshotGate {
-  #inside = 0;
-  readonly #waiting: (() => void)[] = [];
-
-  enter(run: () => void): void {
-    if (this.#inside >= MAX_SNAPSHOTS_AT_ONCE) {
-      this.#waiting.push(run);
-      return;
-    }
-    this.#inside++;
-    run();
-  }
-
-  leave(): void {
-    this.#inside--;
-    const next = this.#waiting.shift();
-    if (next !== undefined) this.enter(next);
-  }
-}
-
 export interface WatchHost {
-  readonly gate: SnapshotGate;
+  readonly gate: Gate;
   readonly node: ControlNode;
   readonly clock: Clock;
   push(message: BrokerPush): void;
@@ -79,8 +59,7 @@ export class BrokerWatch implements OpenWatch {
   /** Work continues in a later turn. Until then the watch takes nothing from the ring. */
   #isWaiting = false;
   #ended = false;
-  /** This watch is sending a snapshot and counts towards the limit. */
-  #sending = false;
+  readonly #snapshotTask = (): void => this.#sendSnapshot();
 
   constructor(host: WatchHost, id: number, broker: string | null) {
     this.#host = host;
@@ -199,17 +178,11 @@ export class BrokerWatch implements OpenWatch {
   }
 
   #enterGate(): void {
-    this.#host.gate.enter(() => {
-      this.#sending = true;
-      if (this.#ended) this.#leaveGate();
-      else this.#sendSnapshot();
-    });
+    if (!this.#ended) this.#host.gate.enter(this.#snapshotTask);
   }
 
   #leaveGate(): void {
-    if (!this.#sending) return;
-    this.#sending = false;
-    this.#host.gate.leave();
+    this.#host.gate.leave(this.#snapshotTask);
   }
 
   /** Sends all rows of one revision in chunks as the watcher reads them, and then the changes since, from the ring. */

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock, Timer } from '../../../raft/index.ts';
+import { BYTES_PER_REQUEST, type Quota } from '../../access/index.ts';
 import { ERRORS, EvenkeelError } from '../../errors.ts';
 import type { Reply } from '../rpc/answer-memory.ts';
 import { READ_WINDOW_MS, ReadPace } from '../rpc/read-pace.ts';
@@ -71,6 +72,12 @@ export function dropUnlessRead(response: ServerResponse, clock: Clock): void {
   });
 }
 
+/** Waits until the principal's pace allows a message of this size. */
+export async function keepPace(quota: Quota, bytes: number, clock: Clock): Promise<void> {
+  const waitMs = quota.reserve(bytes);
+  if (waitMs > 0) await new Promise<void>((resolve) => void clock.setTimeout(resolve, waitMs));
+}
+
 export function sendText(response: ServerResponse, status: number, body: string): void {
   send(response, status, 'text/plain; charset=utf-8', body);
 }
@@ -92,6 +99,8 @@ export function sendError(
   status: number = ERRORS[error.code].http,
 ): void {
   const { message, data } = caller.describe(error);
+  if (error.code === 'unauthenticated' && !response.headersSent)
+    response.setHeader('www-authenticate', 'Bearer realm="evenkeel"');
   sendJson(response, status, { error: { ...data, message } });
 }
 
@@ -113,8 +122,9 @@ export function sendWrongVerb(response: ServerResponse, caller: Caller, verbs: r
  * @throws `limit_exceeded` past 1 MiB, `invalid_argument` if the content type is not JSON (so that no web page can send
  * it unasked), `protocol_error` if the body is too slow or incomplete.
  */
-export async function readJsonBody(request: IncomingMessage, clock: Clock): Promise<string> {
+export async function readJsonBody(request: IncomingMessage, clock: Clock, quota: Quota): Promise<string> {
   const body = await readBody(request, clock);
+  if (body.length >= BYTES_PER_REQUEST) await keepPace(quota, body.length, clock);
   const type = request.headers['content-type'] ?? '';
   if (body.length > 0 && !/^application\/json\s*(;|$)/i.test(type)) {
     throw new EvenkeelError('invalid_argument', 'the content type of a body must be application/json');

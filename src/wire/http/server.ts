@@ -1,7 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '../../../raft/index.ts';
+import type { Pass } from '../../access/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { admitted, isOpenPath, PATH_ROLES } from './admit.ts';
 import { livenessChecks, readinessChecks, sendChecks, type NodeHealth } from './health.ts';
 import {
   dropUnlessRead,
@@ -13,6 +15,7 @@ import {
   sendWrongVerb,
   verbOf,
 } from './respond.ts';
+import { closeWithConnection } from './pipelined.ts';
 import { serveV1 } from './v1.ts';
 import type { Caller } from '../rpc/call.ts';
 import { answerJsonRpc } from '../rpc/json.ts';
@@ -39,6 +42,7 @@ type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 /** Returns the HTTP handler of one node: health, metrics, version, JSON-RPC by POST, and `/v1`. It never throws. */
 export function createHttpHandler(options: HttpServerOptions): Handler {
   return (request, response) => {
+    closeWithConnection(request, response);
     dropUnlessRead(response, options.clock);
     serve(request, response, options).catch((error: unknown) => {
       if (error instanceof EvenkeelError) {
@@ -59,17 +63,33 @@ async function serve(
   response: ServerResponse,
   options: HttpServerOptions,
 ): Promise<void> {
-  const { caller, clock, node, health, metrics } = options;
+  const { caller, clock } = options;
+  const { guard } = caller;
   const url = parseTarget(request.url ?? '/');
-  if (url.pathname.startsWith('/v1/')) {
-    const path = url.pathname.slice('/v1'.length);
-    return serveV1(request, response, { path, query: url.searchParams, caller, clock });
-  }
+  const { pathname: path, searchParams: query } = url;
+  if (isOpenPath(path, guard)) return servePage(request, response, url, options);
+  return admitted(request, response, { guard, clock, path }, async (pass) => {
+    if (path.startsWith('/v1/')) {
+      await serveV1(request, response, { path: path.slice('/v1'.length), query, caller, clock, pass });
+    } else if (path !== '/rpc') {
+      pass.require(PATH_ROLES.get(path) ?? 'view', { method: `${request.method} ${path}` });
+      await servePage(request, response, url, options);
+    } else if (takes(request, response, caller, 'POST')) {
+      await respondToPost(await readJsonBody(request, clock, pass.quota), response, caller, pass);
+    }
+  });
+}
+
+/** Serves the paths that run no method. */
+async function servePage(
+  request: IncomingMessage,
+  response: ServerResponse,
+  url: URL,
+  options: HttpServerOptions,
+): Promise<void> {
+  const { caller, node, health, metrics } = options;
   const verbose = url.searchParams.has('verbose');
   switch (url.pathname) {
-    case '/rpc':
-      if (!takes(request, response, caller, 'POST')) return;
-      return respondToPost(await readJsonBody(request, clock), response, caller);
     case '/livez':
       if (takes(request, response, caller, 'GET')) sendChecks(response, livenessChecks(health), verbose);
       return;
@@ -108,8 +128,13 @@ function takes(request: IncomingMessage, response: ServerResponse, caller: Calle
   return false;
 }
 
-async function respondToPost(text: string, response: ServerResponse, caller: Caller): Promise<void> {
-  const reply = await answerJsonRpc(text, caller, null);
+async function respondToPost(
+  text: string,
+  response: ServerResponse,
+  caller: Caller,
+  pass: Pass,
+): Promise<void> {
+  const reply = await answerJsonRpc(text, caller, { pass, subscriber: null });
   if (reply === null) {
     response.writeHead(204).end();
     return;

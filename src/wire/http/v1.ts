@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { z } from 'zod';
 import type { Clock } from '../../../raft/index.ts';
+import type { Pass } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseStrictJson } from '../../platform/strict-json.ts';
 import { readJsonBody, sendError, sendReply, sendWrongVerb, verbOf } from './respond.ts';
@@ -44,7 +45,13 @@ function paramTypes(method: RpcMethod): ReadonlyMap<string, string> {
 export async function serveV1(
   request: IncomingMessage,
   response: ServerResponse,
-  { path, query, caller, clock }: { path: string; query: URLSearchParams; caller: Caller; clock: Clock },
+  {
+    path,
+    query,
+    caller,
+    clock,
+    pass,
+  }: { path: string; query: URLSearchParams; caller: Caller; clock: Clock; pass: Pass },
 ): Promise<void> {
   const segments = path.slice(1).split('/').map(decodeSegment);
   const matching = ROUTES.filter((route) => matches(route, segments));
@@ -61,8 +68,12 @@ export async function serveV1(
     }
     return;
   }
-  const params = await gatherParams(request, route, { segments, query, clock });
-  await sendReply(response, await caller.call(route.method, params, { subscriber: null }), clock);
+  const params = gatherParams(await readJsonBody(request, clock, pass.quota), route, { segments, query });
+  await sendReply(
+    response,
+    await caller.call(route.method, params, { client: { pass, subscriber: null } }),
+    clock,
+  );
 }
 
 function decodeSegment(segment: string): string | null {
@@ -83,12 +94,12 @@ function matches({ segments }: V1Route, given: readonly (string | null)[]): bool
   );
 }
 
-async function gatherParams(
-  request: IncomingMessage,
+function gatherParams(
+  body: string,
   route: V1Route,
-  { segments, query, clock }: { segments: readonly (string | null)[]; query: URLSearchParams; clock: Clock },
-): Promise<Record<string, unknown>> {
-  const params = parseBody(await readJsonBody(request, clock));
+  { segments, query }: { segments: readonly (string | null)[]; query: URLSearchParams },
+): Record<string, unknown> {
+  const params = parseBody(body);
   const add = (name: string, text: string): void => {
     if (Object.hasOwn(params, name)) {
       throw new EvenkeelError(

@@ -1,6 +1,8 @@
 import type { Clock } from '../../../raft/index.ts';
+import type { Quota } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { jsonInSlices, type JsonText } from '../../platform/json-in-slices.ts';
+import { inSeries, Semaphore, type Gate } from '../../platform/semaphore.ts';
 
 /** The longest answer of one call, bytes. An export of the largest state fits. */
 export const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
@@ -27,8 +29,7 @@ export interface Reply extends JsonText {
 export class AnswerMemory {
   readonly #clock: Clock;
   #bytes = 0;
-  #largeCalls = 0;
-  #waiting: (() => void)[] = [];
+  readonly #large = new Semaphore(MAX_LARGE_CALLS);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -46,17 +47,17 @@ export class AnswerMemory {
    * Turns an answer into text.
    * @throws EvenkeelError `limit_exceeded` if the text is too long, `overloaded` if too many bytes are unread
    */
-  async write(value: unknown, maxBytes = MAX_ANSWER_BYTES): Promise<Reply> {
+  async write(value: unknown, maxBytes = MAX_ANSWER_BYTES, quota?: Quota): Promise<Reply> {
     const text = await jsonInSlices(value, this.#clock, Math.max(maxBytes, SMALL_ANSWER_BYTES));
     if (text.bytes > SMALL_ANSWER_BYTES && this.#bytes + text.bytes > MAX_OUTBOUND_BYTES) {
       const message = `clients of this node have not read ${this.#bytes} bytes yet; retry later, or ask another node`;
       throw new EvenkeelError('overloaded', message);
     }
-    return this.keep(text);
+    return this.keep(text, text.bytes > SMALL_ANSWER_BYTES ? quota?.take('unread', text.bytes) : undefined);
   }
 
   /** Counts a text that is sent however much is unread. */
-  keep({ pieces, bytes }: JsonText): Reply {
+  keep({ pieces, bytes }: JsonText, onRelease?: () => void): Reply {
     let kept = bytes;
     this.#bytes += kept;
     return {
@@ -65,26 +66,22 @@ export class AnswerMemory {
       release: () => {
         this.#bytes -= kept;
         kept = 0;
+        onRelease?.();
       },
     };
   }
 
   /**
    * Waits until a call may build an answer from the whole state, first come, first served.
+   * @param own the gate of the caller's principal
    * @returns a function that lets the next call in
    */
-  async enterLarge(): Promise<() => void> {
-    if (this.#largeCalls >= MAX_LARGE_CALLS) {
-      await new Promise<void>((resolve) => void this.#waiting.push(resolve));
-    } else this.#largeCalls += 1;
-    let inside = true;
-    return () => {
-      if (!inside) return;
-      inside = false;
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#largeCalls -= 1;
-      else next();
-    };
+  enterLarge(own?: Gate): Promise<() => void> {
+    const gate = own === undefined ? this.#large : inSeries(own, this.#large);
+    return new Promise((resolve) => {
+      const task = (): void => resolve(() => gate.leave(task));
+      gate.enter(task);
+    });
   }
 }
 

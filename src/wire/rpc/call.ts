@@ -1,17 +1,17 @@
 import type { Clock, Timer } from '../../../raft/index.ts';
+import { ANONYMOUS, type Guard } from '../../access/index.ts';
 import { reported, type ControlNode } from '../../node/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
+import { withoutSecrets } from '../../platform/secrets.ts';
+import { CallSlots, type Client } from './call-slots.ts';
 import { AnswerMemory, type Reply } from './answer-memory.ts';
-import type { Answer, CommonParams, RpcContext, RpcMethod, Subscriber } from './method.ts';
+import type { Answer, CommonParams, RpcContext, RpcMethod } from './method.ts';
 
 /**
  * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive
  * first.
  */
 const ANSWER_MS = 10;
-
-/** The most calls that this node runs at once, over all surfaces. Further ones are refused as `overloaded`. */
-export const MAX_CALLS = 2_048;
 
 /** An error in the form in which every surface sends it. */
 export interface WireError {
@@ -23,8 +23,7 @@ export interface WireError {
 }
 
 export interface CallOptions {
-  /** `null` if the surface cannot push notifications. */
-  readonly subscriber: Subscriber | null;
+  readonly client: Client;
   /** Returns how many bytes the result may have. Called when the result is ready to be written. */
   readonly maxBytes?: () => number;
 }
@@ -38,20 +37,25 @@ interface Ticket {
 export interface CallerOptions {
   readonly node: ControlNode;
   readonly clock: Clock;
+  readonly guard: Guard;
   /** Called with every internal error. */
   onFault(error: unknown, method: string): void;
 }
 
-/** Runs the methods of the registry, with the same deadlines, limits, envelope and errors on every surface. */
+/** Runs the methods of the registry, with the same roles, audit, deadlines, limits, envelope and errors on every surface. */
 export class Caller {
   readonly #options: CallerOptions;
   /** Shared by all surfaces. */
   readonly answers: AnswerMemory;
-  #calls = 0;
+  readonly #slots = new CallSlots();
 
   constructor(options: CallerOptions) {
     this.#options = options;
     this.answers = new AnswerMemory(options.clock);
+  }
+
+  get guard(): Guard {
+    return this.#options.guard;
   }
 
   get clock(): Clock {
@@ -76,26 +80,27 @@ export class Caller {
   }
 
   async #answer(method: RpcMethod, params: unknown, options: CallOptions): Promise<Reply> {
-    if (this.#calls >= MAX_CALLS) {
-      throw new EvenkeelError(
-        'overloaded',
-        `this node already runs ${MAX_CALLS} calls; retry later, or ask another node`,
-      );
-    }
-    this.#calls += 1;
+    const { client } = options;
+    const { pass } = client;
+    const audited = { method: method.name, params };
+    pass.require(method.role, audited);
     const ticket: Ticket = { isOver: false, leave: () => {} };
+    let free = (): void => {};
     try {
+      free = this.#slots.take(client, method.name);
       const answer = await this.#withDeadline(method, params, { ...options, ticket });
-      return await this.answers.write(answer, options.maxBytes?.());
-    } catch (error) {
-      if (error instanceof EvenkeelError) throw this.#withOutcome(method, error);
-      this.#options.onFault(error, method.name);
-      const text = `${method.name} failed with an internal error: look for it in the log of this node`;
-      throw new EvenkeelError('internal', text);
+      const reply = await this.answers.write(answer, options.maxBytes?.(), pass.quota);
+      if (method.kind === 'write') pass.record(audited, 'ok', answer.revision);
+      return reply;
+    } catch (thrown) {
+      const error = this.#explain(method, thrown);
+      if (method.kind === 'write' || error.code === 'unauthenticated') pass.record(audited, error.code);
+      if (error.code === 'overloaded') client.onOverload?.();
+      throw error;
     } finally {
       ticket.isOver = true;
       ticket.leave();
-      this.#calls -= 1;
+      free();
     }
   }
 
@@ -110,14 +115,21 @@ export class Caller {
       ...(leaderId !== null && { leader: leaderId }),
       revision: node.state.revision,
     };
-    return { code: ERRORS[error.code].rpc, message: error.message, data };
+    return { code: ERRORS[error.code].rpc, message: withoutSecrets(error.message), data };
+  }
+
+  #explain(method: RpcMethod, error: unknown): EvenkeelError {
+    if (error instanceof EvenkeelError) return this.#withOutcome(method, error);
+    this.#options.onFault(error, method.name);
+    const text = `${method.name} failed with an internal error: look for it in the log of this node`;
+    return new EvenkeelError('internal', text);
   }
 
   async #withDeadline(
     method: RpcMethod,
     params: unknown,
     options: CallOptions & { readonly ticket: Ticket },
-  ): Promise<Record<string, unknown>> {
+  ): Promise<Answer> {
     const { clock } = this.#options;
     let timer: Timer | null = null;
     try {
@@ -143,21 +155,26 @@ export class Caller {
   }
 
   #context(
-    { deadlineMs, request }: CommonParams,
-    { subscriber, maxBytes, ticket }: CallOptions & { readonly ticket: Ticket },
+    { deadlineMs, request: given }: CommonParams,
+    { client: { pass, subscriber }, maxBytes, ticket }: CallOptions & { readonly ticket: Ticket },
   ): RpcContext {
-    const { node, clock } = this.#options;
+    const { node, clock, guard } = this.#options;
+    const principal = pass.principal === ANONYMOUS ? null : (pass.principal?.name ?? null);
+    const request = given === null || principal === null ? given : { ...given, principal };
     const startedAt = clock.now();
     const remainingMs = (): number =>
       Math.max(1, Math.floor(startedAt + deadlineMs - ANSWER_MS - clock.now()));
     return {
       node,
       clock,
+      pass,
+      principal,
+      mintToken: () => guard.mintToken(),
       request,
       subscriber,
       remainingMs,
       admitLarge: async () => {
-        const leave = await this.answers.enterLarge();
+        const leave = await this.answers.enterLarge(pass.quota.turns);
         if (!ticket.isOver && (maxBytes?.() ?? 1) > 0) {
           ticket.leave = leave;
           return;

@@ -1,10 +1,11 @@
 import { quote } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { withoutSecrets } from '../../platform/secrets.ts';
 import { parseStrictJson } from '../../platform/strict-json.ts';
 import { joined, MAX_BATCH_BYTES, textOf, type Reply } from './answer-memory.ts';
 import type { Caller } from './call.ts';
 import { findMethod } from './registry.ts';
-import type { Subscriber } from './method.ts';
+import type { Client } from './call-slots.ts';
 
 /** The most requests in one batch. A longer one is refused as a whole. */
 export const MAX_BATCH = 100;
@@ -24,26 +25,23 @@ type Id = string | number | null;
  *
  * @returns the text to send, or `null` if there is none (only notifications).
  */
-export async function answerJsonRpc(
-  text: string,
-  caller: Calls,
-  subscriber: Subscriber | null,
-): Promise<Reply | null> {
+export async function answerJsonRpc(text: string, caller: Calls, client: Client): Promise<Reply | null> {
   let message: unknown;
   try {
     message = parseStrictJson(text, 'the message');
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error);
-    return new Answering(caller, subscriber, null).fault(null, PARSE_ERROR, what);
+    return new Answering(caller, client, null).fault(null, PARSE_ERROR, what);
   }
-  if (!Array.isArray(message)) return new Answering(caller, subscriber, null).one(message);
-  const answering = new Answering(caller, subscriber, MAX_BATCH_BYTES);
+  if (!Array.isArray(message)) return new Answering(caller, client, null).one(message);
+  const answering = new Answering(caller, client, MAX_BATCH_BYTES);
   if (message.length === 0) return answering.fault(null, INVALID_REQUEST, 'the batch is empty');
   if (message.length > MAX_BATCH) {
     const text = `the batch has ${message.length} requests; the limit is ${MAX_BATCH}`;
     const error = new EvenkeelError('limit_exceeded', text);
     return answering.refusal(null, error);
   }
+  client.pass.quota.charge(message.length - 1);
   const replies = await Promise.all(message.map((one: unknown) => answering.one(one)));
   const responses = replies.filter((reply) => reply !== null);
   return responses.length === 0 ? null : joined('[', responses, ',', ']');
@@ -52,13 +50,13 @@ export async function answerJsonRpc(
 /** Makes the responses to one message. */
 class Answering {
   readonly #caller: Calls;
-  readonly #subscriber: Subscriber | null;
+  readonly #client: Client;
   /** How many bytes are left for the batch; `null` if the message is a single request. */
   #left: number | null;
 
-  constructor(caller: Calls, subscriber: Subscriber | null, maxBytes: number | null) {
+  constructor(caller: Calls, client: Client, maxBytes: number | null) {
     this.#caller = caller;
-    this.#subscriber = subscriber;
+    this.#client = client;
     this.#left = maxBytes;
   }
 
@@ -90,7 +88,7 @@ class Answering {
       if (method === undefined)
         throw new EvenkeelError('unknown_method', `the method ${quote(name)} does not exist`);
       const result = await this.#caller.call(method, params, {
-        subscriber: this.#subscriber,
+        client: this.#client,
         ...(this.#left !== null && { maxBytes: () => this.#left ?? 0 }),
       });
       if (this.#left !== null) this.#left -= result.bytes;
@@ -107,7 +105,11 @@ class Answering {
 
   fault(id: Id, code: number, message: string): Reply {
     const data = { code: 'invalid_argument', retriable: false } as const;
-    return this.#hold({ jsonrpc: '2.0', id, error: { code, message: `JSON-RPC: ${message}`, data } });
+    return this.#hold({
+      jsonrpc: '2.0',
+      id,
+      error: { code, message: `JSON-RPC: ${withoutSecrets(message)}`, data },
+    });
   }
 
   #hold(response: object): Reply {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Clock } from '../../../raft/index.ts';
-import { parseRequestId, quote, type Command, type Proposed } from '../../command/index.ts';
+import type { Guard, Pass } from '../../access/index.ts';
+import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { OperatorRole } from '../../protocol/index.ts';
@@ -13,19 +14,13 @@ export const MAX_DEADLINE_MS = 60_000;
 /** The most problems, and the most unknown keys, that one error message names. */
 const MAX_ISSUES_SHOWN = 5;
 
-/** A request of a session. `requestId` writes it as `<session>:<n>`. */
-export interface RequestRef {
-  readonly session: number;
-  readonly n: number;
-}
-
 /** Where a `watch` sends its notifications: the WebSocket of its request. */
 export interface Subscriber {
   /** Sends one JSON-RPC notification. */
   notify(method: string, params: Readonly<Record<string, unknown>>): void;
   /** Bytes that were sent and that the operating system has not taken yet. */
   bufferedBytes(): number;
-  /** Returns the number of the next watch on this connection. */
+  /** Returns the number of the next watch on this connection. Throws `unavailable` if it has closed. */
   nextWatchId(): number;
   /** By number: a function that ends the watch. */
   readonly watches: Map<number, () => void>;
@@ -35,6 +30,10 @@ export interface Subscriber {
 export interface RpcContext {
   readonly node: ControlNode;
   readonly clock: Clock;
+  readonly pass: Pass;
+  /** The name of the caller; `null` without access control. */
+  readonly principal: string | null;
+  readonly mintToken: Guard['mintToken'];
   readonly request: RequestRef | null;
   /** `null` if the surface cannot push notifications (HTTP). */
   readonly subscriber: Subscriber | null;
@@ -176,8 +175,9 @@ function define<
       const checked = parseParams(definition.name, params, raw);
       const given = commonParams(checked);
       const context = start(given);
-      if (!definition.isDocument && given.consistency === 'linearizable' && kind === 'read') {
-        await context.node.readBarrier(context.remainingMs());
+      const isLinearizable = !definition.isDocument && given.consistency === 'linearizable';
+      if (kind === 'read' ? isLinearizable : context.pass.mayBeRevoked()) {
+        await context.pass.readBarrier(context.remainingMs());
       }
       // The schema of `checked` has every key of `P`.
       return definition.handler(context, checked as z.output<z.ZodObject<P>>);

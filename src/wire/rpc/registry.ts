@@ -1,3 +1,4 @@
+import { AUDIT_METHODS } from './methods/audit.ts';
 import { BROKER_METHODS } from './methods/broker.ts';
 import { CLUSTER_METHODS } from './methods/cluster.ts';
 import { describing } from './methods/describe.ts';
@@ -8,6 +9,7 @@ import { MOVE_METHODS } from './methods/move.ts';
 import { PLACEMENT_METHODS } from './methods/placement.ts';
 import { RAFT_METHODS } from './methods/raft.ts';
 import { RESOURCE_METHODS } from './methods/resource.ts';
+import { SECURITY_METHODS } from './methods/security.ts';
 import { SESSION_METHODS } from './methods/session.ts';
 import { SHARD_METHODS } from './methods/shard.ts';
 import type { z } from 'zod';
@@ -26,6 +28,8 @@ const ADMIN_METHODS = [
   ...PLACEMENT_METHODS,
   ...SESSION_METHODS,
   ...IMPORT_METHODS,
+  ...SECURITY_METHODS,
+  ...AUDIT_METHODS,
   ...WATCH_METHODS,
 ];
 

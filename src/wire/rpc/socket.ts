@@ -1,6 +1,8 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection, Route } from '../../platform/net.ts';
-import { MAX_RPC_MESSAGE_BYTES } from '../../protocol/index.ts';
+import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts';
+import { GuardedConnection } from '../guarded-connection.ts';
+import type { Client } from './call-slots.ts';
 import { textOf, type AnswerMemory } from './answer-memory.ts';
 import { Outbox } from './outbox.ts';
 import type { Caller } from './call.ts';
@@ -11,6 +13,8 @@ import type { Subscriber } from './method.ts';
 export const MAX_MESSAGES_IN_FLIGHT = 1_024;
 /** The most unread bytes with which a connection may send another message. Past it the next message closes it. */
 export const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
+/** A connection is not read for this long after `overloaded`: refusals at full speed would occupy the node too. */
+const OVERLOAD_HOLD_MS = 50;
 
 const CLOSE_DRAINING = 1001;
 const CLOSE_INTERNAL = 1011;
@@ -22,19 +26,23 @@ const NOT_READ = 'the client does not read its responses: connect again';
 export class RpcSockets {
   readonly #caller: Caller;
   readonly #refusing: Calls;
-  readonly #open = new Set<Connection>();
+  readonly #open = new Set<GuardedConnection>();
 
   constructor(caller: Caller) {
     this.#caller = caller;
     this.#refusing = {
       answers: caller.answers,
-      call: () => Promise.reject(tooManyMessages()),
+      call: (_method, _params, { client }) => {
+        client.onOverload?.();
+        return Promise.reject(tooManyMessages());
+      },
       describe: (error) => caller.describe(error),
     };
   }
 
   readonly route: Route = {
     subprotocols: [],
+    optionalSubprotocols: [RPC_SUBPROTOCOL],
     maxPayloadBytes: MAX_RPC_MESSAGE_BYTES,
     onConnection: (connection) => this.#serve(connection),
   };
@@ -46,36 +54,35 @@ export class RpcSockets {
 
   #serve(connection: Connection): void {
     const { clock, answers } = this.#caller;
-    const outbox = new Outbox(connection, clock, () => connection.close(CLOSE_TRY_LATER, NOT_READ));
-    const subscriber = subscriberOf(outbox, answers);
+    const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE_TRY_LATER, NOT_READ));
+    const subscriber = subscriberOf(outbox, answers, () => this.#open.has(guarded));
+    let client: Client | null = null;
     let inFlight = 0;
-    this.#open.add(connection);
-    connection.onClose = () => {
-      this.#open.delete(connection);
-      outbox.end();
-      for (const end of subscriber.watches.values()) end();
-    };
-    connection.onMessage = (data) => {
-      if (typeof data !== 'string') {
-        connection.close(CLOSE_PROTOCOL, 'JSON-RPC messages must be text frames');
-        return;
-      }
-      if (outbox.waitingBytes > MAX_UNREAD_BYTES) {
-        connection.close(CLOSE_TRY_LATER, NOT_READ);
-        return;
-      }
-      const calls = inFlight < MAX_MESSAGES_IN_FLIGHT ? this.#caller : this.#refusing;
-      inFlight += 1;
-      answerJsonRpc(data, calls, subscriber)
-        .then((reply) => {
+    const guarded: GuardedConnection = new GuardedConnection(connection, this.#caller, {
+      onEnd: () => {
+        this.#open.delete(guarded);
+        outbox.end();
+        for (const end of subscriber.watches.values()) end();
+      },
+      onMessage: async (data, pass) => {
+        if (typeof data !== 'string')
+          return guarded.close(CLOSE_PROTOCOL, 'JSON-RPC messages must be text frames');
+        if (outbox.waitingBytes > MAX_UNREAD_BYTES) return guarded.close(CLOSE_TRY_LATER, NOT_READ);
+        client ??= { pass, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };
+        const calls = inFlight < MAX_MESSAGES_IN_FLIGHT ? this.#caller : this.#refusing;
+        inFlight += 1;
+        try {
+          const reply = await answerJsonRpc(data, calls, client);
           if (reply !== null) outbox.send(reply);
-        })
-        .catch((error: unknown) => {
+        } catch (error) {
           this.#caller.fault(error, '/rpc');
-          connection.close(CLOSE_INTERNAL, 'internal error: look for it in the log of this node');
-        })
-        .finally(() => (inFlight -= 1));
-    };
+          guarded.close(CLOSE_INTERNAL, 'internal error: look for it in the log of this node');
+        } finally {
+          inFlight -= 1;
+        }
+      },
+    });
+    this.#open.add(guarded);
   }
 }
 
@@ -84,13 +91,16 @@ function tooManyMessages(): EvenkeelError {
   return new EvenkeelError('overloaded', message);
 }
 
-function subscriberOf(outbox: Outbox, answers: AnswerMemory): Subscriber {
+function subscriberOf(outbox: Outbox, answers: AnswerMemory, isOpen: () => boolean): Subscriber {
   let watches = 0;
   return {
     watches: new Map(),
     notify: (method, params) => outbox.send(answers.keep(textOf({ jsonrpc: '2.0', method, params }))),
     // A watcher of a full node waits like one that has not read: it is sent a snapshot later.
     bufferedBytes: () => (answers.isFull ? Infinity : outbox.waitingBytes),
-    nextWatchId: () => (watches += 1),
+    nextWatchId: () => {
+      if (!isOpen()) throw new EvenkeelError('unavailable', 'the connection has closed');
+      return (watches += 1);
+    },
   };
 }

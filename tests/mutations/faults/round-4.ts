@@ -337,7 +337,7 @@ export const ROUND_4: readonly Fault[] = [
   {
     what: 'a node refuses every admin call after its first two thousand',
     file: 'src/wire/rpc/call.ts',
-    find: 'ticket.leave();\n      this.#calls -= 1;',
+    find: 'ticket.leave();\n      free();',
     replace: 'ticket.leave();',
     tests: ['tests/src/wire/rpc/json.test.ts'],
   },

@@ -182,7 +182,7 @@ export const ROUND_5: readonly Fault[] = [
   {
     what: 'an admin connection is refused after its first thousand messages',
     file: 'src/wire/rpc/socket.ts',
-    find: '\n        .finally(() => (inFlight -= 1))',
+    find: 'inFlight -= 1;',
     replace: '',
     tests: ['tests/src/wire/rpc/json.test.ts'],
   },

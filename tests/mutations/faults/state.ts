@@ -18,8 +18,8 @@ export const STATE: readonly Fault[] = [
   {
     what: 'a long answer drops only one session, however much memory is needed',
     file: 'src/state/sessions.ts',
-    find: 'while (this.bytes > MAX_SESSION_BYTES && this.rows.size > 1) this.#removeLongestUnused();',
-    replace: 'if (this.bytes > MAX_SESSION_BYTES && this.rows.size > 1) this.#removeLongestUnused();',
+    find: "while (this.bytes > MAX_SESSION_BYTES && this.rows.size > 1) this.#evict(owner, 'bytes');",
+    replace: "if (this.bytes > MAX_SESSION_BYTES && this.rows.size > 1) this.#evict(owner, 'bytes');",
     tests: ['tests/src/apply/size.test.ts'],
   },
   {

@@ -168,6 +168,8 @@ describe('the state machine', () => {
     expect(() => g.machine.restore(later, h.state.appliedIndex)).toThrow(/format version 2/);
     const extra = Buffer.from(data);
     extra[0] = 0x89;
+    expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/cannot be read/);
+    extra[0] = 0x8a;
     expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/not a map of 8 keys/);
     const renamed = Buffer.from(data);
     renamed.write('imqorts', renamed.indexOf('imports'));

@@ -85,7 +85,10 @@ describe('with too many sessions', () => {
     copy.restore(h.machine.snapshot(), h.state.appliedIndex);
     expect(copy.view.stateHash).toBe(h.state.stateHash);
     const at = h.log.length;
-    for (let i = 0; i < MAX_SESSIONS - 2; i++) h.ok({ type: 'openSession' });
+    for (let i = 0; i < MAX_SESSIONS - 2; i++) {
+      const opened = h.ok({ type: 'openSession' }) as { session: number };
+      h.do(create('a'), { ...opened, n: 1 });
+    }
     applyAll(copy, h.log.slice(at));
     expect(copy.view.stateHash).toBe(h.state.stateHash);
     expect(code(h.do(create('a'), { session: sessions[2] ?? 0, n: 1 }))).toBe('session_expired');

@@ -8,6 +8,7 @@ import { Caller } from '../../../src/wire/rpc/call.ts';
 import { countSpreads } from '../../../src/views/levels.ts';
 import { inSlices, perRevisionInSlices } from '../../../src/views/per-revision.ts';
 import { HarnessNode } from '../../support/admin-node.ts';
+import { openGuard } from '../../support/open-guard.ts';
 import { Harness, importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../support/rows.ts';
 
@@ -26,6 +27,15 @@ class Turns {
     for (const callback of due) callback();
     return due.length > 0;
   }
+}
+
+function callerOf(node: HarnessNode, clock: Caller['clock']) {
+  const onFault = (error: unknown): never => {
+    throw error;
+  };
+  const guard = openGuard(node, clock);
+  const client = { pass: guard.waive(guard.credentialsOf('test')), subscriber: null };
+  return { caller: new Caller({ node, clock, guard, onFault }), client };
 }
 
 describe('work in slices', () => {
@@ -94,12 +104,9 @@ describe('work in slices', () => {
     const rows = { brokers, resources: [replicated('s', shards)], assignments };
     for (const command of importOf(rows)) h.ok(command);
     const turns = new Turns();
-    const onFault = (error: unknown): never => {
-      throw error;
-    };
-    const caller = new Caller({ node: new HarnessNode(h), clock: turns.clock, onFault });
+    const { caller, client } = callerOf(new HarnessNode(h), turns.clock);
     const { revision } = h.state;
-    const answer = caller.call(findMethod(name)!, { ...params, consistency: 'local' }, { subscriber: null });
+    const answer = caller.call(findMethod(name)!, { ...params, consistency: 'local' }, { client });
     expect(await turns.next()).toBe(true);
     h.create('more');
     while (await turns.next());
@@ -115,16 +122,11 @@ describe('work in slices', () => {
     ['resource.list', {}],
     ['shard.list', {}],
   ])('waits while the maximum number of large responses is under way: %s', async (name, params) => {
-    const onFault = (error: unknown): never => {
-      throw error;
-    };
-    const caller = new Caller({ node: new HarnessNode(), clock: createSystemClock(), onFault });
+    const { caller, client } = callerOf(new HarnessNode(), createSystemClock());
     const inside = [];
     for (let i = 0; i < MAX_LARGE_CALLS; i++) inside.push(await caller.answers.enterLarge());
     let isAnswered = false;
-    const answer = caller
-      .call(findMethod(name)!, params, { subscriber: null })
-      .finally(() => (isAnswered = true));
+    const answer = caller.call(findMethod(name)!, params, { client }).finally(() => (isAnswered = true));
     for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
     expect(isAnswered).toBe(false);
     for (const leave of inside) leave();

@@ -1,6 +1,5 @@
 import { z } from 'zod';
 import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
-import { MAX_STATE_BYTES } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { counterSchema } from '../schemas.ts';
 import { defineRead, type RpcContext } from '../method.ts';
@@ -117,7 +116,7 @@ const status = defineRead({
       members,
       applicants,
       placement,
-      state: { bytes: state.bytes, maxBytes: MAX_STATE_BYTES },
+      state: { bytes: state.bytes, maxBytes: context.node.maxStateBytes },
     };
   },
 });

@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { MAX_STATE_BYTES } from '../../../command/index.ts';
 import type { Concerns, ControlNode, DiskStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { bytesText } from '../../../platform/byte-sizes.ts';
 import { durationText } from '../../../views/index.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health-shards.ts';
+import { tokenChecks } from '../health-tokens.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
 /** The check of the state's size fails above this, %. */
@@ -50,6 +50,7 @@ const health = defineRead({
       disksCheck(disks),
       hashesCheck(members),
       sizeCheck(context.node),
+      ...tokenChecks(context.node.state, context.clock.wallNow()),
       ...(await shardChecks(context.node.state, context.clock, concerns)),
     ];
     return { healthy: checks.every(({ ok }) => ok), checks };
@@ -137,14 +138,14 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>): HealthCheck {
 }
 
 /** A full state takes nothing new, so an operator has to make it smaller before that. */
-function sizeCheck({ state }: ControlNode): HealthCheck {
-  const percent = Math.ceil((100 * state.bytes) / MAX_STATE_BYTES);
+function sizeCheck({ state, maxStateBytes }: ControlNode): HealthCheck {
+  const percent = Math.ceil((100 * state.bytes) / maxStateBytes);
   const ok = percent <= MAX_STATE_PERCENT;
   const advice = ok ? '' : '; delete resources, shorten labels or abort imports before it is full';
   return {
     name: 'stateSize',
     ok,
-    detail: `the state fills ${percent} % of its ${MAX_STATE_BYTES} bytes${advice}`,
+    detail: `the state fills ${percent} % of its ${maxStateBytes} bytes${advice}`,
   };
 }
 

@@ -11,7 +11,7 @@ import {
   policySchema,
   resourceRowSchema,
 } from '../schemas.ts';
-import { openedSession } from './session.ts';
+import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
 
 /** The most bytes in one part of an import, as JSON. */
@@ -71,8 +71,7 @@ const begin = defineWrite({
   http: { verb: 'POST', path: '/imports' },
   async handler(context) {
     // A session's number is never reused, and an import's id needs no more than that.
-    const { revision, value } = await context.propose({ type: 'openSession' });
-    const { session } = openedSession.parse(value);
+    const { revision, session } = await openSession(context);
     return {
       revision,
       importId: String(session),

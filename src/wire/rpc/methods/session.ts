@@ -1,9 +1,18 @@
 import { z } from 'zod';
 import { generationSchema } from '../schemas.ts';
-import { defineWrite } from '../method.ts';
+import { defineWrite, type RpcContext } from '../method.ts';
 
-/** The result of applying `openSession`. */
-export const openedSession = z.object({ session: generationSchema });
+const opened = z.object({ session: generationSchema });
+
+/** Opens a session that belongs to the caller. */
+export async function openSession(context: RpcContext): Promise<{ revision: number; session: number }> {
+  const owner = context.principal;
+  const { revision, value } = await context.propose({
+    type: 'openSession',
+    ...(owner !== null && { owner }),
+  });
+  return { revision, ...opened.parse(value) };
+}
 
 const open = defineWrite({
   role: 'operate',
@@ -12,10 +21,7 @@ const open = defineWrite({
   params: {},
   answer: { session: generationSchema.describe('the first half of each `requestId`') },
   http: { verb: 'POST', path: '/sessions' },
-  async handler(context) {
-    const { revision, value } = await context.propose({ type: 'openSession' });
-    return { revision, ...openedSession.parse(value) };
-  },
+  handler: openSession,
 });
 
 export const SESSION_METHODS = [open];

@@ -25,7 +25,7 @@ const watch = defineRead({
   },
   answer: { watchId: counterSchema.describe('each notification of this watch has it') },
   http: null,
-  handler({ node, clock, subscriber }, { fromRevision }) {
+  handler({ node, clock, subscriber, pass }, { fromRevision }) {
     if (subscriber === null) {
       throw new EvenkeelError(
         'refused',
@@ -42,8 +42,12 @@ const watch = defineRead({
       throw new EvenkeelError('unavailable', message);
     }
     const watchId = subscriber.nextWatchId();
+    const release = pass.quota.take('watches');
     const running = new Watch(node, clock, subscriber, watchId);
-    subscriber.watches.set(watchId, () => running.end());
+    subscriber.watches.set(watchId, () => {
+      release();
+      running.end();
+    });
     running.start(fromRevision ?? revision);
     return { watchId };
   },

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { BrokerClient, BrokerView } from '../../../../src/client/index.ts';
 import type { BrokerPush } from '../../../../src/protocol/messages.ts';
 import { MAX_WATCHES } from '../../../../src/wire/broker/session.ts';
-import { BrokerWatch, PROGRESS_MS, SnapshotGate } from '../../../../src/wire/broker/watch.ts';
+import { Semaphore } from '../../../../src/platform/semaphore.ts';
+import { BrokerWatch, PROGRESS_MS } from '../../../../src/wire/broker/watch.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 import { HarnessNode } from '../../../support/admin-node.ts';
 import { BrokerWorld } from '../../../support/broker-world.ts';
@@ -167,7 +168,7 @@ describe('watching', () => {
     const clock = new VirtualClock();
     const pushes: BrokerPush[] = [];
     let unread = 0;
-    const host = { node, clock, gate: new SnapshotGate(), tooSlow: () => {}, unreadBytes: () => unread };
+    const host = { node, clock, gate: new Semaphore(1), tooSlow: () => {}, unreadBytes: () => unread };
     const watch = new BrokerWatch({ ...host, push: (message) => void pushes.push(message) }, 1, null);
     watch.start(0);
     await clock.settle();

@@ -3,7 +3,9 @@ import type { Timer } from '../../../../../raft/index.ts';
 import { Activity, type ControlNode } from '../../../../../src/node/index.ts';
 import { ShardMap, type Change } from '../../../../../src/state/index.ts';
 import { ChangeRing } from '../../../../../src/watch/index.ts';
-import { BrokerWatch, CHANGES_AT_ONCE, SnapshotGate } from '../../../../../src/wire/broker/watch.ts';
+import { noQuota } from '../../../../../src/access/quota.ts';
+import { Semaphore } from '../../../../../src/platform/semaphore.ts';
+import { BrokerWatch, CHANGES_AT_ONCE } from '../../../../../src/wire/broker/watch.ts';
 import { ROWS_PER_NOTIFICATION, WATCH_METHODS } from '../../../../../src/wire/rpc/methods/watch.ts';
 import { StepClock } from '../../../../support/step-clock.ts';
 import { assignmentRow } from '../../../../support/rows.ts';
@@ -72,7 +74,7 @@ describe('a revision with many changes', () => {
     const ring = new ChangeRing();
     const pushed: Pushed[] = [];
     const host = {
-      ...{ gate: new SnapshotGate(), node: nodeOf(ring), clock },
+      ...{ gate: new Semaphore(1), node: nodeOf(ring), clock },
       push: (message: object) => void pushed.push(message),
       unreadBytes: () => 0,
       tooSlow: () => undefined,
@@ -111,7 +113,7 @@ describe('a revision with many changes', () => {
       nextWatchId: () => 1,
     };
     const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-    const context = { node: nodeOf(ring), clock, subscriber } as never;
+    const context = { node: nodeOf(ring), clock, subscriber, pass: { quota: noQuota() } } as never;
     await watch?.run({ consistency: 'local' }, () => context);
     await clock.run();
     ring.push({ revision: 1, changes: new Looked().changes(2 * ROWS_PER_NOTIFICATION + 1) });
@@ -141,7 +143,7 @@ describe('a revision with many changes', () => {
     ring.push({ revision: 1, changes: new Looked().changes(ROWS_PER_NOTIFICATION + 1) });
     ring.push({ revision: 2, changes: new Looked().changes(1) });
     const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-    const context = { node: nodeOf(ring), clock, subscriber } as never;
+    const context = { node: nodeOf(ring), clock, subscriber, pass: { quota: noQuota() } } as never;
     await watch?.run({ consistency: 'local', fromRevision: 0 }, () => context);
     await clock.turn();
     ring.push({ revision: 3, changes: new Looked().changes(1) });
@@ -177,7 +179,7 @@ describe('a revision with many changes', () => {
     const node = nodeOf(ring);
     Object.assign(node.state, { revision: 20, policy: {} });
     const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-    const context = { node, clock, subscriber } as never;
+    const context = { node, clock, subscriber, pass: { quota: noQuota() } } as never;
     await watch?.run({ consistency: 'local', fromRevision: 0 }, () => context);
     await clock.run();
     expect(notified).toEqual(['watch.changes', 'watch.changes', 'watch.changes']);
@@ -204,7 +206,7 @@ it('an admin watch that has ended leaves no timer behind', async () => {
     ...{ bufferedBytes: () => 0, nextWatchId: () => 1 },
   };
   const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-  const context = { node: nodeOf(new ChangeRing()), clock, subscriber } as never;
+  const context = { node: nodeOf(new ChangeRing()), clock, subscriber, pass: { quota: noQuota() } } as never;
   await watch?.run({ consistency: 'local' }, () => context);
   await clock.run();
   expect(clock.pending).toBe(1);

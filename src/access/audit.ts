@@ -1,0 +1,95 @@
+import type { Clock } from '../../raft/index.ts';
+import type { Logger } from '../platform/logger.ts';
+import { withoutSecrets } from '../platform/secrets.ts';
+import { auditedParams } from './audit-params.ts';
+
+/** The lines that a node keeps in memory for `audit.tail`. */
+export const AUDIT_TAIL_LINES = 1_000;
+const MAX_METHOD_CHARS = 200;
+
+/** Takes the lines of the audit log. `write` may throw. */
+export interface AuditSink {
+  write(line: string): void;
+  close(): void;
+}
+
+/** A request as the caller sent it. */
+export interface AuditedRequest {
+  /** A method of the registry, `broker/<type>`, or the verb and path of an HTTP request. */
+  readonly method: string;
+  readonly params?: unknown;
+}
+
+interface AuditEvent extends AuditedRequest {
+  readonly principal: string | null;
+  readonly address: string;
+  /** `ok`, or the code of the error. */
+  readonly result: string;
+  readonly revision: number;
+  /** For a failed login: how many the address has had in this minute. */
+  readonly failures?: number;
+}
+
+interface AuditOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly sink: AuditSink | null;
+}
+
+/** The record of who did what through this node, a JSON line for each event (docs/security.md). */
+export class AuditLog {
+  /** Lines that the sink did not take. */
+  lost = 0;
+  readonly #options: AuditOptions;
+  readonly #recent: { readonly sequence: number; readonly line: string }[] = [];
+  #sequence = 0;
+  #isFailing = false;
+
+  constructor(options: AuditOptions) {
+    this.#options = options;
+  }
+
+  record({ principal, address, method, params: given, ...outcome }: AuditEvent): void {
+    const nowMs = Math.floor(this.#options.clock.wallNow());
+    // It follows the clock, so that it also grows across a restart.
+    const sequence = (this.#sequence = Math.max(this.#sequence + 1, nowMs * 1_000));
+    const { requestId, deadlineMs: _routine, ...params } = auditedParams(given);
+    const line = withoutSecrets(
+      JSON.stringify({
+        time: new Date(nowMs).toISOString(),
+        node: this.#options.nodeId,
+        sequence,
+        principal,
+        address,
+        method: method.slice(0, MAX_METHOD_CHARS),
+        params,
+        requestId: typeof requestId === 'string' ? requestId : null,
+        ...outcome,
+      }),
+    );
+    if (this.#recent.push({ sequence, line }) > AUDIT_TAIL_LINES) this.#recent.shift();
+    this.#write(line);
+  }
+
+  /** Returns the newest `limit` lines with a sequence number above `after`, the oldest first. */
+  tail({ after, limit }: { readonly after: number; readonly limit: number }): string[] {
+    const newer = this.#recent.filter(({ sequence }) => sequence > after);
+    return newer.slice(-limit).map(({ line }) => line);
+  }
+
+  /** A full disk under the audit log must not stop failovers, so the node continues. */
+  #write(line: string): void {
+    const { sink, logger } = this.#options;
+    try {
+      sink?.write(`${line}\n`);
+      if (this.#isFailing) logger.warn({ lost: this.lost }, 'the audit log is written again');
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing)
+        logger.error({ error: String(error) }, 'the audit log cannot be written: lines are lost');
+      this.#isFailing = true;
+      this.lost += 1;
+    }
+  }
+}

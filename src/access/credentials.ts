@@ -1,0 +1,37 @@
+import { idProblem } from '../command/index.ts';
+import type { Certificate, Handshake } from '../platform/net.ts';
+import { BEARER_SUBPROTOCOL_PREFIX } from '../protocol/index.ts';
+import { isRole, type Principal } from './principal.ts';
+
+/** What a caller has shown. A token counts before a certificate. */
+export interface Credentials {
+  /** The caller's IP address. */
+  readonly address: string;
+  /** A token of this cluster or a JWT, not checked yet. */
+  readonly token: string | null;
+  /** The principal that its verified certificate names. */
+  readonly certified: Principal | null;
+}
+
+/** Reads the credentials of a request or an upgrade. The URL never counts: proxies log it. */
+export function credentialsOf({ host, headers, certificate }: Handshake, clusterId: string): Credentials {
+  const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim());
+  const token =
+    headers.authorization?.replace(/^Bearer +/i, '') ??
+    offered
+      ?.find((name) => name.startsWith(BEARER_SUBPROTOCOL_PREFIX))
+      ?.slice(BEARER_SUBPROTOCOL_PREFIX.length);
+  const certified = certificate === null ? null : principalOf(certificate, clusterId);
+  return { address: host, token: token ?? null, certified };
+}
+
+/** The first name `evenkeel://<cluster>/<role>/<name>` counts. A member's certificate has none. */
+function principalOf({ uris, expiresAtMs }: Certificate, clusterId: string): Principal | null {
+  for (const uri of uris) {
+    const [, cluster, kind = '', name = ''] = /^evenkeel:\/\/([^/]+)\/([a-z]+)\/(.+)$/.exec(uri) ?? [];
+    const role = kind === 'broker' ? `broker:${name}` : kind;
+    if (cluster !== clusterId || !isRole(role) || idProblem('name', name) !== null) continue;
+    return { name: `cert:${kind}/${name}`, role, expiresAtMs, tokenId: null };
+  }
+  return null;
+}

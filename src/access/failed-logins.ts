@@ -1,0 +1,44 @@
+import type { Clock } from '../../raft/index.ts';
+
+/** Failures are counted for this long, and then from 0 again. */
+export const FAILURE_WINDOW_MS = 60_000;
+/** Failures of an address that are refused without a delay. */
+const FREE_FAILURES = 5;
+const FIRST_DELAY_MS = 50;
+const MAX_DELAY_MS = 1_000;
+/** Further addresses share one count. */
+export const MAX_ADDRESSES = 10_000;
+/** Further refusals are sent at once: each that waits keeps a request in memory. */
+export const MAX_DELAYED = 1_024;
+
+/**
+ * Slows down the refusals of an address that fails again and again. Valid credentials never wait, so a stranger
+ * cannot lock out others behind the same proxy.
+ */
+export class FailedLogins {
+  readonly #clock: Clock;
+  readonly #failures = new Map<string, number>();
+  #sinceMs = -Infinity;
+  #delayed = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Counts a failure. Resolves after its delay, with the number of failures of the address in this window. */
+  async add(address: string): Promise<number> {
+    if (this.#clock.now() - this.#sinceMs >= FAILURE_WINDOW_MS) {
+      this.#failures.clear();
+      this.#sinceMs = this.#clock.now();
+    }
+    const key = this.#failures.has(address) || this.#failures.size < MAX_ADDRESSES ? address : '';
+    const count = (this.#failures.get(key) ?? 0) + 1;
+    this.#failures.set(key, count);
+    if (count <= FREE_FAILURES || this.#delayed >= MAX_DELAYED) return count;
+    const delayMs = Math.min(FIRST_DELAY_MS * 2 ** (count - FREE_FAILURES - 1), MAX_DELAY_MS);
+    this.#delayed += 1;
+    await new Promise<void>((resolve) => void this.#clock.setTimeout(resolve, delayMs));
+    this.#delayed -= 1;
+    return count;
+  }
+}

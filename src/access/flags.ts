@@ -1,0 +1,107 @@
+import { z } from 'zod';
+import { MAX_STATE_BYTES } from '../command/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import { parseBytes } from '../platform/byte-sizes.ts';
+import { AUTH_MODES, OPEN_ACCESS, type AccessConfig, type JwtConfig } from './options.ts';
+
+const MIB = 1024 * 1024;
+
+/** Options of `serve`: name, placeholder, description and default. */
+export const ACCESS_FLAGS: readonly (readonly [string, string | null, string, string | number | null])[] = [
+  [
+    'auth',
+    'mode',
+    'off, require, or accept to allow clients without credentials; require if TLS, a verifier or JWTs are set up',
+    '',
+  ],
+  ['admin-verifier-file', 'path', 'the hash of the first admin token, from `security init`', ''],
+  ['jwt-issuer', 'name', 'accept JWTs with this iss', ''],
+  ['jwt-audience', 'name', 'the aud that JWTs must have', ''],
+  ['jwt-keys', 'path-or-url', "the issuer's JSON Web Key Set", ''],
+  ['jwt-roles-claim', 'name', 'the claim with the roles', 'roles'],
+  ['open-metrics', null, 'serve /metrics without credentials', null],
+  ['audit-log', 'path', 'file for a line on each write and each denial; -: standard output', ''],
+  ['audit-log-size', 'size', 'size at which the audit log is rotated', '100MiB'],
+  [
+    'max-requests-per-second',
+    'n',
+    'the pace of one principal on this node; 0: any',
+    OPEN_ACCESS.requestsPerSecond,
+  ],
+  [
+    'max-state-bytes',
+    'size',
+    'size of the state above which nothing may enlarge it',
+    `${MAX_STATE_BYTES / MIB}MiB`,
+  ],
+];
+
+const sizeUpTo = (maxBytes: number): z.ZodType<number, string> =>
+  z
+    .string()
+    .transform((text) => parseBytes(text) ?? 0)
+    .refine(
+      (bytes) => bytes >= MIB && bytes <= maxBytes,
+      `it must be a size from 1MiB to ${maxBytes / MIB}MiB`,
+    );
+
+export const accessFlags = z.object({
+  auth: z.enum(['', ...AUTH_MODES], 'it must be off, accept or require'),
+  adminVerifierFile: z.string(),
+  jwtIssuer: z.string(),
+  jwtAudience: z.string(),
+  jwtKeys: z
+    .string()
+    .refine(isSafeSource, 'it must be a file, or a URL with https (http only on loopback) and no password'),
+  jwtRolesClaim: z.string().min(1, 'it must name a claim'),
+  openMetrics: z.enum(['true', 'false', '1', '0', '']).transform((text) => text === 'true' || text === '1'),
+  auditLog: z.string(),
+  auditLogSize: sizeUpTo(100_000 * MIB),
+  maxRequestsPerSecond: z
+    .string()
+    .regex(/^(?:0|[1-9]\d{1,6})$/, 'it must be 0, or a whole number from 10')
+    .transform(Number),
+  maxStateBytes: sizeUpTo(MAX_STATE_BYTES),
+});
+type AccessFlags = z.output<typeof accessFlags>;
+
+/** @throws EvenkeelError `invalid_argument` if the options contradict each other */
+export function accessConfigOf(flags: AccessFlags, hasTls: boolean): AccessConfig {
+  const jwt = jwtOf(flags);
+  const hasLogins = jwt !== null || flags.adminVerifierFile !== '';
+  if (flags.auth === 'off' && hasLogins) {
+    throw new EvenkeelError(
+      'invalid_argument',
+      '--auth off checks no tokens: use --auth accept, or leave out --admin-verifier-file and --jwt-*',
+    );
+  }
+  return {
+    mode: flags.auth || (hasLogins || hasTls ? 'require' : 'off'),
+    adminVerifierFile: flags.adminVerifierFile || null,
+    jwt,
+    openMetrics: flags.openMetrics,
+    requestsPerSecond: flags.maxRequestsPerSecond,
+    auditLog: flags.auditLog === '' ? null : { path: flags.auditLog, maxBytes: flags.auditLogSize },
+  };
+}
+
+function jwtOf({
+  jwtIssuer: issuer,
+  jwtAudience: audience,
+  jwtKeys: keys,
+  jwtRolesClaim,
+}: AccessFlags): JwtConfig | null {
+  const given = [issuer, audience, keys].filter((text) => text !== '').length;
+  if (given === 0) return null;
+  if (given === 3) return { issuer, audience, keys, rolesClaim: jwtRolesClaim };
+  throw new EvenkeelError('invalid_argument', 'JWTs need all of --jwt-issuer, --jwt-audience and --jwt-keys');
+}
+
+/** An attacker who can change the keys on their way can sign any role. */
+function isSafeSource(text: string): boolean {
+  if (!text.includes('://')) return true;
+  if (!URL.canParse(text)) return false;
+  const { protocol, hostname, password } = new URL(text);
+  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  return password === '' && (protocol === 'https:' || (protocol === 'http:' && isLoopback));
+}

@@ -1,0 +1,165 @@
+import type { Clock, Random, Timer } from '../../raft/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { ControlNode } from '../node/index.ts';
+import type { Logger } from '../platform/logger.ts';
+import type { Handshake } from '../platform/net.ts';
+import { AuditLog, type AuditSink } from './audit.ts';
+import { credentialsOf, type Credentials } from './credentials.ts';
+import { FailedLogins } from './failed-logins.ts';
+import type { JwtVerifier } from './jwt.ts';
+import type { AccessConfig } from './options.ts';
+import { grantedPass, lapseOf, refusedPass, type Pass, type PassHost } from './pass.ts';
+import { ANONYMOUS, unauthenticated, type Principal } from './principal.ts';
+import { noQuota, PrincipalQuota } from './quota.ts';
+import { TokenKeeper } from './token-keeper.ts';
+import { mintToken } from './token.ts';
+
+/** How often open connections are checked for credentials that were revoked or have expired. */
+const CHECK_MS = 250;
+/** With every Nth check, uses of tokens are written and idle quotas forgotten. */
+const CHECKS_PER_UPKEEP = 20;
+
+export interface GuardOptions {
+  readonly config: AccessConfig;
+  readonly node: ControlNode;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly adminVerifier?: string;
+  readonly verifyJwt?: JwtVerifier;
+  readonly auditSink?: AuditSink;
+}
+
+/** Decides who a caller is, for all surfaces of one node, and ends connections whose credentials lapse. */
+export class Guard {
+  readonly config: AccessConfig;
+  readonly audit: AuditLog;
+  /** Totals for metrics: logins by kind, denials by code, requests by the limit that they met, brokers' requests by type. */
+  readonly counts = {
+    logins: new Map<string, number>(),
+    denied: new Map<string, number>(),
+    routine: new Map<string, number>(),
+    limited: new Map<string, number>(),
+  };
+  readonly #options: GuardOptions;
+  readonly #host: PassHost;
+  readonly #failed: FailedLogins;
+  readonly #quotas = new Map<string, PrincipalQuota>();
+  readonly #open = new Map<Pass, (lapse: EvenkeelError) => void>();
+  #timer: Timer | null = null;
+
+  constructor(options: GuardOptions) {
+    const { config, node, clock, logger, adminVerifier = null, auditSink: sink = null } = options;
+    this.#options = options;
+    this.config = config;
+    this.audit = new AuditLog({ nodeId: node.nodeId, clock, logger, sink });
+    this.#failed = new FailedLogins(clock);
+    const tokens = new TokenKeeper(node, clock, adminVerifier);
+    this.#host = { node, clock, tokens, audit: this.audit, onDenied: (code) => this.count('denied', code) };
+  }
+
+  start(): void {
+    this.#options.node.serve('node.audit', async (params) => ({ lines: this.audit.tail(params) }));
+    if (this.config.mode !== 'off') this.#check(0);
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+  }
+
+  count(total: keyof Guard['counts'], key: string): void {
+    this.counts[total].set(key, (this.counts[total].get(key) ?? 0) + 1);
+  }
+
+  mintToken(): ReturnType<typeof mintToken> {
+    return mintToken(this.#options.random);
+  }
+
+  /** @param from the handshake, or just the address of a connection that has none */
+  credentialsOf(from: Handshake | string): Credentials {
+    if (typeof from === 'string') return { address: from, token: null, certified: null };
+    return credentialsOf(from, this.#options.node.clusterId);
+  }
+
+  needsLogin({ token, certified }: Credentials): boolean {
+    const { mode } = this.config;
+    return mode === 'require' || (mode === 'accept' && (token ?? certified) !== null);
+  }
+
+  /** Returns a pass for everything, for a caller that needs no login. */
+  waive({ address }: Credentials): Pass {
+    this.count('logins', ANONYMOUS.name);
+    return grantedPass(this.#host, { principal: ANONYMOUS, address, quota: noQuota(), close() {} });
+  }
+
+  /**
+   * Checks credentials. If they fail, it resolves late, with a pass that refuses everything.
+   * @param onLapse called if they are revoked or expire before the pass is closed
+   */
+  async login(credentials: Credentials, onLapse: (lapse: EvenkeelError) => void): Promise<Pass> {
+    const { address } = credentials;
+    let principal: Principal | null = null;
+    try {
+      principal = await this.#identify(credentials);
+      const pass = this.#grant(principal, address);
+      this.#open.set(pass, onLapse);
+      return pass;
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      if (error.code === 'unauthenticated') this.count('denied', error.code);
+      const failures = await this.#failed.add(address);
+      return refusedPass(this.#host, { error, principal: principal?.name ?? null, address, failures });
+    }
+  }
+
+  async #identify({ token, certified }: Credentials): Promise<Principal> {
+    const { verifyJwt } = this.#options;
+    if (token !== null) {
+      return verifyJwt !== undefined && token.includes('.')
+        ? verifyJwt(token)
+        : this.#host.tokens.identify(token);
+    }
+    if (certified !== null) return certified;
+    throw unauthenticated(
+      'this cluster needs credentials: send a token, or a client certificate with a role',
+    );
+  }
+
+  #grant(principal: Principal, address: string): Pass {
+    const lapse = lapseOf(principal, this.#host);
+    if (lapse !== null) throw lapse;
+    const { name } = principal;
+    const quota =
+      this.#quotas.get(name) ??
+      new PrincipalQuota(name, {
+        clock: this.#options.clock,
+        perSecond: this.config.requestsPerSecond,
+        onLimit: (limit) => this.count('limited', limit),
+      });
+    this.#quotas.set(name, quota);
+    const release = quota.take('connections');
+    const close = (): void => {
+      release();
+      this.#open.delete(pass);
+    };
+    const pass = grantedPass(this.#host, { principal, address, quota, close });
+    this.count('logins', name.slice(0, name.indexOf(':')));
+    return pass;
+  }
+
+  #check(round: number): void {
+    const { clock, logger } = this.#options;
+    this.#timer = clock.setTimeout(() => this.#check(round + 1), CHECK_MS);
+    for (const [pass, onLapse] of this.#open) {
+      const lapse = pass.refusal();
+      if (lapse === null) continue;
+      this.#open.delete(pass);
+      onLapse(lapse);
+    }
+    if (round % CHECKS_PER_UPKEEP !== 0) return;
+    for (const [name, quota] of this.#quotas) if (quota.isIdle) this.#quotas.delete(name);
+    this.#host.tokens.flush().catch((error: unknown) => {
+      logger.debug({ error: String(error) }, 'could not update the tokens; the node tries again');
+    });
+  }
+}

@@ -1,0 +1,36 @@
+/** `accept` checks credentials, but lets a caller without any do everything. It is a step of a rolling change. */
+export const AUTH_MODES = ['off', 'accept', 'require'] as const;
+
+/** Who may call a node, and how much (docs/security.md). */
+export interface AccessConfig {
+  readonly mode: (typeof AUTH_MODES)[number];
+  /** The file with the salted hash of the first admin token. */
+  readonly adminVerifierFile: string | null;
+  readonly jwt: JwtConfig | null;
+  /** Whether `/metrics` needs no credentials. */
+  readonly openMetrics: boolean;
+  /** The pace of one principal on this node; 0: any. */
+  readonly requestsPerSecond: number;
+  /** `path` is a file, or `-` for standard output. */
+  readonly auditLog: { readonly path: string; readonly maxBytes: number } | null;
+}
+
+/** Which JWTs a node trusts. */
+export interface JwtConfig {
+  readonly issuer: string;
+  readonly audience: string;
+  /** The file or URL of the issuer's JSON Web Key Set. */
+  readonly keys: string;
+  /** The name of the claim with the roles, or a path to it such as `realm_access.roles`. */
+  readonly rolesClaim: string;
+}
+
+/** Everybody may do everything. */
+export const OPEN_ACCESS: AccessConfig = {
+  mode: 'off',
+  adminVerifierFile: null,
+  jwt: null,
+  openMetrics: false,
+  requestsPerSecond: 1_000,
+  auditLog: null,
+};

@@ -1,0 +1,29 @@
+import type { Clock } from '../../raft/index.ts';
+
+/** A leaky bucket that may go into debt: the generic cell rate algorithm (ITU-T I.371). */
+export class Pace {
+  readonly #clock: Clock;
+  readonly #unitMs: number;
+  readonly #burstMs: number;
+  /** When everything charged so far is paid for. */
+  #paidAtMs = -Infinity;
+
+  constructor(clock: Clock, { perSecond, burst }: { perSecond: number; burst: number }) {
+    this.#clock = clock;
+    this.#unitMs = 1_000 / perSecond;
+    this.#burstMs = (burst - 1) * this.#unitMs;
+  }
+
+  /** How long the next unit has to wait. */
+  get waitMs(): number {
+    return Math.max(0, this.#paidAtMs - this.#burstMs - this.#clock.now());
+  }
+
+  get isPaid(): boolean {
+    return this.#paidAtMs <= this.#clock.now();
+  }
+
+  charge(units: number): void {
+    this.#paidAtMs = Math.max(this.#paidAtMs, this.#clock.now()) + units * this.#unitMs;
+  }
+}

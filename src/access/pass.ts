@@ -1,0 +1,121 @@
+import type { Clock } from '../../raft/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { ControlNode } from '../node/index.ts';
+import { withoutSecrets } from '../platform/secrets.ts';
+import type { AuditedRequest, AuditLog } from './audit.ts';
+import { ANONYMOUS, grants, unauthenticated, type Need, type Principal } from './principal.ts';
+import { noQuota, type Quota } from './quota.ts';
+import type { TokenKeeper } from './token-keeper.ts';
+
+/** Past this many failed logins of an address in a minute, only one in this many is a line of the audit log. */
+export const AUDITED_FAILURES = 100;
+/** For the pace, a denial counts as this many requests: it writes to the audit log, whatever the role. */
+const DENIAL_COST = 20;
+
+/** The outcome of a login, for one WebSocket or one HTTP request. Every request goes through `require`. */
+export interface Pass {
+  /** `null` if the login failed. */
+  readonly principal: Principal | null;
+  readonly quota: Quota;
+  /** Returns why the caller may do nothing now, or `null`. */
+  refusal(): EvenkeelError | null;
+  /**
+   * Lets a request through, or records its denial.
+   * @throws EvenkeelError the refusal, or `permission_denied` with the missing role in `data.role`
+   */
+  require(need: Need, request: AuditedRequest): void;
+  /** Whether this node is behind, so that it may not know of a revocation. If so, a write needs `readBarrier`. */
+  mayBeRevoked(): boolean;
+  /** Waits like `ControlNode.readBarrier`, and rejects if the credentials have lapsed by then. */
+  readBarrier(deadlineMs: number): Promise<void>;
+  /** Records a write. `result` is `ok` or the code of its error. */
+  record(request: AuditedRequest, result: string, revision?: number): void;
+  /** Call this once, when the connection or the request has ended. */
+  close(): void;
+}
+
+/** What the passes of one node share. */
+export interface PassHost {
+  readonly node: ControlNode;
+  readonly clock: Clock;
+  readonly tokens: TokenKeeper;
+  readonly audit: AuditLog;
+  onDenied(code: string): void;
+}
+
+/** Returns the error for a principal whose credentials were revoked or have expired, or `null`. */
+export function lapseOf({ tokenId, expiresAtMs }: Principal, host: PassHost): EvenkeelError | null {
+  if (tokenId !== null && host.tokens.isRevoked(tokenId)) return unauthenticated('the token was revoked');
+  if (expiresAtMs === null || host.clock.wallNow() < expiresAtMs) return null;
+  return unauthenticated(`the credentials expired at ${new Date(expiresAtMs).toISOString()}: get new ones`);
+}
+
+export function grantedPass(
+  host: PassHost,
+  {
+    principal,
+    address,
+    quota,
+    close,
+  }: { principal: Principal; address: string; quota: Quota; close: () => void },
+): Pass {
+  const { node, tokens, audit } = host;
+  const record: Pass['record'] = (request, result, revision = node.state.revision) =>
+    audit.record({ ...request, principal: principal.name, address, result, revision });
+  return {
+    principal,
+    quota,
+    record,
+    close,
+    refusal: () => lapseOf(principal, host),
+    require(need, request) {
+      if (principal === ANONYMOUS) return;
+      if (principal.tokenId !== null) tokens.noteUse(principal.tokenId);
+      const error = lapseOf(principal, host) ?? denialOf(principal, need, request);
+      if (error === null) return;
+      quota.charge(DENIAL_COST);
+      host.onDenied(error.code);
+      record(request, error.code);
+      throw error;
+    },
+    mayBeRevoked: () => principal.tokenId !== null && !node.raftStatus().ready,
+    async readBarrier(deadlineMs) {
+      await node.readBarrier(deadlineMs);
+      const lapse = lapseOf(principal, host);
+      if (lapse !== null) throw lapse;
+    },
+  };
+}
+
+/** A pass that refuses everything. It records its first request, or that it had none. */
+export function refusedPass(
+  { node, audit }: PassHost,
+  { error, ...caller }: { error: EvenkeelError; principal: string | null; address: string; failures: number },
+): Pass {
+  // Otherwise a stranger could rotate the history out of the audit log.
+  let isDue = caller.failures <= AUDITED_FAILURES || caller.failures % AUDITED_FAILURES === 0;
+  const record = (request: AuditedRequest): void => {
+    if (isDue) audit.record({ ...request, result: error.code, revision: node.state.revision, ...caller });
+    isDue = false;
+  };
+  return {
+    principal: null,
+    quota: noQuota(),
+    record,
+    close: () => record({ method: 'connect' }),
+    refusal: () => error,
+    require(_need, request) {
+      record(request);
+      throw error;
+    },
+    mayBeRevoked: () => true,
+    readBarrier: () => Promise.reject(error),
+  };
+}
+
+function denialOf({ name, role }: Principal, need: Need, { method }: AuditedRequest): EvenkeelError | null {
+  if (grants(role, need)) return null;
+  const needed = need === 'any' ? 'a role' : `the role ${need}`;
+  const message = `${method} needs ${needed}, but ${name} has ${role ?? 'none'}`;
+  return new EvenkeelError('permission_denied', message, { role: withoutSecrets(need) });
+}

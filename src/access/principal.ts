@@ -1,0 +1,42 @@
+import { idProblem } from '../command/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import { OPERATOR_ROLES, type Role } from '../protocol/index.ts';
+
+/** A caller that has proven who it is. */
+export interface Principal {
+  /** `token:<name>`, `cert:<role>/<name>` or `jwt:<subject>`. Limits, sessions and the audit log go by it. */
+  readonly name: string;
+  /** `null`: its JWT names none. */
+  readonly role: Role | null;
+  /** Ms since 1970; `null`: never. */
+  readonly expiresAtMs: number | null;
+  /** The id of its token in the replicated state, if it has one. */
+  readonly tokenId: string | null;
+}
+
+/** The caller of a node that asks for no credentials. It may do everything. */
+export const ANONYMOUS: Principal = { name: 'anonymous', role: null, expiresAtMs: null, tokenId: null };
+
+/** What a request needs: a role, the role of some broker, or any role. */
+export type Need = Role | 'broker' | 'any';
+
+export function isRole(text: string): text is Role {
+  if (text.startsWith('broker:')) return idProblem('broker', text.slice('broker:'.length)) === null;
+  return rankOf(text) >= 0;
+}
+
+/** Whether a principal with this role may make a request with this need. */
+export function grants(role: Role | null, need: Need): boolean {
+  if (role === null) return false;
+  if (need === 'any' || need === role) return true;
+  if (need === 'broker') return role.startsWith('broker:');
+  return rankOf(need) >= 0 && rankOf(role) > rankOf(need);
+}
+
+export function unauthenticated(why: string): EvenkeelError {
+  return new EvenkeelError('unauthenticated', why);
+}
+
+function rankOf(role: string): number {
+  return OPERATOR_ROLES.findIndex((each) => each === role);
+}

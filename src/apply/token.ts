@@ -1,0 +1,46 @@
+import { EXPIRED_TOKEN_KEPT_MS, MAX_TOKENS, type Command } from '../command/index.ts';
+import type { ClusterState, TokenRow } from '../state/index.ts';
+import { done, refuse, type Outcome } from './outcome.ts';
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>;
+
+/** Adds a token, and deletes those that expired long ago. It also works while the state is full. */
+export function createToken(state: ClusterState, { token }: Of<'createToken'>): Outcome {
+  const { id, name, bootstrap, createdAtMs } = token;
+  // Every node proposes the bootstrap token.
+  if (bootstrap && state.tokens.has(id)) return done({ id });
+  if (state.tokens.has(id) || named(state, name) !== undefined) {
+    return refuse('already_exists', `the token ${name} exists: choose another name, or revoke it first`);
+  }
+  const old = [...state.tokens.values()].filter(
+    ({ expiresAtMs }) => expiresAtMs !== null && expiresAtMs + EXPIRED_TOKEN_KEPT_MS < createdAtMs,
+  );
+  // A bootstrap token is the way back in, so it always fits.
+  if (!bootstrap && state.tokens.size - old.length >= MAX_TOKENS) {
+    return refuse('limit_exceeded', `the cluster has ${MAX_TOKENS} tokens, its limit: revoke some first`);
+  }
+  for (const row of old) state.tokenTable.delete(row.id);
+  state.tokenTable.put(id, { ...token, lastUsedAtMs: null, revoked: false });
+  return done({ id });
+}
+
+export function revokeToken(state: ClusterState, { name }: Of<'revokeToken'>): Outcome {
+  const row = named(state, name);
+  if (row === undefined) return refuse('not_found', `there is no token ${name}`);
+  if (row.bootstrap) state.tokenTable.put(row.id, { ...row, revoked: true });
+  else state.tokenTable.delete(row.id);
+  return done({ id: row.id });
+}
+
+export function useTokens(state: ClusterState, { ids, atMs }: Of<'useTokens'>): Outcome {
+  for (const id of ids) {
+    const row = state.tokens.get(id);
+    if (row !== undefined && atMs > (row.lastUsedAtMs ?? -1))
+      state.tokenTable.put(id, { ...row, lastUsedAtMs: atMs });
+  }
+  return done({});
+}
+
+function named(state: ClusterState, name: string): TokenRow | undefined {
+  return [...state.tokens.values()].find((row) => row.name === name && !row.revoked);
+}

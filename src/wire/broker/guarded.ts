@@ -1,0 +1,52 @@
+import type { Guard, Pass } from '../../access/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { readRequest, type BrokerRequest } from './requests.ts';
+import { needOf } from './roles.ts';
+
+/** For the pace, this many shards of a report or a confirmation count as one more request. */
+const SHARDS_PER_REQUEST = 20;
+/** A request that is a line of the audit log counts as this many more. */
+const AUDITED_COST = 20;
+const CATCH_UP_MS = 5_000;
+
+/**
+ * Reads a broker's request, and runs it if its principal may and has not reached a limit. Registrations and
+ * departures go to the audit log; other requests are counted.
+ */
+export async function runGuarded<T extends object>(
+  { type, fields }: { readonly type: string; readonly fields: Readonly<Record<string, unknown>> },
+  { guard, pass }: { readonly guard: Guard; readonly pass: Pass },
+  run: (request: BrokerRequest) => Promise<T>,
+): Promise<T> {
+  const method = `broker/${type}`;
+  if (pass.principal === null) pass.require('any', { method });
+  const request = readRequest(type, fields);
+  const { type: _named, ...params } = request;
+  const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
+  pass.require(needOf(request, pass.principal?.role ?? null), audited);
+  if ('shards' in request) pass.quota.charge(request.shards.length / SHARDS_PER_REQUEST);
+  const isAudited = request.type === 'register' || request.type === 'leave';
+  const release = pass.quota.take('calls');
+  try {
+    if (!isAudited) {
+      guard.count('routine', request.type);
+      return await run(request);
+    }
+    pass.quota.charge(AUDITED_COST);
+    if (request.type === 'register' && request.incarnation === null) pass.quota.register();
+    if (pass.mayBeRevoked()) await pass.readBarrier(CATCH_UP_MS);
+    const answer = await run(request);
+    pass.record(audited, 'ok', 'revision' in answer ? Number(answer.revision) : undefined);
+    return answer;
+  } catch (error) {
+    if (isAudited) pass.record(audited, error instanceof EvenkeelError ? error.code : 'internal');
+    throw error;
+  } finally {
+    release();
+  }
+}
+
+/** A registration's fields stand alone, so that long labels do not hide the id. */
+function flat(request: BrokerRequest, params: object): object {
+  return request.type === 'register' ? { ...request.broker, incarnation: request.incarnation } : params;
+}

@@ -1,0 +1,159 @@
+import type { Clock, Timer } from '../../raft/index.ts';
+import type { Credentials, Guard, Pass } from '../access/index.ts';
+import type { EvenkeelError } from '../errors.ts';
+import type { Connection } from '../platform/net.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import { CLOSE } from '../protocol/index.ts';
+
+/** A connection that has no principal after this time is closed. */
+export const LOGIN_TIMEOUT_MS = 10_000;
+/** A longer message of a stranger is not parsed. A registration with a JWT fits. */
+const MAX_LOGIN_BYTES = 64 * 1024;
+
+type Frame = string | Uint8Array;
+
+export interface GuardedHandlers {
+  /** Returns the token in the first message, if the protocol has a place for one. */
+  tokenIn?(frame: Frame): string | null;
+  /** Resolves once the message is answered. */
+  onMessage(frame: Frame, pass: Pass): Promise<void>;
+  /** Called once, as soon as either end has closed the connection. No message follows. */
+  onEnd(): void;
+}
+
+/**
+ * The receiving side of a client's WebSocket. It logs the client in, passes its messages on in order and at the pace
+ * of its principal, and closes it when the credentials lapse. While a message waits, the socket is not read, so a
+ * flood stays in the sender's buffers. A client whose login fails gets the reason in the answer to its first message.
+ */
+export class GuardedConnection {
+  readonly #connection: Connection;
+  readonly #guard: Guard;
+  readonly #clock: Clock;
+  readonly #handlers: GuardedHandlers;
+  readonly #credentials: Credentials;
+  #frames: Frame[] = [];
+  #pass: Pass | null = null;
+  #isWaiting = false;
+  #isEnded = false;
+  #waitTimer: Timer | null = null;
+  #loginTimer: Timer | null = null;
+  #liftInputLimit: (() => void) | undefined;
+
+  constructor(
+    connection: Connection,
+    { guard, clock }: { guard: Guard; clock: Clock },
+    handlers: GuardedHandlers,
+  ) {
+    this.#connection = connection;
+    this.#guard = guard;
+    this.#clock = clock;
+    this.#handlers = handlers;
+    this.#credentials = guard.credentialsOf(connection.handshake ?? connection.remoteAddress);
+    connection.onClose = () => this.#end();
+    connection.onMessage = (frame) => {
+      if (this.#isEnded) return;
+      this.#frames.push(frame);
+      this.#advance();
+    };
+    const { token, certified } = this.#credentials;
+    const hasCredentials = (token ?? certified) !== null;
+    if (guard.needsLogin(this.#credentials)) this.#limitLogin();
+    if (hasCredentials || guard.config.mode === 'off') this.#login(this.#credentials);
+  }
+
+  close(code: number, reason: string): void {
+    if (this.#isEnded) return;
+    this.#connection.close(code, reason);
+    this.#end();
+  }
+
+  /** Reads nothing for a while, unless the connection waits already. */
+  hold(delayMs: number, then: () => void = () => {}): void {
+    if (this.#isWaiting || this.#isEnded) return;
+    this.#wait();
+    this.#waitTimer = this.#clock.setTimeout(() => this.#continue(then), delayMs);
+  }
+
+  #limitLogin(): void {
+    // Twice the size: further requests may follow the login in the same packets.
+    this.#liftInputLimit = this.#connection.limitInput?.(2 * MAX_LOGIN_BYTES);
+    this.#loginTimer = this.#clock.setTimeout(
+      () => this.close(CLOSE.refused, `unauthenticated: no valid credentials within ${LOGIN_TIMEOUT_MS} ms`),
+      LOGIN_TIMEOUT_MS,
+    );
+  }
+
+  #login(credentials: Credentials): void {
+    if (!this.#guard.needsLogin(credentials)) {
+      this.#pass = this.#guard.waive(credentials);
+      return;
+    }
+    this.#wait();
+    const login = this.#guard.login(credentials, (lapse) => this.#refuse(lapse));
+    unawaited(
+      login.then((pass) => {
+        if (this.#isEnded) return pass.close();
+        if (pass.principal !== null && this.#loginTimer !== null) {
+          this.#clock.clearTimeout(this.#loginTimer);
+          this.#liftInputLimit?.();
+        }
+        return this.#continue(() => (this.#pass = pass));
+      }),
+    );
+  }
+
+  #advance(): void {
+    for (let [frame] = this.#frames; frame !== undefined && !this.#isWaiting; [frame] = this.#frames) {
+      if (this.#pass === null) {
+        const token = frame.length > MAX_LOGIN_BYTES ? null : this.#handlers.tokenIn?.(frame);
+        this.#login({ ...this.#credentials, token: token ?? null });
+      } else {
+        this.#frames.shift();
+        this.#deliver(frame, this.#pass);
+      }
+    }
+  }
+
+  #deliver(frame: Frame, pass: Pass): void {
+    const refusal = pass.refusal();
+    if (refusal === null) {
+      const run = (): void => unawaited(this.#handlers.onMessage(frame, pass));
+      const waitMs = pass.quota.reserve(frame.length);
+      if (waitMs > 0) this.hold(waitMs, run);
+      else run();
+    } else if (frame.length > MAX_LOGIN_BYTES) this.#refuse(refusal);
+    else {
+      this.#wait();
+      unawaited(this.#handlers.onMessage(frame, pass).finally(() => this.#refuse(refusal)));
+    }
+  }
+
+  #refuse({ code, message, retriable }: EvenkeelError): void {
+    this.close(retriable ? CLOSE.tryLater : CLOSE.refused, `${code}: ${message}`);
+  }
+
+  #wait(): void {
+    this.#isWaiting = true;
+    this.#connection.pause?.();
+  }
+
+  #continue(first: () => void): void {
+    this.#isWaiting = false;
+    first();
+    this.#advance();
+    if (!this.#isWaiting) this.#connection.resume?.();
+  }
+
+  #end(): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#frames = [];
+    if (this.#loginTimer !== null) this.#clock.clearTimeout(this.#loginTimer);
+    if (this.#waitTimer !== null) this.#clock.clearTimeout(this.#waitTimer);
+    // The client's answer to the close message has to be read.
+    this.#connection.resume?.();
+    this.#pass?.close();
+    this.#handlers.onEnd();
+  }
+}

@@ -1,0 +1,46 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Clock } from '../../../raft/index.ts';
+import type { Guard, Pass } from '../../access/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { handshakeOf } from '../../platform/handshake.ts';
+import { keepPace } from './respond.ts';
+
+/** The paths that run no method, and the role that each needs. `null`: open to everybody. */
+export const PATH_ROLES: ReadonlyMap<string, 'view' | null> = new Map([
+  ['/livez', null],
+  ['/readyz', null],
+  ['/metrics', 'view'],
+  ['/version', 'view'],
+]);
+
+export function isOpenPath(path: string, { config }: Guard): boolean {
+  return PATH_ROLES.get(path) === null || (path === '/metrics' && config.openMetrics);
+}
+
+/**
+ * Logs the sender of a request in, waits for its turn and runs `serve`. The body of a stranger is never parsed. If
+ * the credentials lapse before the response is read, the connection is dropped.
+ * @throws EvenkeelError the reason why the login failed
+ */
+export async function admitted(
+  request: IncomingMessage,
+  response: ServerResponse,
+  { guard, clock, path }: { guard: Guard; clock: Clock; path: string },
+  serve: (pass: Pass) => Promise<void>,
+): Promise<void> {
+  const credentials = guard.credentialsOf(handshakeOf(request));
+  const pass = guard.needsLogin(credentials)
+    ? await guard.login(credentials, () => request.socket.destroy())
+    : guard.waive(credentials);
+  try {
+    if (pass.principal === null) {
+      response.setHeader('connection', 'close');
+      pass.require('any', { method: `${request.method} ${path}` });
+    }
+    await keepPace(pass.quota, 0, clock);
+    if (request.destroyed) throw new EvenkeelError('protocol_error', 'the connection has closed');
+    await serve(pass);
+  } finally {
+    pass.close();
+  }
+}

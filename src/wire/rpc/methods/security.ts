@@ -1,0 +1,106 @@
+import { z } from 'zod';
+import { compareStrings } from '../../../../placement/index.ts';
+import { ANONYMOUS, isRole } from '../../../access/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { counterSchema, idSchema } from '../schemas.ts';
+import { defineRead, defineWrite } from '../method.ts';
+
+const DAY_MS = 24 * 3_600_000;
+const DEFAULT_LIFETIME_MS = 90 * DAY_MS;
+const MAX_LIFETIME_MS = 3_650 * DAY_MS;
+
+const id = z.string().describe('the public part of the token, after `evk_`');
+const name = idSchema.describe('the name of the token; its principal is `token:<name>`');
+const role = z.string().describe('`view`, `operate`, `admin` or `broker:<id>`');
+const expiresAtMs = counterSchema.nullable().describe('when it expires, ms since 1970; `null`: never');
+
+const tokenItem = z.object({
+  id,
+  name,
+  role,
+  createdBy: z.string().describe('the principal that made it'),
+  createdAtMs: counterSchema.describe('when it was made, ms since 1970'),
+  expiresAtMs,
+  expired: z.boolean().describe('whether it has expired, by the clock of this node'),
+  lastUsedAtMs: counterSchema
+    .nullable()
+    .describe('its last use to about a minute, ms since 1970; `null`: never'),
+});
+
+const create = defineWrite({
+  role: 'admin',
+  name: 'security.token.create',
+  summary: 'Makes a token and returns it, this once; the cluster keeps only a salted hash',
+  params: {
+    name: name
+      .refine((text) => !text.startsWith('bootstrap-'), 'names that begin with bootstrap- are reserved')
+      .describe('unique among tokens; its principal is `token:<name>`'),
+    role: z
+      .string()
+      .refine((text): boolean => isRole(text), 'must be view, operate, admin or broker:<id>')
+      .describe('`view`, `operate`, `admin` or `broker:<id>`'),
+    expiresInMs: z
+      .int()
+      .min(1)
+      .max(MAX_LIFETIME_MS)
+      .nullable()
+      .default(DEFAULT_LIFETIME_MS)
+      .describe('its lifetime; `null`: it never expires'),
+  },
+  answer: {
+    id,
+    name,
+    role,
+    expiresAtMs,
+    token: z.string().describe('the secret, for `Authorization: Bearer`'),
+  },
+  http: { verb: 'POST', path: '/security/tokens' },
+  async handler(context, params) {
+    const { id: minted, token, verifier } = context.mintToken();
+    const createdAtMs = Math.floor(context.clock.wallNow());
+    const endMs = params.expiresInMs === null ? null : createdAtMs + params.expiresInMs;
+    const shown = { id: minted, name: params.name, role: params.role, expiresAtMs: endMs };
+    const createdBy = context.principal ?? ANONYMOUS.name;
+    const row = { ...shown, verifier, bootstrap: false, createdBy, createdAtMs };
+    const { revision, value } = await context.propose({ type: 'createToken', token: row });
+    // A retry gets the stored result of the first try, and the secret of that one is stored nowhere.
+    if (!z.object({ id: z.literal(minted) }).safeParse(value).success) {
+      const message = `an earlier try made the token ${params.name}, but its secret was lost with the answer: revoke it and create it again`;
+      throw new EvenkeelError('conflict', message);
+    }
+    return { revision, ...shown, token };
+  },
+});
+
+const list = defineRead({
+  role: 'admin',
+  name: 'security.token.list',
+  summary: 'Returns the tokens by name, without secrets or hashes',
+  params: {},
+  answer: { items: z.array(tokenItem).describe('the tokens that are not revoked') },
+  http: { verb: 'GET', path: '/security/tokens' },
+  handler({ node, clock }) {
+    const rows = [...node.state.tokens.values()].filter(({ revoked }) => !revoked);
+    rows.sort((a, b) => compareStrings(a.name, b.name));
+    const nowMs = clock.wallNow();
+    // The schema drops every field that it does not name.
+    return {
+      items: rows.map((row) => tokenItem.parse({ ...row, expired: (row.expiresAtMs ?? Infinity) <= nowMs })),
+    };
+  },
+});
+
+const revoke = defineWrite({
+  role: 'admin',
+  name: 'security.token.revoke',
+  summary: 'Revokes a token, and closes its connections on every node within a second',
+  params: { name },
+  answer: {},
+  http: { verb: 'DELETE', path: '/security/tokens/{name}' },
+  async handler(context, params) {
+    const { revision } = await context.propose({ type: 'revokeToken', name: params.name });
+    return { revision };
+  },
+});
+
+export const SECURITY_METHODS = [create, list, revoke];

@@ -1,0 +1,172 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { RPC_METHODS } from '../../../src/wire/index.ts';
+import { readPage } from '../../docs/pages.ts';
+import { TestAuthority, writeKeys } from '../../support/certificates.ts';
+import { createIssuer, ISSUED } from '../../support/issuer.ts';
+import {
+  http,
+  Line,
+  registration,
+  SecuredNodes,
+  verdictOf,
+  type Login,
+  type Said,
+} from '../../support/secured-nodes.ts';
+
+/** Which rows of the page each role may use. Written down here, so that the test does not ask the code. */
+const MAY: Readonly<Record<string, readonly string[]>> = {
+  stranger: ['open'],
+  none: ['open'],
+  view: ['open', 'any', 'view'],
+  operate: ['open', 'any', 'view', 'operate'],
+  admin: ['open', 'any', 'view', 'operate', 'admin'],
+  'broker:b1': ['open', 'any', 'broker'],
+};
+
+/** Returns the rows of the table of docs/security.md whose first column has this head. */
+function rowsOf(head: string): string[][] {
+  const found = readPage('docs/security.md')
+    .split('\n\n')
+    .find((block) => block.startsWith(`| ${head} | role |`));
+  return found!
+    .split('\n')
+    .slice(2)
+    .map((row) => row.replaceAll('`', '').slice(2, -2).split(' | '));
+}
+
+const BROKER_FIELDS: Readonly<Record<string, object>> = {
+  register: { ...registration('b1'), incarnation: 9 },
+  lastStart: { broker: 'b1', storeId: 's' },
+  'watch (own shards)': { filter: { broker: 'b1' } },
+  unwatch: { watchId: 99 },
+  resolve: { resource: 'stream:s', shard: 0 },
+};
+
+type Open = (path: '/rpc' | '/broker') => Line;
+interface Probe {
+  readonly what: string;
+  readonly need: string;
+  /** The verdicts of a request that gets past the guard. None of the requests changes the state. */
+  readonly passed: readonly string[];
+  send(login: Login, open: Open): Promise<Said>;
+}
+
+function probes(address: string): Probe[] {
+  const params = { deadlineMs: 0 };
+  const methods = rowsOf('method').flatMap(([method = '', need = '', route = '']): Probe[] => {
+    const row = { need, passed: ['invalid_argument'] };
+    const line = `${route.replaceAll(/\{\w+\}/g, '1')}?deadlineMs=0`;
+    return [
+      { ...row, what: `socket ${method}`, send: (_, open) => open('/rpc').call(method, params) },
+      {
+        ...row,
+        what: `post ${method}`,
+        send: (login) => http(address, 'POST /rpc', login, { jsonrpc: '2.0', id: 1, method, params }),
+      },
+      ...(route === '-' ? [] : [{ ...row, what: route, send: (login: Login) => http(address, line, login) }]),
+    ];
+  });
+  const paths = rowsOf('path').map(([what = '', need = '']): Probe => ({
+    what,
+    need,
+    passed: ['ok'],
+    send: (login) => http(address, `GET ${what}`, login),
+  }));
+  const requests = rowsOf("broker's request").map(([what = '', need = '']): Probe => ({
+    what,
+    need,
+    passed: ['ok', 'must_register', 'not_found'],
+    send: (_, open) =>
+      open('/broker').request(what.split(' ')[0]!, BROKER_FIELDS[what] ?? { incarnation: 9, shards: [] }),
+  }));
+  return [...methods, ...paths, ...requests];
+}
+
+const cluster = new SecuredNodes();
+const callers: [who: string, role: string, login: Login][] = [];
+
+beforeAll(async () => {
+  const [authority, issuer, forger] = await Promise.all([
+    TestAuthority.create(),
+    createIssuer(),
+    createIssuer(),
+  ]);
+  const [tlsDir, jwtKeys] = [join(cluster.directory, 'tls'), join(cluster.directory, 'keys.json')];
+  const member = await authority.issue('member/n1');
+  writeKeys(tlsDir, member);
+  writeFileSync(jwtKeys, issuer.keys);
+  await cluster.start(1, {
+    tlsDir,
+    clientTls: 'accept',
+    jwtKeys,
+    jwtIssuer: ISSUED.iss,
+    jwtAudience: ISSUED.aud,
+    maxRequestsPerSecond: '0',
+  });
+  for (const role of ['view', 'operate', 'admin', 'broker:b1']) {
+    const name = role === 'broker:b1' ? 'broker/b1' : `${role}/ann`;
+    callers.push(
+      ['token', role, await cluster.token(name.replace('/', '-'), role)],
+      ['certificate', role, { keys: await authority.issue(name) }],
+      ['JWT', role, { token: await issuer.sign({ sub: name, roles: [role] }) }],
+    );
+  }
+  callers.push(
+    ['JWT', 'none', { token: await issuer.sign({ roles: ['root'] }) }],
+    ['no credentials', 'stranger', {}],
+    ['wrong secret', 'stranger', { token: `evk_${cluster.bootstrap.id}_${'0'.repeat(64)}` }],
+    ['revoked token', 'stranger', await cluster.token('revoked', 'admin')],
+    ['expired token', 'stranger', await cluster.token('expired', 'admin', 1_000)],
+    ['forged JWT', 'stranger', { token: await forger.sign({ roles: ['admin'] }) }],
+    ["member's certificate", 'stranger', { keys: member }],
+  );
+  await cluster.admin.call('security.token.revoke', { name: 'revoked' });
+  cluster.aheadMs = 1_000;
+}, 60_000);
+afterAll(() => cluster.stop());
+
+/** Returns what is wrong with one cell, or `null`. */
+function problemOf({ what, need, passed }: Probe, role: string, said: Said): string | null {
+  const verdict = verdictOf(said);
+  // For everybody but b1, a watch of b1's shards is an ordinary watch.
+  const needed = what === 'watch (own shards)' && role !== 'broker:b1' ? 'view' : need;
+  if (MAY[role]!.includes(needed)) return passed.includes(verdict) ? null : `${verdict}, but it may`;
+  if (role === 'stranger') return verdict === 'unauthenticated' ? null : verdict;
+  const missing = (said.error?.data?.role ?? said.error?.role)?.replace(':b1', '');
+  return verdict === 'permission_denied' && missing === needed ? null : `${verdict}, missing ${missing}`;
+}
+
+it('every principal gets for every request on every surface what docs/security.md says', async ({
+  annotate,
+}) => {
+  const all = probes(cluster.address());
+  expect(rowsOf('method')).toHaveLength(RPC_METHODS.length);
+  const wrong: string[] = [];
+  for (const [who, role, login] of callers) {
+    const lines = new Map<string, Line>();
+    const open: Open = (path) => {
+      if (role === 'stranger' || !lines.has(path)) lines.set(path, new Line(cluster.address(), path, login));
+      return lines.get(path)!;
+    };
+    const walk = async (probe: Probe): Promise<void> => {
+      const problem = problemOf(probe, role, await probe.send(login, open));
+      if (problem !== null) wrong.push(`${who} (${role}), ${probe.what}: ${problem}`);
+    };
+    // Each refusal of a stranger is delayed.
+    if (role === 'stranger') await Promise.all(all.map(walk));
+    else for (const probe of all) await walk(probe);
+  }
+  expect(wrong).toEqual([]);
+  await annotate(`${callers.length} principals, ${all.length} requests`);
+}, 180_000);
+
+it('no write is open to view, and what destroys or grants needs admin', () => {
+  const writes = RPC_METHODS.filter(({ kind }) => kind === 'write');
+  expect(writes.filter(({ role }) => role === 'view')).toEqual([]);
+  const grave = writes.filter(({ name }) =>
+    /delete|remove|abandon|import|member|policy|security|restore/.test(name),
+  );
+  expect(new Set(grave.map(({ role }) => role))).toEqual(new Set(['admin']));
+});
