@@ -69,7 +69,8 @@ export const brokerFields = {
   incarnation: {
     type: 'counter',
     default: 0,
-    meaning: 'counts the registrations of this id; 0: imported and not registered yet',
+    meaning:
+      'increases with each registration, but not when a process reconnects. It is not a count: a new id starts above every removed broker, and an import may raise it',
   },
   registeredAtMs: { type: 'counter', default: 0, meaning: 'when it last registered' },
   downSinceMs: {

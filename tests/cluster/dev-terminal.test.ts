@@ -2,6 +2,8 @@ import { execSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
+import { blocksOf, isAsShown } from '../docs/blocks.ts';
+import { readPage } from '../docs/pages.ts';
 import { needs } from '../support/installed.ts';
 import { Tmux } from '../support/tmux.ts';
 
@@ -28,6 +30,8 @@ it('a second evenkeel dev shows its levelling in terminals of three sizes', asyn
 
   terminal.resize(200, 60);
   const large = await terminal.shows(/^LEVEL after[^]*LAST MOVES\n(.+ → .+\n){13}[^]*drain b2$/);
+  const [readme] = blocksOf(readPage('README.md')).filter(({ language }) => language === 'text');
+  expect(isAsShown(large, readme?.text ?? ''), large).toBe(true);
   terminal.resize(80, 24);
   await terminal.shows(
     /^LEVEL after[^]*spread\n(.+ → .+\n){5}total[^]*LAST MOVES\n(.+ → .+\n){3,5}\nTRY[^]*drain b2$/,

@@ -104,7 +104,10 @@ export class ReportBook {
 
   /** Returns the last reported offsets of a shard, to show; `null` if this leader has had no report. */
   offsets(shard: string): Pick<ShardOffsets, 'generation' | 'leaderOffset' | 'followers'> | null {
-    return this.#shards.get(shard) ?? null;
+    const known = this.#shards.get(shard);
+    if (known === undefined) return null;
+    const { generation, leaderOffset, followers } = known;
+    return { generation, leaderOffset, followers };
   }
 
   #report(row: AssignmentRow, destination: BrokerRow | undefined): ShardReport {

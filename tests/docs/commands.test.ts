@@ -1,0 +1,50 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { RPC_METHODS } from '../../src/wire/index.ts';
+import { needs } from '../support/installed.ts';
+import { blocksOf, commandsOf, isAsShown, isProjectTask, type Block, type Command } from './blocks.ts';
+import { DevCluster } from './dev-cluster.ts';
+import { PAGES, readPage } from './pages.ts';
+import { Shell } from './shell.ts';
+
+const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
+
+const runnable = (block: Block): Command[] =>
+  block.mayRun ? commandsOf(block).filter((command) => !isProjectTask(command)) : [];
+
+/** The README comes last, because the broker that it starts ends with its shell. */
+const WITH_COMMANDS = PAGES.filter((page) => blocksOf(readPage(page)).flatMap(runnable).length > 0).sort(
+  (a, b) => Number(a === 'README.md') - Number(b === 'README.md'),
+);
+
+let cluster: DevCluster;
+beforeAll(() => (cluster = new DevCluster()).start(), 120_000);
+afterAll(() => cluster.stop());
+
+it('the reads of a real cluster return exactly the documented fields', async () => {
+  const examples = [{}, { id: 'b1' }, { name: 'orders' }, { shard: 'perf-quorum/4' }];
+  for (const { name, kind, http, isDocument, params, answer } of RPC_METHODS) {
+    if (kind !== 'read' || http === null || isDocument) continue;
+    const given = examples.find((example) => params.safeParse(example).success);
+    const result = await cluster.client.call(name as 'raft.status', given as never);
+    const { revision, term, leaderId } = result;
+    expect.soft(result, name).toEqual({ revision, term, leaderId, ...answer.parse(result) });
+  }
+});
+
+it.for(WITH_COMMANDS)('the commands of %s work, and print what it shows', async (page, context) => {
+  const blocks = blocksOf(cluster.localize(readPage(page)));
+  needs(context, 'bash', ...blocks.flatMap(runnable).flatMap(({ line }) => line.match(TOOLS) ?? []));
+  await cluster.reset();
+  const shell = new Shell(cluster.env);
+  context.onTestFinished(() => shell.close());
+  for (const { file, text } of blocks) if (file !== null) writeFileSync(join(shell.directory, file), text);
+  for (const command of blocks.flatMap(runnable)) {
+    const { output, exitCode } = await shell.run(command);
+    expect.soft(exitCode, `$ ${command.line}\n${output}`).toBe(command.exitCode);
+    if (command.output !== null && !isAsShown(output, command.output)) {
+      expect.soft(output, command.line).toBe(command.output);
+    }
+  }
+});
