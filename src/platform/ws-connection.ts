@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { WebSocket, type RawData } from 'ws';
+import type { RawData, WebSocket } from 'ws';
 import { handshakeOf } from './handshake.ts';
 import type { Connection, Handshake } from './net.ts';
 import { Liveness, PING_EVERY_MS } from './silence.ts';
@@ -55,7 +55,7 @@ export class WebSocketConnection implements Connection {
   }
 
   send(data: string | Uint8Array, more = false): void {
-    if (this.#socket.readyState !== WebSocket.OPEN) return;
+    if (this.#socket.readyState !== this.#socket.OPEN) return;
     // A `close` event follows a failed send.
     this.#socket.send(data, { binary: typeof data !== 'string', fin: !more }, () => {});
     this.#gather();
@@ -119,7 +119,7 @@ export class WebSocketConnection implements Connection {
         this.#socket.terminate();
         return;
       }
-      if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
+      if (this.#socket.readyState === this.#socket.OPEN) this.#socket.ping();
     });
   }
 }
