@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
 import { ACCESS_FLAGS, accessConfigOf, accessFlags, type AccessConfig } from './access/index.ts';
 import { parseAddress } from './platform/address.ts';
+import { exactDuration, parseDurationMs } from './platform/durations.ts';
 import { parseBytes } from './platform/byte-sizes.ts';
 import { idProblem, quote } from './command/index.ts';
 import { DEFAULT_BROKER_TIMINGS, checkTimings, type BrokerTimings } from './control/index.ts';
@@ -96,25 +97,40 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
   option('log-level', 'level', LOG_LEVELS.join(', '), 'info'),
   option(
     'election-timeout-ms',
-    'ms',
+    'duration',
     'silence after which a node campaigns for leadership',
     DEFAULT_LIMITS.electionTimeoutMs,
   ),
   option(
     'raft-heartbeat-ms',
-    'ms',
+    'duration',
     "time between the leader's heartbeats to other nodes",
     DEFAULT_LIMITS.heartbeatMs,
   ),
-  option('heartbeat-ms', 'ms', "time between a broker's heartbeats", DEFAULT_BROKER_TIMINGS.heartbeatMs),
+  option(
+    'heartbeat-ms',
+    'duration',
+    "time between a broker's heartbeats",
+    DEFAULT_BROKER_TIMINGS.heartbeatMs,
+  ),
   option(
     'lease-ms',
-    'ms',
+    'duration',
     'how long a broker may serve after a confirmed heartbeat',
     DEFAULT_BROKER_TIMINGS.leaseMs,
   ),
-  option('expiry-ms', 'ms', 'silence after which a broker counts as down', DEFAULT_BROKER_TIMINGS.expiryMs),
-  option('margin-ms', 'ms', 'extra wait before its shards get new leaders', DEFAULT_BROKER_TIMINGS.marginMs),
+  option(
+    'expiry-ms',
+    'duration',
+    'silence after which a broker counts as down',
+    DEFAULT_BROKER_TIMINGS.expiryMs,
+  ),
+  option(
+    'margin-ms',
+    'duration',
+    'extra wait before its shards get new leaders',
+    DEFAULT_BROKER_TIMINGS.marginMs,
+  ),
 ];
 
 function option(
@@ -149,9 +165,12 @@ const size = z.string().transform((text, context) => {
 });
 const milliseconds = z
   .string()
-  .regex(/^[1-9]\d{0,6}$/, 'it must be a whole number of milliseconds above 0')
-  .transform(Number)
-  .refine((value) => value <= MAX_MS, `it must be at most ${MAX_MS}`);
+  .transform((text) => (/^\d+$/.test(text) ? Number(text) : (parseDurationMs(text) ?? 0)))
+  .refine(
+    (value) => value > 0,
+    'it must be a duration like 500ms or 4s, or a whole number of milliseconds above 0',
+  )
+  .refine((value) => value <= MAX_MS, `it must be at most ${exactDuration(MAX_MS)}`);
 
 const tlsMode = z.enum(['', 'accept', 'require'], 'it must be accept or require');
 const list = z.string().transform((text) => (text === '' ? [] : text.split(',').map((part) => part.trim())));
@@ -268,11 +287,18 @@ function valueOf(
 
 /** Checks the relations between limits before anything starts. */
 function checkRelations(config: ServeConfig): void {
+  checkWithFlags(() => checkedLimits(config.raft), { heartbeatMs: 'raftHeartbeatMs' });
+  checkWithFlags(() => checkTimings(config.broker), {});
+}
+
+/** Runs a check whose errors name fields, and names their flags instead. `keys` has those that differ from the field. */
+function checkWithFlags(check: () => unknown, keys: Readonly<Record<string, string>>): void {
   try {
-    checkedLimits(config.raft);
-    checkTimings(config.broker);
+    check();
   } catch (error) {
-    throw invalid(error instanceof Error ? error.message : String(error));
+    const flagOf = (field: string): string =>
+      SERVE_OPTIONS.find(({ key }) => key === (keys[field] ?? field))?.flag ?? field;
+    throw invalid((error instanceof Error ? error.message : String(error)).replace(/\b\w+Ms\b/g, flagOf));
   }
 }
 

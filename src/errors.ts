@@ -70,7 +70,7 @@ export class EvenkeelError extends Error {
   }
 }
 
-const NAMED_THINGS = ['broker', 'member', 'stream', 'cache', 'resource', 'shard'] as const;
+const NAMED_THINGS = ['broker', 'member', 'stream', 'cache', 'shard', 'token'] as const;
 export type NamedThing = (typeof NAMED_THINGS)[number];
 
 /** The message of `not_found` for a name, the same on every path: `no broker named b22`. */
@@ -78,9 +78,9 @@ export function noneNamed(thing: NamedThing, name: string): string {
   return `no ${thing} named ${name}`;
 }
 
-/** The inverse of `noneNamed`. Returns null for any other message. */
+/** Reads a message that starts as `noneNamed` writes it. Returns null for any other. */
 export function parseNoneNamed(message: string): { thing: NamedThing; name: string } | null {
-  const [, word, name = ''] = /^no (\w+) named (\S+)$/.exec(message) ?? [];
+  const [, word, name = ''] = /^no (\w+) named ([^\s;]+)/.exec(message) ?? [];
   const thing = NAMED_THINGS.find((each) => each === word);
   return thing === undefined ? null : { thing, name };
 }

@@ -4,6 +4,7 @@ import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from './row.ts';
+import { noneNamed } from '../errors.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 
@@ -154,5 +155,5 @@ export function* removeBroker(state: ClusterState, command: Of<'removeBroker'>):
 }
 
 export function unknownBroker(broker: string): Outcome {
-  return refuse('not_found', `there is no broker ${broker}`);
+  return refuse('not_found', noneNamed('broker', broker));
 }

@@ -48,7 +48,7 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
   const used = state.brokers.size + state.resources.size;
   if (used > 0 && !overwrite) {
     const what = `${state.brokers.size} brokers and ${state.resources.size} resources`;
-    return refuse('refused', `the cluster is in use (${what}): use overwrite to replace them`);
+    return refuse('refused', `the cluster is in use (${what}): give "overwrite" to replace them`);
   }
   const rows: ClusterRows = {
     brokers: parts.flatMap((part) => part.brokers),

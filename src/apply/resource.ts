@@ -12,6 +12,7 @@ import type { ClusterState, ResourceRow } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
+import { noneNamed } from '../errors.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 
@@ -32,7 +33,7 @@ export function createResource(state: ClusterState, { resource }: Of<'createReso
 export function alterResource(state: ClusterState, command: Of<'alterResource'>): Outcome {
   const key = resourceKey(command);
   const row = state.resources.get(key);
-  if (row === undefined) return unknownResource(key);
+  if (row === undefined) return refuse('not_found', noneNamed(command.kind, command.name));
   const conflict = revisionConflict(row, command.expectedRevision);
   if (conflict !== null) return conflict;
   const shards = command.shards ?? row.shards;
@@ -61,7 +62,7 @@ export function alterResource(state: ClusterState, command: Of<'alterResource'>)
 export function* deleteResource(state: ClusterState, command: Of<'deleteResource'>): Sliced<Outcome> {
   const key = resourceKey(command);
   const row = state.resources.get(key);
-  if (row === undefined) return unknownResource(key);
+  if (row === undefined) return refuse('not_found', noneNamed(command.kind, command.name));
   const conflict = revisionConflict(row, command.expectedRevision);
   if (conflict !== null) return conflict;
   for (let number = 0; number < row.shards; number++) {
@@ -120,10 +121,6 @@ function patchLabels(
     else merged.set(key, value);
   }
   return Object.fromEntries(merged);
-}
-
-function unknownResource(key: string): Outcome {
-  return refuse('not_found', `there is no resource ${key}`);
 }
 
 function tooManyShards(total: number): Outcome {

@@ -1,6 +1,7 @@
 import { EXPIRED_TOKEN_KEPT_MS, MAX_TOKENS, type Command } from '../command/index.ts';
 import type { ClusterState, TokenRow } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
+import { noneNamed } from '../errors.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 
@@ -26,7 +27,7 @@ export function createToken(state: ClusterState, { token }: Of<'createToken'>): 
 
 export function revokeToken(state: ClusterState, { name }: Of<'revokeToken'>): Outcome {
   const row = named(state, name);
-  if (row === undefined) return refuse('not_found', `there is no token ${name}`);
+  if (row === undefined) return refuse('not_found', noneNamed('token', name));
   if (row.bootstrap) state.tokenTable.put(row.id, { ...row, revoked: true });
   else state.tokenTable.delete(row.id);
   return done({ id: row.id });

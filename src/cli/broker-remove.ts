@@ -12,6 +12,7 @@ const KEPT: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['stale_incarnation', 'r
 
 interface RemoveOptions extends WaitOptions {
   readonly down?: boolean;
+  readonly force?: boolean;
 }
 
 /** Adds `broker remove`. */
@@ -19,7 +20,8 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
   const down = new Option('--down', 'remove all brokers that are down or have left, if they have no copies');
   const command = withWait(noun.command('remove [broker]'), 'it has no copies, and remove it then')
     .description('remove a broker that has stopped and has no copies')
-    .addOption(down.conflicts(['wait', 'waitTimeout']))
+    .option('--force', 'remove it even if it is connected; it then registers as a new broker')
+    .addOption(down.conflicts(['wait', 'waitTimeout', 'force']))
     .destructive()
     .printsNames()
     .example('broker remove b2', 'broker remove --down --yes');
@@ -33,7 +35,7 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
     await client.call('broker.show', { id });
     await confirm(`remove broker ${id}`);
     if (options.wait === true) await waitUntilEmpty(session, id, 'the broker was not removed');
-    const answer = await client.call('broker.remove', { id });
+    const answer = await client.call('broker.remove', { id, force: options.force });
     done(`removed ${id}`, { ...answer, removed: [id] }, [id]);
   });
 }

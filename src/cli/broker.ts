@@ -1,30 +1,14 @@
-import type { BrokerItem } from '../wire/index.ts';
 import { addBrokerData } from './broker-data.ts';
 import { addRemove } from './broker-remove.ts';
 import { addBrokerRun } from './broker-run.ts';
+import { brokerTable } from './broker-table.ts';
 import { clusterCommand, viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import { addDrain } from './drain.ts';
 import type { CliEnvironment } from './environment.ts';
-import { counted, pairsText, table, type Column } from './output.ts';
+import { counted } from './output.ts';
 import { waitUntil, withWait, type WaitOptions } from './wait.ts';
 import { waitingReasons } from './waiting-reasons.ts';
-
-const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
-
-const COLUMNS: readonly Column<BrokerItem>[] = [
-  { name: 'ID', cell: ({ id }) => id },
-  { name: 'ZONE', cell: ({ zone }) => zone },
-  { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
-  { name: 'DRAIN', cell: ({ drain }) => drain },
-  { name: 'LEADERS', cell: ({ leaders }) => leaders },
-  { name: 'COPIES', cell: ({ copies }) => copies },
-  { name: 'MAX', cell: ({ maxShards }) => maxShards },
-  { name: 'WEIGHT', cell: ({ weight }) => weight },
-  { name: 'INCARNATION', wide: true, cell: ({ incarnation }) => incarnation },
-  { name: 'ADDRESSES', wide: true, cell: ({ addresses }) => pairsText(addresses) },
-  { name: 'LABELS', wide: true, cell: ({ labels }) => pairsText(labels) },
-];
 
 export function defineBroker(noun: CliCommand, environment: CliEnvironment): void {
   viewCommand(
@@ -39,7 +23,7 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
       return {
         data,
         names: data.items.map(({ id }) => id),
-        text: (wide) => table(COLUMNS, data.items, wide),
+        text: (wide) => brokerTable(data.items, data.nowMs, wide),
       };
     },
   );
@@ -48,7 +32,7 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     environment,
     async ({ client }, _options, [id = '']) => {
       const data = await client.call('broker.show', { id });
-      return { data, names: [id], text: () => table(COLUMNS, [data.broker], true) };
+      return { data, names: [id], text: () => brokerTable([data.broker], data.nowMs, true) };
     },
   );
   addDrain(noun, environment);

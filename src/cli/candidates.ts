@@ -18,7 +18,15 @@ const LEFT_TO_SHELL: Readonly<Record<string, string>> = {
   file: ':files',
   dir: ':directories',
 };
-const IN_CLUSTER: ReadonlySet<string> = new Set(['broker', 'member', 'resource', 'stream', 'cache', 'shard']);
+const IN_CLUSTER: ReadonlySet<string> = new Set([
+  'broker',
+  'member',
+  'token',
+  'resource',
+  'stream',
+  'cache',
+  'shard',
+]);
 
 type Candidate = readonly [word: string, description?: string];
 
@@ -101,7 +109,8 @@ async function valuesOf(
 }
 
 async function namesOf(client: AdminClient, placeholder: string, typed: string): Promise<string[]> {
-  if (placeholder === 'broker' || placeholder === 'member') return knownIds(client, placeholder);
+  if (placeholder === 'broker' || placeholder === 'member' || placeholder === 'token')
+    return knownIds(client, placeholder);
   return (await knownResources(client)).flatMap((resource) => {
     const name = typed.includes(':') ? resourceKey(resource) : resourceText(resourceKey(resource));
     if (placeholder === 'resource') return [name];

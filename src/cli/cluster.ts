@@ -1,4 +1,5 @@
 import type { PlacementStatus, WaitingMember } from '../node/index.ts';
+import { VERSION } from '../version.ts';
 import type { MemberRow } from '../wire/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { applicantText } from './member.ts';
@@ -25,6 +26,7 @@ const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
   { name: 'TERM', cell: ({ term }) => term },
   { name: 'COMMIT', cell: ({ commitIndex }) => commitIndex },
   { name: 'APPLIED', cell: ({ appliedIndex }) => appliedIndex },
+  { name: 'VERSION', cell: ({ version }) => version },
   { name: 'HASH', wide: true, cell: ({ stateHash }) => stateHash },
   { name: 'HASH AT', wide: true, cell: ({ hashAt }) => hashAt && `${hashAt.index}:${hashAt.hash}` },
 ];
@@ -51,7 +53,7 @@ function statusText(
 ): string {
   const { clusterId, revision, term, leaderId, members, applicants, placement, state } = status;
   return [
-    `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}`,
+    `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
     placementText(placement),
     `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
     '',

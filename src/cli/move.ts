@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import type { MoveRole } from '../../placement/index.ts';
 import type { AdminResult } from '../client/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import { durationText } from '../views/duration.ts';
 import type { MoveItem } from '../wire/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -9,8 +10,9 @@ import { table, type Column } from './output.ts';
 import { clusterCommand, viewCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import { waitUntil, withWait, type Progress, type WaitOptions } from './wait.ts';
+import { withPause } from './paused.ts';
 
-const COLUMNS: readonly Column<MoveItem>[] = [
+const columnsAt = (nowMs: number | null): Column<MoveItem>[] => [
   { name: 'SHARD', cell: ({ shard }) => shard },
   { name: 'ROLE', cell: ({ role }) => role },
   { name: 'FROM', cell: ({ from }) => from },
@@ -18,9 +20,15 @@ const COLUMNS: readonly Column<MoveItem>[] = [
   { name: 'STEP', cell: ({ step }) => step },
   { name: 'REASON', cell: ({ reason }) => reason },
   { name: 'COPIES', cell: ({ copied }) => copied },
+  { name: 'STARTED', cell: ({ startedAtMs }) => agoText(startedAtMs, nowMs) },
+  { name: 'ADVANCED', wide: true, cell: ({ progressAtMs }) => agoText(progressAtMs, nowMs) },
   { name: 'DROPS', wide: true, cell: ({ drops }) => drops },
   { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
 ];
+
+function agoText(atMs: number, nowMs: number | null): string | null {
+  return nowMs === null ? null : `${durationText(Math.max(0, nowMs - atMs))} ago`;
+}
 
 interface StartOptions extends WaitOptions {
   readonly role?: MoveRole;
@@ -36,11 +44,11 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
     environment,
     async ({ client }) => {
       const data = await client.call('move.list');
-      return {
+      return withPause(client, {
         data,
         names: data.items.map(({ shard }) => shard),
-        text: (wide) => table(COLUMNS, data.items, wide),
-      };
+        text: (wide) => table(columnsAt(data.nowMs), data.items, wide),
+      });
     },
   );
   clusterCommand(
@@ -79,7 +87,7 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
     environment,
     async ({ client, done }, { expectedGeneration }: { expectedGeneration?: number }, [shard = '']) => {
       const answer = await client.call('move.cancel', { shard, expectedGeneration });
-      done(`cancelled the move of ${shard}: ${answer.detail}`, answer);
+      done(`${answer.shard}: ${answer.detail}`, answer);
     },
   );
 }

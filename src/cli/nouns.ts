@@ -108,6 +108,11 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./dev/command.ts')).defineDev,
   },
   {
+    name: 'version',
+    summary: 'print the version of this program and of every node',
+    load: async () => (await import('./version.ts')).defineVersion,
+  },
+  {
     name: 'completion',
     summary: 'print a script that completes commands, options and names',
     load: async () => (await import('./completion.ts')).defineCompletion,

@@ -6,6 +6,7 @@ import { pairsText, resourceText, table, type Column } from './output.ts';
 import { clusterCommand, viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import { addPolicy } from './policy.ts';
+import { withPause } from './paused.ts';
 
 export function definePlacement(noun: CliCommand, environment: CliEnvironment): void {
   viewCommand(
@@ -16,7 +17,7 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
     environment,
     async ({ client }) => {
       const levels = await client.call('placement.levels');
-      return { data: levels, text: () => levelsText(levels) };
+      return withPause(client, { data: levels, text: () => levelsText(levels) });
     },
   );
   addReplication(noun, environment);

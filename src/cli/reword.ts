@@ -2,6 +2,7 @@ import { resourceKey } from '../../placement/model/names.ts';
 import type { AdminClient } from '../client/index.ts';
 import { parseShard } from '../command/names.ts';
 import { EvenkeelError, parseNoneNamed, type NamedThing } from '../errors.ts';
+import { exactDuration } from '../platform/durations.ts';
 import type { CliCommand } from './command.ts';
 import { knownIds, knownResources } from './known-names.ts';
 import { resourceText } from './output.ts';
@@ -14,11 +15,17 @@ export async function reworded(
   client: AdminClient,
 ): Promise<EvenkeelError> {
   const { code, message, data } = error;
+  if (code === 'unreachable' && message.includes('ECONNREFUSED')) {
+    return new EvenkeelError(code, `${message}; check that the cluster runs, and check --endpoints`, data);
+  }
   const missing = parseNoneNamed(message);
   if (missing === null) return new EvenkeelError(code, withFlags(message, command), data);
+  // The message lists the few members itself.
+  if (missing.thing === 'member') return error;
   // The first error counts, even if the list of names cannot be read.
   const hint = await hintFor(client, missing).catch(() => null);
-  const list = `\`evenkeel ${missing.thing} list\` shows them`;
+  const noun = missing.thing === 'token' ? 'security token' : missing.thing;
+  const list = `\`evenkeel ${noun} list\` shows them`;
   return new EvenkeelError(code, `${message}; ${hint ?? list}`, data);
 }
 
@@ -35,7 +42,10 @@ function withFlags(message: string, command: CliCommand): string {
   if (problems === undefined) {
     return message.replace(/(?<=\bgive |, | or )"(\w+)"/g, (all, param: string) => flagOf(param) ?? all);
   }
-  return problems.replace(
+  const withUnits = problems.replace(/(?<=Ms": must be at \w+ )\d+, not \d+/g, (bounds) =>
+    bounds.replace(/\d+/g, (ms) => exactDuration(Number(ms))),
+  );
+  return withUnits.replace(
     /(?<=^|; )"(\w+)[^"]*"(:? )(must )?/g,
     (_all, param: string, gap: string, must?: string) => {
       const flag = flagOf(param);
@@ -49,7 +59,7 @@ async function hintFor(
   client: AdminClient,
   { thing, name }: { thing: NamedThing; name: string },
 ): Promise<string | null> {
-  if (thing === 'broker' || thing === 'member')
+  if (thing === 'broker' || thing === 'token')
     return didYouMean(similar(name, await knownIds(client, thing)));
   const resources = await knownResources(client);
   const shard = thing === 'shard' ? parseShard(name) : null;

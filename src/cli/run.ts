@@ -49,7 +49,13 @@ export async function runProgram(
 function errorOf(thrown: unknown): EvenkeelError {
   if (thrown instanceof EvenkeelError) return thrown;
   if (thrown instanceof CommanderError)
-    return new EvenkeelError('usage', thrown.message.replace(/^error: /, ''));
+    return new EvenkeelError(
+      'usage',
+      thrown.message
+        .replace(/^error: /, '')
+        .replace('(outputHelp)', 'a command is missing')
+        .replace('\n', ' '),
+    );
   return new EvenkeelError(
     'internal',
     (thrown instanceof Error ? thrown.stack : undefined) ?? String(thrown),

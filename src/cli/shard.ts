@@ -1,11 +1,13 @@
 import { Option } from 'commander';
 import type { Assignment, ResourceKind } from '../../placement/index.ts';
-import type { AdminAnswer, AdminClient, AdminParams, AdminResult } from '../client/index.ts';
+import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
+import { EvenkeelError, noneNamed } from '../errors.ts';
 import { parseCount, resourceArgument } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
-import { table, type Column } from './output.ts';
+import { counted, table, type Column } from './output.ts';
 import { clusterCommand, viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
+import { knownResources } from './known-names.ts';
 
 const COLUMNS: readonly Column<Assignment>[] = [
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -28,6 +30,7 @@ interface ListOptions {
   readonly resource?: string;
   readonly leader?: string;
   readonly broker?: string;
+  readonly unhealthy?: boolean;
 }
 
 export function defineShard(noun: CliCommand, environment: CliEnvironment): void {
@@ -36,18 +39,21 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       .command('list')
       .description('list assignments by resource and number')
       .printsNames()
-      .example('shard list --resource orders', 'shard list --leader b2 -o name')
+      .example('shard list --resource orders', 'shard list --unhealthy', 'shard list --leader b2 -o name')
       .addOption(new Option('--kind <kind>', 'only of this kind').choices(['stream', 'cache']))
       .option('--resource <resource>', 'only of this resource, such as orders or cache:kv')
       .option('--leader <broker>', 'only if this broker leads')
-      .option('--broker <broker>', 'only if this broker has a copy'),
+      .option('--broker <broker>', 'only if this broker has a copy')
+      .option('--unhealthy', 'only if it is not served or has too few copies in sync'),
     environment,
     async ({ client }, options: ListOptions) => {
-      const list = await listShards(client, filterOf(options));
+      const filter = { ...filterOf(options), unhealthy: options.unhealthy };
+      const list = await listShards(client, filter);
+      if (list.items.length === 0) await checkNames(client, filter);
       return {
         data: list,
         names: list.items.map(({ shard }) => shard),
-        text: (wide) => table(COLUMNS, list.items, wide),
+        text: (wide) => listText(list, wide),
       };
     },
   );
@@ -102,20 +108,39 @@ function filterOf({ kind, resource, leader, broker }: ListOptions): AdminParams<
   return { kind: resource.includes(':') ? named.kind : kind, resource: named.name, leader, broker };
 }
 
-interface ShardList extends AdminAnswer {
-  readonly items: Assignment[];
+/** Rejects with `not_found` if a filter has a wrong name: an empty list would look like an answer. */
+async function checkNames(client: AdminClient, filter: AdminParams<'shard.list'>): Promise<void> {
+  const { kind, resource, leader, broker } = filter;
+  for (const id of [leader, broker]) if (id !== undefined) await client.call('broker.show', { id });
+  if (resource === undefined) return;
+  const known = await knownResources(client);
+  if (known.some((each) => each.name === resource && each.kind === (kind ?? each.kind))) return;
+  throw new EvenkeelError('not_found', noneNamed(kind ?? 'stream', resource));
+}
+
+type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
+
+function listText({ items, problems, unplaced = 0 }: ShardList, wide: boolean): string {
+  if (problems === undefined) return table(COLUMNS, items, wide);
+  const problem: Column<Assignment> = {
+    name: 'PROBLEM',
+    cell: ({ shard }) => problems[shard]?.replaceAll('_', ' ') ?? null,
+    tone: () => 'bad',
+  };
+  const rest = `\n\nnot placed yet: ${counted(unplaced, 'shard')} of the cluster; \`evenkeel placement plan\` says why`;
+  return table([...COLUMNS, problem], items, wide) + (unplaced === 0 ? '' : rest);
 }
 
 /** Reads all pages. The revision is that of the first page; later pages may be newer. */
 export async function listShards(client: AdminClient, filter: AdminParams<'shard.list'>): Promise<ShardList> {
-  const first = await client.call('shard.list', filter);
-  const items = [...first.items];
-  for (let { next } = first; next !== null;) {
+  const { next: second, ...list } = await client.call('shard.list', filter);
+  for (let next = second; next !== null;) {
     const page: AdminResult<'shard.list'> = await client.call('shard.list', { ...filter, after: next });
-    items.push(...page.items);
+    list.items.push(...page.items);
+    if (list.problems !== undefined) Object.assign(list.problems, page.problems);
     next = page.next;
   }
-  return { revision: first.revision, term: first.term, leaderId: first.leaderId, items };
+  return list;
 }
 
 type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision'>;

@@ -37,7 +37,7 @@ export function defineToken(token: CliCommand, environment: CliEnvironment): voi
   );
   clusterCommand(
     token
-      .command('revoke <name>')
+      .command('revoke <token>')
       .description('revoke a token and close its connections')
       .example('security token revoke ci')
       .destructive(),

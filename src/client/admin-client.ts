@@ -1,7 +1,7 @@
 import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
-import { RpcLink, type AdminAnswer } from './admin-link.ts';
+import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
 import type { TokenSource } from './token-source.ts';
 
@@ -166,10 +166,10 @@ export class AdminClient {
     return link.request(method, { deadlineMs, ...params }, deadlineMs + ANSWER_GRACE_MS);
   }
 
-  /** Returns the open link, or connects to the first endpoint that accepts. Rejects with the last `unreachable`. */
+  /** Returns the open link, or connects to the first endpoint that accepts. Rejects with `unreachable`. */
   async #connect(expiresAt: number): Promise<RpcLink> {
     if (this.#link !== null && !this.#link.lost) return this.#link;
-    let failure = new EvenkeelError('unreachable', 'the time limit passed before a node could be reached');
+    const failures: EvenkeelError[] = [];
     for (let i = 0; i < this.#endpoints.length; i += 1) {
       const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
       const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
@@ -179,11 +179,11 @@ export class AdminClient {
         return this.#link;
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
-        failure = error;
+        failures.push(error);
         this.#next += 1;
       }
     }
-    throw failure;
+    throw joinFailures(failures);
   }
 
   #moveOn(): void {

@@ -120,6 +120,14 @@ export class RpcLink {
   }
 }
 
+/** Joins the errors of all endpoints that were tried, so that the message names each of them. */
+export function joinFailures(failures: readonly EvenkeelError[]): EvenkeelError {
+  const last = failures.at(-1);
+  if (last === undefined)
+    return new EvenkeelError('unreachable', 'the time limit passed before a node could be reached');
+  return new EvenkeelError(last.code, failures.map(({ message }) => message).join('; '), last.data);
+}
+
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
 }

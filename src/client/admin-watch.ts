@@ -1,7 +1,7 @@
 import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
-import { RpcLink, type Notification } from './admin-link.ts';
+import { joinFailures, RpcLink, type Notification } from './admin-link.ts';
 import type { TokenSource } from './token-source.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -45,12 +45,14 @@ export class AdminWatch {
    */
   async run(): Promise<void> {
     const { endpoints, clock } = this.#options;
+    const failures: EvenkeelError[] = [];
     for (let i = 0; !this.#stopped; i += 1) {
       try {
         await this.#follow(endpoints[i % endpoints.length] ?? '');
       } catch (error) {
         if (!(error instanceof EvenkeelError) || !error.retriable) throw error;
-        if (!this.#begun && i + 1 >= endpoints.length) throw error;
+        if (!this.#begun) failures.push(error);
+        if (failures.length >= endpoints.length) throw joinFailures(failures);
       }
       if (this.#stopped) return;
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, RETRY_MS));
@@ -67,6 +69,7 @@ export class AdminWatch {
   async #follow(endpoint: string): Promise<void> {
     const { net, clock, token } = this.#options;
     const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, token);
+    if (this.#stopped) return link.close();
     this.#link = link;
     const gone = new Promise<void>((resolve) => {
       link.onLost = resolve;

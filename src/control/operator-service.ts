@@ -10,11 +10,12 @@ import type {
   PlacementStatus,
   ShardParams,
 } from '../node/index.ts';
-import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
+import { ERRORS, EvenkeelError, noneNamed, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
 import { rowOf } from './placement-rows.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
+import { brokerContacts } from './brokers/contacts.ts';
 
 /** Reasons to wait that do not pass without an operator. */
 const BLOCKING: ReadonlySet<string> = new Set([
@@ -38,6 +39,7 @@ export function serveOperators(
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
+  node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
   node.serve('shard.abandon', async (params) => abandon(leaderTerm(), state, params));
 }
 
@@ -91,12 +93,12 @@ function findShard(state: StateView, shard: string): void {
   const { resource, number } = splitShard(shard);
   const row = state.resources.get(resource);
   if (row === undefined || number >= row.shards) {
-    throw new EvenkeelError('not_found', `the cluster has no shard ${shard}`);
+    throw new EvenkeelError('not_found', noneNamed('shard', shard));
   }
 }
 
 function findBroker(state: StateView, id: string): void {
-  if (!state.brokers.has(id)) throw new EvenkeelError('not_found', `broker ${id} is not registered`);
+  if (!state.brokers.has(id)) throw new EvenkeelError('not_found', noneNamed('broker', id));
 }
 
 async function startMove(leaderTerm: LeaderTerm, state: StateView, params: MoveParams): Promise<MoveAnswer> {
@@ -164,7 +166,7 @@ function refusal(result: RowResult | undefined): EvenkeelError {
 async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string): Promise<ExplainAnswer> {
   findShard(state, shard);
   const answer = await leaderTerm.passes.ask('explain', shard);
-  if (answer === null) throw new EvenkeelError('not_found', `the cluster has no shard ${shard}`);
+  if (answer === null) throw new EvenkeelError('not_found', noneNamed('shard', shard));
   const row = state.assignments.get(shard);
   return {
     revision: state.revision,

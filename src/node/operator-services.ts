@@ -88,6 +88,17 @@ export interface StuckShards {
   readonly longest: { readonly shard: string; readonly forMs: number } | null;
 }
 
+/** What the Raft leader has heard of the registered brokers that are live or draining. */
+export interface BrokerContacts {
+  /** Cluster time, whole ms. */
+  readonly nowMs: number;
+  readonly brokers: readonly {
+    readonly id: string;
+    readonly connected: boolean;
+    readonly heardAgoMs: number;
+  }[];
+}
+
 /** The services that admin methods call on the Raft leader. */
 export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
@@ -98,5 +109,6 @@ export interface OperatorServices {
   'move.start': (params: MoveParams) => Promise<MoveAnswer>;
   'move.cancel': (params: ShardParams) => Promise<MoveAnswer & { readonly detail: string }>;
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
+  'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
   'shard.abandon': (params: ShardParams) => Promise<{ readonly revision: number; readonly shard: string }>;
 }

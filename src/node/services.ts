@@ -37,6 +37,8 @@ export interface NodeStatus {
   /** The state hash at the last round index: it compares members under load. */
   readonly hashAt: { readonly index: number; readonly hash: string };
   readonly ready: boolean;
+  /** The release that the member runs. */
+  readonly version: string | null;
 }
 
 /**

@@ -4,3 +4,4 @@ export { countLoads, type Load } from './loads.ts';
 export { MOVE_RESULTS, moveResult, type MoveResult } from './move-result.ts';
 export { inSlices, inTurns, perRevisionInSlices } from './per-revision.ts';
 export { countReplication, sumReplication, type ReplicationRow } from './replication.ts';
+export { SHARD_PROBLEMS, shardProblem, type ShardProblem } from './unserved.ts';

@@ -1,4 +1,5 @@
-import type { AssignmentRow, BrokerRow } from '../state/index.ts';
+import { splitShard } from '../../placement/index.ts';
+import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
 
 /** Why a placed shard has no serving leader now. */
 export type UnservedReason = 'leader_gone' | 'leader_out_of_sync' | 'opening' | 'fenced';
@@ -19,4 +20,20 @@ export function unservedReason(
   if (!inSync.includes(leader)) return 'leader_out_of_sync';
   if (state === 'active') return null;
   return state === 'assigning' ? 'opening' : 'fenced';
+}
+
+export const SHARD_PROBLEMS = [
+  'leader_gone',
+  'leader_out_of_sync',
+  'opening',
+  'fenced',
+  'too_few_in_sync',
+] as const;
+export type ShardProblem = (typeof SHARD_PROBLEMS)[number];
+
+/** Returns the worst thing about a placed shard, or null if it is served and has all its copies in sync. */
+export function shardProblem(state: StateView, row: AssignmentRow): ShardProblem | null {
+  const unserved = unservedReason(row, (broker) => state.brokers.get(broker)?.lifecycle);
+  const wanted = state.resources.get(splitShard(row.shard).resource)?.replicationFactor ?? 0;
+  return unserved ?? (row.inSync.length < wanted ? 'too_few_in_sync' : null);
 }

@@ -10,7 +10,7 @@ const LONG = 'x'.repeat(5_000);
 /** Command lines with their exit code and the text that the message must contain. */
 const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = [
   // Wrong.
-  ['broker show nobody', 3, /the broker "nobody" does not exist \(not_found\)/],
+  ['broker show nobody', 3, /no broker named nobody; .* \(not_found\)/],
   ['broker drain nobody', 3, /nobody.*\(not_found\)/],
   ['broker undrain nobody', 3, /nobody.*\(not_found\)/],
   ['broker remove nobody', 3, /nobody.*\(not_found\)/],
@@ -59,13 +59,13 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ],
   ['shard show s', 3, /\(invalid_argument\)/],
   ['shard show s/99', 3, /s\/99.*\(not_found\)/],
-  ['shard explain s/99', 3, /stream:s\/99 .*\(not_found\)/],
-  ['shard explain none/0', 3, /stream:none\/0 .*\(not_found\)/],
+  ['shard explain s/99', 3, /stream:s\/99; .*\(not_found\)/],
+  ['shard explain none/0', 3, /stream:none\/0; .*\(not_found\)/],
   ['shard abandon s/99', 3, /s\/99.*\(not_found\)/],
   ['shard abandon s/0 --yes', 4, /stream:s\/0: b1.* \(refused\)/],
   [`shard show s/${HUGE}`, 3, /\(invalid_argument\)/],
   ['move start s/0 --to nobody', 3, /nobody.*\(not_found\)/],
-  ['move start s/99 --to b2', 3, /stream:s\/99 .*\(not_found\)/],
+  ['move start s/99 --to b2', 3, /stream:s\/99; .*\(not_found\)/],
   ['move start s/0 --to b1', 4, /b1 already leads it \(refused\)/],
   ['move start s/0 --to b2 --expected-generation 7', 4, /stream:s\/0 is at generation 1, not 7 \(stale\)/],
   [`move start s/0 --to b2 --expected-generation ${HUGE}`, 2, /whole number/],
@@ -73,7 +73,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['move start s/0 --to b2 --role boss', 2, /Allowed choices are leader, follower/],
   ['move start s/0 --to b2 --role follower', 3, /--from is required for a follower.*\(invalid_argument\)/],
   ['move cancel s/0', 4, /no move in flight, so there is nothing to cancel \(refused\)/],
-  ['move cancel s/99', 3, /stream:s\/99 .*\(not_found\)/],
+  ['move cancel s/99', 3, /stream:s\/99; .*\(not_found\)/],
   ['placement policy nonsense=1', 3, /nonsense.*\(invalid_argument\)/],
   ['placement policy maxConcurrentMoves', 3, /maxConcurrentMoves.*key=value.*\(invalid_argument\)/],
   ['placement policy maxConcurrentMoves=0', 3, /maxConcurrentMoves.*\(invalid_argument\)/],
@@ -96,20 +96,21 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['cluster status --endpoints ftp://127.0.0.1:7401', 3, /endpoint "ftp:.*" is not host:port/],
   ['cluster status --endpoints ,', 3, /no endpoints given.*\(invalid_argument\)/],
   ['cluster health --output text', 2, /Allowed choices are table, wide, json, yaml/],
+  ['version now', 2, /too many arguments/],
   ['raft status n1', 2, /too many arguments/],
-  ['raft transfer n9', 3, /"n9".*the members are n1, n2, n3 \(not_found\)/],
+  ['raft transfer n9', 3, /no member named n9.*the members are n1, n2, n3 \(not_found\)/],
   [`raft transfer ${LONG}`, 3, /\(invalid_argument\)/],
-  ['raft snapshot n9', 3, /"n9".*the members are n1, n2, n3 \(not_found\)/],
+  ['raft snapshot n9', 3, /no member named n9.*the members are n1, n2, n3 \(not_found\)/],
   [`raft snapshot ${LONG}`, 3, /\(invalid_argument\)/],
   ['raft snapshot n1 n2', 2, /too many arguments/],
   ['raft transfer n1 n2', 2, /too many arguments/],
   ['member list --all', 2, /unknown option '--all'/],
   ['member add n9', 3, /n9 does not run yet: start it with .*\(not_found\)/],
   ['member add n9 --address nowhere', 3, /address.*\(invalid_argument\)/],
-  ['member promote n9', 3, /no member "n9"; the members are n1, n2, n3 \(not_found\)/],
-  ['member remove n9 --yes', 3, /no member "n9".*\(not_found\)/],
-  ['member replace n9', 3, /no member "n9".*\(not_found\)/],
-  ['member update n9 --address 127.0.0.1:1', 3, /no member "n9".*\(not_found\)/],
+  ['member promote n9', 3, /no member named n9; the members are n1, n2, n3 \(not_found\)/],
+  ['member remove n9 --yes', 3, /no member named n9.*\(not_found\)/],
+  ['member replace n9', 3, /no member named n9.*\(not_found\)/],
+  ['member update n9 --address 127.0.0.1:1', 3, /no member named n9.*\(not_found\)/],
   ['member update n1', 2, /required option '--address <host:port>' not specified/],
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
   ['broker list b1', 2, /too many arguments/],
@@ -187,7 +188,8 @@ function spoiled(path: string, command: Command): string[][] {
   return [...lines, ...values.map((value) => [...words, ...given.map(() => value), ...complete])];
 }
 
-const COMMANDS = await allCommands();
+/** bad-input.test.ts has the options of `serve`. */
+const COMMANDS = (await allCommands()).filter(([path]) => path !== 'serve');
 
 const FILES = {
   'broken.json': '{',

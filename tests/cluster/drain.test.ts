@@ -43,7 +43,7 @@ describe('a drain on a real quorum', () => {
     expect(shardsOf(stage.watcher.copyStarts)).toEqual(shardsOf(before));
     for (const row of stage.watcher.rows.values()) expect(row.inSync).toHaveLength(3);
     expect(stage.watcher.faults).toEqual([]);
-    const { code: removed } = await stage.cluster.cli('broker', 'remove', 'b2', '--yes');
+    const { code: removed } = await stage.cluster.cli('broker', 'remove', 'b2', '--yes', '--force');
     expect(removed).toBe(0);
     // Its process still runs, registers as a new broker, and gets its share again.
     await until('b2 to register again', async () => (await show('b2')).lifecycle === 'live');

@@ -51,7 +51,7 @@ describe('a transfer of the Raft leadership', () => {
     const stranger = await transfer('n9');
     expect([stranger.code, stranger.stderr]).toEqual([
       3,
-      'error: no member "n9"; the members are n1, n2, n3 (not_found)\n',
+      'error: no member named n9; the members are n1, n2, n3 (not_found)\n',
     ]);
     const itself = await transfer(leader);
     expect([itself.code, itself.stderr]).toEqual([4, `error: ${leader} is already the leader (refused)\n`]);

@@ -58,9 +58,9 @@ test.each([
   [{ leaseMs: '1.5' }, /--lease-ms .*whole number/],
   [{ leaseMs: '-1' }, /--lease-ms .*whole number/],
   [{ leaseMs: '9999999' }, /--lease-ms .*at most/],
-  [{ leaseMs: '6500' }, /leaseMs 6500 .*expiryMs 6000/],
-  [{ heartbeatMs: '3000' }, /heartbeatMs 3000/],
-  [{ raftHeartbeatMs: '500' }, /electionTimeoutMs >= 3 \* heartbeatMs/],
+  [{ leaseMs: '6.5s' }, /--lease-ms 6500 .*--expiry-ms 6000/],
+  [{ heartbeatMs: '3000' }, /--heartbeat-ms 3000/],
+  [{ raftHeartbeatMs: '500' }, /--election-timeout-ms >= 3 \* --raft-heartbeat-ms/],
 ])('readServeConfig refuses %j', (change, message) => {
   const read = () => readServeConfig({ ...FLAGS, ...change }, {});
   expect(read).toThrow(message);

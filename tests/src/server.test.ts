@@ -196,7 +196,7 @@ describe('raft.transfer', () => {
     const { w, leader, a, b, ask } = await three();
     await expect(w.outcome(ask(a, 'n9'))).rejects.toMatchObject({
       code: 'not_found',
-      message: 'no member "n9"; the members are n1, n2, n3',
+      message: 'no member named n9; the members are n1, n2, n3',
     });
     await expect(w.outcome(ask(a, host(leader)))).rejects.toMatchObject({
       code: 'refused',

@@ -3,6 +3,12 @@ import { buildProgram, runProgram, type CliCommand, type CliEnvironment } from '
 import { EvenkeelError } from '../../src/errors.ts';
 import { createWebSocketNet } from '../../src/platform/net-ws.ts';
 
+const SERVE = {
+  name: 'serve',
+  summary: 'run one control-plane node',
+  load: async () => (await import('../../src/serve.ts')).defineServe,
+};
+
 export interface CliRun {
   readonly code: number;
   readonly out: string;
@@ -49,13 +55,19 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
     for (const callback of interrupts) callback('SIGINT');
   };
   options.onStart?.(interrupt, () => ({ code: -1, out, note }));
-  const code = await runProgram(buildProgram(environment), ['node', 'evenkeel', ...args], environment);
+  const code = await runProgram(
+    buildProgram(environment, [SERVE]),
+    ['node', 'evenkeel', ...args],
+    environment,
+  );
   return { code, out, note };
 }
 
-/** Every command but `serve` that does something, with its words: `broker drain`, `plan`. They cannot be run. */
+/** Every command that does something, with its words: `broker drain`, `plan`. They cannot be run. */
 export async function allCommands(): Promise<[string, CliCommand][]> {
-  const nouns = buildProgram({} as CliEnvironment).commands.filter((noun) => noun.description() !== '');
+  const nouns = buildProgram({} as CliEnvironment, [SERVE]).commands.filter(
+    (noun) => noun.description() !== '',
+  );
   await Promise.all(nouns.map((noun) => noun.load()));
   const leaves = (command: CliCommand): CliCommand[] =>
     command.commands.length === 0 ? [command] : command.commands.flatMap(leaves);

@@ -2,7 +2,7 @@ import type { Clock } from '../../../raft/index.ts';
 import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
 import type { ControlNode } from '../../node/index.ts';
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError, noneNamed } from '../../errors.ts';
 import type { BrokerRequest } from './requests.ts';
 
 /** How long a linearizable read may take, or a node that is behind may need to catch up, ms. */
@@ -22,7 +22,7 @@ export async function resolve(
   }
   const key = `${name.kind}:${name.name}`;
   const resource = state.resources.get(key);
-  if (resource === undefined) throw new EvenkeelError('not_found', `the resource ${key} does not exist`);
+  if (resource === undefined) throw new EvenkeelError('not_found', noneNamed(name.kind, name.name));
   const number = request.shard ?? shardOfKey(request.key ?? '', resource.shards);
   if (number >= resource.shards) {
     const message = `${key} has ${resource.shards} shards, numbered from 0: shard ${number} does not exist`;

@@ -195,12 +195,19 @@ function commonParams(checked: Readonly<Record<string, unknown>>): CommonParams 
 }
 
 function parseParams(method: string, schema: z.ZodObject, raw: unknown): Record<string, unknown> {
-  const result = schema.safeParse(raw ?? {});
+  const result = schema.safeParse(raw ?? {}, { error: boundProblem });
   if (result.success) return result.data;
   const { issues } = result.error;
   const known = Object.keys(schema.shape);
   const message = someOf(issues, '; ', (issue) => describeIssue(issue, known));
   throw new EvenkeelError('invalid_argument', `${method}: ${message}`);
+}
+
+/** Words the bounds of numbers plainly. Other problems keep the message of their schema. */
+function boundProblem(issue: z.core.$ZodRawIssue): string | undefined {
+  if (typeof issue.input !== 'number' || issue['inclusive'] === false) return undefined;
+  if (issue.code === 'too_big') return `must be at most ${issue.maximum}, not ${issue.input}`;
+  return issue.code === 'too_small' ? `must be at least ${issue.minimum}, not ${issue.input}` : undefined;
 }
 
 /** Joins the first few texts and counts the rest. */

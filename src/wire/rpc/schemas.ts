@@ -29,7 +29,7 @@ const wholeShard = (shard: string): string => (shard.includes(':') ? shard : `st
 /** A shard such as `stream:orders/3`. Without a kind it belongs to a stream; the output always has the kind. */
 export const shardSchema = checked((shard) =>
   parseShard(wholeShard(shard)) === null
-    ? `${quote(shard)} is not a shard: write <kind>:<name>/<number>`
+    ? `${quote(shard)} is not a shard: write its resource and its number, as in orders/3 or cache:kv/0`
     : null,
 )
   .overwrite(wholeShard)
@@ -39,6 +39,9 @@ const withinLimits = ({ min, max }: { min: number; max: number }): z.ZodInt => z
 export const shardCountSchema = withinLimits(resourceSettings.shards);
 export const replicationFactorSchema = withinLimits(resourceSettings.replicationFactor);
 export const counterSchema = z.int().min(0);
+export const nowSchema = counterSchema
+  .nullable()
+  .describe('cluster time, ms, to compute ages from; `null` without a Raft leader');
 export const generationSchema = z.int().min(1);
 
 const fitsLabels = (labels: object): boolean => Buffer.byteLength(JSON.stringify(labels)) <= MAX_LABELS_BYTES;

@@ -49,5 +49,5 @@ async function mute({ rig, health, dice, note }: Round): Promise<void> {
     broker.stop();
   }
   // Failed moves count against the broker while it is listed.
-  await rig.rpc('broker.remove', { id: MUTE });
+  await rig.rpc('broker.remove', { id: MUTE, force: true });
 }

@@ -7,6 +7,7 @@ import { AdminNode } from '../../support/admin-node.ts';
 import { runCli, type CliOptions, type CliRun } from '../../support/cli.ts';
 import { importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
+import { VERSION } from '../../../src/version.ts';
 
 let admin: AdminNode;
 beforeEach(async () => {
@@ -94,20 +95,20 @@ describe('tables', () => {
   it.each([
     [
       'cluster status',
-      `cluster test  revision 2  term 3  leader n1
+      `cluster test  revision 2  term 3  leader n1  client ${VERSION}
 placement not level  leader moves left 1  in flight 1
 state 1 % full
 
-ID  ADDRESS         ROLE    VOTER  READY  TERM  COMMIT  APPLIED
-n1  127.0.0.1:7501  leader  yes    yes       3       2        2
+ID  ADDRESS         ROLE    VOTER  READY  TERM  COMMIT  APPLIED  VERSION
+n1  127.0.0.1:7501  leader  yes    yes       3       2        2  ${VERSION}
 `,
     ],
     [
       'broker list',
-      `ID  ZONE  LIFECYCLE  DRAIN  LEADERS  COPIES  MAX  WEIGHT
-b1  a     live       no           2       4    -       1
-b2  -     live       no           1       2    9       2
-b3  -     live       no           1       3    -       1
+      `ID  ZONE  LIFECYCLE  DRAIN  LEADERS  COPIES  MAX  WEIGHT  CONTACT
+b1  a     live       no           2       4    -       1  -
+b2  -     live       no           1       2    9       2  -
+b3  -     live       no           1       3    -       1  -
 `,
     ],
     [
@@ -139,8 +140,8 @@ stream:perf-quorum/2  b3      b3,b1     b3       active  -              7      5
     ],
     [
       'move list -o wide',
-      `SHARD       ROLE    FROM  TO  STEP    REASON   COPIES  DROPS  GENERATION
-cache:kv/0  leader  b2    b3  staged  balance  yes     b2              1
+      `SHARD       ROLE    FROM  TO  STEP    REASON   COPIES  STARTED  ADVANCED  DROPS  GENERATION
+cache:kv/0  leader  b2    b3  staged  balance  yes     -        -         b2              1
 `,
     ],
     [
@@ -497,9 +498,7 @@ describe('writes', () => {
 
   it('move cancel and shard abandon report what they did', async () => {
     admin.node.serve('move.cancel', async (params) => ({ ...(params as object), detail: 'b3 is dropped' }));
-    expect((await run('move cancel cache:kv/0')).note).toBe(
-      'cancelled the move of cache:kv/0: b3 is dropped\n',
-    );
+    expect((await run('move cancel cache:kv/0')).note).toBe('cache:kv/0: b3 is dropped\n');
     admin.node.serve('shard.abandon', async (params) => params);
     expect((await run('shard abandon cache:kv/0 --expected-generation 1 --yes')).code).toBe(0);
   });
@@ -614,7 +613,7 @@ describe('exit codes', () => {
     expect(code).toBe(5);
     expect(note).toMatch(
       new RegExp(
-        `^error: cannot connect to ${address}/rpc: connect ECONNREFUSED [^:]*:\\d+ \\(unreachable\\)\n$`,
+        `^error: cannot connect to ${address}/rpc: connect ECONNREFUSED [^:]*:\\d+; check .* \\(unreachable\\)\n$`,
       ),
     );
   });

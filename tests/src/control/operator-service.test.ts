@@ -111,8 +111,8 @@ describe("operators' requests to the leader", () => {
   it('move.start gives the reason when it refuses', async () => {
     const cases: [object, string, RegExp][] = [
       [{ to: row()?.leader }, 'refused', /already leads it/],
-      [{ to: 'b9' }, 'not_found', /broker b9 is not registered/],
-      [{ shard: 'stream:nope/0', to: 'b1' }, 'not_found', /has no shard/],
+      [{ to: 'b9' }, 'not_found', /no broker named b9/],
+      [{ shard: 'stream:nope/0', to: 'b1' }, 'not_found', /no shard named/],
       [{ to: stranger(), expectedGeneration: 1 }, 'stale', /is at generation/],
     ];
     for (const [params, code, message] of cases) {

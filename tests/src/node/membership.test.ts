@@ -273,8 +273,12 @@ describe('members that come and go', () => {
       /n4 does not run yet/,
     );
     await refused({ action: 'replace', id: 'n2' }, 'refused', /n2 runs and has its data/);
-    await refused({ action: 'replace', id: 'n9' }, 'not_found', /no member "n9"; the members are n1, n2, n3/);
-    await refused({ action: 'promote', id: 'n9' }, 'not_found', /no member "n9"/);
+    await refused(
+      { action: 'replace', id: 'n9' },
+      'not_found',
+      /no member named n9; the members are n1, n2, n3/,
+    );
+    await refused({ action: 'promote', id: 'n9' }, 'not_found', /no member named n9/);
     await refused({ action: 'update', id: 'n2', address: 'n3:7501' }, 'refused', /is the address of n3/);
     expect(await change(w, n1, { action: 'promote', id: 'n2' })).toMatchObject({ changed: false });
   });

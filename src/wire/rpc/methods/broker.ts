@@ -1,10 +1,12 @@
 import { z } from 'zod';
 import { brokerRow, compareStrings } from '../../../../placement/index.ts';
-import { EvenkeelError } from '../../../errors.ts';
-import type { BrokerRow } from '../../../state/index.ts';
-import { countLoads, type Load } from '../../../views/index.ts';
-import { brokerRowSchema, counterSchema, idSchema } from '../schemas.ts';
+import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import type { BrokerContacts } from '../../../node/index.ts';
+import type { BrokerRow, StateView } from '../../../state/index.ts';
+import { countLoads } from '../../../views/index.ts';
+import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
+import { leaderHint } from '../leader-hint.ts';
 
 const brokerItem = brokerRowSchema
   .extend({
@@ -12,14 +14,52 @@ const brokerItem = brokerRowSchema
     copies: counterSchema.describe('how many copies it has, including those that a move is making'),
     addresses: z.record(z.string(), z.string()).describe('where clients and other brokers reach it, by name'),
     labels: z.record(z.string(), z.string()).describe('the labels of its registration'),
+    connected: z
+      .boolean()
+      .nullable()
+      .describe('whether its process has a session; `null` without a Raft leader'),
+    heardAgoMs: counterSchema
+      .nullable()
+      .describe(
+        'the age of its last heartbeat, or of the Raft leadership if that is less; `null` if it is gone or never registered',
+      ),
+    restoreAtMs: counterSchema
+      .nullable()
+      .describe(
+        'the cluster time from which its copies are replaced; `null` unless it is gone, has copies and placement runs',
+      ),
   })
   .meta({ id: 'BrokerItem' });
 export type BrokerItem = z.output<typeof brokerItem>;
 const byId = { id: idSchema.describe('the id of the broker') };
 
-function brokerView(row: BrokerRow, byBroker: ReadonlyMap<string, Load>): BrokerItem {
-  const { leaders, copies } = byBroker.get(row.id) ?? { leaders: 0, copies: 0 };
-  return { ...brokerRow(row), leaders, copies, addresses: row.addresses, labels: row.labels };
+/** Returns a function that adds load and contact to the rows of the present revision. */
+async function viewer(
+  { node: { state }, clock }: RpcContext,
+  contacts: BrokerContacts | null,
+): Promise<(row: BrokerRow) => BrokerItem> {
+  const { policy } = state;
+  const loads = await countLoads(state, clock);
+  const heard = new Map(contacts?.brokers.map((contact) => [contact.id, contact]));
+  return (row) => {
+    const { leaders, copies } = loads.get(row.id) ?? { leaders: 0, copies: 0 };
+    const contact = heard.get(row.id);
+    return {
+      ...brokerRow(row),
+      leaders,
+      copies,
+      addresses: row.addresses,
+      labels: row.labels,
+      connected: contacts === null ? null : contact?.connected === true,
+      heardAgoMs: contact?.heardAgoMs ?? null,
+      restoreAtMs: copies === 0 ? null : restoreAtMs(row, policy),
+    };
+  };
+}
+
+function restoreAtMs({ lifecycle, downSinceMs }: BrokerRow, policy: StateView['policy']): number | null {
+  if (policy.paused || (lifecycle !== 'down' && lifecycle !== 'left')) return null;
+  return (downSinceMs ?? 0) + (lifecycle === 'left' ? 0 : policy.restoreAfterMs);
 }
 
 const list = defineRead({
@@ -27,14 +67,15 @@ const list = defineRead({
   name: 'broker.list',
   summary: 'Returns every broker, with its numbers of leaderships and copies',
   params: {},
-  answer: { items: z.array(brokerItem).describe('sorted by id') },
+  answer: { items: z.array(brokerItem).describe('sorted by id'), nowMs: nowSchema },
   http: { verb: 'GET', path: '/brokers' },
-  async handler({ node: { state }, clock, admitLarge }) {
-    await admitLarge();
+  async handler(context) {
+    const contacts = await leaderHint(context, 'broker.contacts');
+    const { state } = context.node;
+    await context.admitLarge();
     const { revision } = state;
     const rows = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
-    const byBroker = await countLoads(state, clock);
-    return { revision, items: rows.map((row) => brokerView(row, byBroker)) };
+    return { revision, items: rows.map(await viewer(context, contacts)), nowMs: contacts?.nowMs ?? null };
   },
 });
 
@@ -43,13 +84,16 @@ const show = defineRead({
   name: 'broker.show',
   summary: 'Returns one broker, with its numbers of leaderships and copies',
   params: byId,
-  answer: { broker: brokerItem.describe('the broker') },
+  answer: { broker: brokerItem.describe('the broker'), nowMs: nowSchema },
   http: { verb: 'GET', path: '/brokers/{id}' },
-  async handler({ node: { state }, clock }, { id }) {
+  async handler(context, { id }) {
+    const contacts = await leaderHint(context, 'broker.contacts');
+    const { state } = context.node;
     const { revision } = state;
     const row = state.brokers.get(id);
-    if (row === undefined) throw new EvenkeelError('not_found', `the broker "${id}" does not exist`);
-    return { revision, broker: brokerView(row, await countLoads(state, clock)) };
+    if (row === undefined) throw new EvenkeelError('not_found', noneNamed('broker', id));
+    const view = await viewer(context, contacts);
+    return { revision, broker: view(row), nowMs: contacts?.nowMs ?? null };
   },
 });
 
@@ -81,21 +125,39 @@ const undrain = defineWrite({
 const remove = defineWrite({
   role: 'admin',
   name: 'broker.remove',
-  summary:
-    'Removes a broker that has no copies, or refuses and names shards; with goneIncarnation, only if that incarnation is down or has left',
+  summary: 'Removes a broker that has no copies and is not connected, or refuses and says why',
   params: {
     ...byId,
     goneIncarnation: counterSchema
       .optional()
       .describe('remove it only if this incarnation is down or has left'),
+    force: z
+      .boolean()
+      .default(false)
+      .describe('remove it even if it is connected; its process then registers as a new broker'),
   },
   answer: {},
   http: { verb: 'DELETE', path: '/brokers/{id}' },
-  async handler(context, { id, goneIncarnation }) {
+  async handler(context, { id, goneIncarnation, force }) {
+    if (!force && goneIncarnation === undefined) await refuseIfConnected(context, id);
     const incarnation = goneIncarnation ?? null;
     const { revision } = await context.propose({ type: 'removeBroker', broker: id, incarnation });
     return { revision };
   },
 });
+
+/** Only the Raft leader's memory shows connections. The command itself refuses an unknown broker, and one with copies. */
+async function refuseIfConnected(context: RpcContext, id: string): Promise<void> {
+  const { node } = context;
+  await node.readBarrier(context.remainingMs());
+  const row = node.state.brokers.get(id);
+  if (row === undefined || row.imported || node.state.copies.has(id)) return;
+  const { brokers } = await context.askLeader('broker.contacts', {});
+  if (!brokers.some((contact) => contact.id === id && contact.connected)) return;
+  throw new EvenkeelError(
+    'broker_connected',
+    `broker ${id} is connected and would register again: stop it first, or give "force"`,
+  );
+}
 
 export const BROKER_METHODS = [list, show, drain, undrain, remove];

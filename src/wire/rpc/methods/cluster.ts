@@ -4,6 +4,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import { counterSchema } from '../schemas.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 import { applicantSchema } from './member.ts';
+import { VERSION } from '../../../version.ts';
 
 /**
  * How long a member, or the leader, may take to report its status, ms. One that cannot be reached then delays nothing.
@@ -22,6 +23,7 @@ const nodeStatus = z.object({
   stateHash: z.string(),
   hashAt,
   ready: z.boolean(),
+  version: z.string().nullable().default(null),
 }) satisfies z.ZodType<NodeStatus>;
 
 const memberRow = z.object({
@@ -37,6 +39,7 @@ const memberRow = z.object({
   stateHash: z.string().nullable().describe('equal on all members at equal `appliedIndex`'),
   hashAt: hashAt.nullable().describe('compares members while writes continue'),
   ready: z.boolean().describe('whether it knows a leader and has caught up'),
+  version: z.string().nullable().describe('the release of evenkeel that it runs'),
 });
 export type MemberRow = z.output<typeof memberRow>;
 
@@ -57,7 +60,7 @@ export function serveNodeStatus(node: ControlNode): void {
 function ownStatus(node: ControlNode): NodeStatus {
   const { role, term, commitIndex, ready } = node.raftStatus();
   const { appliedIndex, stateHash, hashAt: at } = node.state;
-  return { role, term, commitIndex, appliedIndex, stateHash, hashAt: at, ready };
+  return { role, term, commitIndex, appliedIndex, stateHash, hashAt: at, ready, version: VERSION };
 }
 
 export async function askMembers(context: RpcContext): Promise<MemberRow[]> {
@@ -71,7 +74,7 @@ export async function askMembers(context: RpcContext): Promise<MemberRow[]> {
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       const unknown = { term: null, commitIndex: null, appliedIndex: null, stateHash: null, hashAt: null };
-      return { id, address, role: 'unreachable', voter, ...unknown, ready: false };
+      return { id, address, role: 'unreachable', voter, ...unknown, ready: false, version: null };
     }
   });
   return Promise.all(rows);

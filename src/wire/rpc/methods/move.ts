@@ -9,10 +9,12 @@ import {
   kindSchema,
   moveRowSchema,
   nameSchema,
+  nowSchema,
   shardSchema,
 } from '../schemas.ts';
 import { resourceFilter } from './shard.ts';
 import { defineRead, defineWrite } from '../method.ts';
+import { leaderHint } from '../leader-hint.ts';
 
 const moveItem = moveRowSchema.extend({
   shard: shardSchema,
@@ -28,9 +30,12 @@ const list = defineRead({
     kind: kindSchema.optional().describe('only moves of this kind of resource'),
     resource: nameSchema.optional().describe('only moves of the resource with this name'),
   },
-  answer: { items: z.array(moveItem).describe('sorted by shard') },
+  answer: { items: z.array(moveItem).describe('sorted by shard'), nowMs: nowSchema },
   http: { verb: 'GET', path: '/shard-moves' },
-  async handler({ node: { state }, clock, admitLarge }, { kind, resource }) {
+  async handler(context, { kind, resource }) {
+    const { node, clock, admitLarge } = context;
+    const { state } = node;
+    const nowMs = await leaderHint(context, 'cluster.time');
     await admitLarge();
     const { revision } = state;
     const isWanted = resourceFilter(state, { kind, resource });
@@ -39,7 +44,7 @@ const list = defineRead({
     await inSlices(await inTurns(inShardOrder(moving), clock), clock, ({ shard, generation, move }) => {
       if (move !== null) items.push({ shard, generation, ...move });
     });
-    return { revision, items };
+    return { revision, items, nowMs };
   },
 });
 

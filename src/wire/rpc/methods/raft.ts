@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { EvenkeelError } from '../../../errors.ts';
+import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { counterSchema, idSchema } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { configuredSchema } from './member.ts';
@@ -59,7 +59,7 @@ const snapshot = defineWrite({
     const { node } = context;
     const ids = node.raftStatus().members.map(({ id }) => id);
     if (member !== undefined && !ids.includes(member)) {
-      const text = `the member "${member}" does not exist; the members are ${ids.join(', ')}`;
+      const text = `${noneNamed('member', member)}; the members are ${ids.join(', ')}`;
       throw new EvenkeelError('not_found', text);
     }
     const asked = member ?? node.nodeId;

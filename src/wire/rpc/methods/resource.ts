@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { compareStrings, resourceKey, resourceRow, type ResourceKind } from '../../../../placement/index.ts';
-import { EvenkeelError } from '../../../errors.ts';
+import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
 import {
   counterSchema,
@@ -62,7 +62,7 @@ const show = defineRead({
 });
 
 function notFound(kind: ResourceKind, name: string): EvenkeelError {
-  return new EvenkeelError('not_found', `the ${kind} "${name}" does not exist`);
+  return new EvenkeelError('not_found', noneNamed(kind, name));
 }
 
 const create = defineWrite({
@@ -117,8 +117,8 @@ const alter = defineWrite({
       ...(labels !== undefined && { labels }),
     };
     if (Object.keys(patch).length === 0) {
-      const keys = 'shards, replicationFactor, zonePolicy, labels';
-      const text = `resource.alter: there is nothing to change; give one or more of ${keys}`;
+      const keys = '"shards", "replicationFactor", "zonePolicy" or "labels"';
+      const text = `there is nothing to change; give ${keys}`;
       throw new EvenkeelError('invalid_argument', text);
     }
     const { revision } = await context.propose({

@@ -11,9 +11,9 @@ import {
   type Step,
   type WaitingRow,
 } from '../../../../placement/index.ts';
-import { EvenkeelError } from '../../../errors.ts';
+import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
-import { inSlices, inTurns } from '../../../views/index.ts';
+import { inSlices, inTurns, SHARD_PROBLEMS, shardProblem, type ShardProblem } from '../../../views/index.ts';
 import {
   assignmentRowSchema,
   counterSchema,
@@ -71,53 +71,80 @@ function* assignmentsInOrder(state: StateView, wanted: Wanted): Generator<Assign
 const list = defineRead({
   role: 'view',
   name: 'shard.list',
-  summary: 'Returns assignments by resource and number, filtered by resource, leader or broker',
+  summary: 'Returns assignments by resource and number, filtered by resource, leader, broker or health',
   params: {
     kind: kindSchema.optional().describe('only shards of this kind of resource'),
     resource: nameSchema.optional().describe('only shards of the resource with this name'),
     leader: idSchema.optional().describe('only shards that this broker leads'),
     broker: idSchema.optional().describe('only shards with a copy on this broker'),
+    unhealthy: z
+      .boolean()
+      .default(false)
+      .describe('only shards that are not served or have too few copies in sync'),
     limit: z.int().min(1).max(MAX_SHARD_ROWS).default(MAX_SHARD_ROWS).describe('the most rows to return'),
     after: shardSchema.optional().describe('begin after this shard: the `next` of the last call'),
   },
   answer: {
     items: z.array(assignmentRowSchema).describe('sorted by resource and number'),
     next: z.string().nullable().describe('pass it as `after` to get more; `null` after the last row'),
+    problems: z
+      .record(z.string(), z.enum(SHARD_PROBLEMS))
+      .optional()
+      .describe('with `unhealthy`: the worst problem of each item, by shard'),
+    unplaced: counterSchema
+      .optional()
+      .describe('with `unhealthy`: how many shards of the cluster have no assignment'),
   },
   http: { verb: 'GET', path: '/shard-assignments' },
-  async handler({ node: { state }, clock, admitLarge }, { kind, resource, leader, broker, limit, after }) {
+  async handler({ node: { state }, clock, admitLarge }, params) {
+    const { kind, resource, leader, broker, unhealthy, limit, after } = params;
     await admitLarge();
     const { revision } = state;
     const wanted = { kind, resource, after };
+    const problems = new Map<string, ShardProblem>();
+    const matches = (row: AssignmentRow): boolean => {
+      if (leader !== undefined && row.leader !== leader) return false;
+      if (broker !== undefined && !row.replicas.includes(broker)) return false;
+      const problem = unhealthy ? shardProblem(state, row) : null;
+      if (problem !== null) problems.set(row.shard, problem);
+      return !unhealthy || problem !== null;
+    };
     const rows =
-      leader === undefined && broker === undefined
+      leader === undefined && broker === undefined && !unhealthy
         ? assignmentsInOrder(state, wanted)
-        : await assignmentsOf(state, { leader, broker, ...wanted }, clock);
+        : await assignmentsWhere(state, wanted, matches, clock);
     const items: Assignment[] = [];
+    let next: string | null = null;
     for (const row of rows) {
-      if (items.length === limit) return { revision, items, next: items.at(-1)?.shard ?? null };
+      if (items.length === limit) {
+        next = items.at(-1)?.shard ?? null;
+        break;
+      }
       items.push(assignmentRow(row, state.phase));
     }
-    return { revision, items, next: null };
+    if (!unhealthy) return { revision, items, next };
+    const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
+    const listed = Object.fromEntries(items.map(({ shard }) => [shard, problems.get(shard)]));
+    return {
+      revision,
+      items,
+      next,
+      problems: listed,
+      unplaced: Math.max(0, shards - state.assignments.size),
+    };
   },
 });
 
-/** Returns the assignments of some brokers in order, as they are now. It filters and sorts them over several turns. */
-async function assignmentsOf(
+/** Returns the matching assignments in order, as they are now. It filters and sorts them over several turns. */
+async function assignmentsWhere(
   state: StateView,
-  {
-    leader,
-    broker,
-    kind,
-    resource,
-    after,
-  }: Wanted & { leader?: string | undefined; broker?: string | undefined },
+  { kind, resource, after }: Wanted,
+  matches: (row: AssignmentRow) => boolean,
   clock: Clock,
 ): Promise<readonly AssignmentRow[]> {
   const found: AssignmentRow[] = [];
   await inSlices(state.assignments.list(), clock, (row) => {
-    if (leader !== undefined && row.leader !== leader) return;
-    if (broker === undefined || row.replicas.includes(broker)) found.push(row);
+    if (matches(row)) found.push(row);
   });
   const ordered = await inTurns(inShardOrder(found), clock);
   const isWanted = resourceFilter(state, { kind, resource });
@@ -151,7 +178,12 @@ const show = defineRead({
   http: { verb: 'GET', path: '/shard-assignments/{shard}' },
   handler({ node: { state } }, { shard }) {
     const row = state.assignments.get(shard);
-    if (row === undefined) throw new EvenkeelError('not_found', `the shard "${shard}" has no assignment`);
+    if (row === undefined) {
+      const { resource, number } = splitShard(shard);
+      const exists = number < (state.resources.get(resource)?.shards ?? 0);
+      const unplaced = `${shard} is not placed yet; \`evenkeel shard explain ${shard}\` says why`;
+      throw new EvenkeelError('not_found', exists ? unplaced : noneNamed('shard', shard));
+    }
     return { assignment: assignmentRow(row, state.phase), decision: row.decision };
   },
 });

@@ -134,7 +134,7 @@ describe('an error response', () => {
     const { error } = await admin.call('broker.show', { id: 'b1' });
     expect(error).toEqual({
       code: -32001,
-      message: 'the broker "b1" does not exist',
+      message: 'no broker named b1',
       data: { code: 'not_found', retriable: false, leader: 'n2', revision: 0 },
     });
   });

@@ -1,0 +1,87 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ProgressLine } from '../../../src/cli/progress.ts';
+import { AdminClient } from '../../../src/client/index.ts';
+import { CliWorld } from '../../support/cli-world.ts';
+
+let world: CliWorld;
+beforeEach(async () => {
+  world = await CliWorld.start();
+});
+
+describe('--wait', () => {
+  it('of a move shows the copied records, and ends when the destination serves', async () => {
+    await world.cli('placement pause');
+    const lines: string[] = [];
+    const environment = { status: (line: string) => void lines.push(line) };
+    const { code, note } = await world.cli('move start orders/0 --to b3 --wait', { environment });
+    expect(code).toBe(0);
+    expect(lines).toContainEqual(
+      expect.stringMatching(/^█+░+ .* b3 has \d+ of 30 records, about .* s to go$/),
+    );
+    expect(note).toMatch(/^moving .*\nb3 leads stream:orders\/0\n$/);
+    expect((await world.cli('shard show orders/0')).out).toMatch(/orders\/0 +b3 .* active/);
+  });
+
+  it('of a copy ends when the old copy is gone', async () => {
+    await world.cli('placement pause');
+    expect((await world.cli('move start orders/0 --role follower --from b2 --to b3 --wait')).code).toBe(0);
+    expect((await world.cli('shard show orders/0')).out).toMatch(/b1 +b1,b3 +b1,b3 /);
+  });
+
+  it('of a move fails if the move is cancelled, and the error is its only answer', async () => {
+    const other = world.process('other');
+    const client = new AdminClient({
+      net: world.network.netOf(other),
+      clock: other.clock,
+      endpoints: ['n1:7401'],
+    });
+    world.after(700, () => {
+      client.call('move.cancel', { shard: 'orders/0' }).catch((error: Error) => world.world.fail(error));
+    });
+    const { code, out } = await world.cli('move start orders/0 --to b3 --wait -o json');
+    expect(code).toBe(4);
+    expect(JSON.parse(out)).toMatchObject({
+      error: { message: expect.stringContaining('b3 is not the leader') },
+    });
+  });
+
+  it('of a new resource ends at its time limit if no broker can serve it, and says why', async () => {
+    for (const id of ['b1', 'b2', 'b3']) world.killHost(id);
+    await world.advance(10_000);
+    const { code, note } = await world.cli('stream create late --shards 2 --wait-timeout 5s');
+    expect(code).toBe(124);
+    expect(note).toMatch(/2 waiting, .*\nerror: late: 0 of 2 shards served after 5 s/s);
+  });
+
+  it('of an undrain does not end while placement is paused', async () => {
+    await world.cli('broker drain b3 --wait');
+    await world.cli('placement pause');
+    expect(await world.cli('broker undrain b3 --wait-timeout 5s')).toMatchObject({
+      code: 124,
+      note: expect.stringContaining('placement is paused'),
+    });
+  });
+
+  it('for health outlasts a node that does not run yet', async () => {
+    world.killHost('n1');
+    world.after(5_000, () => world.begin('n1', {}, ['n1']));
+    const { code, out, note } = await world.cli('cluster health --wait');
+    expect(code).toBe(0);
+    expect(note).toMatch(/^waiting: .*n1:7401/);
+    expect(out).toMatch(/\nhealthy\n$/);
+  });
+
+  it('estimates the time left from the progress so far', async () => {
+    let line = '';
+    const progress = new ProgressLine({
+      clock: world.process('cli').clock,
+      note() {},
+      status: (text) => void (line = text),
+    });
+    progress.update('8 left', 8);
+    expect(line).toBe('░░░░░░░░░░░░░░░░ 8 left');
+    await world.advance(30_100);
+    progress.update('6 left', 6);
+    expect(line).toBe('████░░░░░░░░░░░░ 6 left, about 1 m 30 s to go');
+  });
+});
