@@ -1,0 +1,110 @@
+import { z } from 'zod';
+import { ERRORS } from '../../../src/errors.ts';
+import { SchemaBook } from '../../../src/wire/describe/schema-book.ts';
+import { findMethod } from '../../../src/wire/index.ts';
+
+const count = z.int().min(0);
+const none = z.object({});
+
+function answerOf(name: string): z.ZodObject {
+  const method = findMethod(name);
+  if (method === undefined) throw new Error(`no method named ${name}: add the command to OWN_FIELDS`);
+  return method.answer;
+}
+
+const paused = z.boolean().describe('whether placement is paused');
+
+/** The commands whose fields are not those of the method with their name. Some have several forms. */
+const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
+  'broker append': [z.object({ offset: count.describe('the offset of the first new record'), epoch: count })],
+  'broker read': [
+    z.object({
+      records: z.array(z.object({ offset: count, epoch: count, value: z.string() })),
+      end: count.describe('the offset after the last acknowledged record'),
+    }),
+  ],
+  'broker remove': [z.object({ removed: z.array(z.string()).describe('the ids of the removed brokers') })],
+  doctor: [
+    z.object({
+      kind: z.enum(['node', 'broker']),
+      clusterId: z.string(),
+      id: z.string(),
+      problem: z.string().nullable().describe('what is wrong and what to do'),
+      content: z.looseObject({}).nullable().describe('counts of what the directory has'),
+    }),
+  ],
+  import: [answerOf('import.commit'), answerOf('import.list'), answerOf('import.abort')],
+  'move list': [answerOf('move.list').extend({ paused })],
+  'placement levels': [answerOf('placement.levels').extend({ paused })],
+  'placement policy': [answerOf('placement.policy.get'), none],
+  plan: [answerOf('placement.plan')],
+  'raft transfer': [
+    answerOf('raft.transfer').extend({
+      from: z.string().nullable().describe('the old leader, if it is known'),
+    }),
+  ],
+  'security token create': [answerOf('security.token.create').omit({ token: true })],
+  'shard list': [answerOf('shard.list').omit({ next: true })],
+  simulate: [
+    z.object({
+      settled: z.boolean(),
+      passes: count,
+      phases: z.array(z.looseObject({})).describe('see docs/cluster-file.md'),
+    }),
+  ],
+  version: [
+    z.object({
+      client: z.string(),
+      servers: z.array(z.object({ id: z.string(), version: z.string().nullable() })),
+    }),
+  ],
+};
+
+export const ENVELOPE = z.object({
+  command: z.string().describe('the noun and the verb, such as `broker list`'),
+  revision: count.nullable().describe('the revision of the cluster that the answer shows'),
+  term: count.nullable().describe('the Raft term of the node that replied'),
+  leaderId: z.string().nullable().describe('the Raft leader that it knows'),
+  error: z
+    .object({
+      code: z.enum(Object.keys(ERRORS)).describe('a stable code'),
+      message: z.string().describe('what is wrong and what to do, for people'),
+      retriable: z.boolean().describe('whether the same command may succeed later'),
+      exitCode: count,
+      data: z.looseObject({
+        outcome: z.literal('unknown').optional().describe('the write may still take effect'),
+      }),
+    })
+    .optional()
+    .describe('present if the command failed; its own fields are absent then'),
+});
+
+/** `stream list` is `resource list`. */
+export function withoutAlias(command: string): string {
+  return command.replace(/^(stream|cache) /, 'resource ');
+}
+
+/** Returns the forms of a command's own fields. */
+export function fieldsOf(command: string): readonly z.ZodObject[] {
+  return OWN_FIELDS[command] ?? [answerOf(withoutAlias(command).replaceAll(' ', '.'))];
+}
+
+/** Returns the text of docs/cli.schema.json. */
+export function answerSchema(commands: readonly string[]): string {
+  const book = new SchemaBook();
+  const cases = [...new Set(commands.map(withoutAlias))].map((command) => ({
+    properties: { command: { enum: commands.filter((each) => withoutAlias(each) === command) } },
+    anyOf: fieldsOf(command).map((fields) => book.convert(fields)),
+  }));
+  const schema = {
+    $schema: 'https://json-schema.org/draft/2020-12/schema',
+    title: 'An answer of evenkeel -o json',
+    description: 'Later releases may add fields.',
+    ...book.convert(ENVELOPE),
+    anyOf: [{ required: ['error'] }, ...cases],
+    $defs: book.schemas,
+  };
+  const tidy = (key: string, value: unknown): unknown =>
+    value === Number.MAX_SAFE_INTEGER || (key === 'format' && value === 'int64') ? undefined : value;
+  return `${JSON.stringify(schema, tidy, 2).replaceAll('#/components/schemas/', '#/$defs/')}\n`;
+}
