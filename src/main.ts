@@ -1,8 +1,10 @@
-#!/usr/bin/env -S node --max-semi-space-size=8
+#!/usr/bin/env -S NODE_OPTIONS=--no-inspect node --max-semi-space-size=8
 // A small young generation keeps garbage collection short. It blocks the event loop, and with it Raft, longer
-// than anything else.
+// than anything else. NODE_OPTIONS is replaced, because it could open an inspector or load code.
 import { buildProgram, processEnvironment, runProgram } from './cli/index.ts';
+import { hardenProcess } from './platform/harden-process.ts';
 
+await hardenProcess();
 const environment = processEnvironment();
 const program = buildProgram(environment, [
   {
