@@ -188,7 +188,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     onSync: (listener) => syncs.onSync(listener),
   };
 
-  door.serve(startSurfaces(options, { node, health, storage: figures, access }, stoppers));
+  door.serve(startSurfaces(options, { node, health, storage: figures, access, listeners }, stoppers));
   logLeadership(node, logger);
   return {
     node,
@@ -212,6 +212,7 @@ function startSurfaces(
     readonly health: { readonly isStorageOpen: boolean; readonly isDraining: boolean };
     readonly storage: StorageFigures;
     readonly access: PreparedAccess;
+    readonly listeners: ListenerSettings;
   },
   stoppers: Stoppers,
 ): Surfaces {
@@ -234,6 +235,7 @@ function startSurfaces(
     storage,
     brokers,
     guard,
+    listeners: parts.listeners,
     clock: shared,
     ofProcess: processMetrics,
   });

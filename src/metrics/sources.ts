@@ -2,6 +2,7 @@ import type { Clock, RaftStatus } from '../../raft/index.ts';
 import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
 import type { ControlNode, DiskStatus, RaftStatusView } from '../node/index.ts';
+import type { ListenerSettings } from '../wire/index.ts';
 import { placementFigures, type PlacementFigures } from './placement-figures.ts';
 
 /** How long a scrape waits for another member, ms. */
@@ -40,6 +41,7 @@ export interface Sources {
   readonly guard: Guard;
   readonly storage: StorageFigures;
   readonly brokers: { readonly connections: number };
+  readonly listeners: Pick<ListenerSettings, 'keys' | 'refusals'>;
   readonly clock: Clock;
 }
 

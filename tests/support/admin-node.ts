@@ -16,9 +16,10 @@ import {
 } from '../../src/command/index.ts';
 import type { LastPlan } from '../../src/control/index.ts';
 import { createMetrics, createProcessMetrics, type StorageFigures } from '../../src/metrics/index.ts';
+import { SILENT_LOGGER } from '../../src/platform/logger.ts';
 import { createWebSocketNet } from '../../src/platform/net-ws.ts';
 import type { Listener } from '../../src/platform/net.ts';
-import { createAdminSurface, type AdminSurface } from '../../src/wire/index.ts';
+import { createAdminSurface, prepareListeners, type AdminSurface } from '../../src/wire/index.ts';
 import { Harness } from '../src/apply/harness.ts';
 import { openGuard } from './open-guard.ts';
 
@@ -184,7 +185,9 @@ export class AdminNode {
     };
     const guard = openGuard(this.node, this.clock);
     guard.start();
+    const config = { clusterId: 'test', nodeId: 'n1', members: new Map() };
     const metrics = createMetrics({
+      listeners: await prepareListeners({ config, clock: this.clock, logger: SILENT_LOGGER }),
       guard,
       node: this.node,
       control,

@@ -2,6 +2,7 @@ import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS } from './clients.ts';
+import { LISTENER_METRICS } from './listeners.ts';
 import { MOVE_METRICS } from './moves.ts';
 import { PLACEMENT_METRICS } from './placement.ts';
 import { PLANNER_METRICS } from './planner.ts';
@@ -14,6 +15,7 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   'Disk and state': STORAGE_METRICS,
   Clients: CLIENT_METRICS,
   Access: ACCESS_METRICS,
+  'Ports and TLS': LISTENER_METRICS,
   Brokers: BROKER_METRICS,
   Placement: PLACEMENT_METRICS,
   Moves: MOVE_METRICS,
