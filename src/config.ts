@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
 import { ACCESS_FLAGS, accessConfigOf, accessFlags, type AccessConfig } from './access/index.ts';
-import { parseAddress } from './platform/address.ts';
 import { exactDuration, parseDurationMs } from './platform/durations.ts';
+import { isLoopback, parseAddress } from './platform/address.ts';
 import { parseBytes } from './platform/byte-sizes.ts';
 import { idProblem, quote } from './command/index.ts';
 import { DEFAULT_BROKER_TIMINGS, checkTimings, type BrokerTimings } from './control/index.ts';
@@ -92,7 +92,7 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
     'new or existing; used only if the data directory is empty',
     'existing',
   ),
-  option('insecure', null, 'allow addresses beyond loopback without access control'),
+  option('insecure', null, 'allow addresses beyond loopback without TLS and credentials'),
   ...ACCESS_FLAGS.map((flag) => option(...flag)),
   option('log-level', 'level', LOG_LEVELS.join(', '), 'info'),
   option(
@@ -302,16 +302,17 @@ function checkWithFlags(check: () => unknown, keys: Readonly<Record<string, stri
   }
 }
 
-function checkLoopback(config: ServeConfig): void {
-  for (const [flag, given] of [
-    ['--listen', config.listen],
-    ['--peer-listen', config.peerListen],
+function checkLoopback({ listen, peerListen, tls, access }: ServeConfig): void {
+  for (const [flag, given, isSecured] of [
+    ['--listen', listen, tls?.clients === 'require' && access?.mode === 'require'],
+    ['--peer-listen', peerListen, tls?.peers === 'require'],
   ] as const) {
-    const host = parseAddress(given)?.host ?? '';
-    if (host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host)) continue;
+    if (isSecured || isLoopback(given)) continue;
+    const remedy =
+      tls === undefined ? 'give --tls-dir (see `evenkeel security init`)' : 'require TLS and credentials';
     throw new EvenkeelError(
       'insecure_listen',
-      `${flag} ${given} is open to other machines without access control: listen on 127.0.0.1, or give ` +
+      `${flag} ${given} is open to other machines without protection: ${remedy}, listen on 127.0.0.1, or give ` +
         '--insecure if the network is trusted',
     );
   }

@@ -31,6 +31,8 @@ export interface BrokerOptions extends Partial<BrokerSettings> {
   /** Records appended to a shard that opens empty, so that a demonstration has something to copy; 0 for none. */
   readonly seedRecords: number;
   readonly net: Net;
+  /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
+  readonly controlNet?: Net;
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
@@ -158,7 +160,7 @@ export class Broker {
         'the data directory is older than the one this broker last registered with: it copies all its shards again',
       );
     const client = new BrokerClient({
-      net,
+      net: this.#options.controlNet ?? net,
       clock,
       random,
       endpoints,

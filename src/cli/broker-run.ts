@@ -72,6 +72,8 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     dataDir,
     listen,
     ...connection,
+    net: environment.net,
+    controlNet: connection.net,
     ...settingsOf(options),
     ...(options.label !== undefined && { labels: options.label }),
     copyRate,

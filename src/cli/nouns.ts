@@ -103,6 +103,11 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./doctor.ts')).defineDoctor,
   },
   {
+    name: 'profile',
+    summary: 'save and choose the endpoints and credentials of clusters',
+    load: async () => (await import('./profile.ts')).defineProfile,
+  },
+  {
     name: 'dev',
     summary: 'run a cluster on this machine and watch it being balanced',
     load: async () => (await import('./dev/command.ts')).defineDev,

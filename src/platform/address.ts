@@ -8,3 +8,9 @@ export function parseAddress(text: string): { host: string; port: number } | nul
   const port = Number(match?.[3]);
   return host !== undefined && port <= 65_535 ? { host, port } : null;
 }
+
+/** Whether only this machine can reach `host:port`. */
+export function isLoopback(address: string): boolean {
+  const host = parseAddress(address)?.host ?? '';
+  return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
+}

@@ -1,4 +1,15 @@
-import { closeSync, fstatSync, openSync, readFileSync, type Stats } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  type Stats,
+} from 'node:fs';
+import { dirname } from 'node:path';
 import { EvenkeelError } from '../errors.ts';
 
 /**
@@ -21,6 +32,25 @@ export function readPrivateFile(path: string): string {
   const mode = (stats.mode & 0o777).toString(8);
   const message = `other users have access to ${path} (mode ${mode}): run \`chmod 600 ${path}\``;
   throw new EvenkeelError('invalid_argument', message);
+}
+
+/**
+ * Writes a file with mode 0600, in directories with mode 0700. A reader sees the old text or the new one.
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function writePrivateFile(path: string, text: string): void {
+  const beside = `${path}.tmp`;
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    rmSync(beside, { force: true });
+    writeFileSync(beside, text, { mode: 0o600, flag: 'wx', flush: true });
+    renameSync(beside, path);
+  } catch (error) {
+    throw new EvenkeelError(
+      'invalid_argument',
+      `cannot write ${path}: ${(error as NodeJS.ErrnoException).code}`,
+    );
+  }
 }
 
 function read(path: string): { text: string; stats: Stats } {

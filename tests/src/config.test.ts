@@ -61,6 +61,12 @@ test.each([
   [{ leaseMs: '6.5s' }, /--lease-ms 6500 .*--expiry-ms 6000/],
   [{ heartbeatMs: '3000' }, /--heartbeat-ms 3000/],
   [{ raftHeartbeatMs: '500' }, /--election-timeout-ms >= 3 \* --raft-heartbeat-ms/],
+  [{ peerTls: 'require' }, /need --tls-dir/],
+  [{ tlsDir: '/tls', clientTls: 'off' }, /accept or require/],
+  [{ tlsDir: '/tls', peerNames: 'n1=a,n2=A' }, /a name twice/],
+  [{ tlsDir: '/tls', peerNames: 'n1' }, /id=name/],
+  [{ allowedHosts: 'a,b:7401' }, /without ports/],
+  [{ maxConnectionsPerAddress: '0' }, /from 1 to 10000/],
 ])('readServeConfig refuses %j', (change, message) => {
   const read = () => readServeConfig({ ...FLAGS, ...change }, {});
   expect(read).toThrow(message);
@@ -82,4 +88,16 @@ test('readServeConfig refuses addresses beyond loopback without --insecure', () 
     expect(readServeConfig({ ...FLAGS, listen }, {}).listen).toBe(listen);
   }
   expect(() => readServeConfig({ ...FLAGS, listen: '127.evil.example:1' }, {})).toThrow(/other machines/);
+});
+
+test('readServeConfig allows addresses beyond loopback only if TLS and credentials are required', () => {
+  const open = { ...FLAGS, listen: '0.0.0.0:7401', peerListen: '0.0.0.0:7501', tlsDir: '/tls' };
+  expect(readServeConfig({ ...open, peerNames: 'n1=One' }, {}).tls).toEqual({
+    directory: '/tls',
+    peers: 'require',
+    clients: 'require',
+    peerNames: new Map([['n1', 'one']]),
+  });
+  for (const weaker of [{ peerTls: 'accept' }, { clientTls: 'accept' }, { auth: 'accept' }, { auth: 'off' }])
+    expect(() => readServeConfig({ ...open, ...weaker }, {})).toThrow(/other machines/);
 });

@@ -3,6 +3,7 @@ import { createWriteStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { EvenkeelError } from '../../errors.ts';
+import { CREDENTIAL_VARIABLES } from '../connection.ts';
 
 const STOP_TIMEOUT_MS = 5_000;
 /** How many lines of a child's log an error shows. */
@@ -24,6 +25,8 @@ export class Child {
     const leash = new URL(`./leash${import.meta.filename.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url);
     const child = spawn(process.execPath, [...process.execArgv, '--import', leash.href, main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      // The user's shell may have the credentials of another cluster.
+      env: { ...process.env, ...Object.fromEntries(CREDENTIAL_VARIABLES.map((name) => [name, undefined])) },
       // Ctrl-C must reach only `dev`, which stops the brokers before the nodes.
       detached: true,
     });

@@ -14,6 +14,7 @@ export function defineDev(command: CliCommand, environment: CliEnvironment): voi
     .option('--brokers <n>', 'number of brokers (those in the cluster file, else 3)', parseCount)
     .option('--cluster <file>', 'cluster file to start with (a lopsided example)')
     .option('--data-dir <dir>', 'keep data in this directory (a new one, deleted at the end)')
+    .option('--secure', 'with TLS, a certificate for each node and broker, and an admin token')
     .option('--port <n>', 'first client port; 0 takes free ones (7401)', parseCount)
     .option('--copy-rate <n>', 'records a second to each copy that is not in sync (10000)', parsePositive)
     .option(

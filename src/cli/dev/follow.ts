@@ -21,16 +21,14 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
   const {
     client,
     group,
-    environment: { net, clock },
+    environment: { clock },
   } = dev;
   const minimum = (await client.call('placement.plan')).minimumLeaderMoves;
   const { revision: fromRevision, items } = await listShards(client, {});
   const counter = new MoveCounter(items, fromRevision);
   const before = counter.leaders();
   const watch = new AdminWatch({
-    net,
-    clock,
-    endpoints: group.endpoints,
+    ...dev.connection,
     fromRevision,
     onNotification: (notification) => counter.take(notification),
   });

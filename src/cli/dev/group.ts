@@ -1,6 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
+import { tlsPathsIn } from '../../platform/tls-files.ts';
+import type { SecurityDirectory } from '../security-directory.ts';
 import { Child } from './children.ts';
 import type { DevBroker } from './layout.ts';
 import type { NodePorts } from './ports.ts';
@@ -12,6 +14,8 @@ export interface GroupOptions {
   readonly dataDirectory: string;
   /** Limit for each copy that is not in sync, in records a second. Without it `broker run` uses its default. */
   readonly copyRate: number | undefined;
+  /** null: plain text, and no credentials. */
+  readonly secrets: SecurityDirectory | null;
 }
 
 /** The processes of `dev`. `stop` ends all of them. */
@@ -34,7 +38,7 @@ export class Group {
   }
 
   async startNodes(): Promise<void> {
-    const { ports, dataDirectory } = this.#options;
+    const { ports, dataDirectory, secrets } = this.#options;
     await mkdir(this.logDirectory, { recursive: true });
     const members = ports.map(({ peer }, i) => `n${i + 1}=127.0.0.1:${peer}`).join(',');
     for (const [i, { client, peer }] of ports.entries()) {
@@ -48,12 +52,12 @@ export class Group {
         'data-dir': join(dataDirectory, id),
         'initial-cluster-state': 'new',
       });
-      this.nodes.push(this.#start(id, ['serve', ...args], id));
+      this.nodes.push(this.#start(id, ['serve', ...args, ...(secrets?.flagsOf(id) ?? [])], id));
     }
   }
 
   startBrokers(brokers: readonly DevBroker[]): void {
-    const { dataDirectory, copyRate } = this.#options;
+    const { dataDirectory, copyRate, secrets } = this.#options;
     for (const { id, ...settings } of brokers) {
       const args = flags({
         id,
@@ -62,6 +66,7 @@ export class Group {
         'data-dir': join(dataDirectory, `broker-${id}`),
         ...settings,
         'copy-rate': copyRate ?? null,
+        ...(secrets !== null && tlsPathsIn(secrets.directoryOf(`broker/${id}`))),
       });
       this.brokers.push(this.#start(id, ['broker', 'run', ...args], `broker-${id}`));
     }

@@ -5,8 +5,10 @@ import { fileURLToPath } from 'node:url';
 import { AdminClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { durationText } from '../../views/index.ts';
+import { connectionFrom } from '../connection.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { counted } from '../output.ts';
+import { hasProfiles } from '../profiles.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
 import type { Setting } from './frame.ts';
@@ -20,6 +22,7 @@ import {
   type LayoutOptions,
 } from './layout.ts';
 import { Screen } from './screen.ts';
+import { credentialExports, prepareSecrets } from './secrets.ts';
 import { sleep, startCluster, type Dev } from './start.ts';
 import { programName } from './suggestions.ts';
 
@@ -32,6 +35,7 @@ const CALL_TIMEOUT_MS = 15_000;
 export interface DevOptions extends LayoutOptions {
   readonly dataDir?: string;
   readonly copyRate?: number;
+  readonly secure?: boolean;
   readonly untilLevel?: boolean;
 }
 
@@ -46,26 +50,30 @@ export async function runDev(
   environment: CliEnvironment,
   options: DevOptions & { readonly timeoutMs: number },
 ): Promise<number> {
-  const { net, clock, out, note } = environment;
+  const { out, note } = environment;
   const { untilLevel = false } = options;
   const kept = options.dataDir === undefined ? null : await keptLayout(options.dataDir, options);
   const layout = kept ?? (await newLayout(environment, { cluster: lopsided(), ...options }));
   const dataDirectory = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'evenkeel-dev-')));
   await keepLayout(dataDirectory, layout);
-  const group = new Group({ ports: layout.ports, dataDirectory, copyRate: options.copyRate });
-  const client = new AdminClient({ net, clock, endpoints: group.endpoints, timeoutMs: CALL_TIMEOUT_MS });
+  const secrets = await prepareSecrets(dataDirectory, layout, options.secure);
+  const group = new Group({ ports: layout.ports, dataDirectory, copyRate: options.copyRate, secrets });
+  const credentials = secrets !== null && { ca: secrets.caFile, tokenFile: secrets.tokenFile };
+  const connection = await connectionFrom({ endpoints: group.endpoints.join(), ...credentials }, environment);
+  const client = new AdminClient({ ...connection, timeoutMs: CALL_TIMEOUT_MS });
   const stopped = new Promise<Failure>((resolve) => {
     environment.onInterrupt(() => resolve(untilLevel ? 'interrupted before the cluster was level' : null));
     environment.onOutputLost((why) => resolve(`cannot write the output: ${why}; dev stops`));
   });
   // npm passes Ctrl-C on, so it may come twice. The second must not cut the clean-up short.
   process.on('SIGINT', ignore);
-  const setting = settingOf(environment, layout, group, kept === null && options.port === undefined);
+  const plain = settingOf(environment, layout, group, kept === null && options.port === undefined);
+  const setting = { ...plain, exports: [...plain.exports, ...credentialExports(secrets, environment)] };
   const display = environment.terminal
     ? new Screen(environment, setting)
     : new EventLog(out, setting, !untilLevel);
   const ending = new AbortController();
-  const dev = { environment, layout, group, client, display, signal: ending.signal };
+  const dev = { environment, layout, group, connection, client, display, signal: ending.signal };
   let failure: Failure | undefined;
   try {
     failure = await Promise.race([stopped, show(dev, dataDirectory, untilLevel ? options.timeoutMs : null)]);
@@ -108,8 +116,11 @@ function settingOf(
       `endpoints ${group.endpoints.join(',')}`,
     ],
     warnings: wantsUsualPorts && !isUsual ? [`USUAL PORTS TAKEN: this is ${first}`] : [],
-    // The variable may name a real cluster, and the suggestions must not drain a broker there.
-    exports: isUsual && !environment.env['EVENKEEL_ENDPOINTS'] ? [] : [`export EVENKEEL_ENDPOINTS=${first}`],
+    // The variable or a profile may name a real cluster, and the suggestions must not drain a broker there.
+    exports:
+      isUsual && !environment.env['EVENKEEL_ENDPOINTS'] && !hasProfiles(environment.env)
+        ? []
+        : [`export EVENKEEL_ENDPOINTS=${first}`],
     program: programName(environment),
   };
 }

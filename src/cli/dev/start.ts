@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import type { AdminClient } from '../../client/index.ts';
+import type { Connection } from '../connection.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { importCluster, readClusterFile } from '../import-export.ts';
 import { listShards } from '../shard.ts';
@@ -17,6 +18,7 @@ export interface Dev {
   readonly environment: CliEnvironment;
   readonly layout: Layout;
   readonly group: Group;
+  readonly connection: Connection;
   readonly client: AdminClient;
   readonly display: Display;
   /** Aborted when the run ends. */

@@ -1,0 +1,47 @@
+import { idProblem } from '../command/names.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { CliCommand } from './command.ts';
+import { addSettingOptions, connectionFrom } from './connection.ts';
+import type { CliEnvironment } from './environment.ts';
+import { outputOption, table, type Column } from './output.ts';
+import { print } from './print.ts';
+import { profileNamed, readProfiles, withAbsolutePaths, writeProfiles, type Profile } from './profiles.ts';
+
+const COLUMNS: readonly Column<Profile & { name: string; current: boolean }>[] = [
+  { name: 'PROFILE', cell: ({ name }) => name },
+  { name: 'CURRENT', cell: ({ current }) => current },
+  { name: 'ENDPOINTS', cell: ({ endpoints }) => endpoints ?? null },
+  { name: 'CREDENTIALS', cell: ({ tokenFile, cert }) => tokenFile ?? cert ?? null },
+];
+
+/** Defines `profile`, which keeps the endpoints and credentials of clusters under names. */
+export function defineProfile(noun: CliCommand, environment: CliEnvironment): void {
+  const { env, note } = environment;
+  const list = noun.command('list').description('list the profiles').example('profile list');
+  list.addOption(outputOption()).action(() => {
+    const { current, profiles } = readProfiles(env);
+    const items = [...profiles].map(([name, profile]) => ({ name, current: name === current, ...profile }));
+    print(list, environment, { data: { items }, text: () => table(COLUMNS, items) });
+  });
+  addSettingOptions(noun.command('set <name>'))
+    .description('create or replace a profile')
+    .example('profile set prod --endpoints n1.example.org:7401 --ca ca.crt --token-file admin.token')
+    .action(async (name: string, given: Profile) => {
+      const problem = idProblem('profile', name);
+      if (problem !== null) throw new EvenkeelError('invalid_argument', problem);
+      await connectionFrom(given, environment);
+      const { current, profiles } = readProfiles(env);
+      writeProfiles(env, { current, profiles: new Map(profiles).set(name, withAbsolutePaths(given, '.')) });
+      note(`saved profile ${name}\n`);
+    });
+  noun
+    .command('use <name>')
+    .description('use a profile for every command that is given no endpoints')
+    .example('profile use prod')
+    .action((name: string) => {
+      const known = readProfiles(env);
+      profileNamed(known, name);
+      writeProfiles(env, { ...known, current: name });
+      note(`commands now use profile ${name}\n`);
+    });
+}
