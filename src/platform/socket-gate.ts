@@ -41,6 +41,8 @@ export class SocketGate {
   readonly #visitors = new Map<string, Visitor>();
   readonly #waiting: Socket[] = [];
   readonly #unsubscribe: (() => void) | undefined;
+  /** How often a CA was removed. */
+  #distrusts = 0;
   #secure: { readonly keys: TlsKeys; readonly server: Server } | null = null;
 
   /** @param pass - takes each socket that is ready for HTTP. */
@@ -48,7 +50,7 @@ export class SocketGate {
     this.#options = options;
     this.#pass = pass;
     this.#shares = new SocketShares(options.maxConnectionsPerAddress);
-    this.#unsubscribe = options.tls?.keys.onDistrust(() => this.#drop('new', 'certified'));
+    this.#unsubscribe = options.tls?.keys.onDistrust(() => this.#distrust());
   }
 
   accept(socket: Socket): void {
@@ -105,7 +107,12 @@ export class SocketGate {
     if (this.#secure?.keys === keys) return this.#secure.server;
     // OpenSSL still verifies. `#verify` acts on the verdict, so that both ends learn the reason.
     const server = createServer({ ...contextOptions(keys), requestCert: true, rejectUnauthorized: false });
-    server.on('secureConnection', (socket) => this.#verify(socket, tls));
+    const distrusts = this.#distrusts;
+    server.on('secureConnection', (socket) => {
+      // A handshake that began before a CA was removed still trusts that CA.
+      if (socket.authorized && distrusts !== this.#distrusts) socket.destroy();
+      else this.#verify(socket, tls);
+    });
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const reason =
         error.code === 'ECONNRESET'
@@ -142,8 +149,13 @@ export class SocketGate {
     this.#pass(socket, visitor.restriction);
   }
 
-  #drop(...stages: Visitor['stage'][]): void {
-    for (const { socket, stage } of this.#visitors.values()) if (stages.includes(stage)) socket.destroy();
+  #distrust(): void {
+    this.#distrusts += 1;
+    this.#drop('certified');
+  }
+
+  #drop(dropped: Visitor['stage']): void {
+    for (const { socket, stage } of this.#visitors.values()) if (stage === dropped) socket.destroy();
   }
 }
 

@@ -1,4 +1,3 @@
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import {
   createAuthority,
   issueCertificate,
@@ -7,6 +6,7 @@ import {
 } from '../../src/platform/certificate-authority.ts';
 import { SILENT_LOGGER, type Logger } from '../../src/platform/logger.ts';
 import type { RotatingKeys, TlsKeys } from '../../src/platform/net.ts';
+import { writePrivateFile } from '../../src/platform/private-file.ts';
 import { tlsPathsIn } from '../../src/platform/tls-files.ts';
 
 export type Keys = KeyPair & { readonly ca: string };
@@ -39,17 +39,30 @@ export class TestAuthority {
 
 /** Replaces the given files of a `--tls-dir`, one after the other. */
 export function writeKeys(directory: string, keys: Partial<Keys>): void {
-  mkdirSync(directory, { recursive: true });
   for (const name of ['ca', 'cert', 'key'] as const) {
     const [path, text] = [tlsPathsIn(directory)[name], keys[name]];
-    if (text === undefined) continue;
-    writeFileSync(`${path}.new`, text, { mode: 0o600 });
-    renameSync(`${path}.new`, path);
+    if (text !== undefined) writePrivateFile(path, text);
   }
 }
 
-export function fixedKeys(current: TlsKeys): RotatingKeys {
-  return { current, onDistrust: () => () => {} };
+/** Keys in memory. */
+export class TestKeys implements RotatingKeys {
+  current: TlsKeys;
+  readonly #callbacks = new Set<() => void>();
+
+  constructor(current: TlsKeys) {
+    this.current = current;
+  }
+
+  onDistrust(callback: () => void): () => void {
+    this.#callbacks.add(callback);
+    return () => void this.#callbacks.delete(callback);
+  }
+
+  trustOnly(ca: string): void {
+    this.current = { ...this.current, ca };
+    for (const callback of this.#callbacks) callback();
+  }
 }
 
 /** A logger that adds each line, with its fields, to `lines`. */

@@ -158,9 +158,14 @@ export class PeerLink {
     else if (this.#state === 'waiting') this.#connect('connecting');
   }
 
-  /** Connects again, because the data directory expected of the peer has changed, or the trusted CAs. */
+  /** Connects again, because the data directory expected of the peer has changed. */
   redial(): void {
     if (this.#state === 'open') this.#lost();
+  }
+
+  /** A CA is no longer trusted. Gives up the connections, and an attempt that is under way. */
+  distrust(): void {
+    if (this.#state !== 'waiting') this.#laneClosed(this.#attempt);
   }
 
   #connect(state: 'connecting' | 'retrying'): void {

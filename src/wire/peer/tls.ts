@@ -23,7 +23,9 @@ export function netTo(peer: MemberId, net: Net, { keys, names, allowPlain }: Pee
     listen: (address, options) => net.listen(address, options),
     async connect(address, options) {
       try {
-        return await net.connect(address, { ...options, tls: { keys: keys.current, check } });
+        // TLS adds a round trip, and signatures on both ends.
+        const timeoutMs = 2 * options.timeoutMs;
+        return await net.connect(address, { ...options, timeoutMs, tls: { keys: keys.current, check } });
       } catch (error) {
         const isPlain = error instanceof EvenkeelError && error.data['handshake'] === 'plain';
         if (isPlain && allowPlain) return net.connect(address, options);

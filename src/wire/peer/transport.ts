@@ -80,7 +80,7 @@ export class PeerTransport implements Transport {
     this.#options = options;
     const { clock, logger, self, peers, tls, hasLog = false } = options;
     this.#toldEarly = tls !== undefined && hasLog ? new Map() : null;
-    this.#unsubscribe = tls?.keys.onDistrust(() => this.#links.forEach((link) => link.redial()));
+    this.#unsubscribe = tls?.keys.onDistrust(() => this.#links.forEach((link) => link.distrust()));
     this.#admission = new Admission(self, peers, clock);
     this.#acceptor = new PeerAcceptor({
       clock,

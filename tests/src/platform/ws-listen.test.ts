@@ -9,13 +9,13 @@ import type { Connection, ListenOptions, Refused, TlsKeys } from '../../../src/p
 import { HANDSHAKE_TIMEOUT_MS } from '../../../src/platform/socket-gate.ts';
 import { MAX_SPARE_PER_ADDRESS } from '../../../src/platform/socket-shares.ts';
 import { withTls } from '../../../src/platform/tls.ts';
-import { fixedKeys, TestAuthority } from '../../support/certificates.ts';
+import { TestAuthority, TestKeys } from '../../support/certificates.ts';
 
 const authority = await TestAuthority.create();
 const node = await authority.issue('member/n1', { hosts: ['127.0.0.1', 'n1.example.org'] });
 const ann = await authority.issue('admin/ann');
 const { ca } = node;
-const tls = { keys: fixedKeys(node), allowPlain: false };
+const tls = { keys: new TestKeys(node), allowPlain: false };
 const net = createWebSocketNet();
 const undo: (() => unknown)[] = [];
 
@@ -81,7 +81,7 @@ test('a TLS listener tells the certificate of a client that shows one, and refus
 
 test('a client refuses a server of another CA, of another host, or without TLS', async () => {
   await expect((await listen({ tls })).dial({})).rejects.toThrow('is not signed by a trusted CA');
-  const keys = fixedKeys(await authority.issue('member/n1', { hosts: ['elsewhere'] }));
+  const keys = new TestKeys(await authority.issue('member/n1', { hosts: ['elsewhere'] }));
   await expect((await listen({ tls: { ...tls, keys } })).dial({ ca })).rejects.toThrow(
     'does not name this host',
   );
@@ -113,19 +113,30 @@ test('a TLS listener resumes no session, so it checks a certificate each time', 
 });
 
 test('when a CA is no longer trusted, a listener drops the clients with certificates and no others', async () => {
-  let distrust = (): void => {};
-  const onDistrust = (callback: () => void) => {
-    distrust = callback;
-    return () => {};
-  };
-  const { dial, accepted } = await listen({ tls: { ...tls, keys: { current: node, onDistrust } } });
+  const keys = new TestKeys(node);
+  const { dial, accepted } = await listen({ tls: { ...tls, keys } });
   const [without, certified] = [await dial({ ca }), await dial(ann)];
-  distrust();
+  keys.trustOnly(ca);
   await Promise.all(
     [certified, accepted[1]!].map((end) => new Promise((resolve) => (end.onClose = resolve))),
   );
   accepted[0]?.send('here');
   expect(await new Promise((resolve) => (without.onMessage = resolve))).toBe('here');
+});
+
+test('a handshake that is under way when its CA is removed fails, unless the client shows no certificate', async () => {
+  const other = (await TestAuthority.create()).own.cert;
+  const overtaken = async (client: TlsKeys) => {
+    const keys = new TestKeys(node);
+    const { status } = await listen({ tls: { ...tls, keys } });
+    // The listener has sent its half of the handshake, and has not read the client's yet.
+    return status('/', { ...client, checkServerIdentity: () => {
+keys.trustOnly(other);
+return undefined;
+} });
+  };
+  expect(await overtaken({ ca })).toBe(200);
+  await expect(overtaken(ann)).rejects.toThrow(/hang up|ECONNRESET|EPIPE/);
 });
 
 test.each(['evil.example:7401', 'localhost.evil.example', '127.0.0.1.evil.example', 'evil@localhost'])(

@@ -10,7 +10,7 @@ import { MAX_HELLO_BYTES, MAX_UNGREETED } from '../../../../src/wire/peer/accept
 import { PEER_SUBPROTOCOL } from '../../../../src/wire/peer/lanes.ts';
 import { MemberNames } from '../../../../src/wire/peer/member-names.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
-import { fixedKeys, inDays, loggerInto, TestAuthority } from '../../../support/certificates.ts';
+import { inDays, loggerInto, TestAuthority, TestKeys } from '../../../support/certificates.ts';
 import { freePorts } from '../../../support/cluster.ts';
 import { bareLane, identityOf } from '../../../support/peer-client.ts';
 
@@ -35,15 +35,16 @@ function member(id: string, peers: ReadonlyMap<string, string>, setup: Setup) {
   const parts = { net, clock: createSystemClock(), random: createSystemRandom(), logger: loggerInto(lines) };
   const refusals = new RefusalLog('peer', parts);
   const names = new MemberNames('test', new Map([['n2', 'two.example.org']]));
+  const rotating = new TestKeys({ ...keys, ca: n1.ca });
   const transport = new PeerTransport({
     ...{ ...parts, self: identityOf(id), listen: peers.get(id) ?? '', peers, hasLog },
-    ...(keys === null ? {} : { tls: { keys: fixedKeys({ ...keys, ca: n1.ca }), names, allowPlain } }),
+    ...(keys === null ? {} : { tls: { keys: rotating, names, allowPlain } }),
     onRefused: (refused) => refusals.note(refused),
   });
   transport.serve('echo', async (params) => params);
   running.push(transport);
   const logs = (pattern: string) => soon(() => expect(lines.join('\n')).toMatch(new RegExp(pattern)));
-  return { transport, lines, logs };
+  return { transport, rotating, lines, logs };
 }
 
 /** n1 and n2, which dial each other once they are started. */
@@ -126,6 +127,16 @@ test.each([
   await start();
   await a.logs(`${whose} certificate is not meant for this use`);
   expect(links()[link]).toBe(false);
+});
+
+test('open links in both directions end when their CA is no longer trusted', async () => {
+  const { a, start, links } = await pair({ keys: n1 }, { keys: n2 });
+  await start();
+  await soon(() => expect(links()).toEqual([true, true]));
+  a.rotating.trustOnly(theirs.own.cert);
+  await a.logs('its certificate is not signed by a trusted CA');
+  await a.logs('the client certificate is not signed by a trusted CA');
+  expect(links()).toEqual([false, false]);
 });
 
 test('a peer without a certificate is refused', async () => {
