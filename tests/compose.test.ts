@@ -10,10 +10,11 @@ describe('docker-compose.yml', () => {
   it('has three nodes with a volume each and the same image', () => {
     expect(services.map(([name]) => name)).toEqual(['n1', 'n2', 'n3']);
     for (const [name, { volumes, image }] of services) {
-      expect(volumes).toEqual([`${name}:${CONTAINER_DATA}`]);
+      const ownKeys = { source: 'secrets', read_only: true, volume: { subpath: `member/${name}` } };
+      expect(volumes).toMatchObject([`${name}:${CONTAINER_DATA}`, ownKeys]);
       expect(image).toBe('evenkeel');
     }
-    expect(Object.keys(compose.volumes)).toEqual(['n1', 'n2', 'n3']);
+    expect(Object.keys(compose.volumes)).toEqual(['secrets', 'n1', 'n2', 'n3']);
   });
 
   it('starts every node with one constant command line that differs in the name alone', () => {
@@ -21,7 +22,7 @@ describe('docker-compose.yml', () => {
     for (const [name, { command }] of services) {
       expect(command).toContain(`--node-id=${name}`);
       expect(command).toContain('--initial-cluster-state=new');
-      expect(command).toContain('--insecure');
+      expect(command).not.toContain('--insecure');
       const asFirst = command.map((argument) => argument.replace(`--node-id=${name}`, '--node-id=n1'));
       expect(asFirst).toEqual(first?.command);
     }
@@ -35,6 +36,11 @@ describe('docker-compose.yml', () => {
     }
     expect(dockerfile).toMatch(/HEALTHCHECK[^]*\/livez/);
     expect(dockerfile).toMatch(/^USER node$/m);
+  });
+
+  it('gives every container a read-only root', () => {
+    for (const service of [compose.init, ...Object.values(compose.services)])
+      expect(service.read_only).toBe(true);
   });
 
   it('publishes on loopback only', () => {
@@ -52,7 +58,7 @@ describe('its command lines on this machine', () => {
   );
 
   it('change in hosts, ports and directories and in nothing else', () => {
-    expect(localCommandLines(compose, places)['n2']).toEqual([
+    expect(localCommandLines(compose, places, '/keys')['n2']).toEqual([
       'serve',
       '--node-id=n2',
       '--cluster-id=compose',
@@ -61,11 +67,12 @@ describe('its command lines on this machine', () => {
       '--peer-listen=127.0.0.1:9002',
       '--data-dir=/data/n2',
       '--initial-cluster-state=new',
-      '--insecure',
+      '--tls-dir=/keys/member/n2',
+      '--admin-verifier-file=/keys/member/n2/admin.verifier',
     ]);
   });
 
   it('cannot be had where a host is not known', () => {
-    expect(() => localCommandLines(compose, { n1: places['n1']! })).toThrow('no place for n2');
+    expect(() => localCommandLines(compose, { n1: places['n1']! }, '/keys')).toThrow('no place for n2');
   });
 });

@@ -28,9 +28,8 @@ describe('the flags that a node is started with', () => {
     expect(root(name)).toContain(`node ${flags} dist/src/main.js`);
   });
 
-  it('are the same in the image', () => {
-    const words = ['node', ...NODE_FLAGS, '/opt/evenkeel/dist/src/main.js'].map((word) => `"${word}"`);
-    expect(root('Dockerfile')).toContain(`ENTRYPOINT [${words.join(', ')}]`);
+  it('are the same in the image, which runs the binary by its first line', () => {
+    expect(root('Dockerfile')).toContain('ENTRYPOINT ["/opt/evenkeel/dist/src/main.js"]');
   });
 });
 

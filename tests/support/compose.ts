@@ -5,23 +5,31 @@ import { parse } from 'yaml';
 const ROOT = join(import.meta.dirname, '..', '..');
 /** The data directory in a container. */
 export const CONTAINER_DATA = '/var/lib/evenkeel';
+const CONTAINER_SECRETS = '/etc/evenkeel';
 
 export interface ComposeService {
+  readonly read_only: boolean;
   readonly image: string;
   readonly command: readonly string[];
   readonly restart: string;
   readonly ports: readonly string[];
-  readonly volumes: readonly string[];
+  readonly volumes: readonly [data: string, keys?: { readonly volume: { readonly subpath: string } }];
   readonly healthcheck: { readonly test: readonly string[] };
 }
 
 export interface ComposeFile {
+  /** The service that makes the secrets. */
+  readonly init: ComposeService;
+  /** The nodes. */
   readonly services: Readonly<Record<string, ComposeService>>;
   readonly volumes: Readonly<Record<string, unknown>>;
 }
 
 export function readCompose(): ComposeFile {
-  return parse(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8'), { merge: true }) as ComposeFile;
+  const file = parse(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8'), { merge: true }) as ComposeFile;
+  const { init, ...services } = file.services;
+  if (init === undefined) throw new Error('no service init');
+  return { ...file, init, services };
 }
 
 /** The ports and directory on this machine that replace those of a container. */
@@ -38,6 +46,7 @@ export interface LocalPlace {
 export function localCommandLines(
   compose: ComposeFile,
   places: Readonly<Record<string, LocalPlace>>,
+  secrets: string,
 ): Record<string, string[]> {
   const place = (service: string): LocalPlace => {
     const found = places[service];
@@ -51,11 +60,12 @@ export function localCommandLines(
     return `127.0.0.1:${local}`;
   };
   return Object.fromEntries(
-    Object.entries(compose.services).map(([service, { command }]) => [
+    Object.entries({ init: compose.init, ...compose.services }).map(([service, { command, volumes }]) => [
       service,
       command.map((argument) =>
         argument
-          .replaceAll(CONTAINER_DATA, place(service).directory)
+          .replaceAll(CONTAINER_DATA, () => place(service).directory)
+          .replaceAll(CONTAINER_SECRETS, join(secrets, volumes[1]?.volume.subpath ?? ''))
           .replaceAll(/([a-z0-9.]+):(\d+)/g, (_all, host: string, port: string) =>
             address(host === '0.0.0.0' ? service : host, port),
           ),
