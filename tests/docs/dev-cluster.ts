@@ -1,14 +1,18 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { DEFAULT_POLICY } from '../../placement/index.ts';
-import { AdminClient, createSystemClock, createWebSocketNet } from '../../src/client/index.ts';
+import type { AdminClient } from '../../src/client/index.ts';
 import { Process, until } from '../support/cluster.ts';
+import { adminOf, credentialsIn } from '../support/secured-cluster.ts';
 
 /** The pages need not wait for one move after the other. */
 const QUICK = { maxConcurrentMoves: 64, maxConcurrentHandovers: 64, settleMs: 0 };
 
-/** The cluster that the pages talk to: `evenkeel dev --brokers 4`, on free ports. */
+/** The cluster that the pages talk to: `evenkeel dev --secure --brokers 4`, on free ports. */
 export class DevCluster {
-  readonly #dev = new Process(['dev', '--brokers', '4', '--port', '0']);
+  readonly #dev = new Process(['dev', '--secure', '--brokers', '4', '--port', '0']);
   #endpoints: string[] = [];
+  #secrets = '';
   client!: AdminClient;
   /** The variables that `dev` tells its user to export. */
   env: Record<string, string> = {};
@@ -16,20 +20,29 @@ export class DevCluster {
   async start(): Promise<void> {
     this.#endpoints = (await this.#dev.line(/^endpoints /)).split(/[ ,]/).slice(1);
     await this.#dev.line(/^raft leader /);
-    this.client = new AdminClient({
-      net: createWebSocketNet(),
-      clock: createSystemClock(),
-      endpoints: this.#endpoints,
-    });
+    this.#secrets = join(/logs in (.*)/.exec(this.#dev.stdout)?.[1] ?? '', '..', 'secrets');
+    this.client = adminOf(this.#secrets, this.#endpoints);
     await this.reset();
     await this.#dev.line(/ cluster health$/);
     const exports = this.#dev.stdout.matchAll(/^ *export (\w+)=(.*)$/gm);
     this.env = Object.fromEntries(Array.from(exports, ([, name = '', value = '']) => [name, value]));
+    const header = `authorization: Bearer ${credentialsIn(this.#secrets).token}`;
+    writeFileSync(
+      join(this.#secrets, '.curlrc'),
+      `cacert "${this.env['EVENKEEL_CA']}"\nheader "${header}"\n`,
+    );
+    this.env['CURL_HOME'] = this.#secrets;
   }
 
-  /** Replaces the usual addresses in a text with those of this cluster. */
+  /** Replaces the usual addresses in a text with those of this cluster, and gives each broker a certificate. */
   localize(text: string): string {
-    return text.replaceAll(/127\.0\.0\.1:740([1-3])/g, (usual, n) => this.#endpoints[Number(n) - 1] ?? usual);
+    return text
+      .replaceAll('http://127.0.0.1:740', 'https://127.0.0.1:740')
+      .replaceAll(
+        /evenkeel broker run --id (\w+)/g,
+        `$& $(evenkeel security issue broker/$1 --dir ${this.#secrets})`,
+      )
+      .replaceAll(/127\.0\.0\.1:740([1-3])/g, (usual, n) => this.#endpoints[Number(n) - 1] ?? usual);
   }
 
   /** Ends the pauses and drains of the last page, and waits until the cluster is level and healthy. */

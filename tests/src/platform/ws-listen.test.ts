@@ -130,10 +130,13 @@ test('a handshake that is under way when its CA is removed fails, unless the cli
     const keys = new TestKeys(node);
     const { status } = await listen({ tls: { ...tls, keys } });
     // The listener has sent its half of the handshake, and has not read the client's yet.
-    return status('/', { ...client, checkServerIdentity: () => {
-keys.trustOnly(other);
-return undefined;
-} });
+    return status('/', {
+      ...client,
+      checkServerIdentity: () => {
+        keys.trustOnly(other);
+        return undefined;
+      },
+    });
   };
   expect(await overtaken({ ca })).toBe(200);
   await expect(overtaken(ann)).rejects.toThrow(/hang up|ECONNRESET|EPIPE/);

@@ -1,0 +1,24 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runCli } from '../support/cli.ts';
+import { needs } from '../support/installed.ts';
+import { SecuredNodes } from '../support/secured-nodes.ts';
+
+test('a node starts with the files that docs/own-ca.md makes with openssl, and its admin gets in', async (context) => {
+  needs(context, 'openssl');
+  context.skip(!/^OpenSSL [3-9]/.test(execFileSync('openssl', ['version']).toString()), 'needs OpenSSL 3');
+  const page = readFileSync(new URL('../../docs/own-ca.md', import.meta.url), 'utf8');
+  const nodes = new SecuredNodes();
+  context.onTestFinished(() => nodes.stop());
+  const at = (file: string): string => join(nodes.directory, file);
+  execFileSync('sh', ['-ec', /```sh\n([^`]*)/.exec(page)?.[1] ?? ''], {
+    cwd: nodes.directory,
+    stdio: 'pipe',
+  });
+  await nodes.start(1, { clusterId: 'prod', tlsDir: at('n1'), clientTls: 'accept' });
+  const command = ['security', 'token', 'list', '--endpoints', nodes.address(), '--ca', at('ca.crt')];
+  expect((await runCli(command)).code).toBe(77);
+  expect((await runCli([...command, '--cert', at('ann/tls.crt'), '--key', at('ann/tls.key')])).code).toBe(0);
+});
