@@ -7,9 +7,18 @@ import { median } from './support.ts';
 
 const MAIN = process.argv[2] ?? join(import.meta.dirname, '..', 'dist', 'src', 'main.js');
 const ROUNDS = 11;
-const LINES = ['--version', '--help', 'broker list', 'cluster status', 'shard list', 'placement levels'];
+const LINES = [
+  '--version',
+  '--help',
+  'broker list',
+  'cluster status',
+  'shard list',
+  'placement levels',
+  'broker drain b1',
+];
 
 const node = await AdminNode.start();
+node.node.harness.register('b1');
 // Only these variables: NODE_EXTRA_CA_CERTS, for one, slows Node's own start and so would raise the budget.
 const env = { PATH: process.env['PATH'], EVENKEEL_ENDPOINTS: node.address, TIMEFORMAT: '%R %U %S' };
 const runs = [
@@ -24,7 +33,9 @@ for (let round = 0; round < ROUNDS; round += 1) {
       { env },
     );
     const [wall = NaN, user = NaN, system = NaN] = stderr
-      .split(' ')
+      .trim()
+      .split(/\s/)
+      .slice(-3)
       .map((seconds) => Math.round(1_000 * Number(seconds)));
     wallMs.push(wall);
     cpuMs.push(user + system);

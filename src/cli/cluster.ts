@@ -7,7 +7,6 @@ import { table, type Column } from './output.ts';
 import { viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import { paint } from './colour.ts';
-import { addHealth } from './health.ts';
 
 interface ClusterStatus {
   readonly clusterId: string;
@@ -44,7 +43,7 @@ export function defineCluster(noun: CliCommand, environment: CliEnvironment): vo
       return { data: status, text: (wide) => statusText(status, wide) };
     },
   );
-  addHealth(noun, environment);
+  noun.lazily(async () => (await import('./health.ts')).addHealth(noun, environment));
 }
 
 function statusText(

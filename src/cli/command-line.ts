@@ -19,6 +19,7 @@ export async function findCommand(program: CliCommand, args: readonly string[]):
   let command = program;
   while (command.commands.length > 0 && words.length > 0 && words[0] !== '--') {
     const word = words.shift() ?? '';
+    if (command.child(word) === undefined) await command.loadAll();
     const child = command.child(word);
     if (child !== undefined) {
       command = child;
@@ -27,6 +28,7 @@ export async function findCommand(program: CliCommand, args: readonly string[]):
     else if (!word.startsWith('-')) return { command, rest: [word] };
     else options.push(word, ...words.splice(0, (await takesValue(command, word)) ? 1 : 0));
   }
+  await command.loadAll();
   return { command, rest: [...options, ...words] };
 }
 
@@ -37,7 +39,7 @@ async function takesValue(command: CliCommand, word: string): Promise<boolean> {
 
 /** Searches the command and those below it. It loads no more nouns than it must: most options are in the first. */
 export async function findOption(command: CliCommand, flag: string): Promise<Option | undefined> {
-  await command.load();
+  await command.loadAll();
   let found = command.options.find(({ long, short }) => long === flag || short === flag);
   for (const child of command.commands) found ??= await findOption(child, flag);
   return found;

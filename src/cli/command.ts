@@ -42,7 +42,7 @@ export class CliCommand extends Command {
     return this.option('-y, --yes', 'do not ask; required without a terminal');
   }
 
-  /** Defers the command's verbs, options and action until `load`. */
+  /** Defers the command's verbs, options and action until `load`. `define` may defer its rarer verbs in turn. */
   lazily(define: () => Promise<void>): this {
     this.#define = define;
     return this;
@@ -52,6 +52,11 @@ export class CliCommand extends Command {
     const define = this.#define;
     this.#define = null;
     await define?.();
+  }
+
+  /** Also loads the rarer verbs. */
+  async loadAll(): Promise<void> {
+    while (this.#define !== null) await this.load();
   }
 
   /** Returns the subcommand with this name or alias. */

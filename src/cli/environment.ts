@@ -75,10 +75,9 @@ export function processEnvironment(): ProcessEnvironment {
 
 /** Loads WebSockets at the first use: help and offline commands need none. */
 function lazyNet(): Net {
-  const load = async (): Promise<Net> => (await import('../platform/net-ws.ts')).createWebSocketNet();
   return {
-    connect: async (...args) => (await load()).connect(...args),
-    listen: async (...args) => (await load()).listen(...args),
+    connect: async (...args) => (await import('../platform/ws-dial.ts')).connect(...args),
+    listen: async (...args) => (await import('../platform/ws-listen.ts')).listen(...args),
   };
 }
 
@@ -99,7 +98,7 @@ function ask(question: string): Promise<string> {
 
 /** Ends the process. A closed pipe is not an error, as in `| head`, but an incomplete file is. */
 function outputFailed(code: string): never {
-  if (code === 'EPIPE') process.exit(0);
+  if (code === 'EPIPE') process.exit(process.exitCode);
   process.stderr.write(`error: cannot write the output: ${code}; the output is not complete\n`);
   process.exit(OUTPUT_FAILED);
 }

@@ -27,9 +27,13 @@ const packagesOf = (entry: string): string[] =>
 const roomsOf = (entry: string): string[] =>
   [...loadedBy(entry)].filter((name) => /(?<!cli)\/index\.ts$/.test(name));
 
-const NOUN_FILES = [
-  ...readFileSync(join(ROOT, 'src/cli/nouns.ts'), 'utf8').matchAll(/import\('\.\/(.+?)'\)/g),
-].map(([, file]) => `src/cli/${file}`);
+/** Lists the files of src/cli that one of them imports when they are needed. */
+function deferredBy(file: string): string[] {
+  const source = readFileSync(join(ROOT, 'src/cli', file), 'utf8');
+  return [...source.matchAll(/import\('\.\/(.+?)'\)/g)].map(([, name]) => `src/cli/${name}`);
+}
+
+const NOUN_FILES = ['nouns.ts', 'broker.ts', 'cluster.ts'].flatMap(deferredBy);
 
 test('the binary starts without loading any noun', () => {
   expect(NOUN_FILES).toContain('src/cli/broker.ts');

@@ -68,7 +68,7 @@ export async function allCommands(): Promise<[string, CliCommand][]> {
   const nouns = buildProgram({} as CliEnvironment, [SERVE]).commands.filter(
     (noun) => noun.description() !== '',
   );
-  await Promise.all(nouns.map((noun) => noun.load()));
+  await Promise.all(nouns.map((noun) => noun.loadAll()));
   const leaves = (command: CliCommand): CliCommand[] =>
     command.commands.length === 0 ? [command] : command.commands.flatMap(leaves);
   return nouns.flatMap(leaves).map((command) => [command.path, command]);

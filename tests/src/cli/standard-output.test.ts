@@ -47,6 +47,14 @@ describe('a command', () => {
     expect(status).toBe(1);
   });
 
+  it('that fails keeps its exit code if nobody reads its answer', () => {
+    const { status } = spawnSync('bash', ['-o', 'pipefail', '-c', `${COMMAND} | true`], {
+      cwd: ROOT,
+      input: '{',
+    });
+    expect(status).toBe(3);
+  });
+
   it('whose reader closes the pipe exits with 0', () => {
     const output = execFileSync('bash', ['-o', 'pipefail', '-c', `${COMMAND} | head -1`], {
       cwd: ROOT,
