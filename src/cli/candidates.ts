@@ -9,6 +9,7 @@ import type { CliEnvironment } from './environment.ts';
 import { knownIds, knownResources } from './known-names.ts';
 import { resourceText } from './output.ts';
 import { settingCandidates } from './policy-settings.ts';
+import { readProfiles } from './profiles.ts';
 
 /** How long the Tab key waits for the cluster, ms. */
 const TIMEOUT_MS = 2_000;
@@ -102,6 +103,8 @@ async function valuesOf(
   typed: string,
 ): Promise<Candidate[]> {
   if (placeholder === 'setting') return settingCandidates(typed).map((word) => [word]);
+  if (placeholder === 'profile')
+    return [...readProfiles(environment.env).profiles.keys()].map((word) => [word]);
   if (!IN_CLUSTER.has(placeholder)) return choices.map((word) => [word]);
   const client = new AdminClient({ ...(await connectionOf(command, environment)), timeoutMs: TIMEOUT_MS });
   const names = await namesOf(client, placeholder, typed).finally(() => client.close());

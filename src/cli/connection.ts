@@ -48,7 +48,7 @@ export function addSettingOptions(command: CliCommand): CliCommand {
 
 /** Adds the options that say how to reach the cluster. */
 export function addConnectionOptions(command: CliCommand): CliCommand {
-  const profile = new Option('--profile <name>', 'saved values of these options (EVENKEEL_PROFILE)');
+  const profile = new Option('--profile <profile>', 'saved values of these options (EVENKEEL_PROFILE)');
   return addSettingOptions(command).addOption(profile.helpGroup(CONNECTION_GROUP));
 }
 

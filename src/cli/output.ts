@@ -7,8 +7,10 @@ export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type Format = (typeof FORMATS)[number];
 
 /** The option of the offline commands. */
-export function outputOption(): Option {
-  return new Option('-o, --output <format>', 'output format').choices(['table', 'json']).default('table');
+export function outputOption(...more: Format[]): Option {
+  return new Option('-o, --output <format>', 'output format')
+    .choices(['table', 'json', 'yaml', ...more])
+    .default('table');
 }
 
 /** The result of a command, for programs and for people. */

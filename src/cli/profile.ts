@@ -17,31 +17,44 @@ const COLUMNS: readonly Column<Profile & { name: string; current: boolean }>[] =
 /** Defines `profile`, which keeps the endpoints and credentials of clusters under names. */
 export function defineProfile(noun: CliCommand, environment: CliEnvironment): void {
   const { env, note } = environment;
+  const done = (command: CliCommand, name: string, line: string): void => {
+    note(`${line}\n`);
+    if (command.getOptionValue('output') !== 'table')
+      print(command, environment, { data: { name }, text: () => line });
+  };
   const list = noun.command('list').description('list the profiles').example('profile list');
-  list.addOption(outputOption()).action(() => {
+  list.addOption(outputOption('name')).action(() => {
     const { current, profiles } = readProfiles(env);
     const items = [...profiles].map(([name, profile]) => ({ name, current: name === current, ...profile }));
-    print(list, environment, { data: { items }, text: () => table(COLUMNS, items) });
+    print(list, environment, {
+      data: { items },
+      names: [...profiles.keys()],
+      text: () => table(COLUMNS, items),
+    });
   });
   addSettingOptions(noun.command('set <name>'))
     .description('create or replace a profile')
     .example('profile set prod --endpoints n1.example.org:7401 --ca ca.crt --token-file admin.token')
-    .action(async (name: string, given: Profile) => {
-      const problem = idProblem('profile', name);
-      if (problem !== null) throw new EvenkeelError('invalid_argument', problem);
-      await connectionFrom(given, environment);
-      const { current, profiles } = readProfiles(env);
-      writeProfiles(env, { current, profiles: new Map(profiles).set(name, withAbsolutePaths(given, '.')) });
-      note(`saved profile ${name}\n`);
-    });
+    .addOption(outputOption())
+    .action(
+      async (name: string, { output: _output, ...given }: Profile & { output: string }, set: CliCommand) => {
+        const problem = idProblem('profile', name);
+        if (problem !== null) throw new EvenkeelError('invalid_argument', problem);
+        await connectionFrom(given, environment);
+        const { current, profiles } = readProfiles(env);
+        writeProfiles(env, { current, profiles: new Map(profiles).set(name, withAbsolutePaths(given, '.')) });
+        done(set, name, `saved profile ${name}`);
+      },
+    );
   noun
-    .command('use <name>')
+    .command('use <profile>')
     .description('use a profile for every command that is given no endpoints')
     .example('profile use prod')
-    .action((name: string) => {
+    .addOption(outputOption())
+    .action((name: string, _options: object, use: CliCommand) => {
       const known = readProfiles(env);
       profileNamed(known, name);
       writeProfiles(env, { ...known, current: name });
-      note(`commands now use profile ${name}\n`);
+      done(use, name, `commands now use profile ${name}`);
     });
 }

@@ -4,6 +4,7 @@ import { quote } from '../command/names.ts';
 import { EvenkeelError } from '../errors.ts';
 import { readPrivateFile, writePrivateFile } from '../platform/private-file.ts';
 import type { CliEnvironment } from './environment.ts';
+import { didYouMean, similar } from './similar.ts';
 
 const PATH_SETTINGS = ['ca', 'cert', 'key', 'tokenFile'] as const;
 const SETTINGS: readonly string[] = ['endpoints', ...PATH_SETTINGS];
@@ -59,7 +60,8 @@ export function writeProfiles(env: Env, { current, profiles }: Profiles): void {
 export function profileNamed({ profiles }: Profiles, name: string): Profile {
   const profile = profiles.get(name);
   if (profile !== undefined) return profile;
-  throw new EvenkeelError('not_found', `no profile named ${quote(name)}: see \`evenkeel profile list\``);
+  const hint = didYouMean(similar(name, [...profiles.keys()])) ?? '`evenkeel profile list` shows them';
+  throw new EvenkeelError('not_found', `no profile named ${name}; ${hint}`);
 }
 
 export function withAbsolutePaths(profile: Profile, base: string): Profile {

@@ -12,6 +12,10 @@ function answerOf(name: string): z.ZodObject {
   return method.answer;
 }
 
+const path = z.string().describe('the path of a file');
+const profile = z
+  .object({ endpoints: z.string(), ca: path, cert: path, key: path, tokenFile: path })
+  .partial();
 const paused = z.boolean().describe('whether placement is paused');
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
@@ -38,11 +42,23 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'placement levels': [answerOf('placement.levels').extend({ paused })],
   'placement policy': [answerOf('placement.policy.get'), none],
   plan: [answerOf('placement.plan')],
+  'profile list': [z.object({ items: z.array(profile.extend({ name: z.string(), current: z.boolean() })) })],
+  'profile set': [z.object({ name: z.string() })],
+  'profile use': [z.object({ name: z.string() })],
   'raft transfer': [
     answerOf('raft.transfer').extend({
       from: z.string().nullable().describe('the old leader, if it is known'),
     }),
   ],
+  'security init': [
+    z.object({
+      clusterId: z.string(),
+      ca: path,
+      tokenFile: path,
+      members: z.array(z.object({ id: z.string(), issued: z.boolean(), flags: z.array(z.string()) })),
+    }),
+  ],
+  'security issue': [z.object({ ca: path, cert: path, key: path })],
   'security token create': [answerOf('security.token.create').omit({ token: true })],
   'shard list': [answerOf('shard.list').omit({ next: true })],
   simulate: [
