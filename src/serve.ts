@@ -22,7 +22,7 @@ interface Interrupt {
 /** Defines `evenkeel serve`, which runs one control-plane node until a signal stops it. */
 export function defineServe(command: CliCommand, environment: CliEnvironment): void {
   command
-    .usage('[options] --node-id <id> --cluster-id <id> --members <list> --data-dir <path>')
+    .usage('[options] --node-id <id> --cluster-id <id> --members <list> --data-dir <dir>')
     .example(
       'serve --node-id n1 --cluster-id demo --members n1=127.0.0.1:7501 --data-dir n1 --initial-cluster-state new',
     )

@@ -10,7 +10,7 @@ const MIB = 1024 * 1024;
 export const ACCESS_FLAGS: readonly (readonly [string, string | null, string, string | number | null])[] = [
   [
     'auth',
-    'mode',
+    'off|accept|require',
     'off, require, or accept to allow clients without credentials; require if TLS, a verifier or JWTs are set up',
     '',
   ],

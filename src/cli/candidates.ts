@@ -2,6 +2,7 @@ import type { Option } from 'commander';
 import { resourceKey } from '../../placement/model/names.ts';
 import { AdminClient } from '../client/admin-client.ts';
 import { printable } from '../command/names.ts';
+import { LOG_LEVELS } from '../platform/log-levels.ts';
 import { findCommand, findOption } from './command-line.ts';
 import type { CliCommand } from './command.ts';
 import { connectionOf } from './connection.ts';
@@ -86,7 +87,11 @@ async function slotOf(command: CliCommand, rest: readonly string[], typed: strin
 }
 
 function optionSlot({ flags, argChoices }: Option): Slot {
-  return { placeholder: /<(.*)>/.exec(flags)?.[1] ?? '', choices: argChoices };
+  const placeholder = /<(.*)>/.exec(flags)?.[1] ?? '';
+  // `serve` checks its values itself, because they may come from the environment.
+  const named =
+    placeholder === 'level' ? LOG_LEVELS : placeholder.includes('|') ? placeholder.split('|') : [];
+  return { placeholder, choices: argChoices ?? named };
 }
 
 function wordsOf(command: CliCommand, typed: string): Candidate[] {

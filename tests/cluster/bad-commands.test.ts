@@ -112,6 +112,15 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['member replace n9', 3, /no member named n9.*\(not_found\)/],
   ['member update n9 --address 127.0.0.1:1', 3, /no member named n9.*\(not_found\)/],
   ['member update n1', 2, /required option '--address <host:port>' not specified/],
+  ['security init --dir d --members n1', 2, /as id=host/],
+  ['security issue b1 --dir d', 2, /Give broker\/ID/],
+  ['security token create t --role root', 3, /--role must be view/],
+  ['security token list t', 2, /too many arguments/],
+  ['security token revoke t --yes', 3, /no token named t;/],
+  ['audit tail --limit 5000', 3, /--limit must be at most 1000/],
+  ['profile list p', 2, /too many arguments/],
+  ['profile set p/q', 3, /profile "p\/q" must/],
+  ['profile use p', 3, /no profile named p;/],
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
   ['broker list b1', 2, /too many arguments/],
   ['broker undrain', 2, /missing required argument 'broker'/],
@@ -216,7 +225,9 @@ describe('an invalid command', () => {
     '%s',
     async (_, line, code, says) => {
       const alone =
-        /^(plan|completion|dev|doctor|broker run)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(line);
+        /^(plan|completion|dev|doctor|broker run|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
+          line,
+        );
       const args = [...line.split(' '), ...(alone ? [] : ['--endpoints', cluster.endpoints])];
       const run = await runCli(args, { files: FILES });
       expect(run.note).toMatch(says);

@@ -41,6 +41,8 @@ describe('completion', () => {
     ['shard show orders/1', 'orders/1 orders/10 orders/11'],
     ['placement policy paused=true resto', 'restoreAfter='],
     ['placement policy zonePolicy=m', 'zonePolicy=majority'],
+    ['serve --initial-cluster-state ', 'new existing'],
+    ['serve --log-level w', 'warn'],
     ['plan -f ', ':files'],
     ['doctor ', ':directories'],
     ['completion ', 'bash zsh fish'],
