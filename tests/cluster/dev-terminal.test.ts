@@ -40,7 +40,8 @@ it('a second evenkeel dev shows its levelling in terminals of three sizes', asyn
   expect(await terminal.shows(/^LEVEL after[^]*rows hidden[^]*drain b2$/)).toBe(small);
 
   execSync(small.split('\n').slice(-4).join(' && '), { stdio: 'pipe' });
-  await terminal.shows(/^b2 draining$/m);
+  // Its leaderships leave, but its copies have nowhere to go.
+  await terminal.shows(/^WAITING[^]*\nb2 draining\n[^]*undrain b2$/);
 
   terminal.resize(200, 60);
   terminal.type('C-c');

@@ -2,8 +2,10 @@ import type { Levels } from '../../../placement/index.ts';
 import { AdminWatch } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { PlacementStatus } from '../../node/index.ts';
+import type { BrokerItem, MemberRow } from '../../wire/index.ts';
 import { listShards } from '../shard.ts';
 import type { Frame } from './frame.ts';
+import type { Group } from './group.ts';
 import { MoveCounter } from './moves.ts';
 import type { Dev } from './start.ts';
 
@@ -35,6 +37,7 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
   const problems: string[] = [];
   watch.run().catch((error: unknown) => problems.push(`moves are no longer counted: ${String(error)}`));
   dev.signal.addEventListener('abort', () => watch.stop());
+  let brokersBefore: Frame['brokers'] | undefined;
   let busy = { revision: 0, atMs: 0 };
 
   const take = async (): Promise<Frame> => {
@@ -48,23 +51,15 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
     let state: Frame['state'] = clock.now() - busy.atMs < IDLE_MS ? 'levelling' : 'waiting';
     if (leaderId === null) state = 'no quorum';
     else if (placement.paused) state = 'paused';
-    else if (isLevel) state = 'level';
-    const troubles = [
-      ...[...group.nodes, ...group.brokers]
-        .filter(({ running }) => !running)
-        .map(({ name }) => `${name} has ended`),
-      ...members.filter(({ role }) => role === 'unreachable').map(({ id }) => `${id} unreachable`),
-      ...brokers
-        .filter(({ lifecycle }) => lifecycle !== 'live')
-        .map(({ id, lifecycle }) => `${id} ${lifecycle}`),
-      ...problems,
-    ];
+    else if (isLevel && !brokers.some(isDraining)) state = 'level';
+    const troubles = [...troublesOf(group, members, brokers), ...problems];
     return {
       state,
       isLevel,
       term,
       leaderId,
       brokers,
+      brokersBefore: (brokersBefore ??= brokers),
       troubles,
       before,
       now: counter.leaders(),
@@ -78,6 +73,21 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
       if (error instanceof EvenkeelError && error.retriable) return null;
       throw error;
     });
+}
+
+const isDraining = ({ lifecycle, copies }: BrokerItem): boolean => lifecycle === 'draining' && copies > 0;
+
+function troublesOf(group: Group, members: readonly MemberRow[], brokers: readonly BrokerItem[]): string[] {
+  const states = new Map<string, string>();
+  for (const { id, role } of members) if (role === 'unreachable') states.set(id, role);
+  for (const broker of brokers) {
+    const { id, lifecycle } = broker;
+    if (lifecycle === 'draining') states.set(id, isDraining(broker) ? 'draining' : 'drained');
+    else if (lifecycle !== 'live') states.set(id, lifecycle);
+  }
+  for (const { name, running } of [...group.nodes, ...group.brokers])
+    if (!running) states.set(name, 'has ended');
+  return Array.from(states, ([id, state]) => `${id} ${state}`);
 }
 
 /** The planner has nothing to do, and either it proves that no move is left or the counts show it. */

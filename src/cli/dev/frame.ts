@@ -10,6 +10,7 @@ export interface Frame {
   readonly term: number;
   readonly leaderId: string | null;
   readonly brokers: readonly Pick<Broker, 'id' | 'lifecycle'>[];
+  readonly brokersBefore: Frame['brokers'];
   /** Nodes and brokers that are not in their usual state, as in `b2 draining`. */
   readonly troubles: readonly string[];
   /** Leaderships by resource and broker: at the start, and after the moves in `finished`. */

@@ -63,12 +63,13 @@ export function leaderTable(frame: Frame, columns: number): LeaderTable {
 }
 
 /** Adds up some resources. The spread compares live brokers, because no other is meant to lead. */
-function rowOf({ brokers, before, now }: Frame, name: string, keys: readonly string[]): Row {
-  const counts = (leaders: Frame['now']): number[] => {
-    const all = brokers.map(({ id }) => keys.reduce((sum, key) => sum + (leaders[key]?.[id] ?? 0), 0));
-    const live = all.filter((_, i) => brokers[i]?.lifecycle === 'live');
-    return [...all, live.length === 0 ? 0 : Math.max(...live) - Math.min(...live)];
+function rowOf({ brokers, brokersBefore, before, now }: Frame, name: string, keys: readonly string[]): Row {
+  const counts = (leaders: Frame['now'], then: Frame['brokers']): number[] => {
+    const led = ({ id }: { id: string }): number =>
+      keys.reduce((sum, key) => sum + (leaders[key]?.[id] ?? 0), 0);
+    const live = then.filter(({ lifecycle }) => lifecycle === 'live').map(led);
+    return [...brokers.map(led), live.length === 0 ? 0 : Math.max(...live) - Math.min(...live)];
   };
-  const present = counts(now);
-  return { name, cells: counts(before).map((count, i) => [count, present[i] ?? 0]) };
+  const present = counts(now, brokers);
+  return { name, cells: counts(before, brokersBefore).map((count, i) => [count, present[i] ?? 0]) };
 }

@@ -103,7 +103,7 @@ function status({ state, finished: { length: done }, minimum }: Frame): [text: s
   switch (state) {
     case 'starting':
       return [
-        minimum ? `LOPSIDED: levelling begins in a moment` : 'READY: placement begins in a moment',
+        minimum ? 'LOPSIDED: levelling begins in a moment' : 'READY: placement begins in a moment',
         'warning',
       ];
     case 'levelling':

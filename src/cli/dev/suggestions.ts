@@ -25,6 +25,7 @@ export function suggestions(frame: Frame, { exports, program }: Setting): string
 
 function nextChange({ state, brokers, now }: Frame): string {
   const draining = brokers.find(({ lifecycle }) => lifecycle === 'draining');
+  if (state === 'no quorum') return 'cluster status';
   if (state === 'paused') return 'placement resume';
   if (draining !== undefined) return `broker undrain ${draining.id}`;
   if (state === 'waiting') return 'placement plan';

@@ -9,9 +9,11 @@ import type { CliEnvironment } from '../../../../src/cli/index.ts';
 
 const setting: Setting = { banner: ['banner'], warnings: [], exports: [], program: 'evenkeel' };
 const now = { 'stream:a': { b1: 1, b2: 1 }, 'stream:s': { b1: 2, b2: 2 } };
+const two: Frame['brokers'] = ['b1', 'b2'].map((id) => ({ id, lifecycle: 'live' }));
 const frame: Frame = {
   ...{ state: 'level', isLevel: true, term: 2, leaderId: 'n1', troubles: [], minimum: 2, now },
-  brokers: ['b1', 'b2'].map((id) => ({ id, lifecycle: 'live' })),
+  brokers: two,
+  brokersBefore: two,
   before: { ...now, 'stream:s': { b1: 4 } },
   finished: [0, 1].map((n) => ({
     shard: `stream:s/${n}`,
@@ -75,6 +77,11 @@ describe('the picture of dev', () => {
         expect(lines.filter(({ length }) => length > columns)).toEqual([]);
       }),
     );
+  });
+
+  it('keeps the spread of the start when a broker joins', () => {
+    const joined: Frame = { ...frame, brokers: [...two, { id: 'b3', lifecycle: 'live' }] };
+    expect(drawn(joined, 80, 24)).toMatch(/^a +1 → 1 +1 → 1 +0 → 0 +0 → 1$/m);
   });
 
   it('says that placement is paused, and how to resume it', () => {
