@@ -1,3 +1,4 @@
+import { withoutSecrets } from '../platform/secrets.ts';
 import { VERSION } from '../version.ts';
 import { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -18,7 +19,7 @@ export function buildProgram(environment: CliEnvironment, more: readonly Noun[] 
       writeErr: (text) => environment.note(text),
       getOutHelpWidth: () => environment.size().columns,
       getErrHelpWidth: () => environment.size().columns,
-      outputError: (text, write) => write(shortened(text)),
+      outputError: (text, write) => write(shortened(withoutSecrets(text))),
     })
     .showHelpAfterError('(add --help for usage)');
   for (const noun of [...NOUNS, ...more]) {

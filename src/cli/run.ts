@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander';
 import { ERRORS, EvenkeelError } from '../errors.ts';
+import { withoutSecrets } from '../platform/secrets.ts';
 import { findCommand, formatOf } from './command-line.ts';
 import type { CliCommand } from './command.ts';
 import { errorEnvelope } from './envelope.ts';
@@ -38,10 +39,11 @@ export async function runProgram(
     // Commander has printed its own message already.
     if (!(thrown instanceof CommanderError)) {
       const outcome = error.data['outcome'] === 'unknown' ? '; outcome unknown' : '';
-      note(`error: ${shortened(error.message)} (${error.code}${outcome})\n`);
+      note(`error: ${shortened(withoutSecrets(error.message))} (${error.code}${outcome})\n`);
     }
     const format = formatOf(args);
-    if (format === 'json' || format === 'yaml') out(serialize(errorEnvelope(command.path, error), format));
+    if (format === 'json' || format === 'yaml')
+      out(withoutSecrets(serialize(errorEnvelope(command.path, error), format)));
     return ERRORS[error.code].exit;
   }
 }
