@@ -73,7 +73,7 @@ export function grantedPass(
       if (principal.tokenId !== null) tokens.noteUse(principal.tokenId);
       const error = lapseOf(principal, host) ?? denialOf(principal, need, request);
       if (error === null) return;
-      quota.charge(DENIAL_COST);
+      quota.throttle?.charge(DENIAL_COST);
       host.onDenied(error.code);
       record(request, error.code);
       throw error;

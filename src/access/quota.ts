@@ -2,6 +2,7 @@ import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { Semaphore } from '../platform/semaphore.ts';
 import { Pace } from './pace.ts';
+import { Throttle } from './throttle.ts';
 
 /** What one principal may have at once on one node, and the error beyond it. */
 export const QUOTAS = {
@@ -14,10 +15,8 @@ type Counted = keyof typeof QUOTAS;
 
 /** A new incarnation rewrites every assignment of its broker. */
 export const REGISTRATIONS = { perSecond: 0.5, burst: 10 };
-/** Requests that pass without a wait after a quiet time. */
-export const REQUEST_BURST = 250;
-/** For the pace, this many bytes count as one more request. */
-export const BYTES_PER_REQUEST = 4_096;
+/** Proposals of a paced principal on their way through the log. Another principal's write waits behind no more. */
+export const PROPOSAL_WINDOW = 16;
 
 /** The share of one principal in one node. */
 export interface Quota {
@@ -26,10 +25,10 @@ export interface Quota {
    * @throws EvenkeelError with the code of `QUOTAS` if the principal has reached the limit
    */
   take(what: Counted, amount?: number): () => void;
-  /** Charges the pace for a message. Returns how long it has to wait, ms. */
-  reserve(bytes: number): number;
-  /** Charges the pace for work that is worth further requests. Later messages wait for it. */
-  charge(requests: number): void;
+  /** Every message passes here. `null`: at any pace. */
+  readonly throttle: Throttle | null;
+  /** Every proposal passes here. `null`: any number at once. */
+  readonly proposals: Semaphore | null;
   /** @throws EvenkeelError `overloaded` if the principal registers too often */
   register(): void;
   /** Work on the whole state passes here before it joins the node's queue, so that principals take turns. */
@@ -40,8 +39,8 @@ export interface Quota {
 export function noQuota(): Quota {
   return {
     take: () => () => {},
-    reserve: () => 0,
-    charge() {},
+    throttle: null,
+    proposals: null,
     register() {},
     turns: new Semaphore(Infinity),
   };
@@ -49,26 +48,25 @@ export function noQuota(): Quota {
 
 export class PrincipalQuota implements Quota {
   readonly turns = new Semaphore(1);
+  readonly throttle: Throttle | null;
+  readonly proposals: Semaphore | null;
   readonly #name: string;
   readonly #onLimit: (limit: string) => void;
   readonly #used: Record<Counted, number> = { connections: 0, calls: 0, watches: 0, unread: 0 };
-  readonly #requests: Pace;
   readonly #registrations: Pace;
 
   constructor(name: string, options: { clock: Clock; perSecond: number; onLimit: (limit: string) => void }) {
     const { clock, perSecond } = options;
     this.#name = name;
     this.#onLimit = options.onLimit;
-    this.#requests = new Pace(clock, {
-      perSecond: perSecond === 0 ? Infinity : perSecond,
-      burst: REQUEST_BURST,
-    });
+    this.throttle = perSecond === 0 ? null : new Throttle(clock, perSecond, () => options.onLimit('pace'));
+    this.proposals = perSecond === 0 ? null : new Semaphore(PROPOSAL_WINDOW);
     this.#registrations = new Pace(clock, REGISTRATIONS);
   }
 
   /** Whether it is like a new one, and so can be forgotten. */
   get isIdle(): boolean {
-    const isPaid = this.#requests.isPaid && this.#registrations.isPaid;
+    const isPaid = this.throttle?.isIdle !== false && this.#registrations.isPaid;
     return isPaid && Object.values(this.#used).every((used) => used === 0);
   }
 
@@ -85,17 +83,6 @@ export class PrincipalQuota implements Quota {
       this.#used[counted] -= taken;
       taken = 0;
     };
-  }
-
-  reserve(bytes: number): number {
-    const { waitMs } = this.#requests;
-    this.charge(1 + Math.floor(bytes / BYTES_PER_REQUEST));
-    if (waitMs > 0) this.#onLimit('pace');
-    return waitMs;
-  }
-
-  charge(requests: number): void {
-    this.#requests.charge(requests);
   }
 
   register(): void {

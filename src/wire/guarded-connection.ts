@@ -36,7 +36,7 @@ export class GuardedConnection {
   #pass: Pass | null = null;
   #isWaiting = false;
   #isEnded = false;
-  #waitTimer: Timer | null = null;
+  #cancelWait: (() => void) | undefined;
   #loginTimer: Timer | null = null;
   #liftInputLimit: (() => void) | undefined;
 
@@ -69,10 +69,10 @@ export class GuardedConnection {
   }
 
   /** Reads nothing for a while, unless the connection waits already. */
-  hold(delayMs: number, then: () => void = () => {}): void {
+  hold(delayMs: number): void {
     if (this.#isWaiting || this.#isEnded) return;
-    this.#wait();
-    this.#waitTimer = this.#clock.setTimeout(() => this.#continue(then), delayMs);
+    const timer = this.#clock.setTimeout(() => this.#continue(), delayMs);
+    this.#wait(() => this.#clock.clearTimeout(timer));
   }
 
   #limitLogin(): void {
@@ -119,9 +119,10 @@ export class GuardedConnection {
     const refusal = pass.refusal();
     if (refusal === null) {
       const run = (): void => unawaited(this.#handlers.onMessage(frame, pass));
-      const waitMs = pass.quota.reserve(frame.length);
-      if (waitMs > 0) this.hold(waitMs, run);
-      else run();
+      const { throttle } = pass.quota;
+      const later = (): void => this.#continue(run);
+      if (throttle?.admit(frame.length, later) ?? true) run();
+      else this.#wait(() => throttle?.cancel(later));
     } else if (frame.length > MAX_LOGIN_BYTES) this.#refuse(refusal);
     else {
       this.#wait();
@@ -133,14 +134,16 @@ export class GuardedConnection {
     this.close(retriable ? CLOSE.tryLater : CLOSE.refused, `${code}: ${message}`);
   }
 
-  #wait(): void {
+  #wait(cancel?: () => void): void {
+    this.#cancelWait = cancel;
     this.#isWaiting = true;
     this.#connection.pause?.();
   }
 
-  #continue(first: () => void): void {
+  #continue(first?: () => void): void {
+    this.#cancelWait = undefined;
     this.#isWaiting = false;
-    first();
+    first?.();
     this.#advance();
     if (!this.#isWaiting) this.#connection.resume?.();
   }
@@ -150,7 +153,7 @@ export class GuardedConnection {
     this.#isEnded = true;
     this.#frames = [];
     if (this.#loginTimer !== null) this.#clock.clearTimeout(this.#loginTimer);
-    if (this.#waitTimer !== null) this.#clock.clearTimeout(this.#waitTimer);
+    this.#cancelWait?.();
     // The client's answer to the close message has to be read.
     this.#connection.resume?.();
     this.#pass?.close();

@@ -7,7 +7,17 @@ import { FAULTS } from './faults/index.ts';
 import type { Fault } from './fault.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const PARTS = ['raft', 'placement', 'src', 'tests', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
+const PARTS = [
+  'raft',
+  'placement',
+  'src',
+  'tests',
+  'docs',
+  'examples',
+  'package.json',
+  'tsconfig.json',
+  'vitest.config.ts',
+];
 /** The fault counts as found if its test files run longer than this, ms. */
 const TIMEOUT_MS = 900_000;
 

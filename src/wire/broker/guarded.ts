@@ -24,7 +24,7 @@ export async function runGuarded<T extends object>(
   const { type: _named, ...params } = request;
   const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
   pass.require(needOf(request, pass.principal?.role ?? null), audited);
-  if ('shards' in request) pass.quota.charge(request.shards.length / SHARDS_PER_REQUEST);
+  if ('shards' in request) pass.quota.throttle?.charge(request.shards.length / SHARDS_PER_REQUEST);
   const isAudited = request.type === 'register' || request.type === 'leave';
   const release = pass.quota.take('calls');
   try {
@@ -32,7 +32,7 @@ export async function runGuarded<T extends object>(
       guard.count('routine', request.type);
       return await run(request);
     }
-    pass.quota.charge(AUDITED_COST);
+    pass.quota.throttle?.charge(AUDITED_COST);
     if (request.type === 'register' && request.incarnation === null) pass.quota.register();
     if (pass.mayBeRevoked()) await pass.readBarrier(CATCH_UP_MS);
     const answer = await run(request);

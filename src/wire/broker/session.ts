@@ -210,6 +210,7 @@ export class BrokerSession {
       throw new EvenkeelError('limit_exceeded', message);
     }
     const release = quota.take('watches');
+    quota.throttle?.chargeReplay(node.state.revision - (request.fromRevision ?? 0));
     const watchId = ++this.#lastWatchId;
     const watch = new BrokerWatch(
       {

@@ -1,5 +1,4 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Clock } from '../../../raft/index.ts';
 import type { Guard, Pass } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { handshakeOf } from '../../platform/handshake.ts';
@@ -25,7 +24,7 @@ export function isOpenPath(path: string, { config }: Guard): boolean {
 export async function admitted(
   request: IncomingMessage,
   response: ServerResponse,
-  { guard, clock, path }: { guard: Guard; clock: Clock; path: string },
+  { guard, path }: { guard: Guard; path: string },
   serve: (pass: Pass) => Promise<void>,
 ): Promise<void> {
   const credentials = guard.credentialsOf(handshakeOf(request));
@@ -37,7 +36,7 @@ export async function admitted(
       response.setHeader('connection', 'close');
       pass.require('any', { method: `${request.method} ${path}` });
     }
-    await keepPace(pass.quota, 0, clock);
+    await keepPace(pass.quota, 0);
     if (request.destroyed) throw new EvenkeelError('protocol_error', 'the connection has closed');
     await serve(pass);
   } finally {

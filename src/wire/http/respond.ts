@@ -73,9 +73,10 @@ export function dropUnlessRead(response: ServerResponse, clock: Clock): void {
 }
 
 /** Waits until the principal's pace allows a message of this size. */
-export async function keepPace(quota: Quota, bytes: number, clock: Clock): Promise<void> {
-  const waitMs = quota.reserve(bytes);
-  if (waitMs > 0) await new Promise<void>((resolve) => void clock.setTimeout(resolve, waitMs));
+export function keepPace({ throttle }: Quota, bytes: number): Promise<void> {
+  return new Promise((resolve) => {
+    if (throttle?.admit(bytes, resolve) ?? true) resolve();
+  });
 }
 
 export function sendText(response: ServerResponse, status: number, body: string): void {
@@ -124,7 +125,7 @@ export function sendWrongVerb(response: ServerResponse, caller: Caller, verbs: r
  */
 export async function readJsonBody(request: IncomingMessage, clock: Clock, quota: Quota): Promise<string> {
   const body = await readBody(request, clock);
-  if (body.length >= BYTES_PER_REQUEST) await keepPace(quota, body.length, clock);
+  if (body.length >= BYTES_PER_REQUEST) await keepPace(quota, body.length);
   const type = request.headers['content-type'] ?? '';
   if (body.length > 0 && !/^application\/json\s*(;|$)/i.test(type)) {
     throw new EvenkeelError('invalid_argument', 'the content type of a body must be application/json');

@@ -68,7 +68,7 @@ async function serve(
   const url = parseTarget(request.url ?? '/');
   const { pathname: path, searchParams: query } = url;
   if (isOpenPath(path, guard)) return servePage(request, response, url, options);
-  return admitted(request, response, { guard, clock, path }, async (pass) => {
+  return admitted(request, response, { guard, path }, async (pass) => {
     if (path.startsWith('/v1/')) {
       await serveV1(request, response, { path: path.slice('/v1'.length), query, caller, clock, pass });
     } else if (path !== '/rpc') {

@@ -2,7 +2,7 @@ import type { Clock } from '../../../raft/index.ts';
 import type { Quota } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { jsonInSlices, type JsonText } from '../../platform/json-in-slices.ts';
-import { inSeries, Semaphore, type Gate } from '../../platform/semaphore.ts';
+import { Semaphore } from '../../platform/semaphore.ts';
 
 /** The longest answer of one call, bytes. An export of the largest state fits. */
 export const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
@@ -29,7 +29,8 @@ export interface Reply extends JsonText {
 export class AnswerMemory {
   readonly #clock: Clock;
   #bytes = 0;
-  readonly #large = new Semaphore(MAX_LARGE_CALLS);
+  /** A call enters before it builds an answer from the whole state. */
+  readonly large = new Semaphore(MAX_LARGE_CALLS);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -69,19 +70,6 @@ export class AnswerMemory {
         onRelease?.();
       },
     };
-  }
-
-  /**
-   * Waits until a call may build an answer from the whole state, first come, first served.
-   * @param own the gate of the caller's principal
-   * @returns a function that lets the next call in
-   */
-  enterLarge(own?: Gate): Promise<() => void> {
-    const gate = own === undefined ? this.#large : inSeries(own, this.#large);
-    return new Promise((resolve) => {
-      const task = (): void => resolve(() => gate.leave(task));
-      gate.enter(task);
-    });
   }
 }
 

@@ -3,9 +3,11 @@ import { ANONYMOUS, type Guard } from '../../access/index.ts';
 import { reported, type ControlNode } from '../../node/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { withoutSecrets } from '../../platform/secrets.ts';
+import { inSeries } from '../../platform/semaphore.ts';
 import { CallSlots, type Client } from './call-slots.ts';
 import { AnswerMemory, type Reply } from './answer-memory.ts';
 import type { Answer, CommonParams, RpcContext, RpcMethod } from './method.ts';
+import { Ticket } from './ticket.ts';
 
 /**
  * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive
@@ -26,12 +28,6 @@ export interface CallOptions {
   readonly client: Client;
   /** Returns how many bytes the result may have. Called when the result is ready to be written. */
   readonly maxBytes?: () => number;
-}
-
-/** The large-result slot of one call, if it took one. */
-interface Ticket {
-  isOver: boolean;
-  leave: () => void;
 }
 
 export interface CallerOptions {
@@ -84,7 +80,7 @@ export class Caller {
     const { pass } = client;
     const audited = { method: method.name, params };
     pass.require(method.role, audited);
-    const ticket: Ticket = { isOver: false, leave: () => {} };
+    const ticket = new Ticket();
     let free = (): void => {};
     try {
       free = this.#slots.take(client, method.name);
@@ -98,7 +94,6 @@ export class Caller {
       if (error.code === 'overloaded') client.onOverload?.();
       throw error;
     } finally {
-      ticket.isOver = true;
       ticket.leave();
       free();
     }
@@ -174,19 +169,26 @@ export class Caller {
       subscriber,
       remainingMs,
       admitLarge: async () => {
-        const leave = await this.answers.enterLarge(pass.quota.turns);
-        if (!ticket.isOver && (maxBytes?.() ?? 1) > 0) {
-          ticket.leave = leave;
-          return;
-        }
-        leave();
+        await ticket.enter(inSeries(pass.quota.turns, this.answers.large));
+        if ((maxBytes?.() ?? 1) > 0) return;
         throw new EvenkeelError(
           'limit_exceeded',
           'earlier results fill the batch: send this request on its own',
         );
       },
-      propose: (command) =>
-        node.propose(command, { deadlineMs: remainingMs(), ...(request !== null && { request }) }),
+      propose: async (command) => {
+        const leave = pass.quota.proposals === null ? null : await ticket.enter(pass.quota.proposals);
+        try {
+          const lapse = pass.refusal();
+          if (lapse !== null) throw lapse;
+          return await node.propose(command, {
+            deadlineMs: remainingMs(),
+            ...(request !== null && { request }),
+          });
+        } finally {
+          leave?.();
+        }
+      },
       askLeader: (service, asked) => node.askLeader(service, asked, remainingMs()),
     };
   }

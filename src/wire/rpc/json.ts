@@ -41,7 +41,7 @@ export async function answerJsonRpc(text: string, caller: Calls, client: Client)
     const error = new EvenkeelError('limit_exceeded', text);
     return answering.refusal(null, error);
   }
-  client.pass.quota.charge(message.length - 1);
+  client.pass.quota.throttle?.charge(message.length - 1);
   const replies = await Promise.all(message.map((one: unknown) => answering.one(one)));
   const responses = replies.filter((reply) => reply !== null);
   return responses.length === 0 ? null : joined('[', responses, ',', ']');

@@ -1,4 +1,5 @@
 import type { Fault } from '../fault.ts';
+import { ACCESS } from './access.ts';
 import { APPLY } from './apply.ts';
 import { BROKER } from './broker.ts';
 import { CLI } from './cli.ts';
@@ -23,6 +24,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   state: STATE,
   log: LOG,
   wire: WIRE,
+  access: ACCESS,
   cli: CLI,
   raft: RAFT,
   placement: PLACEMENT,

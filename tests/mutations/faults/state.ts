@@ -39,7 +39,7 @@ export const STATE: readonly Fault[] = [
   {
     what: "a forwarded command keeps the follower's time",
     file: 'src/command/proposer.ts',
-    find: 'encodeCommand({ ...envelope, timeMs: this.#timeMs() })',
+    find: 'encodeCommand({ ...envelope, ...this.#limit, timeMs: this.#timeMs() })',
     replace: 'encodeCommand(envelope)',
     tests: ['tests/src/command/proposer.test.ts'],
   },

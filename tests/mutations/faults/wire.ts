@@ -173,9 +173,9 @@ export const WIRE: readonly Fault[] = [
   },
   {
     what: 'a large call that ends twice admits two others',
-    file: 'src/wire/rpc/answer-memory.ts',
-    find: 'if (!inside) return;\n      inside = false;',
-    replace: 'void (inside = false);',
+    file: 'src/platform/semaphore.ts',
+    find: 'if (!this.#inside.delete(task)) return;',
+    replace: 'if (!this.#inside.delete(task)) this.#inside.clear();',
     tests: ['tests/src/wire/rpc/outbox.test.ts'],
   },
   {

@@ -4,16 +4,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RPC_METHODS } from '../../../src/wire/index.ts';
 import { readPage } from '../../docs/pages.ts';
 import { TestAuthority, writeKeys } from '../../support/certificates.ts';
+import { allCommands, runCli } from '../../support/cli.ts';
 import { createIssuer, ISSUED } from '../../support/issuer.ts';
-import {
-  http,
-  Line,
-  registration,
-  SecuredNodes,
-  verdictOf,
-  type Login,
-  type Said,
-} from '../../support/secured-nodes.ts';
+import { http, Line, registration, verdictOf, type Login, type Said } from '../../support/raw-clients.ts';
+import { SecuredNodes } from '../../support/secured-nodes.ts';
+import { assignment, importedBroker, replicated } from '../../support/rows.ts';
+import { importOf } from '../apply/harness.ts';
 
 /** Which rows of the page each role may use. Written down here, so that the test does not ask the code. */
 const MAY: Readonly<Record<string, readonly string[]>> = {
@@ -144,7 +140,7 @@ it('every principal gets for every request on every surface what docs/security.m
   const all = probes(cluster.address());
   expect(rowsOf('method')).toHaveLength(RPC_METHODS.length);
   const wrong: string[] = [];
-  for (const [who, role, login] of callers) {
+  const walkRow = async ([who, role, login]: (typeof callers)[number]): Promise<void> => {
     const lines = new Map<string, Line>();
     const open: Open = (path) => {
       if (role === 'stranger' || !lines.has(path)) lines.set(path, new Line(cluster.address(), path, login));
@@ -157,10 +153,47 @@ it('every principal gets for every request on every surface what docs/security.m
     // Each refusal of a stranger is delayed.
     if (role === 'stranger') await Promise.all(all.map(walk));
     else for (const probe of all) await walk(probe);
-  }
+  };
+  const lanes = [0, 1, 2].map((lane) => callers.filter((_, n) => n % 3 === lane));
+  await Promise.all(
+    lanes.map(async (lane) => {
+      for (const caller of lane) await walkRow(caller);
+    }),
+  );
   expect(wrong).toEqual([]);
   await annotate(`${callers.length} principals, ${all.length} requests`);
 }, 180_000);
+
+it('every command of the CLI is denied to the role below its own, and names the missing one', async () => {
+  const [methods, lines] = [rowsOf('method'), rowsOf('command')];
+  for (const [path, { options, examples }] of await allCommands()) {
+    const has = (flag: string): boolean => options.some(({ long }) => long === flag);
+    if (
+      !has('--endpoints') ||
+      /^(?:broker run|profile )/.test(path) ||
+      lines.some(([line]) => `${line} `.startsWith(`${path} `))
+    )
+      continue;
+    const method = path.replace(/^(?:stream|cache) /, 'resource ').replaceAll(' ', '.');
+    const role = methods.find(([name]) => name === method)?.[1] ?? 'missing in docs/security.md';
+    lines.push([`${examples[0]?.split(/ >| --endpoints| --watch/)[0]}${has('--yes') ? ' --yes' : ''}`, role]);
+  }
+  const below: Record<string, string> = { operate: 'view', admin: 'operate' };
+  const files = { 'cluster.json': readPage('examples/lopsided.json') };
+  // Some commands look up what their example names before they write.
+  const rows = {
+    brokers: [importedBroker('b2')],
+    resources: [replicated('orders', 4), replicated('orders', 1, { kind: 'cache' })],
+    assignments: [assignment('stream:orders/3', ['b2'], { leader: 'b2' })],
+  };
+  for (const command of importOf(rows)) await cluster.nodes[0]!.node.propose(command, { deadlineMs: 30_000 });
+  for (const [line = '', role = ''] of lines) {
+    const [, , { token = '' }] = callers.find(([, has]) => has === (below[role] ?? 'broker:b1'))!;
+    const env = { EVENKEEL_ENDPOINTS: cluster.address(), EVENKEEL_TOKEN: token };
+    const { code, note } = await runCli(line.split(' '), { env, files });
+    expect.soft(`${code} ${note}`, line).toMatch(new RegExp(`^77 .*needs the role ${role},`, 's'));
+  }
+});
 
 it('no write is open to view, and what destroys or grants needs admin', () => {
   const writes = RPC_METHODS.filter(({ kind }) => kind === 'write');

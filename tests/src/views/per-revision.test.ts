@@ -4,6 +4,7 @@ import { createSystemClock } from '../../../src/platform/clock.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { findMethod } from '../../../src/wire/index.ts';
 import { MAX_LARGE_CALLS } from '../../../src/wire/rpc/answer-memory.ts';
+import { Ticket } from '../../../src/wire/rpc/ticket.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
 import { countSpreads } from '../../../src/views/levels.ts';
 import { inSlices, perRevisionInSlices } from '../../../src/views/per-revision.ts';
@@ -124,7 +125,7 @@ describe('work in slices', () => {
   ])('waits while the maximum number of large responses is under way: %s', async (name, params) => {
     const { caller, client } = callerOf(new HarnessNode(), createSystemClock());
     const inside = [];
-    for (let i = 0; i < MAX_LARGE_CALLS; i++) inside.push(await caller.answers.enterLarge());
+    for (let i = 0; i < MAX_LARGE_CALLS; i++) inside.push(await new Ticket().enter(caller.answers.large));
     let isAnswered = false;
     const answer = caller.call(findMethod(name)!, params, { client }).finally(() => (isAnswered = true));
     for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));

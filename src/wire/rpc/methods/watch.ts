@@ -43,6 +43,7 @@ const watch = defineRead({
     }
     const watchId = subscriber.nextWatchId();
     const release = pass.quota.take('watches');
+    pass.quota.throttle?.chargeReplay(revision - (fromRevision ?? revision));
     const running = new Watch(node, clock, subscriber, watchId);
     subscriber.watches.set(watchId, () => {
       release();

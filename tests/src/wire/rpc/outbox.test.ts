@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Clock } from '../../../../raft/index.ts';
 import type { Connection } from '../../../../src/platform/net.ts';
 import { AnswerMemory, textOf } from '../../../../src/wire/rpc/answer-memory.ts';
+import { Ticket } from '../../../../src/wire/rpc/ticket.ts';
 import { Outbox } from '../../../../src/wire/rpc/outbox.ts';
 import { READ_WINDOW_MS } from '../../../../src/wire/rpc/read-pace.ts';
 import { StepClock } from '../../../support/step-clock.ts';
@@ -133,9 +134,9 @@ test('a node whose clients leave too much unread refuses long results but return
 test('two results of the whole state are built at once, and others wait in the order of their calls', async () => {
   const { answers } = world();
   const order: number[] = [];
-  const leaves = await Promise.all([answers.enterLarge(), answers.enterLarge()]);
+  const leaves = await Promise.all([new Ticket().enter(answers.large), new Ticket().enter(answers.large)]);
   const waiting = [1, 2, 3].map(async (n) => {
-    const leave = await answers.enterLarge();
+    const leave = await new Ticket().enter(answers.large);
     order.push(n);
     leave();
   });
@@ -149,10 +150,10 @@ test('two results of the whole state are built at once, and others wait in the o
 
 test('a call that leaves twice makes room for one other, not for two', async () => {
   const { answers } = world();
-  const first = await answers.enterLarge();
-  await answers.enterLarge();
+  const first = await new Ticket().enter(answers.large);
+  await new Ticket().enter(answers.large);
   let entered = 0;
-  for (let calls = 0; calls < 2; calls++) void answers.enterLarge().then(() => (entered += 1));
+  for (let calls = 0; calls < 2; calls++) void new Ticket().enter(answers.large).then(() => (entered += 1));
   first();
   first();
   await new Promise((resolve) => setImmediate(resolve));

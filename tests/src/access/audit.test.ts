@@ -1,0 +1,74 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { auditedParams } from '../../../src/access/audit-params.ts';
+import { AUDIT_TAIL_LINES, AuditLog } from '../../../src/access/audit.ts';
+import { createLogger, createSystemClock } from '../../../src/index.ts';
+import { ROTATED_FILES, RotatingFile } from '../../../src/platform/rotating-file.ts';
+import { loggerInto } from '../../support/certificates.ts';
+import { temporaryDirectory } from '../../support/data-directories.ts';
+import { createIssuer } from '../../support/issuer.ts';
+
+it('audited parameters are bounded, and padding does not hide the target of a call', () => {
+  const wide = Object.fromEntries(Array.from({ length: 1_000 }, (_, n) => [`k${n}`, 'x'.repeat(1_000)]));
+  const deep: unknown = JSON.parse(`${'['.repeat(50_000)}${']'.repeat(50_000)}`);
+  expect(auditedParams({ labels: wide, deep, name: 'orders' })).toEqual({
+    labels: '[too long]',
+    deep: [['[omitted]']],
+    name: 'orders',
+  });
+  expect(JSON.stringify(auditedParams(wide)).length).toBeLessThan(5_000);
+});
+
+it('an audit log that cannot be written says so once, counts its losses and keeps its tail', () => {
+  const logged: string[] = [];
+  const write = (): never => {
+    throw new Error('ENOSPC');
+  };
+  const audit = new AuditLog({
+    nodeId: 'n1',
+    clock: createSystemClock(),
+    logger: loggerInto(logged),
+    sink: { write, close() {} },
+  });
+  for (let revision = 0; revision <= AUDIT_TAIL_LINES; revision++)
+    audit.record({ principal: 'p', address: 'a', method: 'm', result: 'ok', revision });
+  expect([audit.lost, logged]).toEqual([AUDIT_TAIL_LINES + 1, [expect.stringContaining('ENOSPC')]]);
+  expect(audit.tail({ after: 0, limit: 5_000 })[0]).toContain('"revision":1}');
+});
+
+it('the audit file is private, is rotated by size also across restarts, and loses only its oldest lines', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const name = join(path, 'audit');
+  for (let n = 10; n < 40; n += 3) {
+    const file = new RotatingFile(name, 6);
+    for (const line of [n, n + 1, n + 2]) file.write(`${line}\n`);
+    file.close();
+  }
+  const kept = readdirSync(path)
+    .sort()
+    .reverse()
+    .map((each) => readFileSync(join(path, each), 'utf8'));
+  expect(kept).toEqual(Array.from({ length: ROTATED_FILES + 1 }, (_, n) => `${20 + 2 * n}\n${21 + 2 * n}\n`));
+  expect(statSync(name).mode & 0o777).toBe(0o600);
+});
+
+it("a node's log shows no token and no JWT", async () => {
+  let written = '';
+  const logger = createLogger({
+    level: 'info',
+    node: 'n1',
+    destination: { write: (line) => void (written += line) },
+  });
+  logger
+    .child({})
+    .error(
+      { where: `GET /?a=${await (await createIssuer()).sign({})}` },
+      `evk_${'a'.repeat(16)}_${'b'.repeat(64)}`,
+    );
+  expect(JSON.parse(written)).toMatchObject({
+    where: 'GET /?a=[redacted]',
+    msg: `evk_${'a'.repeat(16)}_[redacted]`,
+  });
+});
