@@ -1,9 +1,8 @@
 /**
  * A follower is down for a million writes, and then while the state grows to 200 MiB. It returns over a slow link, which
- * is cut near the end of the snapshot. Shows memory and disk of the leader, and what the transfer costs. Linux only.
+ * is cut near the end of the snapshot. Shows memory and disk of the leader, and what the transfer costs.
  *   npm run bench:catch-up -- [--writes 1000000] [--state-mib 200] [--link-mib 5]
  */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -28,6 +27,7 @@ const CUT_AT = 0.95;
 const CUT_MS = 2_000;
 const WRITE_EVERY_MS = 20;
 const PATIENCE_MS = 600_000;
+const WITH_MEMORY = { NODE_OPTIONS: `--import ${new URL('live-memory.mjs', import.meta.url).href}` };
 const LABELS = { text: 'x'.repeat(4_000) };
 /** About what a resource with these labels has in a snapshot. */
 const RESOURCE_BYTES = 4_130;
@@ -40,11 +40,13 @@ async function repeat(count: number, call: (n: number) => Promise<unknown>): Pro
   await Promise.all(Array.from({ length: IN_FLIGHT }, caller));
 }
 
-async function printSizes(node: number, writes: number): Promise<void> {
-  const status = readFileSync(`/proc/${cluster.nodes[node]?.child.pid}/status`, 'utf8');
-  const memory = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1024;
-  const disk = (await createLevelDisk().usedBytes(join(cluster.directory, `n${node + 1}`))) / MIB;
-  console.log(`| ${writes} | ${memory.toFixed(0)} MiB | ${disk.toFixed(0)} MiB |`);
+/** Returns the memory in use, the resident memory and the disk space of a node, in bytes. */
+async function sizesOf(node: number, sample: number): Promise<number[]> {
+  const running = cluster.nodes[node];
+  running?.child.kill('SIGUSR2');
+  const line = (await running?.line(new RegExp(`^memory ${sample} `))) ?? '';
+  const disk = await createLevelDisk().usedBytes(join(cluster.directory, `n${node + 1}`));
+  return [...line.split(' ').slice(2).map(Number), disk];
 }
 
 async function snapshotBytes(node: number): Promise<number> {
@@ -92,7 +94,9 @@ async function writeDuring(work: Promise<void>, write: (n: number) => Promise<un
 }
 
 const links: Link[] = [];
-const cluster: Cluster = new Cluster({ env: (node) => (node === FOLLOWER ? throughLinks(links) : {}) });
+const cluster: Cluster = new Cluster({
+  env: (node) => (node === FOLLOWER ? throughLinks(links) : WITH_MEMORY),
+});
 try {
   await cluster.reservePorts();
   for (const node of [0, 1]) links.push(await Link.open(cluster.peerPort(node)));
@@ -104,11 +108,12 @@ try {
   const write = (n: number): Promise<unknown> =>
     socket.call('resource.alter', { name: 'busy', labels: { n: String(n) } });
   await socket.call('resource.create', { name: 'busy', shards: 1 });
-  console.log('| writes | memory | disk |\n| ---: | ---: | ---: |');
+  console.log('| writes | memory in use | resident | disk |\n| ---: | ---: | ---: | ---: |');
   const step = Number(values.writes) / SAMPLES;
   for (let sample = 1; sample <= SAMPLES; sample++) {
     await repeat(step, write);
-    await printSizes(leader, sample * step);
+    const sizes = (await sizesOf(leader, sample)).map((bytes) => `${(bytes / MIB).toFixed(0)} MiB`);
+    console.log(`| ${sample * step} | ${sizes.join(' | ')} |`);
   }
   await repeat((Number(values['state-mib']) * MIB) / RESOURCE_BYTES, (n) =>
     socket.call('resource.create', { name: `s${n}`, shards: 1, labels: LABELS }),
