@@ -26,6 +26,8 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
+      # Tests that need these programs are skipped without them.
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus
       - run: bash .ci/run
 
   coverage:
