@@ -1,8 +1,7 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RPC_METHODS } from '../../../src/wire/index.ts';
-import { readPage } from '../../docs/pages.ts';
 import { TestAuthority, writeKeys } from '../../support/certificates.ts';
 import { allCommands, runCli } from '../../support/cli.ts';
 import { createIssuer, ISSUED } from '../../support/issuer.ts';
@@ -21,9 +20,11 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'broker:b1': ['open', 'any', 'broker'],
 };
 
+const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
+
 /** Returns the rows of the table of docs/security.md whose first column has this head. */
 function rowsOf(head: string): string[][] {
-  const found = readPage('docs/security.md')
+  const found = read('docs/security.md')
     .split('\n\n')
     .find((block) => block.startsWith(`| ${head} | role |`));
   return found!
@@ -179,7 +180,7 @@ it('every command of the CLI is denied to the role below its own, and names the 
     lines.push([`${examples[0]?.split(/ >| --endpoints| --watch/)[0]}${has('--yes') ? ' --yes' : ''}`, role]);
   }
   const below: Record<string, string> = { operate: 'view', admin: 'operate' };
-  const files = { 'cluster.json': readPage('examples/lopsided.json') };
+  const files = { 'cluster.json': read('examples/lopsided.json') };
   // Some commands look up what their example names before they write.
   const rows = {
     brokers: [importedBroker('b2')],

@@ -20,7 +20,7 @@ const auditLine = z.object({
 });
 type AuditLine = z.output<typeof auditLine>;
 
-const CURSOR = /^(?:[\w.-]{1,128}:\d{1,16}(?:,|$)){0,64}$/;
+const CURSOR = /^(?:[\w.-]{1,128}:\d{1,16}(?:,|$)){1,64}$/;
 
 const tail = defineRead({
   role: 'admin',
@@ -31,7 +31,7 @@ const tail = defineRead({
     after: z
       .string()
       .regex(CURSOR, 'must be the `next` of an earlier call')
-      .default('')
+      .optional()
       .describe('the `next` of an earlier call: returns only later lines'),
   },
   answer: {
@@ -40,7 +40,7 @@ const tail = defineRead({
     missing: z.array(z.string()).describe('members that did not respond'),
   },
   http: { verb: 'GET', path: '/audit' },
-  async handler(context, { limit, after }) {
+  async handler(context, { limit, after = '' }) {
     const seen = new Map(after.split(',').map((part) => [part.split(':')[0], Number(part.split(':')[1])]));
     const members = await Promise.all(
       context.node.raftStatus().members.map(async ({ id }) => {
