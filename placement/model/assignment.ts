@@ -79,29 +79,19 @@ export const failureFields = {
 
 export interface Failure extends RowOf<typeof failureFields> {}
 
-/**
- * What has moved of a shard in one phase. A phase ends when a broker, a resource or the policy changes
- * (placement/README.md).
- */
-export const movedFields = {
-  phase: {
-    type: 'counter',
-    default: 0,
-    meaning: 'the phase of this record; in any other phase it has no effect',
-  },
-  leader: { type: 'boolean', default: false, meaning: 'whether the leadership has moved' },
-  copies: {
+/** Where the layout wants a shard. */
+export const aimFields = {
+  leader: { ...id, meaning: 'the broker that is to lead the shard' },
+  replicas: {
     type: 'list',
-    of: {
-      type: 'record',
-      of: { from: { ...id, meaning: 'where the copy was' }, to: { ...id, meaning: 'where the copy is now' } },
-    },
-    default: [],
-    meaning: 'follower copies that have moved: `from`, `to`',
+    of: id,
+    min: 1,
+    meaning: 'the brokers that are to have a copy, including the leader',
   },
+  reason: { type: 'oneOf', of: REASONS, meaning: 'the most urgent reason among the moves that lead there' },
 } as const satisfies FieldTable;
 
-export interface Moved extends RowOf<typeof movedFields> {}
+export interface Aim extends RowOf<typeof aimFields> {}
 
 /** Who leads a shard, where its copies are, and its move in flight. */
 export const assignmentFields = {
@@ -143,7 +133,7 @@ export const assignmentFields = {
     max: MAX_FAILURES,
     optional: true,
     meaning:
-      'destinations where moves of the shard failed, at most four, latest last. A failure counts for an hour, until that broker registers again, or until a move of the shard to it finishes. Other destinations are tried first, and after two failures the shard is not sent there while they count. `import` drops them',
+      'destinations where moves of the shard failed, at most four, latest last. A failure counts for an hour, until that broker registers again, or until a move of the shard to it finishes. After two failures the shard is not sent there while they count. `import` drops them',
   },
   move: {
     type: 'record',
@@ -152,26 +142,15 @@ export const assignmentFields = {
     default: null,
     meaning: 'the move in flight, see below',
   },
-  moved: {
+  aim: {
     type: 'record',
-    of: movedFields,
+    of: aimFields,
     optional: true,
-    meaning:
-      "what has moved in the file's `phase`. It does not move again, or back, for the sake of balance until the next phase. `import` begins one",
+    meaning: 'where the layout wants the shard, until it is there. It changes without a new `generation`',
   },
 } as const satisfies FieldTable;
 
 export interface Assignment extends RowOf<typeof assignmentFields> {}
 
-const ordered = inOrder(assignmentFields);
-
-/**
- * Returns the assignment's fields for the cluster file, without other properties of the row.
- *
- * @param phase The current phase. `moved` is left out if it is from another one, or if this is `null`.
- */
-export function assignmentRow(row: Assignment, phase: number | null): Assignment {
-  if (row.moved === undefined || row.moved.phase === phase) return ordered(row);
-  const { moved: _moved, ...rest } = row;
-  return ordered(rest);
-}
+/** Returns the assignment's fields for the cluster file, without other properties of the row. */
+export const assignmentRow: (row: Assignment) => Assignment = inOrder(assignmentFields);

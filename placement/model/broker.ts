@@ -88,6 +88,21 @@ export function isServing(broker: Pick<Broker, 'lifecycle'> | undefined): boolea
   return broker?.lifecycle === 'live' || broker?.lifecycle === 'draining';
 }
 
+/** Whether a broker may take shards. */
+export function isLive(broker: Broker | undefined): boolean {
+  return broker?.lifecycle === 'live' && !broker.drain;
+}
+
+/** A key for the zone of a broker. A broker without a zone is a zone of its own. */
+export function zoneOf(id: string, brokers: ReadonlyMap<string, Broker>): string {
+  return brokers.get(id)?.zone ?? `/${id}`;
+}
+
+/** The number of zones that these brokers span. */
+export function zonesOf(ids: readonly string[], brokers: ReadonlyMap<string, Broker>): number {
+  return new Set(ids.map((one) => zoneOf(one, brokers))).size;
+}
+
 /**
  * Returns the broker with its drain switched on or off. A broker that is down or has left keeps its
  * lifecycle.

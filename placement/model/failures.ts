@@ -6,9 +6,14 @@ export const MOST_TRIES = 2;
 /** How long a failure counts, ms. */
 export const COUNTS_FOR_MS = 3_600_000;
 
-/** Returns the failures of a shard with one more, latest last. */
-export function withFailure(failures: readonly Failure[], to: string, atMs: number): readonly Failure[] {
-  const times = (failures.find((failure) => failure.to === to)?.times ?? 0) + 1;
+/** Returns the failures of a shard with `count` more, latest last. */
+export function withFailure(
+  failures: readonly Failure[],
+  to: string,
+  atMs: number,
+  count = 1,
+): readonly Failure[] {
+  const times = (failures.find((failure) => failure.to === to)?.times ?? 0) + count;
   const others = failures.filter((failure) => failure.to !== to);
   return [...others, { to, times, atMs }].slice(-MAX_FAILURES);
 }

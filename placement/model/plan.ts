@@ -1,4 +1,34 @@
+import type { Cause } from './event.ts';
+import type { DecidedLayout, LayoutHeader } from './layout.ts';
 import type { Step } from './step.ts';
+
+/** What a move of the layout may wait for. The codes are stable. */
+export const WAITS = {
+  paused:
+    'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
+  settling: 'a new layout follows once no event has come for settleMs',
+  awaits_approval: 'the move only improves balance, and waits for `evenkeel placement approve`',
+  slot: 'the slots are in use (maxConcurrentMoves, maxConcurrentHandovers, maxMovesPerBroker)',
+  earlier_move: 'another move of the shard comes first',
+  leader: 'the leader does not serve the shard yet',
+  leased: 'the broker that left may still serve on its lease',
+  unheard: 'a broker that the move needs was not heard within its lease',
+  no_room: 'the destination is at maxShards',
+  out_of_sync: 'the copy that is to lead is not in sync',
+} as const;
+/** What one move waits for. */
+export type Wait = keyof typeof WAITS;
+/** What all optional moves wait for. */
+export type Hold = 'paused' | 'settling' | 'awaits_approval';
+
+/** A move between a row and its aim. `drops` names the copy that leaves when it finishes. */
+export interface PlannedMove extends Pick<
+  Step,
+  'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies' | 'why'
+> {
+  /** `starts`: the next pass starts it. */
+  readonly state: 'in_flight' | 'starts' | Wait;
+}
 
 /** A shard that waits, and for what. */
 export interface WaitingRow {
@@ -38,23 +68,41 @@ export interface Levels {
   readonly minZonesPerShard: number;
 }
 
-/** The result of one pass. */
-export interface Plan {
-  /** In the order in which to write them. Empty: the cluster has converged, or waits. */
-  readonly steps: readonly Step[];
+/** What the layout cannot reach. */
+export interface Findings {
   readonly waiting: readonly WaitingRow[];
   readonly unplaceable: readonly WaitingRow[];
   readonly unspread: readonly UnspreadRow[];
   readonly conflicts: readonly ConflictRow[];
-  /**
-   * The proven minimum of leadership moves to a balanced cluster, after this pass's promotions and
-   * placements. `null` if it cannot be proven.
-   */
+}
+
+/** The result of one pass. */
+export interface PassResult {
+  /** The layout to write before the steps; `null` if nothing has asked for one. */
+  readonly decided: DecidedLayout | null;
+  /** In the order in which to write them. Empty: the cluster has converged, or waits. */
+  readonly steps: readonly Step[];
+  /** Shards that wait on their way, for example for a lease. */
+  readonly waiting: readonly WaitingRow[];
+  /** The same object until a layout is computed again. */
+  readonly findings: Findings;
+  /** Leaderships and copies include those in flight. `optional` and `needed` count moves that have not started. */
+  readonly left: Readonly<Record<'leaderMoves' | 'copies' | 'optional' | 'needed', number>>;
+  readonly hold: Hold | null;
+  /** The events that wait for a layout, and the cluster time (ms) at which they get it; `null` if none does. */
+  readonly pending: { readonly because: readonly Cause[]; readonly atMs: number } | null;
+  /** The proven minimum of the leadership moves that are left; `null` if it cannot be proven. */
   readonly minimumLeaderMoves: number | null;
-  /**
-   * The next cluster time (ms) at which another pass may want a step although nothing else changes; `null` if
-   * there is none.
-   */
+  /** The cluster time (ms) at which a pass may want something although nothing else changes; `null`: never. */
   readonly nextDeadlineMs: number | null;
+}
+
+/** Everything that placement intends, for people. */
+export interface Plan
+  extends Findings, Pick<PassResult, 'steps' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
+  /** While events are `pending`, this and `moves` show the layout that would answer them now. */
+  readonly layout: LayoutHeader | null;
+  /** The moves in flight, then all those to come, in the order of the walk. */
+  readonly moves: readonly PlannedMove[];
   readonly levels: Levels;
 }

@@ -69,13 +69,26 @@ export const policyFields = {
     ...amount,
     default: 10_000,
     meaning:
-      'how long a new cluster waits at most for enough brokers before it places shards on fewer; it also waits until no broker has registered for a fifth of this time',
+      'events such as joins and drains get one layout once none has come for this long, after ten times as long at most. A new cluster also waits this long for enough brokers, and until no broker has registered for a fifth of this time',
   },
   passIntervalMs: {
     ...amount,
     min: 1,
     default: 1_000,
     meaning: 'how often the planner runs if nothing happens',
+  },
+  approval: {
+    type: 'oneOf',
+    of: ['none', 'rebalance'],
+    default: 'none',
+    meaning: '`rebalance`: moves that only improve balance wait for `placement approve`',
+  },
+  copyTolerance: {
+    type: 'integer',
+    min: 0,
+    max: 100,
+    default: 0,
+    meaning: 'a broker within this percentage of its share of copies counts as balanced',
   },
   rejoinLost: {
     type: 'oneOf',

@@ -1,4 +1,5 @@
-import type { Assignment, Moved } from './assignment.ts';
+import type { Assignment } from './assignment.ts';
+import { withAim } from './route.ts';
 import type { DecidedStep } from './step.ts';
 
 /**
@@ -23,27 +24,23 @@ export function changed<Row extends Assignment>(
   return { ...row, ...change, generation, epoch: opensEpoch ? generation : row.epoch };
 }
 
-/** Returns the row that a planned step makes of `current`, which is `undefined` for a new shard. */
+/** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim. */
 export function writeStep(
   current: Assignment | undefined,
-  step: Pick<DecidedStep, 'step' | 'shard' | 'opensEpoch' | 'next'>,
+  step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next'>,
   {
     maxGeneration,
-    phase,
   }: {
     /**
      * The highest generation that any shard ever had. A new shard starts above it, so that a resource deleted and
      * created again under its name cannot be confused with the old one.
      */
     readonly maxGeneration: number;
-    /** The current phase. `moved` keeps what has moved in it. */
-    readonly phase: number;
   },
 ): Assignment {
   const generation = (current?.generation ?? maxGeneration) + 1;
-  const moved = movedBy(current, step, phase);
   const { leader, replicas, inSync, state, failedMoves, failures, move } = step.next;
-  return {
+  const row: Assignment = {
     shard: step.shard,
     leader,
     replicas,
@@ -54,24 +51,8 @@ export function writeStep(
     failedMoves,
     ...(failures === undefined ? {} : { failures }),
     move,
-    ...(moved === undefined ? {} : { moved }),
   };
-}
-
-/** What has moved of the shard in this phase, including a move that the step finishes. */
-function movedBy(
-  current: Assignment | undefined,
-  { step }: Pick<DecidedStep, 'step'>,
-  phase: number,
-): Moved | undefined {
-  const before = current?.moved?.phase === phase ? current.moved : undefined;
-  const move = current?.move;
-  if (!move || (step !== 'cutOver' && step !== 'seat')) return before;
-  const { from, to } = move;
-  const copies = before?.copies ?? [];
-  if (step === 'cutOver') return { phase, leader: true, copies };
-  if (from === null) return before;
-  return { phase, leader: before?.leader ?? false, copies: [...copies, { from, to }] };
+  return withAim(row, current?.aim);
 }
 
 /**

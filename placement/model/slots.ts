@@ -36,23 +36,25 @@ export class MoveSlots {
     this.#count(move, -1);
   }
 
+  /** Whether the policy allows another move like this now. */
+  allows({ copied, from, to }: SlotUse, policy: Policy): boolean {
+    if (!copied) return this.#handovers < policy.maxConcurrentHandovers;
+    const limit = policy.maxMovesPerBroker ?? Infinity;
+    return this.#copies < policy.maxConcurrentMoves && this.at(to) < limit && this.at(from ?? to) < limit;
+  }
+
   /** Why the policy does not allow another move like this now; `null` if it does. */
   refusal(move: SlotUse, policy: Policy): string | null {
-    if (!move.copied) {
-      return this.#handovers < policy.maxConcurrentHandovers
-        ? null
-        : `all ${policy.maxConcurrentHandovers} hand-over slots (maxConcurrentHandovers) are in use`;
-    }
-    if (this.#copies >= policy.maxConcurrentMoves) {
-      return `all ${policy.maxConcurrentMoves} copy slots (maxConcurrentMoves) are in use`;
-    }
-    const limit = policy.maxMovesPerBroker;
-    if (limit === null) return null;
-    for (const broker of endsOf(move)) {
-      if (this.at(broker) >= limit)
-        return `${broker} already takes part in ${limit} copies (maxMovesPerBroker)`;
-    }
-    return null;
+    if (this.allows(move, policy)) return null;
+    const {
+      maxConcurrentHandovers: handovers,
+      maxConcurrentMoves: copies,
+      maxMovesPerBroker: limit,
+    } = policy;
+    if (!move.copied) return `all ${handovers} hand-over slots (maxConcurrentHandovers) are in use`;
+    if (this.#copies >= copies) return `all ${copies} copy slots (maxConcurrentMoves) are in use`;
+    const busy = endsOf(move).find((broker) => this.at(broker) >= (limit ?? Infinity));
+    return `${busy} already takes part in ${limit} copies (maxMovesPerBroker)`;
   }
 
   #count(move: SlotUse, by: 1 | -1): void {

@@ -1,5 +1,7 @@
 import type { Assignment } from './assignment.ts';
 import type { Broker } from './broker.ts';
+import type { PendingEvent } from './event.ts';
+import type { LayoutHeader } from './layout.ts';
 import type { Policy } from './policy.ts';
 import type { Resource } from './resource.ts';
 
@@ -12,11 +14,10 @@ export interface Snapshot {
   readonly policy: Policy;
   /** When the cluster's first broker registered; `null` if none has. The settle window starts then. */
   readonly firstRegisteredAtMs: number | null;
-  /**
-   * Changes whenever a broker, a resource or the policy changes, or an operator starts or cancels a move.
-   * What has moved in this phase does not move again for the sake of balance (`placement/README.md`).
-   */
-  readonly phase: number;
+  /** The layout that the aims belong to; `null` if there is none yet. */
+  readonly layout: LayoutHeader | null;
+  /** The events since that layout, the oldest first. */
+  readonly events: readonly PendingEvent[];
 }
 
 /** What leaders have reported to this Raft leader. Only its memory has it. */

@@ -16,11 +16,8 @@ export const STEPS = [
 /** The kind of one write. */
 export type StepName = (typeof STEPS)[number];
 
-/**
- * The objective: leaders outside floor and ceiling, total leaders, zones, copies by resource, chain, total
- * copies (`placement/README.md`).
- */
-export type Vector = readonly [number, number, number, number, number, number];
+/** The rule of steps that an operator requests. */
+export const BY_HAND = 'operator';
 
 const broker = { type: 'id' } as const;
 const { leader, replicas, inSync, state, failedMoves, failures, move } = assignmentFields;
@@ -74,8 +71,6 @@ export const stepFields = {
 
 /** A planned write and the reasons for it. */
 export interface Step extends RowOf<typeof stepFields> {
-  /** Optional steps (balance, zone, level) only: the objective before and after. */
-  readonly vector: { readonly before: Vector; readonly after: Vector } | null;
   readonly why: Why;
 }
 

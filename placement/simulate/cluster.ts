@@ -1,27 +1,34 @@
 import {
+  brokerEvent,
+  BY_HAND,
   changed,
   clusterFile,
   compareShards,
   confirmed,
+  inSyncEvent,
   isServing,
+  layoutToExport,
   MoveSlots,
   refusalOf,
   resourceKey,
-  splitShard,
+  stepEvent,
   synced,
+  withAim,
+  withEvent,
   writeStep,
   type Assignment,
   type Broker,
+  type Cause,
   type ClusterFile,
+  type DecidedLayout,
   type Move,
-  type Policy,
   type Reports,
-  type Resource,
   type RowChange,
   type ShardReport,
   type Snapshot,
   type Step,
 } from '../model/index.ts';
+import { Cluster } from '../walk/index.ts';
 
 /** A cluster file does not date registrations: they count as older than any settle window. */
 const LONG_AGO_MS = -(2 ** 42);
@@ -41,41 +48,31 @@ export interface FinishedMove {
  * A cluster on a virtual clock. Its brokers react at once: a new leader confirms immediately, a new copy is
  * in sync two passes later, and a fenced leader has drained by the next pass.
  */
-export class SimCluster {
-  readonly brokers = new Map<string, Broker>();
-  readonly resources = new Map<string, Resource>();
-  readonly #assignments = new Map<string, Assignment>();
+export class SimCluster extends Cluster {
   readonly #slots = new MoveSlots();
-  readonly #copies = new Map<string, number>();
   /** By shard, then broker: the pass in which the copy comes into sync. */
   readonly #arrivals = new Map<string, Map<string, number>>();
   /** Shards whose move in flight copies data. */
   readonly #copying = new Set<string>();
   #maxGeneration = 0;
-  #firstRegisteredAtMs: number | null = null;
-  policy: Policy;
   /** Cluster time, ms. Starts at the file's export time. */
   nowMs: number;
   readonly #timeMs: number | undefined;
-  /**
-   * The phase number. Starts at the file's; each change to a broker, a resource or the policy, and each
-   * operator request, adds one.
-   */
-  phase: number;
+  #events = 0;
   /** Passes begun so far. */
   pass = 0;
 
   constructor(file: Omit<ClusterFile, 'version'>) {
-    this.policy = file.policy;
+    super();
+    const firstRegisteredAtMs = file.brokers.length > 0 ? LONG_AGO_MS : null;
+    this.facts = { policy: file.policy, firstRegisteredAtMs, layout: file.layout ?? null, events: [] };
     this.#timeMs = file.timeMs;
     this.nowMs = file.timeMs ?? 0;
-    this.phase = file.phase ?? 0;
     for (const broker of file.brokers) {
       const silent = broker.lifecycle === 'down' || broker.lifecycle === 'left';
-      this.brokers.set(broker.id, silent ? { ...broker, downSinceMs: broker.downSinceMs ?? 0 } : broker);
+      this.setBroker(broker.id, silent ? { ...broker, downSinceMs: broker.downSinceMs ?? 0 } : broker);
     }
-    if (file.brokers.length > 0) this.#firstRegisteredAtMs = LONG_AGO_MS;
-    for (const resource of file.resources) this.resources.set(resourceKey(resource), resource);
+    for (const resource of file.resources) this.setResource(resourceKey(resource), resource);
     for (const row of file.assignments) {
       this.put(row);
       if (row.move !== null) this.#noteMove(row, row.move);
@@ -88,36 +85,56 @@ export class SimCluster {
     return this.nowMs - (this.#timeMs ?? 0);
   }
 
-  get assignments(): ReadonlyMap<string, Assignment> {
-    return this.#assignments;
+  /** Notes an event for the next layout. `null` is none. */
+  note(cause: Cause | null): void {
+    if (cause === null) return;
+    const events = withEvent(this.facts.events, { serial: ++this.#events, atMs: this.nowMs, cause });
+    this.facts = { ...this.facts, events };
   }
 
-  register(broker: Broker): void {
-    this.brokers.set(broker.id, broker);
-    this.#firstRegisteredAtMs ??= this.nowMs;
+  putBroker(broker: Broker): void {
+    this.note(brokerEvent(this.brokers.get(broker.id), broker));
+    this.setBroker(broker.id, broker);
+    this.facts = { ...this.facts, firstRegisteredAtMs: this.facts.firstRegisteredAtMs ?? this.nowMs };
   }
 
   put(row: Assignment): void {
-    this.#remove(row.shard);
-    this.#assignments.set(row.shard, row);
-    for (const id of row.replicas) this.#copies.set(id, (this.#copies.get(id) ?? 0) + 1);
+    this.#freeSlot(row.shard);
+    this.setAssignment(row.shard, row);
     if (row.move !== null) this.#slots.add(row.move);
     this.#maxGeneration = Math.max(this.#maxGeneration, row.generation);
   }
 
   /** Removes a shard whose resource was deleted. */
   forget(shard: string): void {
-    this.#remove(shard);
+    this.#freeSlot(shard);
+    this.setAssignment(shard, undefined);
     this.#arrivals.delete(shard);
     this.#copying.delete(shard);
   }
 
-  #remove(shard: string): void {
-    const row = this.#assignments.get(shard);
-    if (row === undefined) return;
-    this.#assignments.delete(shard);
-    for (const id of row.replicas) this.#copies.set(id, (this.#copies.get(id) ?? 0) - 1);
-    if (row.move !== null) this.#slots.remove(row.move);
+  #freeSlot(shard: string): void {
+    const move = this.assignments.get(shard)?.move;
+    if (move) this.#slots.remove(move);
+  }
+
+  /** Writes the planner's answer to events. */
+  adopt({ header, aims, answers }: DecidedLayout): void {
+    const isNew = header.id !== this.facts.layout?.id;
+    const events = this.facts.events.filter(({ serial }) => serial > answers);
+    this.facts = { ...this.facts, layout: header, events };
+    if (!isNew) return;
+    const byShard = new Map(aims.map(({ shard, ...aim }) => [shard, aim]));
+    for (const row of this.assignments.values()) {
+      const next = withAim(row, byShard.get(row.shard));
+      if (next !== row) this.put(next);
+    }
+  }
+
+  /** The leader reports exactly these copies as in sync. */
+  report(row: Assignment, inSync: readonly string[]): void {
+    this.note(inSyncEvent(row, inSync));
+    this.change(row, synced(row, new Set(inSync), this.nowMs));
   }
 
   /** Applies a change that a broker reports to a row. `null` changes nothing. */
@@ -127,7 +144,7 @@ export class SimCluster {
 
   /** Every assignment that has a copy on the broker, in shard order. */
   rowsOn(broker: string): Assignment[] {
-    return [...this.#assignments.values()]
+    return [...this.assignments.values()]
       .filter((row) => row.replicas.includes(broker))
       .sort((a, b) => compareShards(a.shard, b.shard));
   }
@@ -161,21 +178,13 @@ export class SimCluster {
   }
 
   snapshot(): Snapshot {
-    return {
-      nowMs: this.nowMs,
-      brokers: [...this.brokers.values()],
-      resources: [...this.resources.values()],
-      assignments: [...this.#assignments.values()],
-      policy: this.policy,
-      firstRegisteredAtMs: this.#firstRegisteredAtMs,
-      phase: this.phase,
-    };
+    return this.snapshotAt(this.nowMs);
   }
 
   /** The reports of leaders that are up. A fenced leader has drained once the destination is in sync. */
   reports(): Reports {
     const shards = new Map<string, ShardReport>();
-    for (const row of this.#assignments.values()) {
+    for (const row of this.moving) {
       if (row.move === null) continue;
       const { to, progressAtMs } = row.move;
       const synced = row.inSync.includes(to);
@@ -194,39 +203,22 @@ export class SimCluster {
    * @throws {Error} If a live cluster would refuse the step: the planner has a bug.
    */
   carryOut(step: Step): FinishedMove | null {
-    const refusal = this.#refusal(step);
-    if (refusal !== null)
-      throw new Error(`the planner decided a ${step.step} that the cluster refuses: ${refusal}`);
-    return this.#write(step);
-  }
-
-  /** Like `carryOut`, but returns false and writes nothing if the step no longer fits the row. */
-  attempt(step: Step): boolean {
-    if (this.#refusal(step) !== null) return false;
-    this.#write(step);
-    return true;
-  }
-
-  #refusal(step: Step): string | null {
-    const current = this.#assignments.get(step.shard);
-    const resource = this.resources.get(splitShard(step.shard).resource);
-    if (resource === undefined)
-      throw new Error(`${step.step} of ${step.shard}: the cluster has no such shard`);
+    const current = this.assignments.get(step.shard);
     const refusal = refusalOf(current, step, {
       broker: (id) => this.brokers.get(id),
-      copies: (id) => this.#copies.get(id) ?? 0,
+      copies: (id) => this.copiesOn(id),
       slots: this.#slots,
-      policy: this.policy,
-      durable: resource.durable,
+      policy: this.facts.policy,
+      durable: this.resourceOf(step.shard).durable,
       stagedIncarnation: current?.move ? (this.brokers.get(current.move.to)?.incarnation ?? null) : null,
     });
-    return refusal?.detail ?? null;
-  }
-
-  #write(step: Step): FinishedMove | null {
-    const current = this.#assignments.get(step.shard);
+    if (refusal !== null)
+      throw new Error(`the planner decided a ${step.step} that the cluster refuses: ${refusal.detail}`);
     const finished = current === undefined ? null : this.#finishedBy(step, current);
-    const row = writeStep(current, step, { maxGeneration: this.#maxGeneration, phase: this.phase });
+    const byHand = step.why.rule === BY_HAND;
+    const written = writeStep(current, step, { maxGeneration: this.#maxGeneration });
+    const row = byHand ? withAim(written, undefined) : written;
+    this.note(stepEvent(current, row, step.step, byHand));
     this.put(row);
     if (row.move === null) this.#forgetMove(row);
     else if (row.move.to !== current?.move?.to) this.#noteMove(row, row.move);
@@ -235,20 +227,19 @@ export class SimCluster {
   }
 
   file(): ClusterFile {
-    const { policy, phase } = this;
     return clusterFile({
-      phase,
+      layout: layoutToExport(this.facts, !this.queue.isEmpty),
       timeMs: this.#timeMs === undefined ? undefined : this.nowMs,
       brokers: this.brokers.values(),
       resources: this.resources.values(),
-      assignments: this.#assignments.values(),
-      policy,
+      assignments: this.assignments.values(),
+      policy: this.facts.policy,
     });
   }
 
   /** A leader that is up confirms at once. */
   #confirm(shard: string): void {
-    const row = this.#assignments.get(shard);
+    const row = this.assignments.get(shard);
     if (row?.state !== 'assigning' || !this.serves(row.leader)) return;
     this.change(
       row,
@@ -281,19 +272,19 @@ export class SimCluster {
   }
 
   #arrive(shard: string, broker: string): void {
-    const row = this.#assignments.get(shard);
+    const row = this.assignments.get(shard);
     if (row === undefined || !row.replicas.includes(broker) || row.inSync.includes(broker)) {
       this.#arrivals.get(shard)?.delete(broker);
     } else if (this.#canArrive(shard, broker)) {
       this.#arrivals.get(shard)?.delete(broker);
-      this.change(row, synced(row, new Set([...row.inSync, broker]), this.nowMs));
+      this.report(row, [...row.inSync, broker]);
     }
     if (this.#arrivals.get(shard)?.size === 0) this.#arrivals.delete(shard);
   }
 
   /** A copy catches up only from a leader that is up and in sync. */
   #canArrive(shard: string, broker: string): boolean {
-    const row = this.#assignments.get(shard);
+    const row = this.assignments.get(shard);
     return (
       row !== undefined &&
       row.replicas.includes(broker) &&

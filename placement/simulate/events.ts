@@ -1,24 +1,25 @@
 import {
   compareShards,
   confirmed,
+  policyEvent,
   reopened,
+  resourceEvent,
   resourceKey,
   shardKey,
   silenced,
   splitShard,
-  synced,
+  verdictRefusal,
   withDrain,
+  withoutOptional,
   type Assignment,
   type Broker,
   type BrokerSettings,
-  type MoveRole,
   type Policy,
-  type Reports,
   type Resource,
   type ResourceSettings,
-  type Snapshot,
   type Step,
 } from '../model/index.ts';
+import { operatorCancel, operatorMove, type MoveRequest, type OperatorAnswer } from '../walk/index.ts';
 import type { SimCluster } from './cluster.ts';
 
 /**
@@ -41,13 +42,8 @@ export type SimAction =
       readonly patch: Partial<ResourceSettings>;
     }
   | { readonly type: 'setPolicy'; readonly patch: Partial<Policy> }
-  | {
-      readonly type: 'move';
-      readonly shard: string;
-      readonly role: MoveRole;
-      readonly from: string | null;
-      readonly to: string;
-    }
+  | { readonly type: 'placement'; readonly verb: 'approve' | 'discard' | 'rebalance' }
+  | ({ readonly type: 'move' } & MoveRequest)
   | { readonly type: 'cancel'; readonly shard: string }
   | { readonly type: 'inSync'; readonly shard: string; readonly inSync: readonly string[] };
 
@@ -59,39 +55,21 @@ export class EventRefused extends Error {
   }
 }
 
-/** A move that an operator asks for. */
-export interface MoveRequest {
-  readonly shard: string;
-  readonly role: MoveRole;
-  /** For a follower move: the broker whose copy leaves. `null`: no copy leaves, or it is a leader move. */
-  readonly from: string | null;
-  readonly to: string;
-}
-
-/** Decides an operator's requests. Returns the step to write, or the reason for refusing. */
-export interface Operator {
-  /** Decides a move that an operator asks for, or refuses it. */
-  startMove(snapshot: Snapshot, reports: Reports, request: MoveRequest): Step | { readonly refused: string };
-  /** Decides how a move in flight is undone, or refuses to. */
-  cancelMove(snapshot: Snapshot, reports: Reports, shard: string): Step | { readonly refused: string };
-}
-
 /**
  * Applies one event.
  *
  * @returns The steps that an operator request led to. They are carried out already.
  * @throws {EventRefused} If the cluster cannot take the event.
  */
-export function applyAction(cluster: SimCluster, action: SimAction, operator: Operator): readonly Step[] {
-  cluster.phase++;
+export function applyAction(cluster: SimCluster, action: SimAction): readonly Step[] {
   if (action.type === 'move') {
     return rowsOf(cluster, action.shard).map(({ shard }) =>
-      carryOut(cluster, operator.startMove(cluster.snapshot(), cluster.reports(), { ...action, shard })),
+      carryOut(cluster, operatorMove(cluster.snapshot(), cluster.reports(), { ...action, shard })),
     );
   }
   if (action.type === 'cancel') {
     return rowsOf(cluster, action.shard).map(({ shard }) =>
-      carryOut(cluster, operator.cancelMove(cluster.snapshot(), cluster.reports(), shard)),
+      carryOut(cluster, operatorCancel(cluster.snapshot(), cluster.reports(), shard)),
     );
   }
   applyChange(cluster, action);
@@ -107,7 +85,7 @@ function applyChange(
       return join(cluster, action.broker);
     case 'drain':
     case 'undrain':
-      return setDrain(cluster, action.broker, action.type === 'drain');
+      return cluster.putBroker(withDrain(brokerOf(cluster, action.broker), action.type === 'drain'));
     case 'down':
       return down(cluster, action.broker);
     case 'up':
@@ -119,39 +97,58 @@ function applyChange(
     case 'delete':
       return deleteResource(cluster, action.resource);
     case 'setBroker':
-      cluster.brokers.set(action.id, { ...brokerOf(cluster, action.id), ...action.patch });
-      return;
+      return cluster.putBroker({ ...brokerOf(cluster, action.id), ...action.patch });
     case 'setResource':
       return setResource(cluster, action.resource, action.patch);
     case 'setPolicy':
-      cluster.policy = { ...cluster.policy, ...action.patch };
-      return;
+      return setPolicy(cluster, { ...cluster.facts.policy, ...action.patch });
+    case 'placement':
+      return action.verb === 'rebalance'
+        ? cluster.note({ event: 'rebalance' })
+        : judgeLayout(cluster, action.verb);
     case 'inSync':
       for (const row of rowsOf(cluster, action.shard)) setInSync(cluster, row, action.inSync);
   }
 }
 
-function carryOut(cluster: SimCluster, answer: Step | { readonly refused: string }): Step {
+function carryOut(cluster: SimCluster, answer: OperatorAnswer): Step {
   if ('refused' in answer) throw new EventRefused(answer.refused);
-  cluster.carryOut(answer);
-  return answer;
+  cluster.carryOut(answer.step);
+  return answer.step;
+}
+
+function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void {
+  const { layout } = cluster.facts;
+  const refusal = verdictRefusal(layout, null);
+  if (layout === null || refusal !== null) throw new EventRefused(String(refusal));
+  cluster.facts = {
+    ...cluster.facts,
+    layout: { ...layout, [verdict === 'approve' ? 'approved' : 'discarded']: true },
+  };
+  if (verdict === 'approve') return;
+  for (const row of cluster.assignments.values()) cluster.put(withoutOptional(row, cluster.brokers));
+}
+
+function setPolicy(cluster: SimCluster, policy: Policy): void {
+  cluster.note(policyEvent(cluster.facts.policy, policy));
+  cluster.facts = { ...cluster.facts, policy };
+}
+
+function putResource(cluster: SimCluster, key: string, resource: Resource): void {
+  cluster.note(resourceEvent(cluster.resources.get(key), resource));
+  cluster.setResource(key, resource);
 }
 
 function join(cluster: SimCluster, broker: Broker): void {
   if (cluster.brokers.has(broker.id)) throw new EventRefused(`broker ${broker.id} already exists`);
-  cluster.register({ ...broker, registeredAtMs: cluster.nowMs });
-}
-
-function setDrain(cluster: SimCluster, id: string, drain: boolean): void {
-  const broker = brokerOf(cluster, id);
-  cluster.brokers.set(id, withDrain(broker, drain));
+  cluster.putBroker({ ...broker, registeredAtMs: cluster.nowMs });
 }
 
 /** The broker falls silent. Each shard that has another in-sync copy drops this one from its in-sync set. */
 function down(cluster: SimCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (!cluster.serves(id)) throw new EventRefused(`broker ${id} is already ${broker.lifecycle}`);
-  cluster.brokers.set(id, { ...broker, lifecycle: 'down', downSinceMs: cluster.nowMs });
+  cluster.putBroker({ ...broker, lifecycle: 'down', downSinceMs: cluster.nowMs });
   for (const row of cluster.rowsOn(id)) {
     // Where it led, another copy in sync takes over at once.
     cluster.change(
@@ -168,7 +165,7 @@ function down(cluster: SimCluster, id: string): void {
 function up(cluster: SimCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (cluster.serves(id)) throw new EventRefused(`broker ${id} is ${broker.lifecycle}, not down`);
-  cluster.register({
+  cluster.putBroker({
     ...broker,
     lifecycle: broker.drain ? 'draining' : 'live',
     incarnation: broker.incarnation + 1,
@@ -192,19 +189,21 @@ function remove(cluster: SimCluster, id: string): void {
       `broker ${id} still has copies of ${shards.length} ${shards.length === 1 ? 'shard' : 'shards'} (${some})`,
     );
   }
-  cluster.brokers.delete(id);
+  cluster.setBroker(id, undefined);
+  cluster.note({ event: 'broker_removed', broker: id });
 }
 
 function create(cluster: SimCluster, resource: Resource): void {
   const key = resourceKey(resource);
   if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
-  cluster.resources.set(key, resource);
+  putResource(cluster, key, resource);
 }
 
 function deleteResource(cluster: SimCluster, key: string): void {
   const resource = resourceAt(cluster, key);
   for (let number = 0; number < resource.shards; number++) cluster.forget(shardKey(resource, number));
-  cluster.resources.delete(key);
+  cluster.setResource(key, undefined);
+  cluster.note({ event: 'resource_deleted', resource: key });
 }
 
 function setResource(cluster: SimCluster, key: string, patch: Partial<Resource>): void {
@@ -212,13 +211,13 @@ function setResource(cluster: SimCluster, key: string, patch: Partial<Resource>)
   if (patch.shards !== undefined && patch.shards < resource.shards) {
     throw new EventRefused(`resource ${key} has ${resource.shards} shards, and the number can only grow`);
   }
-  cluster.resources.set(key, { ...resource, ...patch });
+  putResource(cluster, key, { ...resource, ...patch });
 }
 
 function setInSync(cluster: SimCluster, row: Assignment, named: readonly string[]): void {
   const stray = named.find((id) => !row.replicas.includes(id));
   if (stray !== undefined) throw new EventRefused(`${row.shard}: ${stray} has no copy`);
-  cluster.change(row, synced(row, new Set(named), cluster.nowMs));
+  cluster.report(row, named);
 }
 
 function brokerOf(cluster: SimCluster, id: string): Broker {

@@ -1,13 +1,3 @@
 export { SimCluster, type FinishedMove } from './cluster.ts';
-export { EventRefused, type MoveRequest, type Operator, type SimAction } from './events.ts';
-export {
-  DEFAULT_MAX_PASSES,
-  planFile,
-  simulate,
-  type Phase,
-  type Planner,
-  type SimEvent,
-  type SimStep,
-  type SimulateOptions,
-  type Simulation,
-} from './simulate.ts';
+export { EventRefused, type SimAction } from './events.ts';
+export * from './simulate.ts';

@@ -1,16 +1,8 @@
-import type {
-  ClusterFile,
-  ConflictRow,
-  Levels,
-  Plan,
-  Reports,
-  Snapshot,
-  Step,
-  UnspreadRow,
-  Vector,
-  WaitingRow,
-} from '../model/index.ts';
-import { applyAction, EventRefused, type Operator, type SimAction } from './events.ts';
+import type { ClusterFile, Findings, LayoutHeader, Levels, Plan, Step } from '../model/index.ts';
+import { plan } from '../plan.ts';
+import { Planner } from '../planner.ts';
+import type { Cluster } from '../walk/index.ts';
+import { applyAction, EventRefused, type SimAction } from './events.ts';
 import { SimCluster, type FinishedMove } from './cluster.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
@@ -35,42 +27,28 @@ export interface SimulateOptions {
   readonly maxPasses: number;
 }
 
-/** The planner under simulation. */
-export interface Planner extends Operator {
-  /** Decides one pass. */
-  plan(snapshot: Snapshot, reports: Reports): Plan;
-}
-
 /** One written step, as `simulate` prints it. */
-export interface SimStep {
+export interface SimStep extends Pick<
+  Step,
+  'step' | 'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies'
+> {
   /** Counts from 1 in each phase. 0: the event itself led to this step. */
   readonly pass: number;
-  readonly step: Step['step'];
-  readonly shard: string;
-  readonly role: Step['role'];
-  readonly from: string | null;
-  readonly to: string | null;
-  readonly drops: string | null;
-  readonly reason: Step['reason'];
-  readonly copies: boolean;
-  /** Optional steps only: the objective before and after. */
-  readonly vector?: { readonly before: Vector; readonly after: Vector };
 }
 
 /** What followed one event, or the start. */
-export interface Phase {
+export interface Phase extends Findings {
   readonly event: unknown;
   readonly settled: boolean;
   readonly passes: number;
   /** Virtual time at the end of the phase, ms. */
   readonly virtualMs: number;
   readonly steps: readonly SimStep[];
+  /** The layouts that were made in the phase. */
+  readonly layouts: readonly LayoutHeader[];
   readonly moves: readonly FinishedMove[];
+  /** The proven minimum of the phase's leadership moves; `null` if it cannot be proven. */
   readonly minimumLeaderMoves: number | null;
-  readonly waiting: readonly WaitingRow[];
-  readonly unplaceable: readonly WaitingRow[];
-  readonly unspread: readonly UnspreadRow[];
-  readonly conflicts: readonly ConflictRow[];
   readonly levels: Levels;
   readonly cluster: ClusterFile;
 }
@@ -88,141 +66,111 @@ export interface Simulation {
  * happens (`docs/cluster-file.md`). A pass takes no virtual time: the clock moves to the next deadline only
  * when a pass writes nothing.
  *
- * @throws {EventRefused} If the cluster cannot take an event.
+ * @param file The cluster to start from. `parseClusterFile` of `evenkeel/cluster-file` reads one.
+ * @param plannerOf Returns the planner to run; the one of this package by default.
+ * @returns One phase for the start and one for each event.
+ * @throws {EventRefused} If the cluster cannot take an event, such as a second broker with the same id.
  */
-export function simulate(file: ClusterFile, options: SimulateOptions, planner: Planner): Simulation {
+export function simulate(
+  file: ClusterFile,
+  { events: given, maxPasses }: SimulateOptions,
+  plannerOf = (rows: Cluster): Pick<Planner, 'pass'> => new Planner(rows),
+): Simulation {
   const cluster = new SimCluster(file);
+  const planner = plannerOf(cluster);
   const phases: Phase[] = [];
-  let startMs = 0;
-  const events: readonly (SimEvent | null)[] = [null, ...options.events];
+  const events = [null, ...given];
   for (const [i, event] of events.entries()) {
-    const steps = event === null ? [] : happen(cluster, event, i, planner);
-    startMs = cluster.nowMs;
-    const nextAfterMs = events[i + 1]?.afterMs ?? null;
-    const untilMs = nextAfterMs === null ? null : startMs + nextAfterMs;
-    const phase = new PhaseRun(cluster, planner, steps);
-    const exhausted = !phase.run(options.maxPasses, untilMs);
-    phases.push(phase.result(event?.source ?? null));
-    if (exhausted) break;
-    if (untilMs !== null) cluster.nowMs = Math.max(cluster.nowMs, untilMs);
+    const byHand = event === null ? [] : happen(cluster, event, i);
+    const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
+    const { end, passes, steps, ...run } = runPhase(cluster, planner, { maxPasses, untilMs });
+    const { waiting, unplaceable, unspread, conflicts, levels } = plan(cluster.snapshot(), cluster.reports());
+    const head = {
+      event: event?.source ?? null,
+      settled: end === 'settled',
+      passes,
+      virtualMs: cluster.virtualMs,
+    };
+    const result = { waiting, unplaceable, unspread, conflicts, levels, cluster: cluster.file() };
+    phases.push({ ...head, steps: [...byHand, ...steps], ...run, ...result });
+    if (end === 'exhausted') break;
+    if (untilMs < Infinity) cluster.nowMs = untilMs;
   }
-  const complete = phases.length === events.length;
-  return {
-    settled: complete && phases.at(-1)?.settled === true,
-    passes: phases.reduce((sum, phase) => sum + phase.passes, 0),
-    phases,
-  };
+  const settled = phases.length === events.length && phases.at(-1)?.settled === true;
+  return { settled, passes: phases.reduce((sum, phase) => sum + phase.passes, 0), phases };
 }
 
-/** Plans one pass. `placement/offline.ts` exports this with the package's own planner. */
-export function planFile(file: ClusterFile, planner: Pick<Planner, 'plan'>): Plan {
+/**
+ * Plans a cluster file at the time of its export: its layout or a new one, every move to come, and the next pass.
+ *
+ * @param file A whole cluster file. `parseClusterFile` of `evenkeel/cluster-file` reads one and fills in defaults.
+ * @example
+ * const { moves } = planFile(parseClusterFile(await readFile('cluster.json', 'utf8')));
+ */
+export function planFile(file: ClusterFile): Plan {
   const cluster = new SimCluster(file);
   cluster.beginPass();
-  return planner.plan(cluster.snapshot(), cluster.reports());
+  return plan(cluster.snapshot(), cluster.reports());
 }
 
-function happen(cluster: SimCluster, event: SimEvent, number: number, planner: Planner): SimStep[] {
+function happen(cluster: SimCluster, event: SimEvent, number: number): SimStep[] {
   try {
-    return applyAction(cluster, event.action, planner).map((step) => printed(step, 0));
+    return applyAction(cluster, event.action).map((step) => printed(step, 0));
   } catch (error) {
     if (!(error instanceof EventRefused)) throw error;
     throw new EventRefused(`event ${number} (${event.action.type}): ${error.message}`);
   }
 }
 
-/** One phase: from an event until the cluster has converged. */
-class PhaseRun {
-  readonly #cluster: SimCluster;
-  readonly #planner: Planner;
-  readonly #steps: SimStep[];
-  readonly #moves: FinishedMove[] = [];
-  #passes = 0;
-  #settled = false;
-  #first: Plan | null = null;
-  #last: Plan | null = null;
-
-  constructor(cluster: SimCluster, planner: Planner, steps: SimStep[]) {
-    this.#cluster = cluster;
-    this.#planner = planner;
-    this.#steps = steps;
-  }
-
-  /**
-   * Runs passes until the cluster has converged, or until `untilMs`.
-   *
-   * @returns False if the phase ran out of passes.
-   */
-  run(maxPasses: number, untilMs: number | null): boolean {
-    const cluster = this.#cluster;
-    while (this.#passes < maxPasses) {
-      const plan = this.#pass();
-      if (plan.steps.length > 0 || cluster.awaitsCopies) continue;
-      const deadlineMs = plan.nextDeadlineMs;
-      if (deadlineMs === null) {
-        this.#settled = true;
-        return true;
-      }
-      if (deadlineMs <= cluster.nowMs) {
-        throw new Error(
-          `a pass at ${cluster.nowMs} ms wrote nothing but set a deadline in the past, ${deadlineMs} ms`,
-        );
-      }
-      if (untilMs !== null && deadlineMs >= untilMs) return true;
-      cluster.nowMs = deadlineMs;
-    }
-    return false;
-  }
-
-  result(event: unknown): Phase {
-    const cluster = this.#cluster;
-    // If the phase was cut short, its last plan was carried out already: plan again to describe the result.
-    const stale = this.#last === null || this.#last.steps.length > 0;
-    const last =
-      stale || this.#last === null ? this.#planner.plan(cluster.snapshot(), cluster.reports()) : this.#last;
-    return {
-      event,
-      settled: this.#settled,
-      passes: this.#passes,
-      virtualMs: cluster.virtualMs,
-      steps: this.#steps,
-      moves: this.#moves,
-      minimumLeaderMoves: (this.#first ?? last).minimumLeaderMoves,
-      waiting: last.waiting,
-      unplaceable: last.unplaceable,
-      unspread: last.unspread,
-      conflicts: last.conflicts,
-      levels: last.levels,
-      cluster: cluster.file(),
-    };
-  }
-
-  #pass(): Plan {
-    const cluster = this.#cluster;
-    cluster.beginPass();
-    this.#passes++;
-    const plan = this.#planner.plan(cluster.snapshot(), cluster.reports());
-    for (const step of plan.steps) {
-      const finished = cluster.carryOut(step);
-      if (finished !== null) this.#moves.push(finished);
-      this.#steps.push(printed(step, this.#passes));
-    }
-    this.#first ??= plan;
-    this.#last = plan;
-    return plan;
-  }
+interface Run extends Pick<Phase, 'passes' | 'steps' | 'layouts' | 'moves' | 'minimumLeaderMoves'> {
+  readonly end: 'settled' | 'interrupted' | 'exhausted';
 }
 
-function printed(step: Step, pass: number): SimStep {
-  return {
-    pass,
-    step: step.step,
-    shard: step.shard,
-    role: step.role,
-    from: step.from,
-    to: step.to,
-    drops: step.drops,
-    reason: step.reason,
-    copies: step.copies,
-    ...(step.vector === null ? {} : { vector: step.vector }),
+/** Runs passes until the cluster has converged, the time has come for the next event, or the passes are used up. */
+function runPhase(
+  cluster: SimCluster,
+  planner: Pick<Planner, 'pass'>,
+  { maxPasses, untilMs }: { maxPasses: number; untilMs: number },
+): Run {
+  const run = {
+    passes: 0,
+    steps: [] as SimStep[],
+    layouts: [] as LayoutHeader[],
+    moves: [] as FinishedMove[],
   };
+  let minimum: number | null | undefined;
+  const ended = (end: Run['end']): Run => ({ ...run, minimumLeaderMoves: minimum ?? null, end });
+  while (run.passes < maxPasses) {
+    cluster.beginPass();
+    run.passes++;
+    const result = planner.pass(cluster.nowMs, cluster.reports());
+    const { decided, steps, nextDeadlineMs, minimumLeaderMoves: left } = result;
+    const isNew = decided !== null && decided.header.id !== cluster.facts.layout?.id;
+    if (isNew) run.layouts.push(decided.header);
+    if (result.pending === null && (isNew || minimum === undefined)) {
+      const made = run.moves.filter(({ role }) => role === 'leader').length;
+      // A proof holds for the phase only if no leadership moved before it, or if it confirms the earlier proof.
+      minimum = left !== null && (made === 0 || made + left === minimum) ? made + left : null;
+    }
+    if (decided !== null) cluster.adopt(decided);
+    for (const step of steps) {
+      const finished = cluster.carryOut(step);
+      if (finished !== null) run.moves.push(finished);
+      run.steps.push(printed(step, run.passes));
+    }
+    if (steps.length > 0 || cluster.awaitsCopies) continue;
+    if (nextDeadlineMs === null) return ended('settled');
+    if (nextDeadlineMs <= cluster.nowMs) {
+      throw new Error(
+        `a pass at ${cluster.nowMs} ms wrote nothing but set a deadline in the past, ${nextDeadlineMs} ms`,
+      );
+    }
+    if (nextDeadlineMs >= untilMs) return ended('interrupted');
+    cluster.nowMs = nextDeadlineMs;
+  }
+  return ended('exhausted');
+}
+
+function printed({ step, shard, role, from, to, drops, reason, copies }: Step, pass: number): SimStep {
+  return { pass, step, shard, role, from, to, drops, reason, copies };
 }

@@ -25,7 +25,8 @@ export function snapshot(fields: Partial<Omit<Snapshot, 'policy'>> & { policy?: 
     resources: [],
     assignments: [],
     firstRegisteredAtMs: -1_000_000,
-    phase: 0,
+    layout: null,
+    events: [],
     ...fields,
     policy: policy(fields.policy),
   };

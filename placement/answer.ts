@@ -1,0 +1,96 @@
+import type { Layout } from './layout/index.ts';
+import {
+  afterMove,
+  compareStrings,
+  EVENTS,
+  withAim,
+  type Assignment,
+  type Cause,
+  type DecidedLayout,
+} from './model/index.ts';
+import { Queue, type Pass } from './walk/index.ts';
+
+/** What is written in answer to events, and the moves that are left then. */
+export interface Answer {
+  readonly decided: DecidedLayout;
+  readonly queue: Queue;
+}
+
+/** The part of the objective that compares with the present zones. It changes as the walk goes on. */
+const ZONES_LOST = 5;
+
+/** The events that the state has noted, and those that the passing of time has brought. */
+export function causesOf({ cluster, nowMs, policy }: Pass): Cause[] {
+  const { layout, events } = cluster.facts;
+  const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
+  const expiresAtMs = layout?.expiresAtMs ?? Infinity;
+  if (nowMs < expiresAtMs) return noted;
+  const lost = [...cluster.brokers.values()].flatMap(({ id, lifecycle, downSinceMs }) => {
+    const lostAtMs = (downSinceMs ?? 0) + policy.restoreAfterMs;
+    return lifecycle === 'down' && expiresAtMs <= lostAtMs && lostAtMs <= nowMs ? [id] : [];
+  });
+  const [broker] = lost.sort(compareStrings);
+  return [...noted, broker === undefined ? { event: 'time_passed' } : { event: 'broker_lost', broker }];
+}
+
+/** Turns a layout into a header and aims, or lets the standing one stay if the events have not changed its worth. */
+export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]): Answer {
+  const { cluster, nowMs, policy } = pass;
+  const { layout: standing, events } = cluster.facts;
+  const answers = events.at(-1)?.serial ?? 0;
+  // No event tells that a broker is heard again.
+  const recheckMs = nowMs + Math.max(policy.settleMs, policy.passIntervalMs);
+  const expiresAtMs =
+    pass.reports.unheard.size > 0 ? Math.min(made.expiresAtMs ?? Infinity, recheckMs) : made.expiresAtMs;
+  const rows = aimedRows(pass, made);
+  const queue = new Queue(cluster, rows);
+  if (standing !== null && !because.some(({ event }) => EVENTS[event].replaces)) {
+    const isAsGood = made.objective.after.every(
+      (n, i) => i === ZONES_LOST || n === standing.objective.after[i],
+    );
+    const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
+    const isOpen = standing.discarded || !cluster.queue.isEmpty;
+    const needsMore = queue.left.needed > cluster.queue.left.needed;
+    if (isAsGood && !needsMore && (isOpen || (queue.isEmpty && isAsProven))) {
+      return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
+    }
+  }
+  const done = (name: string): number => pass.steps.filter(({ step }) => step === name).length;
+  const inFlight = queue.lanes.flying.filter(({ copied }) => copied).length;
+  const header = {
+    id: (standing?.id ?? 0) + 1,
+    revision: 0,
+    madeAtMs: nowMs,
+    expiresAtMs,
+    because,
+    approved: policy.approval === 'none',
+    discarded: false,
+    leaderMoves: queue.left.leaderMoves + done('cutOver'),
+    copies: queue.left.copies,
+    minimumLeaderMoves: made.minimumLeaderMoves === null ? null : made.minimumLeaderMoves + done('cutOver'),
+    copiesLowerBound: made.copiesLowerBound + inFlight,
+    minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
+    objective: made.objective,
+  };
+  const aims = rows.flatMap(({ shard, aim }) => (aim === undefined ? [] : [{ shard, ...aim }]));
+  return { decided: { header, aims, answers }, queue };
+}
+
+/** The rows that are not where the layout wants them after the steps of this pass, each with its aim. */
+function aimedRows({ cluster, written }: Pass, made: Layout): Assignment[] {
+  const rows = new Map<string, Assignment>();
+  for (const moving of cluster.moving) {
+    const row = written.get(moving.shard) ?? moving;
+    if (row.move === null) continue;
+    const { reason } = row.move;
+    // With an aim, a move that fails is tried again. An operator's move is not.
+    rows.set(row.shard, withAim(row, reason === 'operator' ? undefined : { ...afterMove(row), reason }));
+  }
+  for (const { shard, leader, replicas, reason } of made.aims) {
+    const row = written.get(shard) ?? cluster.assignments.get(shard);
+    // A shard that waits for a lease gets its aim with its promotion.
+    if (row !== undefined && cluster.leaderServes(row))
+      rows.set(shard, withAim(row, { leader, replicas, reason }));
+  }
+  return [...rows.values()];
+}

@@ -1,0 +1,36 @@
+import { reasons } from './layout/index.ts';
+import {
+  WAITS,
+  type PlannedMove,
+  type Reports,
+  type Snapshot,
+  type Step,
+  type WaitingRow,
+} from './model/index.ts';
+import { plan } from './plan.ts';
+
+/** Why a shard is where it is, where it is going, and what it waits for. */
+export interface Explanation {
+  readonly shard: string;
+  /** The present placement, for people: a line about the leader, then one line for each copy. */
+  readonly place: readonly string[];
+  /** The moves between the shard's row and its aim. */
+  readonly moves: readonly PlannedMove[];
+  /** The steps that the next pass would write for this shard. */
+  readonly next: readonly Step[];
+  /** What the shard waits for: its rows among the plan's `waiting`, `unplaceable` and `unspread`. */
+  readonly waiting: readonly WaitingRow[];
+}
+
+/** Explains one shard. Returns `null` if the cluster has no such shard. */
+export function explainShard(snapshot: Snapshot, reports: Reports, shard: string): Explanation | null {
+  const place = reasons(snapshot).place(shard);
+  if (place === null) return null;
+  const made = plan(snapshot, reports);
+  const named = (row: { readonly shard: string }): boolean => row.shard === shard;
+  const waiting = [
+    ...(snapshot.policy.paused ? [{ shard, reason: 'paused', detail: WAITS.paused }] : []),
+    ...[...made.waiting, ...made.unplaceable, ...made.unspread].filter(named),
+  ];
+  return { shard, place, moves: made.moves.filter(named), next: made.steps.filter(named), waiting };
+}

@@ -1,1 +1,0 @@
-export { explainShard, type Explanation } from './explain.ts';

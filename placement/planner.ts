@@ -1,0 +1,203 @@
+import { answerWith, causesOf, type Answer } from './answer.ts';
+import { layout, reasons, type Layout, type Reasons } from './layout/index.ts';
+import {
+  compareShards,
+  compareStrings,
+  dueAtMs,
+  EVENTS,
+  type Assignment,
+  type Findings,
+  type Hold,
+  type LayoutHeader,
+  type PassResult,
+  type Reports,
+  type Snapshot,
+} from './model/index.ts';
+import {
+  advanceMove,
+  mayLead,
+  Pass,
+  place,
+  promote,
+  startMoves,
+  vacancies,
+  type Cluster,
+  type Queue,
+} from './walk/index.ts';
+
+/** What the planner remembers of the last layout that it computed. Forgetting it costs only time. */
+interface Memo {
+  readonly findings: Findings;
+  /** The layout that stood afterwards. */
+  readonly layoutId: number | undefined;
+  /** What the shards without a leader were waiting on; `null` if some got one. */
+  readonly vacancyKey: string | null;
+  readonly expiresAtMs: number;
+  /** The first of the events that were left to settle. */
+  readonly settling: number | undefined;
+}
+
+/** Runs passes over a cluster: answers its events with a layout, and walks to the layout that stands. */
+export class Planner {
+  readonly #cluster: Cluster;
+  #memo: Memo | null = null;
+  #reasons: Reasons | null = null;
+
+  /** @param cluster Its owner writes the results of each pass to it, and every other change. */
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /**
+   * Decides one pass, and changes nothing. Unless an event asks for a layout, it costs only what is in flight and what
+   * it starts.
+   *
+   * @param nowMs Cluster time, ms.
+   * @param reports What leaders have reported to this Raft leader.
+   */
+  pass(nowMs: number, reports: Reports): PassResult {
+    return this.run(new Pass(this.#cluster, nowMs, reports)).result;
+  }
+
+  /**
+   * Like `pass`, and also returns the moves that are left.
+   *
+   * @internal
+   */
+  run(pass: Pass): { readonly result: PassResult; readonly queue: Queue; readonly preview: Answer | null } {
+    const { cluster, policy } = pass;
+    const vacant = vacancies(pass);
+    for (const row of cluster.moving) {
+      // A promotion ends or keeps the move in its own write.
+      if (!vacant.has(row.shard) || !row.replicas.some((id) => mayLead(pass, row, id)))
+        advanceMove(pass, row);
+    }
+    const { answer, preview, memo } = this.#answer(pass, vacant);
+    this.#memo = memo;
+    const header = answer?.decided.header ?? cluster.facts.layout;
+    const queue = answer?.queue ?? cluster.queue;
+    const events = answer === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
+    const hold = holdOn(
+      pass,
+      header,
+      events.some(({ cause }) => EVENTS[cause.event].replaces),
+    );
+    startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
+    const atMs = dueAtMs(events, policy);
+    for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
+    const isProven =
+      header !== null && header.minimumLeaderMoves !== null && !header.discarded && events.length === 0;
+    const minimum = queue === cluster.queue ? queue.left.leaderMoves : (header?.minimumLeaderMoves ?? null);
+    const result = {
+      decided: answer?.decided ?? null,
+      steps: pass.steps,
+      waiting: [...pass.waiting.values()].sort((a, b) => compareShards(a.shard, b.shard)),
+      findings: memo.findings,
+      left: { ...queue.left },
+      hold,
+      pending: events.length === 0 ? null : { because: causesOf(pass), atMs },
+      minimumLeaderMoves: header === null ? 0 : isProven ? minimum : null,
+      nextDeadlineMs: pass.nextDeadlineMs,
+    };
+    return { result, queue, preview };
+  }
+
+  /** Computes a layout if something may ask for one, and gives leaders to the shards that lack one. */
+  #answer(
+    pass: Pass,
+    vacant: ReadonlyMap<string, Assignment>,
+  ): { answer: Answer | null; preview: Answer | null; memo: Memo } {
+    const { cluster, nowMs, policy } = pass;
+    const { layout: standing, events } = cluster.facts;
+    const dueMs = standing === null ? 0 : Math.min(dueAtMs(events, policy), standing.expiresAtMs ?? Infinity);
+    const hasRows = cluster.assignments.size > 0;
+    const isDue = hasRows && nowMs >= dueMs;
+    const vacancyKey = vacancyKeyOf(pass, vacant);
+    const known = this.#memo;
+    if (known !== null && !isDue && nowMs < known.expiresAtMs) {
+      const isSeen = known.layoutId === standing?.id && known.settling === events[0]?.serial;
+      if (isSeen && (known.vacancyKey ?? '') === vacancyKey)
+        return { answer: null, preview: null, memo: known };
+    }
+    this.#reasons = null;
+    const made = layout(afterSteps(pass), pass.reports);
+    const hasFilled = this.#fill(pass, made, vacant);
+    const because = causesOf(pass);
+    const isAsked = standing === null || because.some(({ event }) => EVENTS[event].replaces);
+    const next = answerWith(
+      pass,
+      made,
+      hasFilled && !isAsked ? [...because, { event: 'leader_needed' }] : because,
+    );
+    // Events that move nothing need not wait for others.
+    const isIdle = hasRows && events.length > 0 && next.queue.isEmpty && cluster.queue.isEmpty;
+    const answer = isDue || hasFilled || isIdle ? next : null;
+    const isOpen = ({ shard }: { shard: string }): boolean =>
+      !cluster.unserved.has(shard) || vacant.has(shard);
+    const { waiting, unplaceable, unspread, conflicts } = made;
+    const memo = {
+      findings: {
+        waiting: waiting.filter(isOpen),
+        unplaceable: unplaceable.filter(isOpen),
+        unspread,
+        conflicts,
+      },
+      layoutId: (answer?.decided.header ?? standing)?.id,
+      vacancyKey: hasFilled ? null : vacancyKey,
+      expiresAtMs: made.expiresAtMs ?? Infinity,
+      settling: answer === null ? events[0]?.serial : undefined,
+    };
+    return { answer, preview: answer === null && hasRows && events.length > 0 ? next : null, memo };
+  }
+
+  /** Places and promotes as the layout says. Returns whether some shard got a leader. */
+  #fill(pass: Pass, made: Layout, vacant: ReadonlyMap<string, Assignment>): boolean {
+    const before = pass.steps.length;
+    for (const aim of made.aims) {
+      const { shard, promote: to } = aim;
+      const row = vacant.get(shard);
+      if (!pass.cluster.assignments.has(shard)) {
+        const move = { shard, role: 'leader', from: null, to: aim.leader, reason: 'new' } as const;
+        place(pass, aim, this.#explainer(pass).why(move));
+      } else if (row !== undefined && to !== null && !pass.written.has(shard) && mayLead(pass, row, to)) {
+        const move = { shard, role: 'leader', from: row.leader, to, reason: 'failover' } as const;
+        promote(pass, row, to, this.#explainer(pass).why(move));
+      }
+    }
+    return pass.steps.length > before;
+  }
+
+  #explainer({ cluster, nowMs }: Pass): Reasons {
+    return (this.#reasons ??= reasons(cluster.snapshotAt(nowMs)));
+  }
+}
+
+function afterSteps({ cluster, nowMs, written }: Pass): Snapshot {
+  const snapshot = cluster.snapshotAt(nowMs);
+  if (written.size === 0) return snapshot;
+  return { ...snapshot, assignments: snapshot.assignments.map((row) => written.get(row.shard) ?? row) };
+}
+
+/** A text that changes whenever a shard without a leader may have got a chance of one. Empty if all have one. */
+function vacancyKeyOf({ cluster, reports, policy }: Pass, vacant: ReadonlyMap<string, Assignment>): string {
+  if (vacant.size === 0 && cluster.unplaced === 0) return '';
+  let generations = 0;
+  for (const { generation } of vacant.values()) generations = (generations + generation) % 2 ** 32;
+  const unheard = [...reports.unheard].sort(compareStrings);
+  const { unplaced, version, queue } = cluster;
+  return JSON.stringify([
+    vacant.size,
+    generations,
+    unplaced,
+    version,
+    queue.isEmpty,
+    unheard,
+    policy.settleMs,
+  ]);
+}
+
+function holdOn({ policy }: Pass, header: LayoutHeader | null, isOutdated: boolean): Hold | null {
+  if (policy.paused) return 'paused';
+  if (isOutdated) return 'settling';
+  return policy.approval === 'rebalance' && header?.approved !== true ? 'awaits_approval' : null;
+}

@@ -1,0 +1,94 @@
+import { withFailure, type Assignment, type Move, type Step } from '../model/index.ts';
+import { canCutOver } from './fence.ts';
+import { byRule, type Pass } from './pass.ts';
+
+/** Why a move is abandoned. */
+interface Grounds {
+  readonly rule: string;
+  readonly detail: string;
+  /** Which side failed. The shard then goes to the back of the queue. `null`: nobody failed. */
+  readonly failedAt: 'destination' | 'leader' | null;
+}
+
+/**
+ * Returns why a move cannot or should not finish, or `null`: the destination is gone, the copy stalled or took too
+ * long, the fenced leader did not drain, or the copy that a restore replaces is back.
+ */
+export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Grounds | null {
+  const { to, drops } = move;
+  const fenced = move.step === 'fenced';
+  // A fenced shard has no serving leader. If the old leader cannot serve again, a promotion follows.
+  if (fenced && !pass.cluster.leaderServes(row)) return null;
+  if (fenced && !pass.isHeard(row.leader)) {
+    // The old leader may be dead. Once its lease is over, the destination leads if it is in sync.
+    const detail = `${row.leader}, which led it, was not heard within its lease; it is heard again or declared down within seconds`;
+    pass.wait(row, 'leader_unheard', detail);
+    return null;
+  }
+  if (!pass.isLive(to)) {
+    return { rule: 'destination_gone', detail: `destination ${to} is ${pass.lifecycle(to)}`, failedAt: null };
+  }
+  if (fenced && pass.report(row)?.destinationRenewed === true) {
+    return { rule: 'destination_renewed', detail: `${to} registered again after the fence`, failedAt: null };
+  }
+  if (fenced) return fenceTimedOut(pass, row, move);
+  const isBack = drops !== null && pass.isLive(drops) && row.inSync.includes(drops);
+  if (move.role === 'follower' && move.reason === 'restore' && isBack) {
+    return { rule: 'copy_returned', detail: `${drops} is back and in sync`, failedAt: null };
+  }
+  if (!row.inSync.includes(to)) return timedOut(pass, row, move);
+  // A leader that has not confirmed the shard cannot be fenced.
+  if (move.role !== 'leader' || !pass.reports.unconfirmed.has(row.shard)) return null;
+  const detail = `${row.leader} did not confirm the shard within ${pass.policy.fenceTimeoutMs} ms (fenceTimeoutMs)`;
+  return { rule: 'leader_unconfirmed', detail, failedAt: 'leader' };
+}
+
+function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
+  const until = move.progressAtMs + pass.policy.fenceTimeoutMs;
+  if (canCutOver(pass, row)) return null;
+  pass.wakeAt(until);
+  if (until > pass.nowMs) return null;
+  const detail = `${row.leader} did not report drained within ${pass.policy.fenceTimeoutMs} ms (fenceTimeoutMs) of the fence`;
+  return { rule: 'fence_timeout', detail, failedAt: 'destination' };
+}
+
+function timedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
+  const { moveStallMs, moveTimeoutMs } = pass.policy;
+  const stalled = Math.max(move.progressAtMs, pass.report(row)?.progressAtMs ?? 0) + moveStallMs;
+  const over = move.startedAtMs + moveTimeoutMs;
+  pass.wakeAt(Math.min(stalled, over));
+  if (over <= pass.nowMs) {
+    const detail = `${move.to} was not in sync within ${moveTimeoutMs} ms (moveTimeoutMs)`;
+    return { rule: 'timeout', detail, failedAt: 'destination' };
+  }
+  if (stalled > pass.nowMs) return null;
+  const detail = `${move.to} made no progress for ${moveStallMs} ms (moveStallMs)`;
+  return { rule: 'stall', detail, failedAt: 'destination' };
+}
+
+/**
+ * Abandons a move. The new copy is dropped, unless it is needed or nearly complete after a fence, which helps
+ * the next attempt. After the fence, the old leader serves again at a new epoch.
+ */
+export function abandon(pass: Pass, row: Assignment, move: Move, { rule, detail, failedAt }: Grounds): Step {
+  const fenced = move.step === 'fenced';
+  const stays = (fenced && isNearlyThere(pass, row, move)) || !pass.mayDrop(row, move.to);
+  const drops = move.copied && !stays ? move.to : null;
+  const failures = pass.failures(row);
+  const change = {
+    move: null,
+    state: fenced ? 'assigning' : row.state,
+    failedMoves: row.failedMoves + (failedAt === null ? 0 : 1),
+    failures: failedAt === 'destination' ? withFailure(failures, move.to, pass.nowMs) : failures,
+  };
+  const requires = fenced ? [{ ...pass.needs(row.leader), allowDraining: true }] : [];
+  const why = byRule(rule, detail);
+  return pass.write(row, { ...move, drops }, change, { step: 'abandon', opensEpoch: fenced, requires, why });
+}
+
+/** Whether the process that the fence was for is in sync, or lacks few enough records for a fence. */
+function isNearlyThere(pass: Pass, row: Assignment, { to }: Move): boolean {
+  const report = pass.report(row);
+  if (!pass.isLive(to) || report?.destinationRenewed === true) return false;
+  return row.inSync.includes(to) || (report?.lagRecords ?? Infinity) <= pass.policy.fenceMaxLagRecords;
+}

@@ -1,0 +1,164 @@
+import {
+  compareShards,
+  DEFAULT_POLICY,
+  isServing,
+  resourceKey,
+  splitShard,
+  type Assignment,
+  type Broker,
+  type Resource,
+  type Snapshot,
+} from '../model/index.ts';
+import { Queue } from './queue.ts';
+
+/** The parts of a snapshot that are neither rows nor the time. */
+export type Facts = Omit<Snapshot, 'nowMs' | 'brokers' | 'resources' | 'assignments'>;
+
+/** With more changed aims than this between two passes, sorting a new queue is faster than updating it. */
+const MOST_UPDATES = 2_000;
+
+/**
+ * The rows of a cluster, indexed so that a pass reads only the shards that need something. Its owner writes every
+ * change to it; a pass only reads it.
+ */
+export class Cluster {
+  facts: Facts = { policy: DEFAULT_POLICY, firstRegisteredAtMs: null, layout: null, events: [] };
+  /** Counts the changes of brokers and resources. */
+  version = 0;
+  readonly #brokers = new Map<string, Broker>();
+  readonly #resources = new Map<string, Resource>();
+  readonly #assignments = new Map<string, Assignment>();
+  readonly #copies = new Map<string, number>();
+  readonly #moving = new Map<string, Assignment>();
+  /** Rows with an aim or a move. */
+  readonly #underWay = new Map<string, Assignment>();
+  /** These two depend on brokers and resources. `null`: built at the next use. */
+  #unserved: Map<string, Assignment> | null = null;
+  #queue: Queue | null = null;
+  #updates = 0;
+  #shards = 0;
+
+  constructor(snapshot?: Snapshot) {
+    if (snapshot !== undefined) this.follow(snapshot);
+  }
+
+  get brokers(): ReadonlyMap<string, Broker> {
+    return this.#brokers;
+  }
+
+  get resources(): ReadonlyMap<string, Resource> {
+    return this.#resources;
+  }
+
+  get assignments(): ReadonlyMap<string, Assignment> {
+    return this.#assignments;
+  }
+
+  /** The number of shards without a row. */
+  get unplaced(): number {
+    return this.#shards - this.#assignments.size;
+  }
+
+  /** The rows with a move in flight, in shard order. */
+  get moving(): Assignment[] {
+    return [...this.#moving.values()].sort((a, b) => compareShards(a.shard, b.shard));
+  }
+
+  /** By shard: the rows whose leader does not serve. */
+  get unserved(): ReadonlyMap<string, Assignment> {
+    if (this.#unserved !== null) return this.#unserved;
+    const rows = [...this.#assignments.values()].filter((row) => !this.leaderServes(row));
+    return (this.#unserved = new Map(rows.map((row) => [row.shard, row])));
+  }
+
+  /** The moves to the layout that stands. */
+  get queue(): Queue {
+    this.#updates = 0;
+    return (this.#queue ??= new Queue(this, this.#underWay.values()));
+  }
+
+  /** Copies on a broker, including those that are joining or about to leave. */
+  copiesOn(broker: string): number {
+    return this.#copies.get(broker) ?? 0;
+  }
+
+  /** Whether the leader's broker is live or draining, and its copy is in sync. */
+  leaderServes({ leader, inSync }: Assignment): boolean {
+    return isServing(this.#brokers.get(leader)) && inSync.includes(leader);
+  }
+
+  /** Whether the shard exists, placed or not. */
+  hasShard(shard: string): boolean {
+    const { resource, number } = splitShard(shard);
+    return Number.isInteger(number) && number >= 0 && number < (this.#resources.get(resource)?.shards ?? 0);
+  }
+
+  /** @throws {Error} If the shard's resource does not exist. */
+  resourceOf(shard: string): Resource {
+    const resource = this.#resources.get(splitShard(shard).resource);
+    if (resource === undefined) throw new Error(`${shard} belongs to no resource of the cluster`);
+    return resource;
+  }
+
+  /** Writes a broker; `undefined` removes it. */
+  setBroker(id: string, row: Broker | undefined): void {
+    put(this.#brokers, id, row);
+    this.#unserved = this.#queue = null;
+    this.version++;
+  }
+
+  /** Writes a resource; `undefined` removes it, but not its assignments. */
+  setResource(key: string, row: Resource | undefined): void {
+    this.#shards += (row?.shards ?? 0) - (this.#resources.get(key)?.shards ?? 0);
+    put(this.#resources, key, row);
+    this.#queue = null;
+    this.version++;
+  }
+
+  /** Writes an assignment; `undefined` removes it. */
+  setAssignment(shard: string, row: Assignment | undefined): void {
+    for (const id of this.#assignments.get(shard)?.replicas ?? [])
+      this.#copies.set(id, this.copiesOn(id) - 1);
+    for (const id of row?.replicas ?? []) this.#copies.set(id, this.copiesOn(id) + 1);
+    put(this.#assignments, shard, row);
+    put(this.#moving, shard, row?.move ? row : undefined);
+    if (this.#unserved !== null) put(this.#unserved, shard, row && !this.leaderServes(row) ? row : undefined);
+    const underWay = row?.move || row?.aim ? row : undefined;
+    if (underWay === undefined && !this.#underWay.has(shard)) return;
+    put(this.#underWay, shard, underWay);
+    if (++this.#updates > MOST_UPDATES) this.#queue = null;
+    this.#queue?.update(shard, underWay);
+  }
+
+  /** Writes every row that is not the very object that the cluster has, and removes those that are gone. */
+  follow({ nowMs: _now, brokers, resources, assignments, ...facts }: Snapshot): void {
+    this.facts = facts;
+    align(this.#brokers, brokers, ({ id }) => id, this.setBroker.bind(this));
+    align(this.#resources, resources, resourceKey, this.setResource.bind(this));
+    align(this.#assignments, assignments, ({ shard }) => shard, this.setAssignment.bind(this));
+  }
+
+  /** Lists all rows, for a cluster time in ms. */
+  snapshotAt(nowMs: number): Snapshot {
+    const [brokers, resources] = [[...this.#brokers.values()], [...this.#resources.values()]];
+    return { ...this.facts, nowMs, brokers, resources, assignments: [...this.#assignments.values()] };
+  }
+}
+
+function put<Row>(rows: Map<string, Row>, key: string, row: Row | undefined): void {
+  if (row === undefined) rows.delete(key);
+  else rows.set(key, row);
+}
+
+function align<Row>(
+  known: ReadonlyMap<string, Row>,
+  rows: readonly Row[],
+  keyOf: (row: Row) => string,
+  write: (key: string, row: Row | undefined) => void,
+): void {
+  for (const row of rows) if (known.get(keyOf(row)) !== row) write(keyOf(row), row);
+  if (known.size === rows.length) return;
+  const kept = new Set(rows.map(keyOf));
+  if (kept.size < rows.length) throw new Error('the snapshot lists a broker, a resource or a shard twice');
+  for (const key of known.keys()) if (!kept.has(key)) write(key, undefined);
+}

@@ -1,0 +1,75 @@
+import type { Assignment, DecidedAssignment, Move, Step, Why } from '../model/index.ts';
+import { abandon, groundsToAbandon } from './abandon.ts';
+import { canCutOver, isNearEnough } from './fence.ts';
+import { byRule, type Pass } from './pass.ts';
+import { dropAtCutOver } from './replica-to-remove.ts';
+
+/** A move before it starts. */
+export type NewMove = Omit<Move, 'step' | 'startedAtMs' | 'progressAtMs'>;
+
+/** Stages a leadership move, or lets a copy join. An ephemeral copy is in sync at once. */
+export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why): Step {
+  const { role, from, to, reason, copied, drops } = start;
+  const [step, state] = role === 'leader' ? (['stage', 'staged'] as const) : (['join', 'joining'] as const);
+  const times = { startedAtMs: pass.nowMs, progressAtMs: pass.nowMs };
+  const move = { role, from, to, step: state, reason, copied, drops, ...times };
+  const replicas = including(row.replicas, to);
+  const inSync = pass.cluster.resourceOf(row.shard).durable ? row.inSync : including(row.inSync, to);
+  const facts = { step, copies: copied, requires: [pass.needs(to)], why };
+  return pass.write(row, { ...move, drops: null }, { replicas, inSync, move }, facts);
+}
+
+export function including(ids: readonly string[], id: string): readonly string[] {
+  return ids.includes(id) ? ids : [...ids, id];
+}
+
+/** Takes a move in flight one step further if it is ready: fence, cut over, seat or abandon. */
+export function advanceMove(pass: Pass, row: Assignment): void {
+  const { move } = row;
+  if (move === null) return;
+  const grounds = groundsToAbandon(pass, row, move);
+  if (grounds !== null) abandon(pass, row, move, grounds);
+  else if (move.role === 'follower') seatIfJoined(pass, row, move);
+  else if (move.step === 'staged') fenceIfReady(pass, row, move);
+  else if (canCutOver(pass, row)) cutOver(pass, row, move);
+}
+
+function seatIfJoined(pass: Pass, row: Assignment, move: Move): void {
+  if (!row.inSync.includes(move.to) || !pass.cluster.leaderServes(row)) return;
+  if (move.drops !== null && !pass.mayDrop(row, move.drops)) return;
+  const why = byRule('caught_up', `${move.to} has caught up`);
+  pass.write(row, move, finished(pass, row, move), { step: 'seat', why });
+}
+
+function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
+  const { to } = staged;
+  if (!pass.cluster.leaderServes(row) || row.state !== 'active') return;
+  const report = pass.report(row);
+  const synced = row.inSync.includes(to);
+  if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;
+  // `fenceTimeoutMs` counts from here.
+  const move: Move = {
+    ...staged,
+    drops: dropAtCutOver(pass, row, staged),
+    step: 'fenced',
+    progressAtMs: pass.nowMs,
+  };
+  const rate = Math.round(report?.copiedPerSecond ?? 0);
+  const lag = synced ? 'in sync' : `${report?.lagRecords} records behind and receives ${rate} a second`;
+  const facts = { opensEpoch: true, requires: [pass.needs(to)], why: byRule('caught_up', `${to} is ${lag}`) };
+  pass.write(row, { ...move, drops: null }, { state: 'draining', move }, { step: 'fence', ...facts });
+}
+
+function cutOver(pass: Pass, row: Assignment, move: Move): void {
+  const why = byRule('drained', `${row.leader} has drained and ${move.to} has all records`);
+  pass.write(
+    row,
+    { ...move, drops: dropAtCutOver(pass, row, move) },
+    { ...finished(pass, row, move), leader: move.to, state: 'assigning' },
+    { step: 'cutOver', opensEpoch: true, requires: [pass.needs(move.to)], why },
+  );
+}
+
+function finished(pass: Pass, row: Assignment, move: Move): Partial<DecidedAssignment> {
+  return { move: null, failedMoves: 0, failures: pass.failures(row).filter(({ to }) => to !== move.to) };
+}

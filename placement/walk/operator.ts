@@ -1,0 +1,129 @@
+import {
+  BY_HAND,
+  withAim,
+  zonesOf,
+  type Assignment,
+  type MoveRole,
+  type Reports,
+  type Snapshot,
+  type Step,
+} from '../model/index.ts';
+import { abandon } from './abandon.ts';
+import { Cluster } from './cluster.ts';
+import { including, startMove } from './moves.ts';
+import { byRule, Pass } from './pass.ts';
+import { dropAtCutOver } from './replica-to-remove.ts';
+
+/** A move that an operator asks for. */
+export interface MoveRequest {
+  readonly shard: string;
+  readonly role: MoveRole;
+  /** For a follower move: the broker whose copy leaves. `null`: no copy leaves, or it is a leader move. */
+  readonly from: string | null;
+  readonly to: string;
+}
+
+/**
+ * The step that an operator's request leads to and the zones that the shard spans before and after; or the
+ * reason for refusing.
+ */
+export type OperatorAnswer =
+  | { readonly step: Step; readonly zonesBefore: number; readonly zonesAfter: number }
+  | { readonly refused: string };
+
+/**
+ * Decides an operator's move. Refuses where the planner would not make the move; works while placement is
+ * paused. The shard loses its aim, and the next layout starts from the move's end.
+ */
+export function operatorMove(snapshot: Snapshot, reports: Reports, request: MoveRequest): OperatorAnswer {
+  const { shard, role, to } = request;
+  const cluster = new Cluster(snapshot);
+  const pass = new Pass(cluster, snapshot.nowMs, reports);
+  if (!cluster.hasShard(shard)) return { refused: `no shard named ${shard}` };
+  const unknown = [to, request.from ?? to].find((id) => !cluster.brokers.has(id));
+  if (unknown !== undefined) return { refused: `no broker named ${unknown}` };
+  const row = cluster.assignments.get(shard);
+  if (row === undefined) return { refused: `${shard}: it is not placed yet` };
+  const from = role === 'leader' ? row.leader : request.from;
+  const copied = cluster.resourceOf(shard).durable && !row.inSync.includes(to);
+  const refused = moveRefusal(pass, row, request) ?? pass.slots.refusal({ copied, from, to }, pass.policy);
+  if (refused !== null) return { refused: `${shard}: ${refused}` };
+  const drops = role === 'leader' ? dropAtCutOver(pass, withAim(row, undefined), { to, drops: null }) : from;
+  const kept = including(row.replicas, to).filter((id) => id !== drops);
+  const [zonesBefore, zonesAfter] = [zonesOf(row.replicas, cluster.brokers), zonesOf(kept, cluster.brokers)];
+  const detail = `an operator moves it to ${to}; it spans ${zonesBefore} zones before and ${zonesAfter} after`;
+  const step = startMove(
+    pass,
+    row,
+    { role, from, to, drops, copied, reason: 'operator' },
+    byRule(BY_HAND, detail),
+  );
+  return { step, zonesBefore, zonesAfter };
+}
+
+function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveRequest): string | null {
+  const { cluster } = pass;
+  const { leader, replicas, move } = row;
+  const hasCopy = replicas.includes(to);
+  if (move !== null) return `a ${move.role} move to ${move.to} is in flight`;
+  if (!cluster.leaderServes(row)) return `its leader ${leader} (${pass.lifecycle(leader)}) does not serve it`;
+  if (!pass.isLive(to)) return `${to} is ${pass.lifecycle(to)}, not live`;
+  if (!hasCopy && !pass.hasCapacity(to)) return `${to} is at maxShards ${cluster.brokers.get(to)?.maxShards}`;
+  if (role === 'leader') {
+    if (leader === to) return `${to} already leads it`;
+    return hasCopy && !row.inSync.includes(to) ? `${to} has a copy that is not in sync` : null;
+  }
+  if (hasCopy) return `${to} already has a copy`;
+  if (from === leader) return `${from} leads it: move the leadership instead`;
+  if (from !== null) return replicas.includes(from) ? null : `${from} has no copy`;
+  const factor = cluster.resourceOf(row.shard).replicationFactor;
+  return replicas.length < factor ? null : `it has all ${factor} copies: name the one to remove`;
+}
+
+/**
+ * Decides an operator's cancellation. Before the fence, the destination's new copy is dropped. After the
+ * fence, the old leader serves again at a new epoch.
+ */
+export function operatorCancel(snapshot: Snapshot, reports: Reports, shard: string): OperatorAnswer {
+  const cluster = new Cluster(snapshot);
+  const pass = new Pass(cluster, snapshot.nowMs, reports);
+  if (!cluster.hasShard(shard)) return { refused: `no shard named ${shard}` };
+  const row = cluster.assignments.get(shard);
+  if (!row?.move) return { refused: `${shard} has no move in flight, so there is nothing to cancel` };
+  const { move, leader } = row;
+  const fenced = `${shard} is fenced and ${leader}, which led it,`;
+  if (move.step === 'fenced' && !cluster.leaderServes(row)) {
+    return { refused: `${fenced} is ${pass.lifecycle(leader)}: no broker could serve it` };
+  }
+  if (move.step === 'fenced' && !pass.isHeard(leader)) {
+    const advice = `wait until it is heard again; if it is declared down, ${move.to} leads once it is in sync`;
+    return { refused: `${fenced} was not heard within its lease: ${advice}` };
+  }
+  const step = abandon(pass, row, move, {
+    rule: BY_HAND,
+    detail: 'an operator cancelled the move',
+    failedAt: null,
+  });
+  const zonesBefore = zonesOf(row.replicas, cluster.brokers);
+  return { step, zonesBefore, zonesAfter: zonesOf(step.next.replicas, cluster.brokers) };
+}
+
+/**
+ * Whether an operator may abandon a shard's log. Allowed only if no broker can serve it: no in-sync copy is
+ * on a serving broker, and the last leader's lease is over.
+ *
+ * @returns The reason for refusing, or `null` if it is allowed.
+ */
+export function abandonRefusal(snapshot: Snapshot, reports: Reports, shard: string): string | null {
+  const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
+  if (!pass.cluster.hasShard(shard)) return `no shard named ${shard}`;
+  const row = pass.cluster.assignments.get(shard);
+  if (row === undefined) return `${shard} was never placed`;
+  // A leader that never opened the shard has no log.
+  if (reports.unconfirmed.get(shard) === 'never') return null;
+  const holder = row.inSync.find((id) => pass.serves(id));
+  if (holder !== undefined) return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records`;
+  const until = reports.leasedUntilMs.get(row.leader) ?? 0;
+  if (until <= pass.nowMs) return null;
+  return `${shard}: ${row.leader} may serve on its lease until ${until} ms of cluster time`;
+}

@@ -1,0 +1,169 @@
+import {
+  failureCounts,
+  isLive,
+  isServing,
+  MoveSlots,
+  writeStep,
+  type Assignment,
+  type DecidedAssignment,
+  type Failure,
+  type Lifecycle,
+  type Policy,
+  type Reports,
+  type ShardReport,
+  type Step,
+  type WaitingRow,
+  type Why,
+} from '../model/index.ts';
+import type { Cluster } from './cluster.ts';
+
+/** A step without the parts that follow from its row. */
+type StepFacts = Pick<Step, 'step' | 'why'> & Partial<Pick<Step, 'copies' | 'opensEpoch' | 'requires'>>;
+
+/** The reason for a step that follows from a rule, without a choice among brokers. */
+export function byRule(rule: string, detail: string): Why {
+  return { rule, detail, rejected: [], runnerUp: null };
+}
+
+/** One pass: what it reads, the steps that it has decided, and the slots and capacity that these leave. */
+export class Pass {
+  readonly cluster: Cluster;
+  readonly nowMs: number;
+  readonly reports: Reports;
+  readonly policy: Policy;
+  readonly steps: Step[] = [];
+  /** By shard: the rows that the steps make of existing ones. A shard has at most one step in a pass. */
+  readonly written = new Map<string, Assignment>();
+  readonly waiting = new Map<string, WaitingRow>();
+  readonly slots = new MoveSlots();
+  nextDeadlineMs: number | null = null;
+  readonly #added = new Map<string, number>();
+  readonly #needs = new Map<string, Step['requires'][number]>();
+
+  constructor(cluster: Cluster, nowMs: number, reports: Reports) {
+    this.cluster = cluster;
+    this.nowMs = nowMs;
+    this.reports = reports;
+    this.policy = cluster.facts.policy;
+    for (const { move } of cluster.moving) if (move !== null) this.slots.add(move);
+  }
+
+  isLive(id: string): boolean {
+    return isLive(this.cluster.brokers.get(id));
+  }
+
+  serves(id: string): boolean {
+    return isServing(this.cluster.brokers.get(id));
+  }
+
+  /** Whether the broker serves and was heard within its lease. */
+  isHeard(id: string): boolean {
+    return this.serves(id) && !this.reports.unheard.has(id);
+  }
+
+  lifecycle(id: string): Lifecycle {
+    if (this.serves(id) && !this.isLive(id)) return 'draining';
+    return this.cluster.brokers.get(id)?.lifecycle ?? 'left';
+  }
+
+  /** Whether the broker's cap allows one more copy after the steps so far. */
+  hasCapacity(id: string): boolean {
+    const cap = this.cluster.brokers.get(id)?.maxShards ?? Infinity;
+    return this.cluster.copiesOn(id) + (this.#added.get(id) ?? 0) < cap;
+  }
+
+  /** Whether a copy may be dropped: another in-sync copy is on a broker that was heard. */
+  mayDrop(row: Assignment, id: string): boolean {
+    if (!this.cluster.resourceOf(row.shard).durable) return true;
+    return row.inSync.some((other) => other !== id && this.isHeard(other));
+  }
+
+  /** The leader's report, if it is about the present generation. */
+  report(row: Assignment): ShardReport | null {
+    const report = this.reports.shards.get(row.shard);
+    return report?.generation === row.generation ? report : null;
+  }
+
+  /** The failed moves of a shard that still count. */
+  failures({ failures = [] }: Assignment): readonly Failure[] {
+    return failures.filter(({ to, atMs }) => failureCounts(atMs, this.cluster.brokers.get(to), this.nowMs));
+  }
+
+  /** The condition that a broker is still live and the same process. A million steps may share it. */
+  needs(broker: string): Step['requires'][number] {
+    let need = this.#needs.get(broker);
+    if (need === undefined) {
+      need = {
+        broker,
+        incarnation: this.cluster.brokers.get(broker)?.incarnation ?? 0,
+        allowDraining: false,
+      };
+      this.#needs.set(broker, need);
+    }
+    return need;
+  }
+
+  /** Decides a step that changes an existing row, and removes the copy that `drops` names. */
+  write(
+    row: Assignment,
+    { role, from, to, drops, reason }: Pick<Step, 'role' | 'from' | 'to' | 'drops' | 'reason'>,
+    change: Partial<DecidedAssignment>,
+    { step: name, copies = false, opensEpoch = false, requires = [], why }: StepFacts,
+  ): Step {
+    const { shard, generation: expect, leader, state, failedMoves, move, ...sets } = { ...row, ...change };
+    if (this.written.has(shard)) throw new Error(`internal error: two steps for ${shard} in one pass`);
+    const replicas = sets.replicas.filter((id) => id !== drops);
+    const inSync = sets.inSync.filter((id) => replicas.includes(id));
+    const failures = change.failures ?? this.failures(row);
+    const next = {
+      leader,
+      replicas,
+      inSync,
+      state,
+      failedMoves,
+      ...(failures.length > 0 && { failures }),
+      move,
+    };
+    const step = {
+      step: name,
+      shard,
+      role,
+      from,
+      to,
+      drops,
+      reason,
+      copies,
+      expect,
+      requires,
+      opensEpoch,
+      next,
+      why,
+    };
+    if (row.move !== null) this.slots.remove(row.move);
+    if (move !== null) this.slots.add(move);
+    this.#count(row.replicas, -1);
+    this.add(step);
+    this.written.set(shard, writeStep(row, step, { maxGeneration: 0 }));
+    return step;
+  }
+
+  /** Adds a step, and counts the copies of its row. */
+  add(step: Step): void {
+    this.steps.push(step);
+    this.#count(step.next.replicas, 1);
+  }
+
+  /** Lists a shard as waiting. The first reason wins. */
+  wait({ shard }: Assignment, reason: string, detail: string): void {
+    if (!this.waiting.has(shard)) this.waiting.set(shard, { shard, reason, detail });
+  }
+
+  /** Asks for another pass at `atMs` (cluster time), even if nothing else changes. */
+  wakeAt(atMs: number): void {
+    if (atMs > this.nowMs && atMs < (this.nextDeadlineMs ?? Infinity)) this.nextDeadlineMs = atMs;
+  }
+
+  #count(brokers: readonly string[], by: 1 | -1): void {
+    for (const id of brokers) this.#added.set(id, (this.#added.get(id) ?? 0) + by);
+  }
+}

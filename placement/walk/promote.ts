@@ -1,0 +1,102 @@
+import { MOST_TRIES, withFailure, type AimRow, type Assignment, type Why } from '../model/index.ts';
+import { canCutOver } from './fence.ts';
+import { including } from './moves.ts';
+import type { Pass } from './pass.ts';
+
+/** By shard: the rows whose leader may be replaced now, because it can no longer serve them. */
+export function vacancies(pass: Pass): Map<string, Assignment> {
+  const { cluster, reports } = pass;
+  const vacant = new Map<string, Assignment>();
+  for (const shard of [...cluster.unserved.keys(), ...reports.unconfirmed.keys()]) {
+    const row = cluster.assignments.get(shard);
+    // A drained leader hands over even if its broker is gone: the move finishes in this pass.
+    if (row === undefined || canCutOver(pass, row)) continue;
+    if (cluster.leaderServes(row) && !mayReplace(pass, row)) continue;
+    const hasDrained = row.move?.step === 'fenced' && pass.report(row)?.drained === true;
+    if (hasDrained || !isLeased(pass, row, row.leader)) vacant.set(shard, row);
+  }
+  return vacant;
+}
+
+/**
+ * Whether to replace a leader that is up but has not confirmed the shard in time, for example because its
+ * disk hangs. If that process never served the shard, another in-sync copy may lead at once. Otherwise it may
+ * still serve at an earlier epoch while it has a lease.
+ */
+function mayReplace(pass: Pass, row: Assignment): boolean {
+  const hasServed = pass.reports.unconfirmed.get(row.shard) === 'leader';
+  const until = hasServed
+    ? 'until it confirms or stops: it may still serve the shard at an earlier epoch'
+    : 'for an in-sync copy that can lead';
+  const detail = `${row.leader} leads it but has not confirmed it within fenceTimeoutMs; it waits ${until}`;
+  pass.wait(row, 'leader_unconfirmed', detail);
+  return !hasServed && pass.cluster.resourceOf(row.shard).durable;
+}
+
+/** Whether the lease, expiry and margin of a departed broker have not passed yet. The shard then waits for them. */
+export function isLeased(pass: Pass, row: Assignment, broker: string): boolean {
+  const until = pass.reports.leasedUntilMs.get(broker) ?? 0;
+  if (until <= pass.nowMs) return false;
+  pass.wakeAt(until);
+  const role = broker === row.leader ? 'led it' : 'has a copy';
+  pass.wait(row, 'leased', `${broker} ${role} and may serve on its lease until ${until} ms of cluster time`);
+  return true;
+}
+
+/** Whether a broker may take over a vacant shard. An ephemeral shard has no log to hand over. */
+export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
+  if (!pass.isHeard(id)) return false;
+  if (pass.cluster.resourceOf(row.shard).durable) return id !== row.leader && row.inSync.includes(id);
+  return row.replicas.includes(id) || pass.hasCapacity(id);
+}
+
+/**
+ * Makes a broker the leader at once. A joining copy continues unless it involves the new leader. A leader move
+ * ends, and its copy is dropped if it is incomplete.
+ */
+export function promote(pass: Pass, row: Assignment, to: string, why: Why): void {
+  const { move, leader: from } = row;
+  const isNew = !row.replicas.includes(to);
+  const goesOn =
+    move?.role === 'follower' && pass.isLive(move.to) && ![move.to, move.from, move.drops].includes(to);
+  const isIncomplete = move !== null && move.copied && move.to !== to && !row.inSync.includes(move.to);
+  const drops = isNew ? from : isIncomplete && !goesOn ? move.to : null;
+  // The new leader may acknowledge records without the copies on brokers that do not serve.
+  const inSync = including(row.inSync, to).filter((id) => pass.serves(id));
+  // Without this, each layout would hand the broker another shard that it does not open.
+  const failed = pass.cluster.leaderServes(row) && {
+    failedMoves: row.failedMoves + 1,
+    failures: withFailure(pass.failures(row), from, pass.nowMs, MOST_TRIES),
+  };
+  const replicas = isNew ? [to, ...row.replicas] : row.replicas;
+  pass.write(
+    row,
+    { role: 'leader', from, to, drops, reason: 'failover' },
+    { leader: to, replicas, inSync, state: 'assigning', move: goesOn ? move : null, ...failed },
+    {
+      step: 'promote',
+      opensEpoch: true,
+      requires: [{ ...pass.needs(to), allowDraining: !pass.isLive(to) }],
+      why,
+    },
+  );
+}
+
+/** Gives a new shard its first row. It is empty, so all copies are in sync. */
+export function place(pass: Pass, { shard, leader, replicas }: AimRow, why: Why): void {
+  pass.add({
+    step: 'place',
+    shard,
+    role: 'leader',
+    from: null,
+    to: leader,
+    drops: null,
+    reason: 'new',
+    copies: false,
+    expect: 0,
+    requires: replicas.map((id) => pass.needs(id)),
+    opensEpoch: true,
+    next: { leader, replicas, inSync: replicas, state: 'assigning', failedMoves: 0, move: null },
+    why,
+  });
+}

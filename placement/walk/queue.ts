@@ -1,0 +1,130 @@
+import {
+  compareStrings,
+  isOptional,
+  routeOf,
+  splitShard,
+  type Assignment,
+  type Broker,
+  type Leg,
+  type Reason,
+  type Resource,
+} from '../model/index.ts';
+
+/** A move that is in flight or still to come. */
+export interface Entry extends Leg {
+  readonly row: Assignment;
+  /** Whether data must be copied. */
+  readonly copied: boolean;
+  /** Its position in the shard's route; -1 for the move in flight. */
+  readonly index: number;
+  readonly resource: string;
+  readonly number: number;
+}
+
+interface Rows {
+  readonly brokers: ReadonlyMap<string, Broker>;
+  readonly resources: ReadonlyMap<string, Resource>;
+}
+
+/** First what leaves, then what is missing, then leaders, zones and copies. */
+const RANKS: Readonly<Partial<Record<Reason, number>>> = {
+  drain: 1,
+  restore: 2,
+  surplus: 2,
+  balance: 3,
+  zone: 4,
+  level: 5,
+};
+
+function inTurn(a: Entry, b: Entry): number {
+  return (
+    (RANKS[a.reason] ?? 0) - (RANKS[b.reason] ?? 0) ||
+    a.row.failedMoves - b.row.failedMoves ||
+    Number(b.role === 'leader') - Number(a.role === 'leader') ||
+    compareStrings(a.resource, b.resource) ||
+    a.number - b.number ||
+    a.index - b.index
+  );
+}
+
+/** The moves between rows and their aims, in the order of the walk. Each kind of slot has a lane of its own. */
+export class Queue {
+  readonly lanes = {
+    flying: [] as Entry[],
+    drops: [] as Entry[],
+    handOvers: [] as Entry[],
+    copies: [] as Entry[],
+  };
+  /** Leaderships and copies include those in flight. `optional` and `needed` count the moves that have not started. */
+  readonly left = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };
+  readonly #rows: Rows;
+  readonly #entries = new Map<string, readonly Entry[]>();
+
+  constructor(rows: Rows, underWay: Iterable<Assignment>) {
+    this.#rows = rows;
+    for (const row of underWay) for (const entry of this.#enter(row)) this.#laneOf(entry).push(entry);
+    for (const lane of Object.values(this.lanes)) lane.sort(inTurn);
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  /** All moves, those in flight first. */
+  list(): Entry[] {
+    const { flying, drops, handOvers, copies } = this.lanes;
+    return [...flying, ...[...drops, ...handOvers, ...copies].sort(inTurn)];
+  }
+
+  /** Replaces the moves of a shard by those of its new row. */
+  update(shard: string, row: Assignment | undefined): void {
+    for (const entry of this.#entries.get(shard) ?? []) {
+      this.#laneOf(entry).splice(this.#placeOf(entry), 1);
+      this.#count(entry, -1);
+    }
+    this.#entries.delete(shard);
+    if (row === undefined) return;
+    for (const entry of this.#enter(row)) this.#laneOf(entry).splice(this.#placeOf(entry), 0, entry);
+  }
+
+  #enter(row: Assignment): readonly Entry[] {
+    const { resource, number } = splitShard(row.shard);
+    const isDurable = this.#rows.resources.get(resource)?.durable === true;
+    const entryOf = ({ role, from, to, drops, reason, adds }: Leg, copied: boolean, index: number): Entry => {
+      return { role, from, to, drops, reason, adds, row, copied, index, resource, number };
+    };
+    const entries = routeOf(row, this.#rows.brokers).map((leg, index) => {
+      // A failed attempt may have left a copy that has not caught up.
+      const resumes =
+        row.move === null && leg.to !== null && leg.drops !== null && !row.inSync.includes(leg.to);
+      return entryOf(leg, isDurable && (leg.adds || resumes), index);
+    });
+    if (row.move !== null) entries.push(entryOf({ ...row.move, adds: false }, row.move.copied, -1));
+    for (const entry of entries) this.#count(entry, 1);
+    if (entries.length > 0) this.#entries.set(row.shard, entries);
+    return entries;
+  }
+
+  #count({ role, copied, index, reason }: Entry, by: 1 | -1): void {
+    if (role === 'leader') this.left.leaderMoves += by;
+    if (copied) this.left.copies += by;
+    if (index >= 0) this.left[isOptional(reason) ? 'optional' : 'needed'] += by;
+  }
+
+  #laneOf({ index, to, copied }: Entry): Entry[] {
+    if (index < 0) return this.lanes.flying;
+    if (to === null) return this.lanes.drops;
+    return copied ? this.lanes.copies : this.lanes.handOvers;
+  }
+
+  #placeOf(entry: Entry): number {
+    const lane = this.#laneOf(entry);
+    let [low, high] = [0, lane.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (inTurn(lane[middle] ?? entry, entry) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

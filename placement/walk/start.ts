@@ -1,0 +1,64 @@
+import { isOptional, type Hold, type Wait, type Why } from '../model/index.ts';
+import { resolveFull } from './full.ts';
+import { startMove } from './moves.ts';
+import type { Pass } from './pass.ts';
+import { isLeased } from './promote.ts';
+import type { Entry, Queue } from './queue.ts';
+
+/**
+ * Starts the moves that slots and capacity allow, in the order of the queue.
+ *
+ * @param hold What keeps the optional moves from starting; a pause keeps all.
+ */
+export function startMoves(pass: Pass, queue: Queue, hold: Hold | null, why: (entry: Entry) => Why): void {
+  if (hold === 'paused') return;
+  const { slots, policy } = pass;
+  const lanes = [
+    { entries: queue.lanes.drops, isFull: () => false },
+    { entries: queue.lanes.handOvers, isFull: () => slots.handovers >= policy.maxConcurrentHandovers },
+    { entries: queue.lanes.copies, isFull: () => slots.copies >= policy.maxConcurrentMoves },
+  ];
+  const withoutRoom: Entry[] = [];
+  for (const { entries, isFull } of lanes) {
+    for (const entry of entries) {
+      if (isFull() || (hold !== null && isOptional(entry.reason))) break;
+      const { row, to } = entry;
+      const obstacle = obstacleTo(pass, entry, hold);
+      if (obstacle === 'no_room') withoutRoom.push(entry);
+      if (obstacle !== null) continue;
+      if (to === null) pass.write(row, entry, {}, { step: 'drop', why: why(entry) });
+      else startMove(pass, row, { ...entry, to }, why(entry));
+    }
+  }
+  const isStill = pass.steps.length === 0 && slots.copies + slots.handovers === 0;
+  if (isStill && withoutRoom.length > 0) resolveFull(pass, withoutRoom, hold);
+}
+
+/** What a move waits for; `null` if it may start now. */
+export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | null {
+  const { row, role, from, to, drops, copied, adds } = entry;
+  if (hold === 'paused' || (hold !== null && isOptional(entry.reason))) return hold;
+  if (to !== null && !pass.slots.allows({ copied, from, to }, pass.policy)) return 'slot';
+  const isLater = role === 'follower' ? from === row.leader : !adds && !row.replicas.includes(to ?? '');
+  if (isLater || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
+  // A step for a shard that its leader is about to confirm would be refused as stale.
+  if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
+  if (drops !== null && !pass.serves(drops) && isLeased(pass, row, drops)) return 'leased';
+  const { durable, replicationFactor } = pass.cluster.resourceOf(row.shard);
+  if (to === null) {
+    if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
+    return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
+  }
+  if (!pass.isLive(to)) return 'settling';
+  if (!pass.isHeard(to)) return unheard(pass);
+  if (adds) return pass.hasCapacity(to) ? null : 'no_room';
+  if (copied || !durable || row.inSync.includes(to)) return null;
+  pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
+  return 'out_of_sync';
+}
+
+/** No row changes when a broker is heard again, so the walk has to look. */
+function unheard(pass: Pass): Wait {
+  pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
+  return 'unheard';
+}
