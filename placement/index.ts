@@ -1,4 +1,5 @@
 export {
+  afterMove,
   aimFields,
   assignmentFields,
   assignmentRow,
@@ -28,6 +29,7 @@ export {
   layoutToExport,
   LIFECYCLES,
   malformed,
+  malformedAim,
   MAX_COUNTER,
   MAX_FAILURES,
   MOST_TRIES,

@@ -1,4 +1,3 @@
-import { plan } from '../placement/index.ts';
 import {
   RaftNode,
   type Clock,
@@ -220,7 +219,7 @@ function startSurfaces(
   const { node, health, storage } = parts;
   // Raft and its sockets may use every turn. All other sliced work shares the turns.
   const shared = onePerTurn(clock);
-  const planner = options.planner?.(node.state, node.feed, shared) ?? new InlinePlanner(node.state, plan);
+  const planner = options.planner?.(node.state, node.feed, shared) ?? new InlinePlanner(node.state);
   const control = new Control({ node, clock: shared, timings: config.broker, planner, log: logger });
   control.start();
   stoppers.add(() => control.stop());

@@ -1,4 +1,4 @@
-import { MAX_FAILURES, type Assignment } from './assignment.ts';
+import { MAX_FAILURES, type Aim, type Assignment } from './assignment.ts';
 import { isServing, type Broker } from './broker.ts';
 import type { Policy } from './policy.ts';
 import type { MoveSlots } from './slots.ts';
@@ -66,6 +66,12 @@ export function malformed(row: DecidedAssignment): string | null {
     return 'a destination is listed twice among the failures';
   if (row.move === null) return row.state === 'draining' ? 'it is fenced without a move' : null;
   return malformedMove(row, row.move, copies);
+}
+
+/** Returns what is wrong with an aim in itself, or `null`. */
+export function malformedAim({ leader, replicas }: Aim): string | null {
+  if (new Set(replicas).size !== replicas.length) return 'its aim gives a broker two copies';
+  return replicas.includes(leader) ? null : `its aim gives the leader ${leader} no copy`;
 }
 
 function malformedMove(

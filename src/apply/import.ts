@@ -62,6 +62,9 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
   state.imports.drop(importId);
   yield* replace(state, rows, times);
   state.setPolicy(command.policy);
+  // One event stands for all that the rows have caused.
+  state.answerEvents(state.appliedIndex);
+  state.noteEvent({ event: 'imported' });
   const { brokers, resources, assignments } = rows;
   return done({ brokers: brokers.length, resources: resources.length, assignments: assignments.length });
 }
@@ -105,8 +108,8 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
     state.putResource({ ...resource, createdRevision: state.appliedIndex });
     yield;
   }
-  // Past moves belong to a phase of the old cluster, and past failures to brokers that have not registered here yet.
-  for (const { moved: _moved, failures: _failures, ...row } of rows.assignments) {
+  // Aims belong to a layout of the old cluster, and past failures to brokers that have not registered here yet.
+  for (const { aim: _aim, failures: _failures, ...row } of rows.assignments) {
     const { move } = row;
     state.putAssignment({
       ...row,

@@ -14,6 +14,7 @@ import {
 } from '../state/index.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
+import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import type { Outcome, Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
 import { setPolicy } from './policy.ts';
@@ -116,6 +117,8 @@ export class Machine implements StateMachine {
     const state = this.#state;
     if (entry.kind !== 'command') {
       state.begin(entry.index, 0);
+      // A term begins with a no-op: no leader will finish what the last one has begun.
+      if (entry.kind === 'noop') state.dropLayoutParts();
       state.end();
       return null;
     }
@@ -149,8 +152,15 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'report':
     case 'confirm':
       return command.shards.length;
+    case 'layout':
+      if (command.last === null) return 1;
+      return command.part > 0 ? Infinity : command.aims.length + state.aimed.size;
+    case 'discardLayout':
+      return state.aimed.size;
     case 'importCommit':
       return Infinity;
+    case 'approveLayout':
+    case 'rebalance':
     case 'setDrain':
     case 'createResource':
     case 'alterResource':
@@ -220,6 +230,14 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* deleteResource(state, command);
     case 'placement':
       return yield* placement(state, command);
+    case 'layout':
+      return yield* layoutPart(state, command);
+    case 'approveLayout':
+      return approveLayout(state, command);
+    case 'discardLayout':
+      return yield* discardLayout(state, command);
+    case 'rebalance':
+      return rebalance(state);
     case 'report':
       return yield* report(state, command);
     case 'confirm':

@@ -1,4 +1,4 @@
-import { refusalOf, writeStep, type Assignment } from '../../placement/index.ts';
+import { BY_HAND, refusalOf, stepEvent, withAim, writeStep, type Assignment } from '../../placement/index.ts';
 import {
   MAX_DETAIL_CHARS,
   MAX_PLACED_STATE_BYTES,
@@ -13,9 +13,6 @@ import { done, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
 
-/** The rule of steps that an operator requests. */
-const BY_HAND = 'operator';
-
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
 export function* placement(
   state: ClusterState,
@@ -23,7 +20,9 @@ export function* placement(
 ): Sliced<Outcome> {
   const results: RowResult[] = [];
   for (const row of command.rows) {
-    results.push(writeRow(state, row));
+    const written = writeRow(state, row);
+    if (written.result !== 'accepted' && row.rule !== BY_HAND) state.noteEvent({ event: 'row_refused' });
+    results.push(written);
     yield;
   }
   return done(results);
@@ -53,9 +52,10 @@ function writeRow(state: ClusterState, row: PlacementRow): RowResult {
     const detail = `the state has ${state.bytes} bytes, too many to place another shard: delete resources first`;
     return { shard, result: 'limit_exceeded', detail };
   }
-  // An operator's request is an outside event: shards that have moved may move again to balance it.
-  if (row.rule === BY_HAND) state.beginPhase();
-  const next = writeStep(current, row, state);
+  const byHand = row.rule === BY_HAND;
+  const written = writeStep(current, row, state);
+  const next = byHand ? withAim(written, undefined) : written;
+  state.noteEvent(stepEvent(current, next, row.step, byHand));
   state.putAssignment({
     ...next,
     drained: current !== undefined && current.drained && keepsDrained(current, next),

@@ -1,4 +1,4 @@
-import { confirmed, synced } from '../../placement/index.ts';
+import { confirmed, inSyncEvent, synced } from '../../placement/index.ts';
 import type { Command, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -83,8 +83,7 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
     if (drained !== row.drained) state.putAssignment({ ...row, drained });
     return accepted(shard);
   }
-  // If a copy caught up without a move, it is a new place for leaderships: start a new phase.
-  if (inSync.some((id) => id !== destination && !row.inSync.includes(id))) state.beginPhase();
+  state.noteEvent(inSyncEvent(row, inSync));
   rewrite(state, row, { ...change, drained });
   return accepted(shard);
 }

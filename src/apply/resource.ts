@@ -90,7 +90,6 @@ export function abandonShard(state: ClusterState, command: Of<'abandonShard'>): 
       `${shard}: broker ${serving} has a copy in sync, so the shard need not be abandoned`,
     );
   }
-  state.beginPhase();
   state.deleteAssignment(shard);
   return done({ shard });
 }

@@ -3,7 +3,7 @@ import { inShardOrder, type AssignmentRow, type ClusterState, type Served } from
 import type { Sliced } from './outcome.ts';
 
 /** Finding or sorting this many rows takes as long as writing one. */
-const FINDS_PER_WRITE = 10;
+export const FINDS_PER_WRITE = 10;
 
 /** The changes of one row. They include the fields that only a live cluster has, not the simulated one. */
 export type RowPatch = RowChange & Partial<Pick<AssignmentRow, 'drained' | 'stagedIncarnation' | 'served'>>;

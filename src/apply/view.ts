@@ -36,8 +36,11 @@ export function liveView(current: () => StateView): StateView {
     get policyRevision() {
       return current().policyRevision;
     },
-    get phase() {
-      return current().phase;
+    get layout() {
+      return current().layout;
+    },
+    get events() {
+      return current().events;
     },
     get firstRegisteredAtMs() {
       return current().firstRegisteredAtMs;

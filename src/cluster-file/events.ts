@@ -65,6 +65,7 @@ const ACTIONS = {
     from: id.nullable().default(null),
   }),
   cancel: z.string(),
+  placement: z.enum(['approve', 'discard', 'rebalance']),
   inSync: z.strictObject({ shard: z.string(), inSync: z.array(id) }),
 };
 
@@ -134,6 +135,7 @@ const READERS: Record<ActionName, Reader> = {
     return { type: 'move', shard: shardsIn(shard, name), to, role, from };
   },
   cancel: (value, name) => ({ type: 'cancel', shard: shardsIn(checked(ACTIONS.cancel, value, name), name) }),
+  placement: (value, name) => ({ type: 'placement', verb: checked(ACTIONS.placement, value, name) }),
   inSync: (value, name) => {
     const { shard, inSync } = checked(ACTIONS.inSync, value, name);
     if (new Set(inSync).size < inSync.length) throw invalid(name, 'a broker is listed twice');

@@ -1,7 +1,8 @@
 import {
   assignmentRow,
   clusterFile,
-  PhaseMark,
+  layoutToExport,
+  withAim,
   type Assignment,
   type ClusterFile,
 } from '../../placement/index.ts';
@@ -18,33 +19,22 @@ const ROWS_PER_STEP = 2_000;
  */
 export function* exportCluster(state: StateView, nowMs: number): Generator<void, ClusterFile, void> {
   const taken = state.assignments.list();
-  const { phase } = state;
+  const standing = { layout: state.layout, events: state.events };
   const rows = {
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
     assignments: [],
     policy: state.policy,
   };
-  const timed = rows.brokers.some(isSilent) || (yield* hasTimed(taken));
-  const file = clusterFile({ timeMs: timed ? nowMs : undefined, ...rows });
+  const layout = layoutToExport(standing, yield* some(taken, ({ aim }) => aim !== undefined));
+  const timed = rows.brokers.some(isSilent) || (yield* some(taken, isTimed));
+  const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
   const assignments: Assignment[] = [];
-  let hasMoved = false;
   for (const row of yield* inShardOrder(taken)) {
-    const assignment = assignmentRow(row, phase);
-    hasMoved ||= assignment.moved !== undefined;
-    assignments.push(assignment);
+    assignments.push(assignmentRow(withAim(row, layout && row.aim)));
     if (assignments.length % ROWS_PER_STEP === 0) yield;
   }
-  return { ...file, assignments, ...(hasMoved ? { phase, phaseOf: yield* phaseOf(file) } : {}) };
-}
-
-function* phaseOf({ brokers, resources, policy }: ClusterFile): Generator<void, string, void> {
-  const mark = new PhaseMark(policy);
-  for (const [i, row] of [...brokers, ...resources].entries()) {
-    mark.add(row);
-    if (i % ROWS_PER_STEP === ROWS_PER_STEP - 1) yield;
-  }
-  return mark.text;
+  return { ...file, assignments };
 }
 
 /**
@@ -55,10 +45,17 @@ function isSilent({ lifecycle }: BrokerRow): boolean {
   return lifecycle === 'down' || lifecycle === 'left';
 }
 
-/** Whether the planner compares a time in one of these rows with the current time. */
-function* hasTimed(rows: readonly AssignmentRow[]): Generator<void, boolean, void> {
-  for (const [i, { move, failures, inSync, replicas }] of rows.entries()) {
-    if (move !== null || failures !== undefined || inSync.length < replicas.length) return true;
+/** The same for an assignment. */
+function isTimed({ move, failures, inSync, replicas }: AssignmentRow): boolean {
+  return move !== null || failures !== undefined || inSync.length < replicas.length;
+}
+
+function* some(
+  rows: readonly AssignmentRow[],
+  test: (row: AssignmentRow) => boolean,
+): Generator<void, boolean, void> {
+  for (const [i, row] of rows.entries()) {
+    if (test(row)) return true;
     if (i % ROWS_PER_STEP === ROWS_PER_STEP - 1) yield;
   }
   return false;

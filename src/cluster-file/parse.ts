@@ -3,6 +3,7 @@ import { clusterFile, type ClusterFile } from '../../placement/index.ts';
 import { clusterProblem, policyProblem, quote } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
+import { aimsProblem } from './aims.ts';
 import { clusterFileSchema } from './schema.ts';
 
 /** The most problems that one message lists. */
@@ -12,17 +13,27 @@ const MAX_LISTED = 5;
  * Reads the text of a cluster file.
  *
  * @param name how error messages call the file
+ * @param options with `fresh`, the file's layout and aims are left out unchecked
  * @returns the file with all defaults filled in and its rows sorted
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`, with the place and the rule
  */
-export function parseClusterFile(text: string, name = 'the cluster file'): ClusterFile {
-  return readClusterFile(parseStrictJson(text, name), name);
+export function parseClusterFile(
+  text: string,
+  name = 'the cluster file',
+  { fresh = false } = {},
+): ClusterFile {
+  return readClusterFile(parseStrictJson(text, name), name, { fresh });
 }
 
 /** Does the same as `parseClusterFile` for parsed JSON. */
-export function readClusterFile(json: unknown, name = 'the cluster file'): ClusterFile {
-  const file = checked(clusterFileSchema, json, name);
-  const problem = clusterProblem(file) ?? policyProblem(file.policy);
+export function readClusterFile(
+  json: unknown,
+  name = 'the cluster file',
+  { fresh = false } = {},
+): ClusterFile {
+  const given = checked(clusterFileSchema, json, name);
+  const file = fresh ? clusterFile({ ...given, layout: undefined }) : given;
+  const problem = clusterProblem(file) ?? policyProblem(file.policy) ?? aimsProblem(file);
   if (problem !== null) throw new EvenkeelError(problem.code, `${name}: ${problem.message}`);
   return clusterFile(file);
 }

@@ -3,6 +3,7 @@ import {
   assignmentFields,
   brokerFields,
   DEFAULT_POLICY,
+  layoutFields,
   MAX_COUNTER,
   moveFields,
   policyFields,
@@ -55,11 +56,14 @@ export const brokerSchema = z
 
 export const resourceSchema: z.ZodType<Resource> = z.strictObject(fileFields(resourceFields));
 
+/** Exports from before there were layouts have these keys. */
+const ignored = z.unknown().optional();
+
 const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(null);
 
 export const assignmentSchema = z
-  .strictObject({ ...fileFields(assignmentFields), move: moveSchema })
-  .transform(({ move, moved, failures, ...row }): Assignment => {
+  .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })
+  .transform(({ move, moved: _moved, aim, failures, ...row }): Assignment => {
     const inSync = row.inSync ?? row.replicas;
     return {
       ...row,
@@ -75,7 +79,7 @@ export const assignmentSchema = z
               // A destination that is still out of sync is being copied to.
               copied: move.copied ?? !inSync.includes(move.to),
             },
-      ...(moved === undefined ? {} : { moved }),
+      ...(aim === undefined ? {} : { aim }),
       ...(failures === undefined ? {} : { failures }),
     };
   });
@@ -97,8 +101,9 @@ export const clusterFileSchema = z.strictObject({
   resources: z.array(resourceSchema),
   assignments: z.array(assignmentSchema).default([]),
   policy: policyPatchSchema.default({}).transform((patch): Policy => ({ ...DEFAULT_POLICY, ...patch })),
-  phase: counter.optional(),
-  phaseOf: z.string().optional(),
+  layout: z.strictObject(fileFields(layoutFields)).optional(),
+  phase: ignored,
+  phaseOf: ignored,
 });
 
 export type Present<T> = { [K in keyof T]?: Exclude<T[K], undefined> };

@@ -105,10 +105,10 @@ function assignmentProblem(
   return assignmentCountersProblem(assignment);
 }
 
-function namedBy({ leader, replicas, inSync, move, moved }: Assignment): string[] {
+function namedBy({ leader, replicas, inSync, move, aim }: Assignment): string[] {
   const named = [leader, ...replicas, ...inSync];
   if (move !== null) named.push(move.to, ...[move.from, move.drops].filter((id) => id !== null));
-  for (const { from, to } of moved?.copies ?? []) named.push(from, to);
+  if (aim !== undefined) named.push(aim.leader, ...aim.replicas);
   return named;
 }
 

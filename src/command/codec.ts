@@ -41,7 +41,9 @@ export function decodeCommand(data: Uint8Array): CommandEnvelope {
 
 /** Returns the largest size in bytes of an entry with this command. */
 export function entryLimit(command: Command): number {
-  return command.type === 'placement' ? MAX_PLACEMENT_ENTRY_BYTES : MAX_ENTRY_BYTES;
+  return command.type === 'placement' || command.type === 'layout'
+    ? MAX_PLACEMENT_ENTRY_BYTES
+    : MAX_ENTRY_BYTES;
 }
 
 function unpack(data: Uint8Array): unknown {

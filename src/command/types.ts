@@ -1,6 +1,7 @@
 import {
   assignmentFields,
   brokerFields,
+  layoutFields,
   patchOf,
   policyFields,
   registrationFields,
@@ -10,7 +11,7 @@ import {
   type FieldTable,
   type RowOf,
 } from '../../placement/index.ts';
-import { tokenFields } from '../state/index.ts';
+import { layoutPartFields, tokenFields } from '../state/index.ts';
 import type { RequestRef } from './proposal.ts';
 export type { CommandResult } from '../state/index.ts';
 
@@ -90,6 +91,19 @@ export const COMMANDS = {
   deleteResource: { kind, name, expectedRevision },
   /** Decided assignments, at most 500 rows and 256 KiB per entry. Each row is written or refused on its own. */
   placement: { rows: { type: 'list', of: { type: 'record', of: placementFields } } },
+  /** One part of a layout, within the limits of a placement entry. Only the last has `last` (`DecidedLayout`). */
+  layout: {
+    ...layoutPartFields,
+    last: {
+      type: 'record',
+      of: { header: { type: 'record', of: layoutFields }, answers: counter },
+      nullable: true,
+    },
+  },
+  approveLayout: { id: counter },
+  /** `null`: whichever layout stands. */
+  discardLayout: { id: { ...counter, nullable: true } },
+  rebalance: {},
   report: {
     broker,
     incarnation: counter,

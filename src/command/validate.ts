@@ -34,6 +34,8 @@ export function commandProblem(command: Command): Problem | null {
           fieldLimitProblem(`placement of ${shard}:`, decidedFields, next),
         )
       );
+    case 'layout':
+      return tooMany('aims of a layout entry', command.aims.length, limits.MAX_PLACEMENT_ROWS);
     case 'report':
     case 'confirm':
       return tooMany(`shards of a ${command.type}`, command.shards.length, limits.MAX_REPORT_SHARDS);
@@ -54,6 +56,9 @@ export function commandProblem(command: Command): Problem | null {
     case 'useTokens':
       return tooMany('tokens of an entry', command.ids.length, limits.MAX_TOKENS_PER_ENTRY);
     case 'revokeToken':
+    case 'approveLayout':
+    case 'discardLayout':
+    case 'rebalance':
     case 'setDrain':
     case 'removeBroker':
     case 'deleteResource':

@@ -53,6 +53,11 @@ export class Control {
     return this.#leaderTerm?.passes.last ?? null;
   }
 
+  /** The time until the layout is reached, ms; `null` if this node does not know it. */
+  get timeLeftMs(): number | null {
+    return this.#leaderTerm?.passes.timeLeftMs ?? null;
+  }
+
   /**
    * Returns the state of the current leader term.
    *

@@ -3,12 +3,6 @@ export type { ControlLog } from './control-log.ts';
 export type { ControlOptions } from './options.ts';
 export type { LastPlan, PassStats } from './passes.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
-export {
-  InlinePlanner,
-  type OpenPlan,
-  type PlanFunction,
-  type PlanInput,
-  type PlannerHost,
-} from './planner/host.ts';
+export { InlinePlanner, type OpenPlan, type PlanInput, type PlannerHost } from './planner/host.ts';
 export { checkTimings, DEFAULT_BROKER_TIMINGS, type BrokerTimings } from './brokers/timings.ts';
 export { WorkerPlanner, type WorkerPlannerOptions } from './planner/worker-planner.ts';

@@ -1,4 +1,4 @@
-import type { Command, Proposed, RowResult } from '../command/index.ts';
+import type { Command, Proposed } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AssignmentRow, Change, ChangeSet, Served } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -60,7 +60,7 @@ export class LeaderTerm {
           unheard: new Set(this.liveness.unheard(node.state.brokers.values())),
           unconfirmed: this.overdue(nowMs),
         }),
-      propose: async (command) => (await this.propose(command)).value as readonly RowResult[],
+      propose: async (command) => (await this.propose(command)).value,
     });
   }
 

@@ -7,12 +7,12 @@ import type {
   ExplainAnswer,
   MoveAnswer,
   MoveParams,
-  PlacementStatus,
   ShardParams,
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, noneNamed, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
 import { rowOf } from './placement-rows.ts';
+import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
 import { brokerContacts } from './brokers/contacts.ts';
@@ -32,7 +32,8 @@ export function serveOperators(
   leaderTerm: () => LeaderTerm,
 ): void {
   const { state } = node;
-  node.serve('placement.status', async () => status(leaderTerm(), state));
+  node.serve('placement.status', async () => statusOf(leaderTerm(), state));
+  node.serve('placement.progress', async () => progressOf(leaderTerm(), state));
   node.serve('cluster.concerns', async () => concerns(leaderTerm(), state, timings));
   node.serve('cluster.time', async () => leaderTerm().nowMs());
   node.serve('placement.plan', async () => leaderTerm().passes.planNow());
@@ -41,23 +42,6 @@ export function serveOperators(
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
   node.serve('shard.abandon', async (params) => abandon(leaderTerm(), state, params));
-}
-
-function status(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
-  const { revision } = state;
-  const { paused } = state.policy;
-  const { last } = leaderTerm.passes;
-  const plan = last?.plan ?? null;
-  const movesInFlight = leaderTerm.moving.size;
-  const leaderMovesLeft = plan?.minimumLeaderMoves ?? null;
-  // A plan of an older revision does not cover later changes.
-  const isQuiet = last?.revision === revision && last.plan.steps === 0;
-  let shards = 0;
-  for (const resource of state.resources.values()) shards += resource.shards;
-  // Shards that still wait for a first placement are not level, though no pass has a step for them.
-  const isPlaced = state.assignments.size === shards;
-  const level = isQuiet && isPlaced && movesInFlight === 0 && (leaderMovesLeft ?? 0) === 0;
-  return { paused, level, leaderMovesLeft, movesInFlight };
 }
 
 function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimings): Concerns {
@@ -171,9 +155,10 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
   return {
     revision: state.revision,
     shard,
-    assignment: row === undefined ? null : assignmentRow(row, state.phase),
+    assignment: row === undefined ? null : assignmentRow(row),
     decision: row?.decision ?? null,
     place: answer.place,
+    moves: answer.moves,
     offsets: leaderTerm.reports.offsets(shard),
     next: answer.next.map(({ step, role, from, to, reason, why }) => ({ step, role, from, to, reason, why })),
     waiting: answer.waiting.map(({ reason, detail }) => ({ reason, detail })),

@@ -1,15 +1,19 @@
 import type { Clock, Timer } from '../../raft/index.ts';
-import type { Plan, Reports, Step } from '../../placement/index.ts';
+import type { LayoutHeader, Plan, Reports } from '../../placement/index.ts';
 import type { RowResult } from '../command/index.ts';
+import { EvenkeelError } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
-import type { PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects } from './planner/host.ts';
+import type { OpenPlan, PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects } from './planner/host.ts';
 import type { ControlLog } from './control-log.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
-import { entriesOf, type PlacementCommand } from './placement-rows.ts';
+import { Pace } from './pace.ts';
+import { entriesOf, layoutEntriesOf, type LayoutCommand, type PlacementCommand } from './placement-rows.ts';
 
 /** How many entries of a pass may be proposed and not yet applied. */
 const ENTRIES_IN_FLIGHT = 4;
+/** Writing more steps than this takes too long for a caller to wait for the next pass. */
+const LONG_PASS_STEPS = 5_000;
 
 export interface PassesOptions {
   readonly clock: Clock;
@@ -19,14 +23,16 @@ export interface PassesOptions {
   /** Cluster time, whole ms. */
   readonly nowMs: () => number;
   readonly reports: (nowMs: number) => Reports;
-  /** Proposes in this leader's term only; resolves with the applied rows' results. */
-  readonly propose: (command: PlacementCommand) => Promise<readonly RowResult[]>;
+  /** Proposes in this leader's term only; resolves with the value of the applied entry. */
+  readonly propose: (command: PlacementCommand | LayoutCommand) => Promise<unknown>;
   readonly stats: PassStats;
 }
 
 /** The summary of a plan, and the revision of the state that it was made from. */
 export interface LastPlan {
   readonly plan: PlanSummary;
+  /** The layout that the pass walked to. */
+  readonly layout: LayoutHeader | null;
   readonly revision: number;
 }
 
@@ -37,12 +43,21 @@ export interface PassStats {
   failedPasses: number;
   /** By `<step>/<reason>`. */
   readonly accepted: Map<string, number>;
+  /** New layouts, by the first event that each answers. */
+  readonly layouts: Map<string, number>;
   /** By refusal code. */
   readonly refused: Map<string, number>;
 }
 
 export function newPassStats(): PassStats {
-  return { passes: 0, lastPassMs: 0, failedPasses: 0, accepted: new Map(), refused: new Map() };
+  return {
+    passes: 0,
+    lastPassMs: 0,
+    failedPasses: 0,
+    accepted: new Map(),
+    layouts: new Map(),
+    refused: new Map(),
+  };
 }
 
 /**
@@ -57,6 +72,9 @@ export class Passes {
   #timer: Timer | null = null;
   #notBeforeMs = 0;
   #last: LastPlan | null = null;
+  readonly #paces = { leaderMoves: new Pace(), copies: new Pace() };
+  /** Callers of `current` that wait for the next plan. */
+  readonly #waiters: (() => void)[] = [];
 
   constructor(options: PassesOptions) {
     this.#options = options;
@@ -65,6 +83,29 @@ export class Passes {
   /** The plan of the last pass; `null` before the first. */
   get last(): LastPlan | null {
     return this.#last;
+  }
+
+  /** The time until the layout is reached at the pace of the last moves, ms; `null` if that is not known. */
+  get timeLeftMs(): number | null {
+    const plan = this.#last?.plan;
+    const isHeld = plan?.hold !== null && plan?.left.optional !== 0;
+    if (plan?.pending !== null || isHeld) return null;
+    const nowMs = this.#options.nowMs();
+    const [leadersMs, copiesMs] = [this.#paces.leaderMoves.leftMs(nowMs), this.#paces.copies.leftMs(nowMs)];
+    // Hand-overs run beside the copies, and some wait for them.
+    if (copiesMs === null || (leadersMs === null && copiesMs === 0)) return null;
+    return Math.max(leadersMs ?? 0, copiesMs);
+  }
+
+  /** Resolves with a plan that has seen every change before the call, or with a first placement that is being written. */
+  async current(): Promise<LastPlan> {
+    const { revision } = this.#options.state;
+    while (!this.#closed) {
+      const last = this.#last;
+      if (last !== null && (last.revision >= revision || last.plan.steps > LONG_PASS_STEPS)) return last;
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    }
+    throw new EvenkeelError('no_leader', 'this node has just lost its leadership; retry');
   }
 
   start(): void {
@@ -98,6 +139,7 @@ export class Passes {
 
   close(): void {
     this.#closed = true;
+    for (const resolve of this.#waiters.splice(0)) resolve();
     if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
     this.#timer = null;
   }
@@ -128,7 +170,6 @@ export class Passes {
         const { planned, accepted } = await this.#pass();
         stats.passes++;
         stats.lastPassMs = clock.now() - beganAtMs;
-        if (planned > 0) this.#changed = true;
         // If every row was refused, wait one interval for the state to change. Else rest as long as planning took.
         const restMs = planned > 0 && accepted === 0 ? state.policy.passIntervalMs : stats.lastPassMs;
         this.#notBeforeMs = accepted > 0 ? 0 : clock.now() + restMs;
@@ -155,29 +196,56 @@ export class Passes {
 
   async #pass(): Promise<{ planned: number; accepted: number }> {
     const { state, host, log } = this.#options;
-    let { revision } = state;
-    const { summary, slices } = await host.plan(() => {
-      revision = state.revision;
+    let { revision, layout } = state;
+    const open = await host.plan(() => {
+      ({ revision, layout } = state);
       return this.#input();
     });
+    const { summary } = open;
     const planned = summary.steps;
     if (this.#closed) return { planned, accepted: 0 };
-    this.#last = { plan: summary, revision };
-    if (planned === 0) return { planned, accepted: 0 };
-    const { accepted, refused } = await this.#write(slices);
-    log.info({ planned, accepted, refused }, 'placement pass written');
+    const header = summary.decided?.header;
+    this.#note({ plan: summary, revision, layout: header ?? layout });
+    if (planned === 0 && header === undefined) return { planned, accepted: 0 };
+    const { accepted, refused } = await this.#write(open);
+    this.#changed = true;
+    if (header !== undefined && header.id !== layout?.id) {
+      const { id, because, leaderMoves, copies } = header;
+      increment(this.#options.stats.layouts, because[0]?.event ?? 'leader_needed');
+      log.info({ id, because, leaderMoves, copies }, 'layout written');
+    }
+    if (planned > 0) log.info({ planned, accepted, refused }, 'placement pass written');
     return { planned, accepted };
   }
 
+  #note(last: LastPlan): void {
+    const { state, nowMs } = this.#options;
+    const wasBusy = state.moving.size > 0 || (this.#last?.plan.steps ?? 0) > 0;
+    const isMoving = wasBusy && last.layout?.id === this.#last?.layout?.id;
+    for (const kind of ['leaderMoves', 'copies'] as const) {
+      this.#paces[kind].note({ atMs: nowMs(), left: last.plan.left[kind], isMoving });
+    }
+    this.#last = last;
+    for (const resolve of this.#waiters.splice(0)) resolve();
+  }
+
+  /** The layout comes first: if this leader is deposed after it, the next one still sees what needs a step. */
+  async *#entries({ summary, aims, slices }: OpenPlan): AsyncGenerator<PlacementCommand | LayoutCommand> {
+    if (summary.decided !== null) yield* layoutEntriesOf(summary.decided, aims);
+    yield* entriesOf(slices, this.#options.state);
+  }
+
   /** Proposes the steps in order, a few entries at a time, and waits until each is applied or refused. */
-  async #write(slices: AsyncIterable<readonly Step[]>): Promise<Totals> {
+  async #write(open: OpenPlan): Promise<Totals> {
     const totals: Totals = { accepted: 0, refused: 0 };
     const inFlight = new Set<Promise<void>>();
     const failures: unknown[] = [];
-    const send = async (command: PlacementCommand): Promise<void> => {
+    const send = async (command: PlacementCommand | LayoutCommand): Promise<void> => {
       const job: Promise<void> = this.#options
         .propose(command)
-        .then((results) => this.#count(command, results, totals))
+        .then((value) => {
+          if (command.type === 'placement') this.#count(command, value as readonly RowResult[], totals);
+        })
         .catch((error: unknown) => void failures.push(error))
         .finally(() => inFlight.delete(job));
       inFlight.add(job);
@@ -186,7 +254,7 @@ export class Passes {
       await new Promise<void>((resolve) => this.#options.clock.defer(resolve));
     };
     try {
-      for await (const entry of entriesOf(slices, this.#options.state)) {
+      for await (const entry of this.#entries(open)) {
         if (this.#closed || failures.length > 0) break;
         await send(entry);
       }

@@ -1,14 +1,15 @@
-import { splitShard, type Step } from '../../placement/index.ts';
+import { splitShard, type AimRow, type DecidedLayout, type Step } from '../../placement/index.ts';
 import { MAX_PLACEMENT_ENTRY_BYTES, type Command, type PlacementRow } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 
 export type PlacementCommand = Extract<Command, { type: 'placement' }>;
+export type LayoutCommand = Extract<Command, { type: 'layout' }>;
 
 /** Returns a planner's step as the log stores it, or `null` if the shard's resource was deleted. */
 export function rowOf(step: Step, state: StateView): PlacementRow | null {
   const resource = state.resources.get(splitShard(step.shard).resource);
   if (resource === undefined) return null;
-  const { why, vector: _vector, ...decided } = step;
+  const { why, ...decided } = step;
   return { ...decided, resourceRevision: resource.createdRevision, rule: why.rule, detail: why.detail };
 }
 
@@ -26,43 +27,62 @@ export async function* entriesOf(
   slices: AsyncIterable<readonly Step[]>,
   state: StateView,
 ): AsyncGenerator<PlacementCommand, void> {
-  const batcher = new RowBatcher();
+  const batcher = new RowBatcher<PlacementRow>();
   for await (const slice of slices) {
     for (const step of slice) {
       const row = rowOf(step, state);
       // The resource may have been deleted since the plan was made: skip its steps.
       const full = row === null ? null : batcher.add(row);
-      if (full !== null) yield full;
+      if (full !== null) yield { type: 'placement', rows: full };
     }
   }
   const rest = batcher.flush();
-  if (rest !== null) yield rest;
+  if (rest !== null) yield { type: 'placement', rows: rest };
+}
+
+/** Yields the entries that write a layout. The last has the header. */
+export async function* layoutEntriesOf(
+  last: Omit<DecidedLayout, 'aims'>,
+  slices: AsyncIterable<readonly AimRow[]>,
+): AsyncGenerator<LayoutCommand, void> {
+  const batcher = new RowBatcher<AimRow>(encodedBytesAtMost(last));
+  let part = 0;
+  for await (const slice of slices) {
+    for (const aim of slice) {
+      const aims = batcher.add(aim);
+      if (aims !== null) yield { type: 'layout', part: part++, aims, last: null };
+    }
+  }
+  yield { type: 'layout', part, aims: batcher.flush() ?? [], last };
 }
 
 /** Groups rows into entries, in order. No entry exceeds `ROWS_PER_ENTRY` or 256 KiB. */
-export class RowBatcher {
-  #rows: PlacementRow[] = [];
+export class RowBatcher<Row extends object> {
+  readonly #mostBytes: number;
+  #rows: Row[] = [];
   #bytes = 0;
 
-  /** Adds a row. Returns the finished entry if this row did not fit into it, else `null`. */
-  add(row: PlacementRow): PlacementCommand | null {
+  /** @param reservedBytes space in each entry for something other than rows */
+  constructor(reservedBytes = 0) {
+    this.#mostBytes = MAX_PLACEMENT_ENTRY_BYTES - ENTRY_OVERHEAD_BYTES - reservedBytes;
+  }
+
+  /** Adds a row. Returns the rows of the finished entry if this row did not fit into it, else `null`. */
+  add(row: Row): Row[] | null {
     const bytes = encodedBytesAtMost(row);
     const full =
-      this.#rows.length === ROWS_PER_ENTRY ||
-      this.#bytes + bytes > MAX_PLACEMENT_ENTRY_BYTES - ENTRY_OVERHEAD_BYTES
-        ? this.flush()
-        : null;
+      this.#rows.length === ROWS_PER_ENTRY || this.#bytes + bytes > this.#mostBytes ? this.flush() : null;
     this.#rows.push(row);
     this.#bytes += bytes;
     return full;
   }
 
-  flush(): PlacementCommand | null {
+  flush(): Row[] | null {
     if (this.#rows.length === 0) return null;
-    const command: PlacementCommand = { type: 'placement', rows: this.#rows };
+    const rows = this.#rows;
     this.#rows = [];
     this.#bytes = 0;
-    return command;
+    return rows;
   }
 }
 
@@ -73,7 +93,7 @@ const ENTRY_OVERHEAD_BYTES = 256;
  * An upper bound of the row's size in MessagePack: JSON needs at least as many bytes for each key, string and
  * integer.
  */
-function encodedBytesAtMost(row: PlacementRow): number {
+function encodedBytesAtMost(row: object): number {
   return Buffer.byteLength(JSON.stringify(row)) + NUMBER_SLACK_BYTES;
 }
 

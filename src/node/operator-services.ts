@@ -1,4 +1,12 @@
-import type { Assignment, MoveRequest, Plan, Step } from '../../placement/index.ts';
+import type {
+  Assignment,
+  Cause,
+  LayoutHeader,
+  MoveRequest,
+  Plan,
+  PlannedMove,
+  Step,
+} from '../../placement/index.ts';
 import type { RequestRef } from '../command/index.ts';
 import type { Decision } from '../state/index.ts';
 
@@ -42,6 +50,7 @@ export interface ExplainAnswer {
   readonly decision: Decision | null;
   /** Why the shard is where it is: sentences for people. */
   readonly place: readonly string[];
+  readonly moves: readonly PlannedMove[];
   /** The last report of the shard's leader; `null`: none since this Raft leader was elected. */
   readonly offsets: {
     readonly generation: number;
@@ -60,6 +69,17 @@ export interface PlacementStatus {
   /** `null`: not known yet, or no minimum can be proven (a cap binds, a copy is out of sync). */
   readonly leaderMovesLeft: number | null;
   readonly movesInFlight: number;
+}
+
+/** How far the walk to the layout has come. `placement.status` of the admin RPC describes the fields. */
+export interface PlacementProgress extends Pick<PlacementStatus, 'paused' | 'movesInFlight'> {
+  readonly level: boolean;
+  readonly layout: LayoutHeader | null;
+  readonly pending: { readonly because: readonly Cause[]; readonly inMs: number } | null;
+  readonly leaderMoves: { readonly done: number; readonly total: number };
+  readonly copies: { readonly done: number; readonly total: number };
+  readonly waiting: readonly { readonly reason: string; readonly count: number; readonly detail: string }[];
+  readonly timeLeftMs: number | null;
 }
 
 /** Problems that need a person and that only the leader's memory shows. */
@@ -102,6 +122,7 @@ export interface BrokerContacts {
 /** The services that admin methods call on the Raft leader. */
 export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
+  'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
   'placement.plan': (params: NoParams) => Promise<Plan & { readonly revision: number }>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */

@@ -1,26 +1,46 @@
-import { DEFAULT_POLICY, MoveSlots, resourceKey, type Policy } from '../../placement/index.ts';
+import {
+  brokerEvent,
+  DEFAULT_POLICY,
+  MoveSlots,
+  policyEvent,
+  resourceEvent,
+  resourceKey,
+  withEvent,
+  type Cause,
+  type LayoutHeader,
+  type PendingEvent,
+  type Policy,
+} from '../../placement/index.ts';
 import { hashRow, StateHash } from './hash.ts';
 import {
   canonicalAssignment,
   canonicalBroker,
-  canonicalPolicy,
+  canonicalHeader,
   canonicalResource,
   canonicalValue,
 } from './rows.ts';
 import { PreviousRows } from './previous-rows.ts';
 import { Sessions } from './sessions.ts';
-import type { ShardRows } from './shard-map.ts';
+import { ShardMap, type ShardRows } from './shard-map.ts';
 import { ShardSet } from './shard-set.ts';
 import { StagedImports, type StagedImport } from './staged-imports.ts';
 import { ShardTable, Table } from './table.ts';
 import type { TokenRow } from './tokens.ts';
-import type { AssignmentRow, BrokerRow, Change, ChangeSet, ResourceRow, StateView } from './types.ts';
+import type {
+  AssignmentRow,
+  BrokerRow,
+  Change,
+  ChangeSet,
+  LayoutPart,
+  ResourceRow,
+  StateView,
+} from './types.ts';
 
 /** `hashAt` is updated at every multiple of this index, so that members can compare their states under load. */
 export const HASH_INTERVAL = 1_000;
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */
-const HEADER_BYTES = 2_048;
+const HEADER_BYTES = 65_536;
 
 /** The single values of the state. */
 export interface Header {
@@ -31,8 +51,8 @@ export interface Header {
   readonly policyRevision: number;
   readonly firstRegisteredAtMs: number | null;
   readonly maxGeneration: number;
-  /** Log index of the last outside event (`beginPhase`). Shards that moved before it may move again. */
-  readonly phase: number;
+  readonly layout: LayoutHeader | null;
+  readonly events: readonly PendingEvent[];
   /** The highest incarnation of any removed broker. A broker that is new to the state starts above it. */
   readonly incarnationFloor: number;
   readonly hashAt: { readonly index: number; readonly hash: string };
@@ -48,7 +68,8 @@ const EMPTY: Header = {
   policyRevision: 0,
   firstRegisteredAtMs: null,
   maxGeneration: 0,
-  phase: 0,
+  layout: null,
+  events: [],
   incarnationFloor: 0,
   hashAt: { index: 0, hash: '0000000000000000' },
 };
@@ -74,6 +95,10 @@ export class ClusterState implements StateView {
   readonly tokenTable = new Table<string, TokenRow>(this.#hash, 'token', canonicalValue);
   /** The limit on `bytes` that the entry being applied carries, if it has one. It ends with the entry. */
   maxBytes: number | undefined;
+  /** The parts of a layout whose last part has not come, by number. Readers do not see them. */
+  readonly layoutParts = new Table<number, LayoutPart>(this.#hash, 'layoutPart', canonicalValue);
+  /** The rows with an aim. */
+  readonly aimed = new ShardMap<AssignmentRow>();
   readonly slots = new MoveSlots();
   readonly #shardsOn = new Map<string, ShardSet>();
   readonly #copies = new Map<string, number>();
@@ -126,8 +151,11 @@ export class ClusterState implements StateView {
   get maxGeneration(): number {
     return this.#header.maxGeneration;
   }
-  get phase(): number {
-    return this.#header.phase;
+  get layout(): LayoutHeader | null {
+    return this.#header.layout;
+  }
+  get events(): readonly PendingEvent[] {
+    return this.#header.events;
   }
   get hashAt(): { readonly index: number; readonly hash: string } {
     return this.#header.hashAt;
@@ -136,7 +164,8 @@ export class ClusterState implements StateView {
   /** The size of a snapshot of the state, or slightly more. */
   get bytes(): number {
     const tables = this.#brokers.bytes + this.#resources.bytes + this.#assignments.bytes;
-    return HEADER_BYTES + tables + this.sessions.bytes + this.imports.bytes + this.tokenTable.bytes;
+    const staged = this.imports.bytes + this.layoutParts.bytes;
+    return HEADER_BYTES + tables + this.sessions.bytes + staged + this.tokenTable.bytes;
   }
 
   /** Number of shards that are not placed yet. */
@@ -149,8 +178,8 @@ export class ClusterState implements StateView {
   }
 
   get stateHash(): string {
-    const { hashAt: _derived, policy, ...counters } = this.#header;
-    return this.#hash.digest(hashRow('header', { ...counters, policy: canonicalPolicy(policy) }));
+    const { hashAt: _derived, ...header } = canonicalHeader(this.#header);
+    return this.#hash.digest(hashRow('header', header));
   }
 
   /** Number of shards of all resources, placed or not. */
@@ -214,7 +243,11 @@ export class ClusterState implements StateView {
 
   putBroker(broker: Omit<BrokerRow, 'revision'>): void {
     const row = { ...broker, revision: this.appliedIndex };
-    this.#brokers.put(row.id, row);
+    const previous = this.#brokers.put(row.id, row);
+    const cause = brokerEvent(previous, row);
+    // The layout of an import already counts on its brokers.
+    const isExpected = previous?.imported === true && previous.lifecycle === row.lifecycle;
+    if (!isExpected || cause?.event !== 'broker_registered') this.noteEvent(cause);
     this.#changed({ kind: 'broker', broker: row });
   }
 
@@ -222,6 +255,7 @@ export class ClusterState implements StateView {
     const row = this.#brokers.delete(id);
     if (row === undefined) return;
     this.#header.incarnationFloor = Math.max(this.#header.incarnationFloor, row.incarnation);
+    this.noteEvent({ event: 'broker_removed', broker: id });
     this.#changed({ kind: 'brokerRemoved', id });
   }
 
@@ -229,6 +263,7 @@ export class ClusterState implements StateView {
     const row = { ...resource, revision: this.appliedIndex };
     const previous = this.#resources.put(resourceKey(row), row);
     this.#shardCount += row.shards - (previous?.shards ?? 0);
+    this.noteEvent(resourceEvent(previous, row));
     this.#changed({ kind: 'resource', resource: row });
   }
 
@@ -236,6 +271,7 @@ export class ClusterState implements StateView {
     const row = this.#resources.delete(key);
     if (row === undefined) return;
     this.#shardCount -= row.shards;
+    this.noteEvent({ event: 'resource_deleted', resource: key });
     this.#changed({ kind: 'resourceRemoved', resource: key });
   }
 
@@ -255,17 +291,30 @@ export class ClusterState implements StateView {
   }
 
   setPolicy(policy: Policy): void {
+    this.noteEvent(policyEvent(this.policy, policy));
     this.#header.policy = policy;
     this.#header.policyRevision = this.appliedIndex;
     this.#changed({ kind: 'policy', policy });
   }
 
-  /**
-   * Starts a new phase, in which shards that have moved may move again. Call it after an outside event: a broker, a
-   * resource or the policy changes, a copy catches up without a move, or an operator moves or abandons a shard.
-   */
-  beginPhase(): void {
-    this.#header.phase = this.appliedIndex;
+  setLayout(layout: LayoutHeader): void {
+    this.#header.layout = layout;
+    this.#changed({ kind: 'layout', layout });
+  }
+
+  /** Notes an event that asks for a layout; `null` is none. Its serial is the index of the entry. */
+  noteEvent(cause: Cause | null): void {
+    if (cause === null) return;
+    this.#header.events = withEvent(this.events, { serial: this.appliedIndex, atMs: this.timeMs, cause });
+  }
+
+  /** Forgets the events up to a serial. Later ones came while their layout was being made. */
+  answerEvents(upTo: number): void {
+    this.#header.events = this.events.filter(({ serial }) => serial > upTo);
+  }
+
+  dropLayoutParts(): void {
+    for (const part of this.layoutParts.rows.keys()) this.layoutParts.delete(part);
   }
 
   noteRegistration(timeMs: number): void {
@@ -301,7 +350,6 @@ export class ClusterState implements StateView {
   #changed(change: Change): void {
     this.#changes.push(change);
     this.#header.revision = this.appliedIndex;
-    if (change.kind !== 'assignment' && change.kind !== 'removed') this.beginPhase();
   }
 
   /** Updates the counts and indexes for a row and the one that it replaces. */
@@ -312,6 +360,8 @@ export class ClusterState implements StateView {
     for (const broker of before) if (!now.includes(broker)) this.#removeCopy(broker, shard);
     for (const broker of now) if (!before.includes(broker)) this.#addCopy(broker, shard);
     this.#tallyMove(shard, row, previous);
+    if (row?.aim !== undefined) this.aimed.set(shard, row);
+    else if (previous?.aim !== undefined) this.aimed.delete(shard);
   }
 
   #addCopy(broker: string, shard: string): void {

@@ -1,9 +1,19 @@
-import { assignmentFields, brokerFields, policyFields, resourceFields } from '../../placement/index.ts';
+import {
+  assignmentFields,
+  brokerFields,
+  layoutFields,
+  pendingFields,
+  policyFields,
+  resourceFields,
+} from '../../placement/index.ts';
 import { readerOf } from './read-table.ts';
 import { tokenRowFields } from './tokens.ts';
-import { assignmentRowFields, brokerRowFields, resourceRowFields } from './types.ts';
+import { assignmentRowFields, brokerRowFields, layoutPartFields, resourceRowFields } from './types.ts';
 
 export const readPolicy = readerOf(policyFields);
+export const readLayout = readerOf(layoutFields);
+export const readLayoutPart = readerOf(layoutPartFields);
+export const readEvent = readerOf(pendingFields);
 
 /** Readers of the rows of an import, which have the fields of the cluster file. */
 export const readBroker = readerOf(brokerFields);

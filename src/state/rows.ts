@@ -1,6 +1,6 @@
 import { compareStrings, inOrder, policyFields, type FieldTable, type RowOf } from '../../placement/index.ts';
 import type { Plain } from './hash.ts';
-import { assignmentRowFields, brokerRowFields, resourceRowFields } from './types.ts';
+import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from './types.ts';
 
 /**
  * Returns a function that brings rows into canonical form: fields in table order, maps sorted. Hashes and snapshots
@@ -12,7 +12,24 @@ export const canonicalBroker = canonical(brokerRowFields);
 export const canonicalResource = canonical(resourceRowFields);
 export const canonicalAssignment = canonical(assignmentRowFields);
 /** The policy in the form of the cluster file. */
-export const canonicalPolicy = canonical(policyFields);
+const canonicalPolicy = canonical(policyFields);
+
+type Nested = 'policy' | 'layout' | 'events';
+
+/** Returns the state's header with its nested values in canonical form. */
+export function canonicalHeader<Header extends Pick<StateView, Nested>>({
+  policy,
+  layout,
+  events,
+  ...rest
+}: Header): Omit<Header, Nested> & Record<Nested, Plain> {
+  return {
+    ...rest,
+    policy: canonicalPolicy(policy),
+    layout: canonicalValue(layout),
+    events: canonicalValue(events),
+  };
+}
 
 /** Returns a plain value with the keys of its maps sorted, such as an answer kept for retries. */
 export function canonicalValue(value: unknown): Plain {

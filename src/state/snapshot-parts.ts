@@ -5,17 +5,17 @@ import type { Plain } from './hash.ts';
 import {
   canonicalAssignment,
   canonicalBroker,
-  canonicalPolicy,
+  canonicalHeader,
   canonicalResource,
   canonicalValue,
 } from './rows.ts';
 import { inShardOrder } from './shard-order.ts';
-import type { AssignmentRow } from './types.ts';
+import type { AssignmentRow, LayoutPart } from './types.ts';
 
 /** Raise this with every change of the format. A member refuses a snapshot of another version. */
-export const SNAPSHOT_VERSION = 1;
+export const SNAPSHOT_VERSION = 2;
 /** The keys of every snapshot. `tokens` follows them if the cluster has any. */
-export const SNAPSHOT_KEYS = 8;
+export const SNAPSHOT_KEYS = 9;
 
 /** Rows in one part. It takes about 2 ms to encode. */
 const ROWS_PER_PART = 500;
@@ -28,13 +28,13 @@ const packr = new Packr({ useRecords: false, mapsAsObjects: true });
  * bytes. The state may change between two parts: the rows are immutable and listed at the start.
  */
 export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
-  const { policy, ...header } = state.header;
   return encode({
-    header: { ...header, policy: canonicalPolicy(policy) },
+    header: canonicalHeader(state.header),
     tokens: [...state.tokens.values()],
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
     assignments: state.assignments.list(),
+    layoutParts: [...state.layoutParts.rows.values()],
     sessions: [...state.sessions.rows.values()],
     answers: [...state.sessions.answers.values()],
     imports: [...state.imports.parts.values()],
@@ -47,6 +47,7 @@ interface Captured {
   readonly brokers: Row<ClusterState['brokers']>[];
   readonly resources: Row<ClusterState['resources']>[];
   readonly assignments: AssignmentRow[];
+  readonly layoutParts: LayoutPart[];
   readonly sessions: Row<ClusterState['sessions']['rows']>[];
   readonly answers: Row<ClusterState['sessions']['answers']>[];
   readonly imports: Row<ClusterState['imports']['parts']>[];
@@ -64,6 +65,8 @@ function* encode(rows: Captured): Generator<Uint8Array, void> {
   keyed.sort((x, y) => compareStrings(x.key, y.key));
   yield* list('resources', keyed, ({ row }) => canonicalResource(row));
   yield* list('assignments', yield* byShard(rows.assignments), canonicalAssignment);
+  rows.layoutParts.sort((x, y) => x.part - y.part);
+  yield* list('layoutParts', rows.layoutParts, canonicalValue, 1);
   // `Sessions.load` needs them in the order of last use.
   sessions.sort((x, y) => x.lastUsedIndex - y.lastUsedIndex);
   yield* list('sessions', sessions, canonicalValue);

@@ -6,6 +6,9 @@ import {
   readAssignmentRow,
   readBroker,
   readBrokerRow,
+  readEvent,
+  readLayout,
+  readLayoutPart,
   readPolicy,
   readResource,
   readResourceRow,
@@ -16,6 +19,7 @@ import { atOnce, SequenceReader, type Steps } from './sequence-reader.ts';
 import type { AnswerRow, SessionRow } from './sessions.ts';
 import { SNAPSHOT_KEYS, SNAPSHOT_VERSION, snapshotParts } from './snapshot-parts.ts';
 import type { StagedPart } from './staged-imports.ts';
+import type { LayoutPart } from './types.ts';
 
 /** Rows that one step of `decodeInSteps` loads: about 4 ms. */
 export const ROWS_PER_STEP = 200;
@@ -70,6 +74,8 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   yield* list(reader, 'brokers', (item, at) => state.loadBroker(readBrokerRow(item, at)));
   yield* list(reader, 'resources', (item, at) => state.loadResource(readResourceRow(item, at)));
   yield* list(reader, 'assignments', (item, at) => state.loadAssignment(readAssignmentRow(item, at)));
+  const loadPart = (part: LayoutPart): unknown => state.layoutParts.put(part.part, part);
+  yield* list(reader, 'layoutParts', (item, at) => loadPart(readLayoutPart(item, at)), 1);
   yield* list(reader, 'sessions', (item, at) => state.sessions.load(readSession(item, at)));
   yield* list(reader, 'answers', (item, at) => state.sessions.loadAnswer(readAnswer(item, at)));
   // Each has about a thousand rows.
@@ -118,7 +124,8 @@ function readHeader(f: Fields): Header {
     policyRevision: f.integer('policyRevision'),
     firstRegisteredAtMs: f.nullable('firstRegisteredAtMs', (key) => f.integer(key)),
     maxGeneration: f.integer('maxGeneration'),
-    phase: f.integer('phase'),
+    layout: f.nullable('layout', (key) => f.read(key, readLayout)),
+    events: f.list('events', readEvent),
     incarnationFloor: f.integer('incarnationFloor'),
     hashAt: { index: hashAt.integer('index'), hash: hashAt.string('hash') },
   };

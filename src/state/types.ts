@@ -1,4 +1,5 @@
 import {
+  aimFields,
   assignmentFields,
   brokerFields,
   REASONS,
@@ -6,6 +7,8 @@ import {
   resourceFields,
   STEPS,
   type FieldTable,
+  type LayoutHeader,
+  type PendingEvent,
   type Policy,
   type RowOf,
 } from '../../placement/index.ts';
@@ -90,6 +93,14 @@ export const assignmentRowFields = {
 
 export interface AssignmentRow extends RowOf<typeof assignmentRowFields> {}
 
+/** The aims that one entry of a layout carries. */
+export const layoutPartFields = {
+  part: { type: 'counter' },
+  aims: { type: 'list', of: { type: 'record', of: { shard: assignmentFields.shard, ...aimFields } } },
+} as const satisfies FieldTable;
+
+export interface LayoutPart extends RowOf<typeof layoutPartFields> {}
+
 /**
  * A read-only view of the replicated state. The maps are live: do not use one across an `await`. Rows are immutable
  * and may be kept.
@@ -115,8 +126,10 @@ export interface StateView {
   readonly firstRegisteredAtMs: number | null;
   /** The highest generation that any shard ever had. */
   readonly maxGeneration: number;
-  /** Log index of the last outside event (`beginPhase`). Within a phase, no shard moves twice for balance. */
-  readonly phase: number;
+  /** The layout that the aims of the rows belong to; `null` until the first shard is placed. */
+  readonly layout: LayoutHeader | null;
+  /** The events that no layout has answered yet, the oldest first. */
+  readonly events: readonly PendingEvent[];
   /** The size of a snapshot of the state, or slightly more. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */
@@ -142,6 +155,7 @@ export type Change =
   | { readonly kind: 'brokerRemoved'; readonly id: string }
   | { readonly kind: 'resource'; readonly resource: ResourceRow }
   | { readonly kind: 'resourceRemoved'; readonly resource: string }
+  | { readonly kind: 'layout'; readonly layout: LayoutHeader }
   | { readonly kind: 'policy'; readonly policy: Policy };
 
 /** Everything that one entry changed, in order. */

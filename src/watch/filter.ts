@@ -35,6 +35,7 @@ export function filterChanges(changes: readonly Change[], filter: WatchFilter): 
         return true;
       case 'resource':
       case 'resourceRemoved':
+      case 'layout':
       case 'policy':
         return false;
     }

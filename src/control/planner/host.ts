@@ -1,9 +1,14 @@
 import {
   abandonRefusal,
+  Cluster,
   explainShard,
   operatorCancel,
   operatorMove,
+  plan,
+  Planner,
+  type AimRow,
   type Explanation,
+  type Facts,
   type MoveRequest,
   type OperatorAnswer,
   type Plan,
@@ -12,7 +17,7 @@ import {
   type Step,
 } from '../../../placement/index.ts';
 import type { StateView } from '../../state/index.ts';
-import { passPlanOf, type PlanSummary } from './plan-summary.ts';
+import { summaryOf, type PlanSummary } from './plan-summary.ts';
 import { STEPS_PER_MESSAGE } from './messages.ts';
 
 /** A planner's input besides the state. */
@@ -30,9 +35,9 @@ export interface OpenPlan {
    * plan before all are read.
    */
   readonly slices: AsyncIterable<readonly Step[]>;
+  /** The aims of `summary.decided`, in the same way. */
+  readonly aims: AsyncIterable<readonly AimRow[]>;
 }
-
-export type PlanFunction = (snapshot: Snapshot, reports: Reports) => Plan;
 
 /** The answers to operators' questions, by kind of question. */
 export interface PlannerAnswers {
@@ -105,6 +110,10 @@ export interface PlannerHost {
   close(): Promise<void>;
 }
 
+export function factsOf({ policy, firstRegisteredAtMs, layout, events }: StateView): Facts {
+  return { policy, firstRegisteredAtMs, layout, events };
+}
+
 /** Returns the planner's input from this node's state. */
 export function snapshotOf(state: StateView, nowMs: number): Snapshot {
   return {
@@ -112,32 +121,38 @@ export function snapshotOf(state: StateView, nowMs: number): Snapshot {
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
     assignments: state.assignments.list(),
-    policy: state.policy,
-    firstRegisteredAtMs: state.firstRegisteredAtMs,
-    phase: state.phase,
+    ...factsOf(state),
   };
 }
 
 /** Makes plans on the calling thread: for the simulator, for tests, and if no worker thread survives. */
 export class InlinePlanner implements PlannerHost {
   readonly #state: StateView;
-  readonly #plan: PlanFunction;
+  readonly #cluster = new Cluster();
+  #planner = new Planner(this.#cluster);
 
-  constructor(state: StateView, plan: PlanFunction) {
+  constructor(state: StateView) {
     this.#state = state;
-    this.#plan = plan;
   }
 
-  start(): void {}
+  start(): void {
+    this.#planner = new Planner(this.#cluster);
+  }
 
   async plan(input: () => PlanInput): Promise<OpenPlan> {
-    const { summary, steps } = passPlanOf(await this.fullPlan(input));
-    return { summary, slices: slicesOf(steps) };
+    const { nowMs, reports } = input();
+    this.#cluster.follow(snapshotOf(this.#state, nowMs));
+    const result = this.#planner.pass(nowMs, reports);
+    return {
+      summary: summaryOf(result),
+      slices: slicesOf(result.steps),
+      aims: slicesOf(result.decided?.aims ?? []),
+    };
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
     const { nowMs, reports } = input();
-    return this.#plan(snapshotOf(this.#state, nowMs), reports);
+    return plan(snapshotOf(this.#state, nowMs), reports);
   }
 
   async ask<K extends keyof PlannerSubjects>(
@@ -158,6 +173,6 @@ export class InlinePlanner implements PlannerHost {
   async close(): Promise<void> {}
 }
 
-async function* slicesOf(steps: readonly Step[]): AsyncGenerator<readonly Step[], void> {
-  for (let at = 0; at < steps.length; at += STEPS_PER_MESSAGE) yield steps.slice(at, at + STEPS_PER_MESSAGE);
+async function* slicesOf<Row>(rows: readonly Row[]): AsyncGenerator<readonly Row[], void> {
+  for (let at = 0; at < rows.length; at += STEPS_PER_MESSAGE) yield rows.slice(at, at + STEPS_PER_MESSAGE);
 }

@@ -1,4 +1,4 @@
-import type { Assignment, Broker, Plan, Policy, Resource } from '../../../placement/index.ts';
+import type { AimRow, Assignment, Broker, Facts, Plan, Resource } from '../../../placement/index.ts';
 import type { PlanInput, PlannerQuestion } from './host.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
@@ -15,14 +15,15 @@ export const COUNTS_PER_MESSAGE = 5_000;
 /** The lists of a plan, which grow with the cluster. Each is read once, in slices, from its start. */
 export interface PlanLists extends Pick<
   Plan,
-  'steps' | 'waiting' | 'unplaceable' | 'unspread' | 'conflicts'
+  'moves' | 'steps' | 'waiting' | 'unplaceable' | 'unspread' | 'conflicts'
 > {
+  readonly aims: readonly AimRow[];
   /** `Levels.leaders` as entries. */
   readonly leaders: readonly (readonly [resource: string, byBroker: Readonly<Record<string, number>>])[];
 }
 
 /** The parts of a plan of fixed size. */
-export interface PlanRest extends Pick<Plan, 'minimumLeaderMoves' | 'nextDeadlineMs'> {
+export interface PlanRest extends Pick<Plan, 'layout' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
   readonly levels: Omit<Plan['levels'], 'leaders'>;
 }
 
@@ -41,9 +42,7 @@ export interface StatePart {
 /** The planner's input besides the rows. */
 export interface PlannerFacts {
   readonly input: PlanInput;
-  readonly policy: Policy;
-  readonly firstRegisteredAtMs: number | null;
-  readonly phase: number;
+  readonly facts: Facts;
 }
 
 /**

@@ -1,49 +1,44 @@
-import type { Plan, Step, WaitingRow } from '../../../placement/index.ts';
+import type { DecidedLayout, PassResult, WaitingRow } from '../../../placement/index.ts';
 
 /** The rows of a list, grouped by reason code in order of first occurrence. */
 export type RowsByReason = ReadonlyMap<string, { readonly count: number; readonly first: WaitingRow }>;
 
-/** The summary of a pass's plan. Its size does not grow with the cluster. */
-export interface PlanSummary {
-  /** How many steps the plan has. */
+/** The summary of a pass. Its size does not grow with the cluster. */
+export interface PlanSummary extends Omit<PassResult, 'decided' | 'steps' | 'waiting' | 'findings'> {
+  /** The layout to write, without its aims. */
+  readonly decided: Omit<DecidedLayout, 'aims'> | null;
+  /** How many steps the pass has. */
   readonly steps: number;
   readonly waiting: RowsByReason;
   readonly unplaceable: RowsByReason;
   readonly unspread: RowsByReason;
-  /** As in `Plan`. */
-  readonly minimumLeaderMoves: number | null;
-  readonly nextDeadlineMs: number | null;
 }
 
-/** The parts of a plan that a pass needs: the steps to write, and a summary. */
-export interface PassPlan {
-  readonly summary: PlanSummary;
-  readonly steps: readonly Step[];
-}
+/** The findings of a layout may be long, and every pass returns the same ones. */
+const grouped = new WeakMap<readonly WaitingRow[], RowsByReason>();
 
-/**
- * Returns the parts that a pass needs. It does not read `levels`, a table of resources by brokers that a plan
- * computes on first use.
- */
-export function passPlanOf(plan: Plan): PassPlan {
-  const { steps, waiting, unplaceable, unspread, minimumLeaderMoves, nextDeadlineMs } = plan;
-  const summary = {
+export function summaryOf({ decided, steps, waiting, findings, ...rest }: PassResult): PlanSummary {
+  return {
+    ...rest,
+    decided: decided && { header: decided.header, answers: decided.answers },
     steps: steps.length,
-    waiting: byReason(waiting),
-    unplaceable: byReason(unplaceable),
-    unspread: byReason(unspread),
-    minimumLeaderMoves,
-    nextDeadlineMs,
+    waiting: byReason(waiting, once(findings.waiting)),
+    unplaceable: once(findings.unplaceable),
+    unspread: once(findings.unspread),
   };
-  return { summary, steps };
 }
 
-function byReason(rows: readonly WaitingRow[]): RowsByReason {
-  const found = new Map<string, { count: number; first: WaitingRow }>();
+function once(rows: readonly WaitingRow[]): RowsByReason {
+  const found = grouped.get(rows) ?? byReason(rows, new Map());
+  grouped.set(rows, found);
+  return found;
+}
+
+function byReason(rows: readonly WaitingRow[], others: RowsByReason): RowsByReason {
+  const found = new Map(others);
   for (const row of rows) {
-    const known = found.get(row.reason);
-    if (known === undefined) found.set(row.reason, { count: 1, first: row });
-    else known.count++;
+    const { count = 0, first = row } = found.get(row.reason) ?? {};
+    found.set(row.reason, { count: count + 1, first });
   }
   return found;
 }

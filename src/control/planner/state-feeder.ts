@@ -75,7 +75,7 @@ export class StateFeeder {
     const send = (shard: string): void => {
       const row = state.assignments.get(shard);
       if (row === undefined) rows.goneAssignments.push(shard);
-      else rows.assignments.push(assignmentRow(row, state.phase));
+      else rows.assignments.push(assignmentRow(row));
     };
     this.#assignments.take(rows.freeRows()).forEach(send);
     while (this.#rest !== null && rows.freeRows() > 0) {
@@ -106,6 +106,7 @@ export class StateFeeder {
       case 'removed':
         this.#assignments.add(change.shard);
         return;
+      case 'layout':
       case 'policy':
     }
   }

@@ -1,12 +1,13 @@
 import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../../../raft/index.ts';
-import { plan, type Plan } from '../../../placement/index.ts';
+import type { Plan } from '../../../placement/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../control-log.ts';
 import {
+  factsOf,
   InlinePlanner,
   questionOf,
   type OpenPlan,
@@ -82,7 +83,7 @@ export class WorkerPlanner implements PlannerHost {
     if (this.#inline !== null) return this.#inline.plan(input);
     return this.#queue(input, async (link, facts) => {
       const { plan: id, summary } = await link.ask('plan', facts);
-      return { summary, slices: this.#read(link, id, 'steps') };
+      return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
     });
   }
 
@@ -136,8 +137,7 @@ export class WorkerPlanner implements PlannerHost {
       }
       const run = async (link: PlannerLink): Promise<void> => {
         try {
-          const { policy, firstRegisteredAtMs, phase } = this.#state;
-          resolve(await work(link, { input: input(), policy, firstRegisteredAtMs, phase }));
+          resolve(await work(link, { input: input(), facts: factsOf(this.#state) }));
         } catch (error) {
           reject(error);
         }
@@ -186,6 +186,7 @@ export class WorkerPlanner implements PlannerHost {
     };
     const { levels, ...figures } = rest;
     return {
+      moves: await all('moves'),
       steps: await all('steps'),
       waiting: await all('waiting'),
       unplaceable: await all('unplaceable'),
@@ -236,7 +237,7 @@ export class WorkerPlanner implements PlannerHost {
       "the planner's threads keep dying: plans now run on the main thread, which delays Raft in a large cluster; restart the node",
     );
     this.#feeder.stop();
-    this.#inline = new InlinePlanner(this.#state, plan);
+    this.#inline = new InlinePlanner(this.#state);
   }
 
   #rejectJobs(error: Error): void {

@@ -1,10 +1,10 @@
 import { parentPort } from 'node:worker_threads';
 import {
+  Cluster,
   plan,
+  Planner,
   resourceKey,
   type Assignment,
-  type Broker,
-  type Resource,
   type Snapshot,
 } from '../../../placement/index.ts';
 import { answerQuestion } from './host.ts';
@@ -19,7 +19,7 @@ import {
   type StatePart,
   type ToPlanner,
 } from './messages.ts';
-import { EmptyPlan } from './empty-plan.ts';
+import { summaryOf } from './plan-summary.ts';
 import { collectGarbage } from './collect-garbage.ts';
 
 /**
@@ -42,12 +42,10 @@ interface OpenList {
 
 /** The planner's thread. It keeps a copy of the state, and the unread lists of the last plans. */
 class PlannerThread {
-  readonly #brokers = new Map<string, Broker>();
-  readonly #resources = new Map<string, Resource>();
-  readonly #assignments = new Map<string, Assignment>();
+  #cluster = new Cluster();
+  #planner = new Planner(this.#cluster);
   /** One shared string for each broker id, since every message brings new strings. */
   readonly #ids = new Map<string, string>();
-  readonly #emptyPlan = new EmptyPlan();
   #lastId = 0;
   /** The steps of the last pass. They share no rows with the copy of the state, which changes while they are read. */
   #pass: OpenPlan | null = null;
@@ -56,10 +54,8 @@ class PlannerThread {
   take(message: ToPlanner): FromPlanner | null {
     switch (message.type) {
       case 'reset':
-        this.#emptyPlan.forget();
-        this.#brokers.clear();
-        this.#resources.clear();
-        this.#assignments.clear();
+        this.#cluster = new Cluster();
+        this.#planner = new Planner(this.#cluster);
         return null;
       case 'part':
         this.#write(message.part);
@@ -70,17 +66,13 @@ class PlannerThread {
   }
 
   #write({ brokers, resources, assignments, gone }: StatePart): void {
-    const rows = assignments.map((row) => this.#compact(row));
-    const isNew = (row: Assignment): boolean => !this.#assignments.has(row.shard);
-    const lists = [brokers, resources, gone.brokers, gone.resources, gone.assignments];
-    if (lists.some((list) => list.length > 0) || rows.some(isNew)) this.#emptyPlan.forget();
-    else this.#emptyPlan.rowsChanged(rows);
-    for (const row of brokers) this.#brokers.set(row.id, row);
-    for (const row of resources) this.#resources.set(resourceKey(row), row);
-    for (const row of rows) this.#assignments.set(row.shard, row);
-    for (const id of gone.brokers) this.#brokers.delete(id);
-    for (const key of gone.resources) this.#resources.delete(key);
-    for (const shard of gone.assignments) this.#assignments.delete(shard);
+    const cluster = this.#cluster;
+    for (const row of brokers) cluster.setBroker(row.id, row);
+    for (const row of resources) cluster.setResource(resourceKey(row), row);
+    for (const row of assignments) cluster.setAssignment(row.shard, this.#compact(row));
+    for (const id of gone.brokers) cluster.setBroker(id, undefined);
+    for (const key of gone.resources) cluster.setResource(key, undefined);
+    for (const shard of gone.assignments) cluster.setAssignment(shard, undefined);
   }
 
   /** Returns an equal row that needs less memory: it shares broker ids, and both lists of copies if all are in sync. */
@@ -117,23 +109,25 @@ class PlannerThread {
     }
   }
 
-  #planPass({ input, ...others }: PlannerFacts): PlannerCalls['plan']['answer'] {
+  #planPass({ input, facts }: PlannerFacts): PlannerCalls['plan']['answer'] {
     this.#pass = null;
-    const facts = { ...others, nowMs: input.nowMs };
-    const { summary, steps } = this.#emptyPlan.plan(facts, input.reports, () => this.#rows());
+    this.#cluster.facts = facts;
+    const result = this.#planner.pass(input.nowMs, input.reports);
+    const { steps, decided } = result;
     const id = ++this.#lastId;
-    this.#pass = { id, lists: { steps: openList(steps) } };
+    this.#pass = { id, lists: { steps: openList(steps), aims: openList(decided?.aims ?? []) } };
     if (steps.length >= COLLECT_FROM_STEPS) collectGarbage();
-    return { plan: id, summary };
+    return { plan: id, summary: summaryOf(result) };
   }
 
   #planInFull(facts: PlannerFacts): PlannerCalls['fullPlan']['answer'] {
     this.#full = null;
     const made = plan(this.#snapshot(facts), facts.input.reports);
-    const { minimumLeaderMoves, nextDeadlineMs } = made;
+    const { layout, pending, minimumLeaderMoves, nextDeadlineMs } = made;
     const { leaders, ...levels } = made.levels;
     const id = ++this.#lastId;
     const lists = {
+      moves: openList(made.moves),
       steps: openList(made.steps),
       waiting: openList(made.waiting),
       unplaceable: openList(made.unplaceable),
@@ -141,23 +135,15 @@ class PlannerThread {
       conflicts: openList(made.conflicts),
       leaders: openList(
         Object.entries(leaders),
-        Math.ceil(COUNTS_PER_MESSAGE / Math.max(1, this.#brokers.size)),
+        Math.ceil(COUNTS_PER_MESSAGE / Math.max(1, this.#cluster.brokers.size)),
       ),
     };
     this.#full = { id, lists };
-    return { plan: id, rest: { minimumLeaderMoves, nextDeadlineMs, levels } };
+    return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };
   }
 
-  #snapshot({ input: { nowMs }, policy, firstRegisteredAtMs, phase }: PlannerFacts): Snapshot {
-    return { nowMs, policy, firstRegisteredAtMs, phase, ...this.#rows() };
-  }
-
-  #rows(): Pick<Snapshot, 'brokers' | 'resources' | 'assignments'> {
-    return {
-      brokers: [...this.#brokers.values()],
-      resources: [...this.#resources.values()],
-      assignments: [...this.#assignments.values()],
-    };
+  #snapshot({ input, facts }: PlannerFacts): Snapshot {
+    return { ...this.#cluster.snapshotAt(input.nowMs), ...facts };
   }
 
   #read({ plan: id, list }: PlannerCalls['rows']['params']): PlannerCalls['rows']['answer'] {

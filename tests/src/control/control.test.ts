@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { plan } from '../../../placement/index.ts';
 import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner } from '../../../src/control/index.ts';
 import { BrokerWorld, QUIET } from '../../support/broker-world.ts';
 
@@ -8,7 +7,7 @@ it('a node has one planner while it leads, and none while it does not', () => {
   const { clock } = w.process('n1');
   const node = w.quorum.join('n1', clock);
   let planners = 0;
-  const planner = Object.assign(new InlinePlanner(node.state, plan), {
+  const planner = Object.assign(new InlinePlanner(node.state), {
     start: () => void planners++,
     stop: () => void planners--,
   });

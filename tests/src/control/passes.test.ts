@@ -39,7 +39,7 @@ class World {
     this.fixture.importAll(brokersOf(3), 10, () => ['b00', 'b01']);
     this.fixture.write({ type: 'createResource', resource: replicated('new', SHARDS) });
     const clock = new SimProcess(this.#world, 'n1', { life: 1, driftPart: 0, wallOffsetMs: 0 }).clock;
-    const inline = new InlinePlanner(this.fixture.state, plan);
+    const inline = new InlinePlanner(this.fixture.state);
     this.passes = new Passes({
       clock,
       state: this.fixture.state,
@@ -64,7 +64,7 @@ class World {
   }
 
   async prepare(): Promise<void> {
-    const { summary, steps } = await wholePlan(new InlinePlanner(this.fixture.state, plan));
+    const { summary, steps } = await wholePlan(new InlinePlanner(this.fixture.state));
     this.summary = summary;
     this.steps = steps;
   }

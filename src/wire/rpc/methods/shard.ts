@@ -120,7 +120,7 @@ const list = defineRead({
         next = items.at(-1)?.shard ?? null;
         break;
       }
-      items.push(assignmentRow(row, state.phase));
+      items.push(assignmentRow(row));
     }
     if (!unhealthy) return { revision, items, next };
     const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
@@ -184,7 +184,7 @@ const show = defineRead({
       const unplaced = `${shard} is not placed yet; \`evenkeel shard explain ${shard}\` says why`;
       throw new EvenkeelError('not_found', exists ? unplaced : noneNamed('shard', shard));
     }
-    return { assignment: assignmentRow(row, state.phase), decision: row.decision };
+    return { assignment: assignmentRow(row), decision: row.decision };
   },
 });
 

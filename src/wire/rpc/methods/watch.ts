@@ -191,6 +191,7 @@ class Watch implements OpenWatch {
     this.#notify('watch.resync', {});
     const head: Change[] = [
       { kind: 'policy', policy: state.policy },
+      ...(state.layout === null ? [] : [{ kind: 'layout', layout: state.layout } as const]),
       ...Array.from(state.brokers.values(), (broker) => ({ kind: 'broker', broker }) as const),
       ...Array.from(state.resources.values(), (resource) => ({ kind: 'resource', resource }) as const),
     ];
@@ -235,13 +236,11 @@ class Watch implements OpenWatch {
   }
 }
 
-/**
- * Returns a change for watchers. Rows have the cluster file's fields, except `moved`, which can change without the row.
- */
+/** Returns a change for watchers. Rows have the cluster file's fields. */
 function changeFields(change: Change): object {
   switch (change.kind) {
     case 'assignment':
-      return { kind: change.kind, assignment: assignmentRow(change.assignment, null) };
+      return { kind: change.kind, assignment: assignmentRow(change.assignment) };
     case 'broker':
       return { kind: change.kind, broker: brokerRow(change.broker) };
     case 'resource':
@@ -250,6 +249,7 @@ function changeFields(change: Change): object {
       return { kind: change.kind, shard: change.shard };
     case 'brokerRemoved':
     case 'resourceRemoved':
+    case 'layout':
     case 'policy':
       return change;
   }

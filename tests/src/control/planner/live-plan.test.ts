@@ -18,7 +18,7 @@ const MAX_PASSES = 12;
 /** A cluster as its Raft leader sees it, with brokers that carry out every step at once. */
 class Live {
   readonly h = new Harness();
-  readonly #planner = new InlinePlanner(this.h.state, plan);
+  readonly #planner = new InlinePlanner(this.h.state);
 
   constructor(file: ClusterFile, timeMs: number) {
     const { brokers, resources, assignments, policy } = file;

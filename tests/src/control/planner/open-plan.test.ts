@@ -1,6 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { plan, type Step } from '../../../../placement/index.ts';
+import { type Step } from '../../../../placement/index.ts';
 import { InlinePlanner, type OpenPlan, type WorkerPlanner } from '../../../../src/control/index.ts';
 import { STEPS_PER_MESSAGE, type FromPlanner } from '../../../../src/control/planner/messages.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
@@ -46,7 +46,7 @@ describe('a plan that is read in slices from the worker thread', () => {
     f = new Fixture();
     f.importAll(brokersOf(3), 10, () => ['b00', 'b01']);
     f.write({ type: 'createResource', resource: replicated('new', SHARDS) });
-    expected = await wholePlan(new InlinePlanner(f.state, plan));
+    expected = await wholePlan(new InlinePlanner(f.state));
     expect(expected.steps.length).toBeGreaterThanOrEqual(SHARDS);
     received = 0;
     worker = workerFor(f, {
@@ -90,7 +90,7 @@ describe('a plan that is read in slices from the worker thread', () => {
     f.write({ type: 'deleteResource', kind: 'stream', name: 'big', expectedRevision: null });
     f.machine.restore(f.machine.snapshot(), f.state.appliedIndex);
     // This call waits until the worker has the current state.
-    const inline = new InlinePlanner(f.state, plan);
+    const inline = new InlinePlanner(f.state);
     expect(await worker.ask('explain', 'stream:big/0', input)).toBeNull();
     expect(await reader.rest()).toEqual(expected.steps);
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
@@ -99,7 +99,7 @@ describe('a plan that is read in slices from the worker thread', () => {
   it('can be read while the worker makes a full plan or answers a question', async () => {
     const reader = new Reader(await worker.plan(input));
     await reader.next();
-    const inline = new InlinePlanner(f.state, plan);
+    const inline = new InlinePlanner(f.state);
     f.write({ type: 'setDrain', broker: 'b00', drain: true });
     const now = await worker.fullPlan(input);
     expect(plain(now)).toEqual(plain(await inline.fullPlan(input)));

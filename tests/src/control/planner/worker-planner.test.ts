@@ -23,7 +23,7 @@ describe('WorkerPlanner', () => {
     const ids = brokersOf(6);
     f.importAll(ids, 1_100, (i) => [ids[i % 2]?.id ?? '', ids[2 + (i % 4)]?.id ?? '']);
     worker = workerFor(f);
-    const inline = new InlinePlanner(f.state, plan);
+    const inline = new InlinePlanner(f.state);
     worker.start();
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
     f.write({ type: 'createResource', resource: resource('more', 600, { replicationFactor: 3 }) });
@@ -42,7 +42,7 @@ describe('WorkerPlanner', () => {
     const ids = brokersOf(6);
     f.importAll(ids, 600, (i) => [ids[i % 6]?.id ?? '', ids[(i + 1) % 6]?.id ?? '']);
     worker = workerFor(f);
-    const inline = new InlinePlanner(f.state, plan);
+    const inline = new InlinePlanner(f.state);
     worker.start();
     const same = async (): Promise<Whole> => {
       const made = await wholePlan(inline);
@@ -64,7 +64,7 @@ describe('WorkerPlanner', () => {
     const ids = brokersOf(3);
     f.importAll(ids, 50, (i) => [ids[i % 2]?.id ?? '', 'b02']);
     worker = workerFor(f);
-    const inline = new InlinePlanner(f.state, plan);
+    const inline = new InlinePlanner(f.state);
     await expect(worker.plan(input)).rejects.toThrow(/does not lead the quorum/);
     worker.start();
     const pending = worker.plan(input);
@@ -92,7 +92,7 @@ describe('a planner whose thread dies', () => {
     const worker = workerFor(f, { spawn: broken, log });
     worker.start();
     for (let i = 0; i < 3; i++) await expect(worker.plan(input)).rejects.toThrow(/no such file/);
-    expect(await wholePlan(worker)).toEqual(await wholePlan(new InlinePlanner(f.state, plan)));
+    expect(await wholePlan(worker)).toEqual(await wholePlan(new InlinePlanner(f.state)));
     expect(lines.map((line) => line.split(':')[0])).toEqual([
       "warn the planner's thread died; starting a new one",
       "warn the planner's thread died; starting a new one",

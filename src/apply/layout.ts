@@ -1,0 +1,111 @@
+import {
+  malformedAim,
+  verdictRefusal,
+  withAim,
+  withoutOptional,
+  type Aim,
+  type LayoutHeader,
+} from '../../placement/index.ts';
+import type { Command } from '../command/index.ts';
+import { inShardOrder, ShardMap, type AssignmentRow, type ClusterState } from '../state/index.ts';
+import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { FINDS_PER_WRITE } from './row.ts';
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>;
+
+/** Keeps one part of a layout. The last part has the header, and makes all parts visible at once. */
+export function* layoutPart(state: ClusterState, { part, aims, last }: Of<'layout'>): Sliced<Outcome> {
+  if (part === 0) state.dropLayoutParts();
+  const expected = state.layoutParts.rows.size;
+  if (part !== expected) return refuse('stale', `part ${part} of a layout came in place of part ${expected}`);
+  state.layoutParts.put(part, { part, aims });
+  if (last === null) return done({ part });
+  const outcome = yield* commit(state, last.header);
+  if (outcome.ok) state.answerEvents(last.answers);
+  state.dropLayoutParts();
+  return outcome;
+}
+
+function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
+  const { layout: standing } = state;
+  const { id, expiresAtMs } = header;
+  if (id === standing?.id) {
+    if (expiresAtMs !== standing.expiresAtMs) state.setLayout({ ...standing, expiresAtMs });
+    return done({ id });
+  }
+  const next = (standing?.id ?? 0) + 1;
+  if (id !== next) return refuse('stale', `layout ${id} came in place of layout ${next}`);
+  const aimed = new ShardMap<true>();
+  for (let part = 0; part < state.layoutParts.rows.size; part++) {
+    for (const { shard, ...aim } of state.layoutParts.rows.get(part)?.aims ?? []) {
+      const row = state.assignments.get(shard);
+      if (
+        row === undefined ||
+        malformedAim(aim) !== null ||
+        aim.replicas.some((one) => !state.brokers.has(one))
+      ) {
+        state.noteEvent({ event: 'aim_missed', shard });
+      } else {
+        aimed.set(shard, true);
+        setAim(state, row, aim);
+      }
+      yield;
+    }
+  }
+  for (const row of yield* aimedRows(state)) {
+    if (!aimed.has(row.shard)) setAim(state, row, undefined);
+    yield;
+  }
+  state.setLayout({ ...header, revision: state.appliedIndex });
+  return done({ id });
+}
+
+/** Lets the optional moves of the layout that stands start. */
+export function approveLayout(state: ClusterState, { id }: Of<'approveLayout'>): Outcome {
+  const { layout } = state;
+  const refusal = verdictRefusal(layout, id);
+  if (layout === null || refusal !== null) return refuse('refused', String(refusal));
+  if (!layout.approved) state.setLayout({ ...layout, approved: true });
+  return done({ id });
+}
+
+/** Gives up the optional moves that have not started. Drains, restores and moves in flight go on. */
+export function* discardLayout(state: ClusterState, { id }: Of<'discardLayout'>): Sliced<Outcome> {
+  const { layout } = state;
+  const refusal = verdictRefusal(layout, id);
+  if (layout === null || refusal !== null) return refuse('refused', String(refusal));
+  let shards = 0;
+  for (const row of yield* aimedRows(state)) {
+    if (setAim(state, row, withoutOptional(row, state.brokers).aim)) shards++;
+    yield;
+  }
+  if (shards === 0) {
+    const advice = 'drains and restores cannot be discarded, but `evenkeel placement pause` stops them';
+    return refuse('refused', `layout ${layout.id} has no optional move left; ${advice}`);
+  }
+  state.setLayout({ ...layout, discarded: true });
+  return done({ id: layout.id, shards });
+}
+
+/** Asks for a new layout at once. */
+export function rebalance(state: ClusterState): Outcome {
+  const { layout } = state;
+  if (layout === null || state.assignments.size === 0)
+    return refuse('refused', 'no shard is placed yet, so there is nothing to balance');
+  state.noteEvent({ event: 'rebalance' });
+  // The leader starts a pass when something changes.
+  state.setLayout(layout);
+  return done({ id: layout.id + 1 });
+}
+
+function aimedRows(state: ClusterState): Sliced<AssignmentRow[]> {
+  return inShardOrder(state.aimed.list(), FINDS_PER_WRITE);
+}
+
+/** Returns whether the row changed. Its generation stays: no report or step depends on an aim. */
+function setAim(state: ClusterState, row: AssignmentRow, aim: Aim | undefined): boolean {
+  const next = withAim(row, aim);
+  if (JSON.stringify(next.aim) === JSON.stringify(row.aim)) return false;
+  state.putAssignment(next);
+  return true;
+}

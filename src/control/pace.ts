@@ -1,0 +1,22 @@
+/** The pace is measured over this many of the last passes that finished something. */
+const SAMPLES = 32;
+
+/** Estimates when a shrinking number of moves will reach zero. */
+export class Pace {
+  #samples: { readonly atMs: number; readonly left: number }[] = [];
+
+  /** Notes how many moves are left. If nothing is moving, the time so far says nothing about the pace. */
+  note({ atMs, left, isMoving }: { atMs: number; left: number; isMoving: boolean }): void {
+    const before = this.#samples.at(-1)?.left ?? 0;
+    if (!isMoving || left > before) this.#samples = [{ atMs, left }];
+    else if (left < before) this.#samples = [...this.#samples.slice(-SAMPLES), { atMs, left }];
+  }
+
+  /** The time that the rest takes, ms; `null` until a move has finished. It grows while none does. */
+  leftMs(nowMs: number): number | null {
+    const [first, last] = [this.#samples[0], this.#samples.at(-1)];
+    if (first === undefined || last === undefined || last.left === 0) return 0;
+    if (first === last) return null;
+    return Math.round((last.left * (nowMs - first.atMs)) / (first.left - last.left));
+  }
+}

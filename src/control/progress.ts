@@ -1,0 +1,67 @@
+import { WAITS } from '../../placement/index.ts';
+import type { PlacementProgress, PlacementStatus } from '../node/index.ts';
+import type { StateView } from '../state/index.ts';
+import type { LeaderTerm } from './leader-term.ts';
+import type { PlanSummary } from './planner/plan-summary.ts';
+
+/** Whether the cluster is level, by the last pass. */
+export function statusOf(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
+  const { last } = leaderTerm.passes;
+  const movesInFlight = leaderTerm.moving.size;
+  // A plan of an older revision does not cover later changes.
+  const isQuiet = last?.revision === state.revision && wantsNothing(last.plan);
+  let shards = 0;
+  for (const resource of state.resources.values()) shards += resource.shards;
+  // Shards that still wait for a first placement are not level, though no pass has a step for them.
+  const isPlaced = state.assignments.size === shards;
+  const level = isQuiet && isPlaced && movesInFlight === 0 && state.layout?.discarded !== true;
+  return {
+    paused: state.policy.paused,
+    level,
+    leaderMovesLeft: last?.plan.minimumLeaderMoves ?? null,
+    movesInFlight,
+  };
+}
+
+function wantsNothing({ steps, decided, pending, left }: PlanSummary): boolean {
+  return steps === 0 && decided === null && pending === null && left.optional + left.needed === 0;
+}
+
+/** How far the walk to the layout has come, by a pass that has seen every change before the call. */
+export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
+  const { plan, layout } = await leaderTerm.passes.current();
+  const { paused, level, movesInFlight } = statusOf(leaderTerm, state);
+  const { left, pending } = plan;
+  const part = (kind: 'leaderMoves' | 'copies'): PlacementProgress['copies'] => {
+    // A discarded layout has only its drains and restores left to do.
+    const total = Math.max(layout === null || layout.discarded ? 0 : layout[kind], left[kind]);
+    return { done: total - left[kind], total };
+  };
+  return {
+    paused,
+    level: level === true,
+    layout,
+    pending: pending && { because: pending.because, inMs: Math.max(0, pending.atMs - leaderTerm.nowMs()) },
+    leaderMoves: part('leaderMoves'),
+    copies: part('copies'),
+    movesInFlight,
+    waiting: waitingOf(plan),
+    timeLeftMs: leaderTerm.passes.timeLeftMs,
+  };
+}
+
+function waitingOf({ left, hold, waiting, unplaceable }: PlanSummary): PlacementProgress['waiting'] {
+  const held = hold === null ? 0 : left.optional + (hold === 'paused' ? left.needed : 0);
+  const queued = left.optional + left.needed - held;
+  return [
+    ...(hold !== null && held > 0 ? [{ reason: hold, count: held, detail: WAITS[hold] }] : []),
+    ...(queued > 0
+      ? [{ reason: 'queued', count: queued, detail: 'moves start as slots and capacity become free' }]
+      : []),
+    ...[...waiting, ...unplaceable].map(([reason, { count, first }]) => ({
+      reason,
+      count,
+      detail: `${first.shard}: ${first.detail}`,
+    })),
+  ];
+}
