@@ -7,7 +7,7 @@ export const WAITS = {
   paused:
     'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
   settling: 'a new layout follows once no event has come for settleMs',
-  awaits_approval: 'the move only improves balance, and waits for `evenkeel placement approve`',
+  awaits_approval: 'moves that only improve balance wait for `evenkeel placement approve <layout>`',
   slot: 'the slots are in use (maxConcurrentMoves, maxConcurrentHandovers, maxMovesPerBroker)',
   earlier_move: 'another move of the shard comes first',
   leader: 'the leader does not serve the shard yet',

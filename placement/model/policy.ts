@@ -106,7 +106,3 @@ export const policyRow: (policy: Policy) => Policy = inOrder(policyFields);
 
 /** The policy of a cluster that was given none. */
 export const DEFAULT_POLICY: Policy = defaultsOf(policyFields);
-
-/** Shown wherever a pause explains why nothing moves. */
-export const PAUSED =
-  'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`';

@@ -37,13 +37,13 @@ export interface DecidedAssignment extends RowOf<typeof decidedFields> {}
 
 /** A planned write as the log carries it. */
 export const stepFields = {
-  step: { type: 'oneOf', of: STEPS },
-  shard: { type: 'shard' },
-  role: { type: 'oneOf', of: MOVE_ROLES },
-  from: { ...broker, nullable: true },
-  to: { ...broker, nullable: true },
+  step: { type: 'oneOf', of: STEPS, meaning: 'the kind of write' },
+  shard: { type: 'shard', meaning: '`stream:orders/3`' },
+  role: { type: 'oneOf', of: MOVE_ROLES, meaning: 'what moves: the leadership or a copy' },
+  from: { ...broker, nullable: true, meaning: 'the broker that gives it up, if any' },
+  to: { ...broker, nullable: true, meaning: 'the broker that takes it, if any' },
   drops: { ...broker, nullable: true, meaning: 'the copy that this write removes' },
-  reason: { type: 'oneOf', of: REASONS },
+  reason: { type: 'oneOf', of: REASONS, meaning: 'why it moves' },
   copies: { type: 'boolean', meaning: 'whether this write starts a copy of the data' },
   expect: {
     type: 'counter',
@@ -54,7 +54,7 @@ export const stepFields = {
     of: {
       type: 'record',
       of: {
-        broker,
+        broker: { ...broker, meaning: 'its id' },
         incarnation: { type: 'counter', meaning: 'the incarnation that it must still have' },
         allowDraining: { type: 'boolean', meaning: 'whether it may be draining; else it must be live' },
       },

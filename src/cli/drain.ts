@@ -3,6 +3,7 @@ import type { AdminClient } from '../client/index.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
+import { progressText } from './layout.ts';
 import { counted } from './output.ts';
 import { isPaused } from './paused.ts';
 import { listShards } from './shard.ts';
@@ -30,7 +31,10 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
     async check() {
       const { leaders, copies } = (await client.call('broker.show', { id })).broker;
       const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
-      return { done: copies === 0, text, left: leaders + copies };
+      if (copies === 0) return { done: true, text, left: 0 };
+      const status = await client.call('placement.status');
+      const progress = status.pending === null ? progressText(status) : 'a layout follows after settleMs';
+      return { done: false, text: `${text}; ${progress}`, left: leaders + copies };
     },
     reasons: () => drainReasons(client, id),
     afterwards,

@@ -72,9 +72,13 @@ async function listImports({ client, show }: Session): Promise<void> {
   show({ data: answer, text: (wide) => table(STAGED_COLUMNS, answer.items, wide) });
 }
 
-export async function readClusterFile(environment: CliEnvironment, path: string): Promise<ClusterFile> {
+export async function readClusterFile(
+  environment: CliEnvironment,
+  path: string,
+  options: { readonly fresh?: boolean } = {},
+): Promise<ClusterFile> {
   const { parseClusterFile } = await import('../cluster-file/index.ts');
-  return parseClusterFile(await environment.readText(path), sourceOf(path));
+  return parseClusterFile(await environment.readText(path), sourceOf(path), options);
 }
 
 /** Returns the name of a file for messages. */

@@ -12,10 +12,12 @@ import {
 } from '../../placement/index.ts';
 import { AdminClient } from '../client/admin-client.ts';
 import { EvenkeelError } from '../errors.ts';
+import { MoveCount } from '../views/move-totals.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { outputOption, table, type Column } from './output.ts';
-import { levelsText, listed, planText } from './placement.ts';
+import { levelsText } from './placement.ts';
+import { findingsLines, layoutText, planText } from './plan-text.ts';
 import { CliExit } from './run.ts';
 import { addConnectionOptions, connectionOf } from './connection.ts';
 import { exportCluster, readClusterFile, sourceOf } from './import-export.ts';
@@ -28,6 +30,7 @@ const NOT_SETTLED = 1;
 interface SimulateOptions {
   readonly file?: string;
   readonly live?: true;
+  readonly fresh?: true;
   readonly events?: string;
   readonly maxPasses?: number;
 }
@@ -37,15 +40,15 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
   command
     .example('plan -f cluster.json')
     .requiredOption('-f, --file <path>', 'the cluster file; - is standard input')
+    .option('--fresh', "make a new layout in place of the cluster's")
     .addOption(outputOption())
-    .action(async ({ file }: { file: string }) => {
-      const cluster = await readClusterFile(environment, file);
+    .action(async (options: { file: string; fresh?: true }) => {
+      const cluster = await readClusterFile(environment, options.file, options);
       const found = planFile(cluster);
-      const { paused } = cluster.policy;
-      print(command, environment, {
-        data: { ...found, paused },
-        text: () => planText(found, { wide: true, paused }),
-      });
+      const count = new MoveCount();
+      for (const move of found.moves) count.add(move);
+      const data = { ...found, totals: count.totals(), paused: cluster.policy.paused };
+      print(command, environment, { data, text: () => planText(data, true) });
     });
 }
 
@@ -57,6 +60,7 @@ export function defineSimulate(command: CliCommand, environment: CliEnvironment)
     .addOption(new Option('--live', 'start with the state of a running cluster').conflicts('file'))
     .option('--events <path>', 'file of events that happen to the cluster, one after the other')
     .option('--max-passes <n>', `the most passes after each event (${DEFAULT_MAX_PASSES})`, parseCount)
+    .option('--fresh', "make a new layout in place of the cluster's")
     .addOption(outputOption())
     .action(async (options: SimulateOptions) => {
       if (options.file === undefined && options.live !== true) {
@@ -89,11 +93,11 @@ async function startOf(
   environment: CliEnvironment,
   options: SimulateOptions,
 ): Promise<ClusterFile> {
-  if (options.file !== undefined) return readClusterFile(environment, options.file);
+  if (options.file !== undefined) return readClusterFile(environment, options.file, options);
   const client = new AdminClient(await connectionOf(command, environment));
   try {
     const files = await import('../cluster-file/index.ts');
-    return files.readClusterFile(await exportCluster(client), 'the export');
+    return files.readClusterFile(await exportCluster(client), 'the export', options);
   } finally {
     client.close();
   }
@@ -142,11 +146,9 @@ function phaseText(phase: Phase, event: SimEvent | undefined): string {
   const leaderMoves = phase.moves.filter(({ role }) => role === 'leader').length;
   return [
     event === undefined ? 'start' : `event ${JSON.stringify(event.source)}`,
+    ...phase.layouts.map((layout) => layoutText(layout)),
     phase.steps.length === 0 ? 'nothing is written' : table(STEP_COLUMNS, phase.steps),
-    ...listed('waiting', phase.waiting),
-    ...listed('unplaceable', phase.unplaceable),
-    ...listed('unspread', phase.unspread),
-    ...phase.conflicts.map(({ zone, detail }) => `conflict: zone ${zone}: ${detail}`),
+    ...findingsLines(phase),
     '',
     levelsText(phase.levels),
     `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}`,

@@ -1,10 +1,11 @@
-import type { Levels, Plan, Step, WaitingRow } from '../../placement/index.ts';
-import { PAUSED } from '../../placement/model/policy.ts';
+import type { Levels } from '../../placement/index.ts';
 import type { ReplicationRow } from '../views/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { pairsText, resourceText, table, type Column } from './output.ts';
 import { clusterCommand, viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
+import { addLayout } from './layout.ts';
+import { planText } from './plan-text.ts';
 import { addPolicy } from './policy.ts';
 import { withPause } from './paused.ts';
 
@@ -24,14 +25,15 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
   viewCommand(
     noun
       .command('plan')
-      .description('show what the next pass would write, and why')
+      .description('show every move to come, with its reason, and totals')
       .example('placement plan -o wide'),
     environment,
     async ({ client }) => {
       const plan = await client.call('placement.plan');
-      return { data: plan, text: (wide) => planText(plan, { wide, paused: plan.paused }) };
+      return { data: plan, text: (wide) => planText(plan, wide) };
     },
   );
+  addLayout(noun, environment);
   clusterCommand(
     noun.command('pause').description('pause drains, rebalancing and restores').example('placement pause'),
     environment,
@@ -102,35 +104,4 @@ function addReplication(noun: CliCommand, environment: CliEnvironment): void {
       return { data, text: (wide) => table(REPLICATION_COLUMNS, data.items, wide) };
     },
   );
-}
-
-const STEP_COLUMNS: readonly Column<Step>[] = [
-  { name: 'STEP', cell: ({ step }) => step },
-  { name: 'SHARD', cell: ({ shard }) => shard },
-  { name: 'ROLE', cell: ({ role }) => role },
-  { name: 'FROM', cell: ({ from }) => from },
-  { name: 'TO', cell: ({ to }) => to },
-  { name: 'REASON', cell: ({ reason }) => reason },
-  { name: 'RULE', cell: ({ why }) => why.rule },
-  { name: 'RUNNER-UP', wide: true, cell: ({ why }) => why.runnerUp },
-  { name: 'DETAIL', wide: true, cell: ({ why }) => why.detail },
-];
-
-/** Returns one line for each row. */
-export function listed(name: string, rows: readonly WaitingRow[]): string[] {
-  return rows.map(({ shard, reason, detail }) => `${name}: ${shard}: ${reason}: ${detail}`);
-}
-
-/** Returns a plan for people: its steps, and which shards wait and why. */
-export function planText(plan: Plan, { wide, paused }: { wide: boolean; paused: boolean }): string {
-  const { steps, waiting, unplaceable, unspread, conflicts, minimumLeaderMoves } = plan;
-  return [
-    ...(paused ? [PAUSED] : []),
-    steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
-    ...listed('waiting', waiting),
-    ...listed('unplaceable', unplaceable),
-    ...listed('unspread', unspread),
-    ...conflicts.map(({ zone, detail }) => `conflict: zone ${zone}: ${detail}`),
-    `minimum leader moves: ${minimumLeaderMoves ?? 'unknown'}`,
-  ].join('\n');
 }

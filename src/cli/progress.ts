@@ -3,6 +3,12 @@ import type { CliEnvironment } from './environment.ts';
 
 const BAR_CELLS = 16;
 
+export function barText(done: number, total: number): string {
+  return '█'
+    .repeat(done === total ? BAR_CELLS : Math.floor((BAR_CELLS * done) / total))
+    .padEnd(BAR_CELLS, '░');
+}
+
 /** Progress on stderr. A terminal gets one line with a bar and the time left; a log gets a line for each change. */
 export class ProgressLine {
   readonly #environment: Pick<CliEnvironment, 'clock' | 'note' | 'status'>;
@@ -37,8 +43,7 @@ export class ProgressLine {
     const nowMs = this.#environment.clock.now();
     if (left > this.#start.left) this.#start = { left, atMs: nowMs };
     const done = this.#start.left - left;
-    const cells = left === 0 ? BAR_CELLS : Math.floor((BAR_CELLS * done) / this.#start.left);
-    const line = `${'█'.repeat(cells).padEnd(BAR_CELLS, '░')} ${text}`;
+    const line = `${barText(done, this.#start.left)} ${text}`;
     if (done === 0 || left === 0) return line;
     return `${line}, about ${durationText(((nowMs - this.#start.atMs) * left) / done)} to go`;
   }

@@ -1,5 +1,6 @@
 import { Option } from 'commander';
-import type { Assignment, ResourceKind } from '../../placement/index.ts';
+import type { Assignment, ResourceKind, Step } from '../../placement/index.ts';
+import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
 import { EvenkeelError, noneNamed } from '../errors.ts';
 import { parseCount, resourceArgument } from './arguments.ts';
@@ -72,7 +73,7 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
   clusterCommand(
     noun
       .command('explain <shard>')
-      .description('explain why a shard is where it is, and what the next pass would do')
+      .description('explain why a shard is where it is, and where it is going')
       .example('shard explain cache:kv/0'),
     environment,
     async ({ client, show }, _options, [shard = '']) => {
@@ -161,14 +162,33 @@ function progressText({ assignment, offsets }: AdminResult<'shard.explain'>): st
   return behind.map((id) => `${id} has ${offsets.followers[id] ?? 0} of ${offsets.leaderOffset} records`);
 }
 
-function explainedText(explained: AdminResult<'shard.explain'>): string {
-  const { shard, assignment, decision, place, next, waiting } = explained;
-  const now = assignment === null ? `${shard} is not placed` : shownText({ assignment, decision });
-  const steps = next.flatMap(({ step, from, to, reason, why }) => [
-    `next pass: ${step} ${from ?? '-'} -> ${to ?? '-'} (${reason}, ${why.rule}): ${why.detail}`,
+const MOVE_STATES = { ...WAITS, in_flight: 'it is in flight', starts: 'the next pass starts it' };
+
+function decidedLines(
+  head: string,
+  { from, to, reason, why }: Pick<Step, 'from' | 'to' | 'reason' | 'why'>,
+): string[] {
+  return [
+    `${head} ${from ?? '-'} -> ${to ?? '-'} (${reason}, ${why.rule}): ${why.detail}`,
     ...why.rejected.map(({ broker, by }) => `  not ${broker}: ${by}`),
     ...(why.runnerUp === null ? [] : [`  runner-up ${why.runnerUp}`]),
-  ]);
+  ];
+}
+
+function explainedText(explained: AdminResult<'shard.explain'>): string {
+  const { shard, assignment, decision, place, moves, next, waiting } = explained;
+  const now = assignment === null ? `${shard} is not placed` : shownText({ assignment, decision });
+  const aim = assignment?.aim;
+  const steps = [
+    ...(aim === undefined
+      ? []
+      : [`aim: ${aim.leader} leads, copies on ${aim.replicas.join(',')} (${aim.reason})`]),
+    ...moves.flatMap((move) => [...decidedLines(`move: ${move.role}`, move), `  ${MOVE_STATES[move.state]}`]),
+    // The lines above have the step that starts a move.
+    ...next
+      .filter(() => moves.every(({ state }) => state !== 'starts'))
+      .flatMap((step) => decidedLines(`next pass: ${step.step}`, step)),
+  ];
   const waits = waiting.map(({ reason, detail }) => `waiting: ${reason}: ${detail}`);
   const rest = [...steps, ...waits];
   return [

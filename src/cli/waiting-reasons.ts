@@ -1,4 +1,4 @@
-import { PAUSED } from '../../placement/model/policy.ts';
+import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient } from '../client/index.ts';
 import { counted } from './output.ts';
 
@@ -15,7 +15,7 @@ export async function waitingReasons(
     counts.set(line, (counts.get(line) ?? 0) + 1);
   }
   const lines = [
-    ...(paused ? [PAUSED] : []),
+    ...(paused ? [WAITS.paused] : []),
     ...[...counts].map(([line, count]) => `${count} waiting, ${line}`),
   ];
   const withoutCapacity = rows.filter(({ reason }) => reason === 'no_room').length;

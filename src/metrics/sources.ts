@@ -37,6 +37,7 @@ export interface Sources {
     readonly stats: PassStats;
     /** Null if this node is not the leader or has not planned yet. */
     readonly lastPlan: LastPlan | null;
+    readonly timeLeftMs: number | null;
   };
   readonly guard: Guard;
   readonly storage: StorageFigures;

@@ -159,11 +159,13 @@ export class AdminNode {
       lastPassMs: 5,
       failedPasses: 1,
       accepted: new Map([['stage/balance', 4]]),
+      layouts: new Map([['broker_joined', 1]]),
       refused: new Map([['stale', 3]]),
     };
     const lastPlan = (): LastPlan | null => this.lastPlan;
     const control = {
       stats,
+      timeLeftMs: null,
       get lastPlan() {
         return lastPlan();
       },

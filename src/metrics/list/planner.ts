@@ -1,4 +1,5 @@
-import { REASONS, STEPS } from '../../../placement/index.ts';
+import { causeFields, REASONS, STEPS } from '../../../placement/index.ts';
+import type { LastPlan } from '../../control/index.ts';
 import { gauge, MS_PER_SECOND, total, type Metric } from '../metric.ts';
 
 /** Counts one list of the last plan. Only the leader has a plan. */
@@ -14,6 +15,11 @@ function byReason(
       Array.from(control.lastPlan?.plan[list] ?? [], ([reason, { count }]) => [{ reason }, count]),
     { reason: reasons },
   );
+}
+
+/** A figure of the last pass. It is 0 on a node that does not lead. */
+function ofLastPass(name: string, help: string, read: (last: LastPlan) => number | undefined): Metric {
+  return gauge(`placement_${name}`, help, ({ control: { lastPlan } }) => (lastPlan && read(lastPlan)) ?? 0);
 }
 
 export const PLANNER_METRICS = [
@@ -48,13 +54,40 @@ export const PLANNER_METRICS = [
     ({ control }) => Array.from(control.stats.refused, ([code, count]) => [{ code }, count]),
     { code: ['stale', 'refused', 'not_found', 'invalid_argument', 'limit_exceeded'] },
   ),
+  total(
+    'placement_layouts_total',
+    'Layouts this node wrote as the leader, by the first event that each answers',
+    ({ control }) => Array.from(control.stats.layouts, ([event, count]) => [{ event }, count]),
+    { event: causeFields.event.of },
+  ),
+  ofLastPass('layout_id', 'Id of the layout that stands', ({ layout }) => layout?.id),
+  ofLastPass('layout_pending', '1 while events wait for a layout', ({ plan }) =>
+    Number(plan.pending !== null),
+  ),
+  ofLastPass('layout_leader_moves', 'Leaderships that the layout moves', ({ layout }) => layout?.leaderMoves),
+  ofLastPass('layout_copies', 'Copies that the layout makes', ({ layout }) => layout?.copies),
+  ofLastPass('leader_moves_left', 'Leaderships that have yet to arrive', ({ plan }) => plan.left.leaderMoves),
+  ofLastPass('copies_left', 'Copies that are not finished yet', ({ plan }) => plan.left.copies),
+  ofLastPass(
+    'moves_awaiting_approval',
+    'Moves that wait for an operator to approve the layout',
+    ({ plan }) => (plan.hold === 'awaits_approval' ? plan.left.optional : 0),
+  ),
+  gauge(
+    'placement_time_left_seconds',
+    'Time until the layout is reached, at the pace of the last moves. 0 unless it is known',
+    ({ control }) => (control.timeLeftMs ?? 0) / MS_PER_SECOND,
+  ),
   byReason('waiting', 'Shards whose next step has to wait, by reason', [
     'brokers_unheard',
     'copies_unheard',
+    'destination_failed',
+    'leader_unconfirmed',
     'leader_unheard',
     'leased',
     'no_destination',
     'no_room',
+    'out_of_sync',
     'settling',
   ]),
   byReason('unplaceable', 'Shards that no broker can serve now, by reason', [

@@ -2,11 +2,14 @@ import { z } from 'zod';
 import {
   assignmentFields,
   brokerFields,
+  causeFields,
   KINDS,
+  layoutFields,
   moveFields,
   policyFields,
   resourceFields,
   resourceSettings,
+  stepFields,
   ZONE_POLICIES,
 } from '../../../placement/index.ts';
 import { rowSchema, type ValueSchemas } from '../../cluster-file/index.ts';
@@ -52,11 +55,6 @@ export const labelPatchSchema = z
   .record(z.string().min(1), z.string().nullable())
   .refine(fitsLabels, LABELS_RULE);
 
-/** Part of an answer that this program made itself: it has a type, and nothing checks it. */
-export function unchecked<T>(): z.ZodType<T> {
-  return z.unknown() as z.ZodType<T>;
-}
-
 const VALUES: ValueSchemas = {
   id: idSchema,
   resourceName: nameSchema,
@@ -72,3 +70,9 @@ export const assignmentRowSchema = rowSchema(assignmentFields, VALUES).meta({ id
 export const brokerRowSchema = rowSchema(brokerFields, VALUES).meta({ id: 'Broker' });
 export const resourceRowSchema = rowSchema(resourceFields, VALUES).meta({ id: 'Resource' });
 export const policySchema = rowSchema(policyFields, VALUES).meta({ id: 'Policy' });
+export const layoutSchema = rowSchema(layoutFields, VALUES).meta({ id: 'Layout' });
+export const causesSchema = z
+  .array(rowSchema(causeFields, VALUES))
+  .readonly()
+  .describe('the events, at most three of a kind');
+export const stepRowSchema = rowSchema(stepFields, VALUES);

@@ -8,6 +8,7 @@ import {
   assignmentRowSchema,
   brokerRowSchema,
   counterSchema,
+  layoutSchema,
   policySchema,
   resourceRowSchema,
 } from '../schemas.ts';
@@ -36,13 +37,7 @@ const exported = defineRead({
         resources: z.array(resourceRowSchema).describe('every stream and cache'),
         assignments: z.array(assignmentRowSchema).describe('every placed shard'),
         policy: policySchema.describe('the placement policy'),
-        phase: counterSchema
-          .exactOptional()
-          .describe('the current phase, to which `moved` of an assignment refers'),
-        phaseOf: z
-          .string()
-          .exactOptional()
-          .describe('a hash of the brokers, resources and policy of that phase'),
+        layout: layoutSchema.exactOptional().describe('the layout that stands, unless it is finished'),
       })
       .describe('the cluster file'),
   },

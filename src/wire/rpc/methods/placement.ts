@@ -1,9 +1,18 @@
 import { z } from 'zod';
-import type { ConflictRow, Policy, Step, UnspreadRow, WaitingRow } from '../../../../placement/index.ts';
+import type { Policy } from '../../../../placement/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { countLevels, countReplication } from '../../../views/index.ts';
-import { counterSchema, policySchema, unchecked } from '../schemas.ts';
+import { countLevels, countReplication, inSlices, MoveCount } from '../../../views/index.ts';
+import { causesSchema, counterSchema, layoutSchema, policySchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
+import {
+  conflictRowSchema,
+  plannedMoveSchema,
+  stepSchema,
+  totalsSchema,
+  unspreadRowSchema,
+  waitingRowSchema,
+} from '../plan-schemas.ts';
+import { LAYOUT_METHODS } from './layout.ts';
 
 const counts = z.record(z.string(), counterSchema);
 const levelsAnswer = {
@@ -72,15 +81,27 @@ const replication = defineRead({
 const plan = defineRead({
   role: 'view',
   name: 'placement.plan',
-  summary: 'Returns what the next pass would write, and why',
+  summary: 'Returns the layout, every move to come with its reason, their totals, and the next pass',
   params: {},
   answer: {
-    steps: z.array(unchecked<Step>()).describe('the writes of the next pass, in order'),
-    waiting: z.array(unchecked<WaitingRow>()).describe('shards whose next step has to wait'),
-    unplaceable: z.array(unchecked<WaitingRow>()).describe('shards that no broker can serve now'),
-    unspread: z.array(unchecked<UnspreadRow>()).describe('shards in fewer zones than wanted'),
+    layout: layoutSchema
+      .nullable()
+      .describe('the layout that stands, or a preview of the next while events are `pending`'),
+    pending: z
+      .object({
+        because: causesSchema,
+        atMs: counterSchema.describe('the cluster time of their layout, unless more come'),
+      })
+      .nullable()
+      .describe('the events that wait for a layout'),
+    moves: z.array(plannedMoveSchema).describe('the moves in flight, then all those to come, in order'),
+    totals: totalsSchema.describe('the moves, added up'),
+    steps: z.array(stepSchema).describe('the writes of the next pass, in order'),
+    waiting: z.array(waitingRowSchema).describe('shards whose next step has to wait'),
+    unplaceable: z.array(waitingRowSchema).describe('shards that no broker can serve now'),
+    unspread: z.array(unspreadRowSchema).describe('shards in fewer zones than wanted'),
     conflicts: z
-      .array(unchecked<ConflictRow>())
+      .array(conflictRowSchema)
       .describe('zones whose brokers should have more copies than the zone policy allows'),
     minimumLeaderMoves: counterSchema
       .nullable()
@@ -93,7 +114,9 @@ const plan = defineRead({
   async handler(context) {
     await context.admitLarge();
     const plan = await context.askLeader('placement.plan', {});
-    return { ...plan, paused: context.node.state.policy.paused };
+    const count = new MoveCount();
+    await inSlices(plan.moves, context.clock, (move) => count.add(move));
+    return { ...plan, totals: count.totals(), paused: context.node.state.policy.paused };
   },
 });
 
@@ -169,4 +192,13 @@ const changePolicy = defineWrite({
   },
 });
 
-export const PLACEMENT_METHODS = [levels, replication, plan, pause, resume, getPolicy, changePolicy];
+export const PLACEMENT_METHODS = [
+  levels,
+  replication,
+  plan,
+  ...LAYOUT_METHODS,
+  pause,
+  resume,
+  getPolicy,
+  changePolicy,
+];

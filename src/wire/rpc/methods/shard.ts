@@ -8,8 +8,6 @@ import {
   splitShard,
   type Assignment,
   type ResourceKind,
-  type Step,
-  type WaitingRow,
 } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
@@ -22,9 +20,9 @@ import {
   kindSchema,
   nameSchema,
   shardSchema,
-  unchecked,
 } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';
+import { plannedMoveSchema, stepSchema, waitSchema } from '../plan-schemas.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;
@@ -191,18 +189,19 @@ const show = defineRead({
 const explain = defineRead({
   role: 'view',
   name: 'shard.explain',
-  summary: 'Explains why a shard is where it is, and what the next pass would do with it',
+  summary: 'Explains why a shard is where it is, where it is going, and what it waits for',
   params: { shard: shardSchema },
   answer: {
     shard: shardSchema,
     assignment: assignmentRowSchema.nullable().describe('where the shard is; `null` if it is not placed yet'),
     decision: decision.nullable().describe('the decision that last placed or moved it'),
     place: z.array(z.string()).describe('why it is there, for people'),
+    moves: z.array(plannedMoveSchema).describe('the moves between its row and its aim'),
     offsets: offsets.nullable().describe('the last report of its leader to this Raft leader'),
     next: z
-      .array(unchecked<Pick<Step, 'step' | 'role' | 'from' | 'to' | 'reason' | 'why'>>())
+      .array(stepSchema.pick({ step: true, role: true, from: true, to: true, reason: true, why: true }))
       .describe('the steps that the next pass would write for it'),
-    waiting: z.array(unchecked<WaitingRow>()).describe('what it waits for'),
+    waiting: z.array(waitSchema).describe('what it waits for'),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },
   async handler(context, { shard }) {

@@ -1,0 +1,116 @@
+import type { Cause, Findings, LayoutHeader, Plan, PlannedMove, Step } from '../../placement/index.ts';
+import { WAITS } from '../../placement/model/plan.ts';
+import type { MoveTotals } from '../views/index.ts';
+import { counted, table, type Column } from './output.ts';
+
+const WHAT: readonly Column<PlannedMove | Step>[] = [
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  { name: 'ROLE', cell: ({ role }) => role },
+  { name: 'FROM', cell: ({ from }) => from },
+  { name: 'TO', cell: ({ to }) => to },
+  { name: 'REASON', cell: ({ reason }) => reason },
+];
+
+const WHY: readonly Column<PlannedMove | Step>[] = [
+  { name: 'RULE', cell: ({ why }) => why.rule },
+  { name: 'RUNNER-UP', wide: true, cell: ({ why }) => why.runnerUp },
+  { name: 'DETAIL', wide: true, cell: ({ why }) => why.detail },
+];
+
+const MOVE_COLUMNS: readonly Column<PlannedMove>[] = [
+  ...WHAT,
+  { name: 'COPIES', cell: ({ copies }) => copies },
+  { name: 'DROPS', cell: ({ drops }) => drops },
+  { name: 'STATE', cell: ({ state }) => (state === 'slot' ? 'queued' : state) },
+  ...WHY,
+];
+
+const STEP_COLUMNS: readonly Column<Step>[] = [
+  { name: 'NEXT PASS', cell: ({ step }) => step },
+  ...WHAT,
+  ...WHY,
+];
+
+/** Returns `broker joined: b4, b5; policy changed`. */
+export function causesText(because: readonly Cause[]): string {
+  const kinds = [...new Set(because.map(({ event }) => event))].map((kind) => {
+    const subjects = because.flatMap(({ event, broker, resource, shard }) =>
+      event === kind ? (broker ?? resource ?? shard ?? []) : [],
+    );
+    return kind.replaceAll('_', ' ') + (subjects.length === 0 ? '' : `: ${subjects.join(', ')}`);
+  });
+  return kinds.join('; ');
+}
+
+/** Returns one line with the layout's id, its cause and its size. */
+export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {
+  const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, discarded } = layout;
+  const head = because.length === 0 ? name : `${name} (${causesText(because)})`;
+  if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies`;
+  const leaders = `${counted(leaderMoves, 'leader move')} (minimum ${minimumLeaderMoves ?? 'unknown'})`;
+  const bound = copies === 0 ? '' : ` (at least ${copiesLowerBound})`;
+  return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${discarded ? '; discarded' : ''}`;
+}
+
+/** Returns a line for each shard that waits or breaks a rule, and for each zone in conflict. */
+export function findingsLines(findings: Findings): string[] {
+  const shards = (['waiting', 'unplaceable', 'unspread'] as const).flatMap((name) =>
+    findings[name]
+      .filter(({ reason }) => reason !== 'awaits_approval')
+      .map(({ shard, reason, detail }) => `${name}: ${shard}: ${reason}: ${detail}`),
+  );
+  const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
+  return [
+    ...shards,
+    ...(unapproved === 0
+      ? []
+      : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
+    ...findings.conflicts.map(({ zone, detail }) => `conflict: zone ${zone}: ${detail}`),
+  ];
+}
+
+/** Returns a plan for people: the layout, every move to come, their totals, the next pass, and what waits. */
+export function planText(
+  plan: Plan & { readonly totals: MoveTotals; readonly paused: boolean },
+  wide: boolean,
+): string {
+  const { layout, pending, moves, steps, totals, paused } = plan;
+  const head = [
+    ...(paused ? [WAITS.paused] : []),
+    ...(layout === null ? [] : [layoutText(layout, pending === null ? undefined : 'preview')]),
+    ...(pending === null ? [] : [WAITS.settling]),
+  ];
+  const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
+  const flow = {
+    leadersIn: 'LEADERS IN',
+    leadersOut: 'LEADERS OUT',
+    copiesIn: 'COPIES IN',
+    copiesOut: 'COPIES OUT',
+  };
+  const tables = [
+    table(MOVE_COLUMNS, moves, wide),
+    totalsTable('REASON', totals.byReason, moved),
+    totalsTable('RESOURCE', totals.byResource, moved),
+    totalsTable('BROKER', totals.byBroker, flow),
+  ];
+  const tail = [
+    steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
+    ...findingsLines(plan),
+    `minimum leader moves: ${plan.minimumLeaderMoves ?? 'unknown'}`,
+  ];
+  return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
+}
+
+type Counts = Readonly<Record<string, number>>;
+
+function totalsTable(
+  title: string,
+  rows: Readonly<Record<string, Counts>>,
+  names: Readonly<Record<string, string>>,
+): string {
+  const columns = Object.entries(names).map(([key, name]): Column<[string, Counts]> => ({
+    name,
+    cell: ([, row]) => row[key] ?? 0,
+  }));
+  return table([{ name: title, cell: ([key]) => key }, ...columns], Object.entries(rows));
+}

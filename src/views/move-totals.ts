@@ -1,0 +1,56 @@
+import type { PlannedMove } from '../../placement/index.ts';
+
+type Moved = Record<'leaderMoves' | 'copies' | 'drops', number>;
+type Flow = Record<'leadersIn' | 'leadersOut' | 'copiesIn' | 'copiesOut', number>;
+
+/** The moves of a plan, added up. */
+export interface MoveTotals {
+  readonly byReason: Readonly<Record<string, Moved>>;
+  readonly byResource: Readonly<Record<string, Moved>>;
+  readonly byBroker: Readonly<Record<string, Flow>>;
+}
+
+/** Adds up moves one by one, so that a caller can do it in slices. */
+export class MoveCount {
+  readonly #reasons = new Map<string, Moved>();
+  readonly #resources = new Map<string, Moved>();
+  readonly #brokers = new Map<string, Flow>();
+
+  add({ shard, role, from, to, drops, reason, copies }: PlannedMove): void {
+    const leads = role === 'leader';
+    const resource = shard.slice(0, shard.lastIndexOf('/'));
+    for (const [rows, key] of [
+      [this.#reasons, reason],
+      [this.#resources, resource],
+    ] as const) {
+      const row = rows.get(key) ?? { leaderMoves: 0, copies: 0, drops: 0 };
+      row.leaderMoves += Number(leads);
+      row.copies += Number(copies);
+      row.drops += Number(drops !== null);
+      rows.set(key, row);
+    }
+    if (leads) this.#count(to, 'leadersIn');
+    if (leads) this.#count(from, 'leadersOut');
+    if (copies) this.#count(to, 'copiesIn');
+    this.#count(drops, 'copiesOut');
+  }
+
+  totals(): MoveTotals {
+    return {
+      byReason: Object.fromEntries(this.#reasons),
+      byResource: sorted(this.#resources),
+      byBroker: sorted(this.#brokers),
+    };
+  }
+
+  #count(broker: string | null, what: keyof Flow): void {
+    if (broker === null) return;
+    const row = this.#brokers.get(broker) ?? { leadersIn: 0, leadersOut: 0, copiesIn: 0, copiesOut: 0 };
+    row[what]++;
+    this.#brokers.set(broker, row);
+  }
+}
+
+function sorted<Row>(rows: ReadonlyMap<string, Row>): Record<string, Row> {
+  return Object.fromEntries([...rows].sort(([a], [b]) => (a < b ? -1 : 1)));
+}
