@@ -1,0 +1,149 @@
+import { EMPTY, IDLE, LEADERLESS, type Cluster } from './cluster.ts';
+
+/** The part of `settleMs` without a new registration after which a starting cluster counts as complete. */
+const CALM_PART = 0.2;
+const SOON = 'heard again or declared down within seconds';
+
+/**
+ * Decides which shards without a leader or a successor take part in the layout: ephemeral and new ones, as
+ * far as they fit. Lists the others with what they wait for.
+ */
+export function admit(cluster: Cluster): void {
+  const { shards, state, brokers } = cluster;
+  const heard = brokers.liveList.filter((b) => cluster.heard[b] === 1);
+  const isTight = brokers.liveList.some((b) => cluster.free[b]! < shards.count);
+  shards.rows.forEach((row, s) => {
+    if (row === undefined || state[s] !== IDLE) return;
+    if (shards.resource(s).durable) listUnavailable(cluster, s);
+    else if (heard.length > 0 && !isTight) state[s] = EMPTY;
+    else admitEphemeral(cluster, s, heard);
+  });
+  const capacity = new Capacity(brokers.liveList.map((b) => cluster.free[b]!));
+  const mayLead = heard.some((b) => cluster.free[b]! > 0);
+  const refusal = refusalOf(cluster, mayLead);
+  shards.resources.forEach(({ replicationFactor }, r) => {
+    const settling = settlingOf(cluster, replicationFactor);
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      if (shards.rows[s] !== undefined) continue;
+      if (settling !== null) {
+        cluster.expireAt(settling.untilMs);
+        cluster.list('waiting', s, 'settling', settling.detail);
+      } else if (mayLead && (!isTight || capacity.admit(cluster.factor(r)))) state[s] = EMPTY;
+      else cluster.list(refusal.as, s, refusal.reason, refusal.detail);
+    }
+  });
+}
+
+/** Under caps an ephemeral shard takes a broker that has a copy, or else reserves free capacity. */
+function admitEphemeral(cluster: Cluster, s: number, heard: readonly number[]): void {
+  const { copies, free, brokers, shards } = cluster;
+  const able = heard.filter((b) => copies.has(s, b) || free[b]! >= shards.count);
+  if (able.length === 0) {
+    const [roomiest] = heard.filter((b) => free[b]! > 0).sort((a, b) => free[b]! - free[a]!);
+    if (roomiest === undefined) {
+      const detail = `${shards.rows[s]?.leader} led it and does not serve; no live broker has free capacity`;
+      return cluster.list(
+        'unplaceable',
+        s,
+        brokers.liveList.length > 0 ? 'no_room' : 'no_live_broker',
+        detail,
+      );
+    }
+    free[roomiest]!--;
+    able.push(roomiest);
+    copies.broker[copies.seatOf(s, brokers.indexOf(shards.rows[s]!.leader))] = roomiest;
+  }
+  cluster.state[s] = LEADERLESS;
+  cluster.successors.set(s, able);
+}
+
+function listUnavailable(cluster: Cluster, s: number): void {
+  const { brokers } = cluster;
+  const { leader, inSync, replicas } = cluster.shards.rows[s]!;
+  const named = (ids: readonly string[]): string =>
+    ids.map((id) => `${id} (${brokers.lifecycle(brokers.indexOf(id))})`).join(', ');
+  const unheard = inSync.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);
+  if (unheard.length > 0) {
+    const detail = `${named([leader])} led it; ${unheard.join(', ')} could lead but was not heard within its lease: it is ${SOON}`;
+    return cluster.list('waiting', s, 'copies_unheard', detail);
+  }
+  const behind = replicas.filter((id) => !inSync.includes(id));
+  const parts = [
+    `${named(inSync) || 'no copy'} ${inSync.length > 1 ? 'have' : 'has'} all records`,
+    ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
+    'it waits for a complete copy, or for an operator to abandon the shard',
+  ];
+  cluster.list('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
+}
+
+/** Why a new shard is not placed, if it is not. */
+function refusalOf(
+  { brokers, free }: Cluster,
+  mayLead: boolean,
+): { as: 'waiting' | 'unplaceable'; reason: string; detail: string } {
+  const { liveList, rows, cap } = brokers;
+  if (liveList.length === 0) {
+    const all = rows.map(({ id }, b) => `${id} ${brokers.lifecycle(b)}`).join(', ');
+    const detail = all === '' ? 'no broker has registered' : `no broker is live: ${all}`;
+    return { as: 'unplaceable', reason: 'no_live_broker', detail };
+  }
+  if (!mayLead && liveList.some((b) => free[b]! > 0)) {
+    const detail = `no broker with free capacity was heard within its lease; each is ${SOON}`;
+    return { as: 'waiting', reason: 'brokers_unheard', detail };
+  }
+  const capped = liveList.filter((b) => rows[b]!.maxShards !== null);
+  const used = capped.map((b) => `${brokers.id(b)} has ${cap[b]! - free[b]!} of maxShards ${cap[b]}`);
+  const detail = `each of its copies needs a broker with free capacity after the shards before it: ${used.join(', ')}`;
+  return { as: 'unplaceable', reason: 'no_room', detail };
+}
+
+/**
+ * In a new cluster, a shard waits for as many live brokers as it has copies, and for brokers that are still
+ * registering. Placed earlier, it would have to move again. It waits no longer than `settleMs`.
+ */
+function settlingOf(
+  { snapshot, brokers }: Cluster,
+  factor: number,
+): { untilMs: number; detail: string } | null {
+  const { firstRegisteredAtMs, policy, nowMs } = snapshot;
+  const endMs = (firstRegisteredAtMs ?? -Infinity) + policy.settleMs;
+  if (nowMs >= endMs) return null;
+  const live = brokers.liveList.length;
+  const lastMs = brokers.liveList.reduce((last, b) => Math.max(last, brokers.rows[b]!.registeredAtMs), 0);
+  const untilMs = live < factor ? endMs : Math.min(endMs, lastMs + Math.ceil(policy.settleMs * CALM_PART));
+  const why = live < factor ? `only ${live} of ${factor} brokers are live` : 'brokers are still registering';
+  if (nowMs >= untilMs) return null;
+  return { untilMs, detail: `${why}; it waits for them until ${untilMs} ms of cluster time` };
+}
+
+/**
+ * Tells which new shards fit, each with its copies on distinct brokers. The test is the Gale-Ryser condition:
+ * for every k, the k shards with the most copies need no more than the brokers can give to k shards.
+ */
+export class Capacity {
+  /** Free capacities, descending, without those that `#given` has used up. */
+  readonly #free: number[];
+  /** By k: the most copies that the brokers can take of k shards. */
+  readonly #given = [0];
+  /** By number of copies: the shards admitted. */
+  readonly #admitted: number[] = [];
+
+  constructor(free: readonly number[]) {
+    this.#free = free.toSorted((a, b) => b - a);
+  }
+
+  /** Admits a shard if it fits beside all those admitted before. */
+  admit(copies: number): boolean {
+    while ((this.#free.at(-1) ?? Infinity) < this.#given.length) this.#free.pop();
+    this.#given.push(this.#given.at(-1)! + this.#free.length);
+    // `#given` is concave, so it is enough to test where the number of copies changes.
+    for (let each = Math.max(copies, this.#admitted.length), k = 0, needed = 0; each > 0; each--) {
+      const count = (this.#admitted[each] ?? 0) + Number(each === copies);
+      k += count;
+      needed += each * count;
+      if (needed > this.#given[k]!) return false;
+    }
+    this.#admitted[copies] = (this.#admitted[copies] ?? 0) + 1;
+    return true;
+  }
+}

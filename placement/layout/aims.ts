@@ -1,0 +1,76 @@
+import type { Reason } from '../model/index.ts';
+import { EMPTY, IDLE, LED, type Cluster } from './cluster.ts';
+import type { Outcome } from './figures.ts';
+import type { Places } from './objective.ts';
+import { NONE } from './sets.ts';
+import type { Targets } from './targets.ts';
+import type { ShardAim } from './types.ts';
+import { Spread } from './zones.ts';
+
+/**
+ * By shard: its leader before any move starts. If the final leader of a leaderless shard cannot take over at
+ * once, the successor with the fewest leaderships stands in.
+ */
+export function firstLeaders(cluster: Cluster, { leader, copies }: Places): Int32Array {
+  const { brokers, state, successors } = cluster;
+  const first = leader.map((b, s) =>
+    state[s] === EMPTY || successors.get(s)?.includes(b) ? b : cluster.leader[s]!,
+  );
+  const led = brokers.counts();
+  for (const b of first) if (b !== NONE) led[b]!++;
+  first.forEach((known, s) => {
+    if (known !== NONE || state[s] === IDLE) return;
+    const inVain = (b: number): number => Number(!cluster.copies.has(s, b) && !copies.has(s, b));
+    const load = (b: number): number => led[b]! / brokers.weight[b]!;
+    first[s] = successors.get(s)!.toSorted((a, b) => inVain(a) - inVain(b) || load(a) - load(b) || a - b)[0]!;
+    led[first[s]]!++;
+  });
+  return first;
+}
+
+/** Lists the shards that are not where the layout wants them. */
+export function aimsOf(cluster: Cluster, targets: Targets, outcome: Outcome): ShardAim[] {
+  const { brokers, shards, state, copies: today } = cluster;
+  const { copies, firstLeader } = outcome;
+  const named = (leader: number, set: number[]): string[] => {
+    if (set[0] !== leader) set.unshift(...set.splice(set.indexOf(leader), 1));
+    return set.map((b) => brokers.id(b));
+  };
+  const aims: ShardAim[] = [];
+  outcome.leader.forEach((leader, s) => {
+    const first = firstLeader[s]!;
+    const stays =
+      cluster.isNew(s) ||
+      (leader === first && copies.size(s) === today.size(s) && copies.beyond(s, today) === 0);
+    if (state[s] === IDLE || (state[s] === LED && stays)) return;
+    const isPlaced = shards.rows[s] !== undefined;
+    const replicas = named(leader, copies.of(s));
+    aims.push({
+      shard: shards.key(s),
+      promote: isPlaced && state[s] !== LED ? brokers.id(first) : null,
+      place: isPlaced ? null : stays ? replicas : named(first, today.of(s)),
+      leader: brokers.id(leader),
+      replicas,
+      reason: stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s),
+    });
+  });
+  return aims;
+}
+
+function reasonOf(
+  cluster: Cluster,
+  targets: Targets,
+  { leader, firstLeader, copies }: Outcome,
+  s: number,
+): Reason {
+  const { brokers, copies: today } = cluster;
+  const leaving = today.of(s).filter((b) => !copies.has(s, b));
+  const handsOver = leader[s] !== firstLeader[s];
+  if (leaving.some((b) => brokers.isDraining(b)) || (handsOver && brokers.isDraining(firstLeader[s]!)))
+    return 'drain';
+  if (copies.size(s) < today.size(s)) return 'surplus';
+  if (copies.size(s) > today.size(s) || leaving.some((b) => brokers.serving[b] === 0)) return 'restore';
+  if (handsOver) return 'balance';
+  const rule = targets.zones[cluster.shards.resourceOf[s]!]!;
+  return new Spread(brokers).read(today, s).violations(rule) > 0 ? 'zone' : 'level';
+}

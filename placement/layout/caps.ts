@@ -1,0 +1,77 @@
+import { LEADERLESS, type Cluster } from './cluster.ts';
+import { balanceCopies, chooseCopies } from './copies.ts';
+import { chooseLeaders, type Penalty } from './leaders.ts';
+import type { Places } from './objective.ts';
+import { NONE } from './sets.ts';
+import { NO_CAP } from './shares.ts';
+import type { Targets } from './targets.ts';
+
+/**
+ * Chooses leaders, then copies. A leader needs a copy, and only the second flow knows whether a full broker
+ * can pass another one on. Where it cannot, the broker gets fewer new leaders and both flows run again.
+ */
+export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Penalty): Places {
+  const { brokers } = cluster;
+  /** By broker: the only shards that it may lead without having a copy today. */
+  const rations = new Map<number, Set<number>>();
+  const closed = new Set<number>();
+  const rationed: Penalty = (s, b) =>
+    rations.get(b)?.has(s) === false && !cluster.copies.has(s, b) && !cluster.isNew(s)
+      ? Infinity
+      : penalty(s, b);
+  for (;;) {
+    const leader = chooseLeaders(cluster, targets, rations.size === 0 ? penalty : rationed);
+    const places = { leader, copies: chooseCopies(cluster, targets, { leader, closed }) };
+    const total = places.copies.tally(brokers.counts());
+    const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);
+    if (over.length === 0 || !fitsToday(cluster, places)) return places;
+    const arriving = arrivals(cluster, places);
+    if (over.every((b) => arriving[b]!.length === 0)) return places;
+    for (const b of over) {
+      const newcomers = arriving[b]!.filter((s) => leader[s] === b && !cluster.isNew(s));
+      rations.set(b, new Set(newcomers.slice(total[b]! - targets.cap[b]!)));
+      if (newcomers.length === 0) closed.add(b);
+    }
+  }
+}
+
+/** By broker: the shards of which it gets a copy. */
+function arrivals(cluster: Cluster, { leader, copies }: Places): number[][] {
+  const lists = [...cluster.brokers.live].map((): number[] => []);
+  leader.forEach((_, s) => {
+    for (const b of copies.of(s)) if (!cluster.copies.has(s, b)) lists[b]!.push(s);
+  });
+  return lists;
+}
+
+/** Whether the new shards can be placed at once with all their copies, before any other copy leaves. */
+export function fitsToday(cluster: Cluster, { leader, copies }: Places): boolean {
+  const counts = cluster.brokers.counts();
+  leader.forEach((_, s) => cluster.isNew(s) && copies.tally(counts, s, s + 1));
+  return counts[cluster.brokers.nowhere] === 0 && counts.every((count, b) => count <= cluster.free[b]!);
+}
+
+/**
+ * Places the new shards in today's free capacity, as near to `wanted` as it allows, and adds them to the
+ * cluster. They may move on from there like any other shard.
+ */
+export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): void {
+  const { leader, copies: seats } = wanted;
+  const isLoose = (s: number): boolean => cluster.isNew(s);
+  const pinned = new Uint8Array(seats.broker.length);
+  const others = cluster.brokers.counts();
+  leader.forEach((b, s) => {
+    if (b === NONE || isLoose(s)) return;
+    pinned.fill(1, seats.first[s], seats.end[s]);
+    seats.tally(others, s, s + 1);
+  });
+  const wall = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
+  balanceCopies(cluster, { ...targets, cap: wall, wall }, { leader, isLoose, seats, pinned });
+  for (const s of [...leader.keys()].filter(isLoose)) {
+    const set = seats.of(s);
+    const heard = set.filter((b) => cluster.heard[b] === 1);
+    cluster.copies.set(s, set);
+    cluster.state[s] = LEADERLESS;
+    cluster.successors.set(s, heard.length > 0 ? heard : set);
+  }
+}

@@ -1,0 +1,154 @@
+import {
+  hashHigh,
+  scoreLane,
+  type Assignment,
+  type Move,
+  type Reports,
+  type Snapshot,
+  type WaitingRow,
+} from '../model/index.ts';
+import { Brokers } from './brokers.ts';
+import { Failures } from './failures.ts';
+import { NONE, Sets } from './sets.ts';
+import { Shards } from './shards.ts';
+
+/** The layout leaves the shard alone, and it counts for nobody: no broker can lead it now. */
+export const IDLE = 0;
+/** Its leader serves. */
+export const LED = 1;
+/** One of its `successors` will lead it. */
+export const LEADERLESS = 2;
+/** It has no data, so any broker may lead it. */
+export const EMPTY = 3;
+
+/** The reports that affect a layout. */
+export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed'>;
+
+/** The start of a layout: a snapshot in indices, with its moves in flight counted as finished. */
+export class Cluster {
+  readonly snapshot: Snapshot;
+  readonly brokers: Brokers;
+  readonly shards: Shards;
+  readonly failures: Failures;
+  /** By shard: IDLE, LED, LEADERLESS or EMPTY. */
+  readonly state: Uint8Array;
+  /** By shard; NONE unless it is LED. */
+  readonly leader: Int32Array;
+  readonly copies: Sets;
+  /** By seat of `copies`: 1 if the copy is out of sync, and no move waits for it. */
+  readonly behind: Uint8Array;
+  /** By shard: its move in flight, if that can finish. */
+  readonly moves = new Map<number, Move>();
+  /** By LEADERLESS shard: the brokers that may take over at once. */
+  readonly successors = new Map<number, readonly number[]>();
+  /** By broker: 1 if it serves and was heard within its lease. */
+  readonly heard: Uint8Array;
+  /** By broker: the copies that its cap allows right now, before any leaves. */
+  readonly free: Int32Array;
+  readonly waiting: WaitingRow[] = [];
+  readonly unplaceable: WaitingRow[] = [];
+  expiresAtMs = Infinity;
+  readonly #hash: Int32Array;
+
+  constructor(
+    snapshot: Snapshot,
+    { unheard, unconfirmed }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
+  ) {
+    this.snapshot = snapshot;
+    const brokers = (this.brokers = new Brokers(snapshot.brokers));
+    const shards = (this.shards = new Shards(snapshot));
+    const first = new Int32Array(shards.count + 1);
+    shards.rows.forEach((row, s) => {
+      first[s + 1] = first[s]! + Math.max(row?.replicas.length ?? 0, shards.resource(s).replicationFactor);
+    });
+    this.copies = new Sets(first);
+    this.behind = new Uint8Array(this.copies.broker.length);
+    this.state = new Uint8Array(shards.count);
+    this.leader = new Int32Array(shards.count).fill(NONE);
+    this.#hash = new Int32Array(shards.count);
+    this.heard = brokers.serving.map((serves, b) => Number(serves === 1 && !unheard.has(brokers.id(b))));
+    this.free = brokers.cap.slice();
+    this.failures = new Failures(brokers, snapshot.nowMs);
+    shards.rows.forEach((row, s) => {
+      if (row !== undefined)
+        this.#read(s, row, unconfirmed.size > 0 ? unconfirmed.get(row.shard) : undefined);
+    });
+    this.free = this.free.map((free) => Math.max(0, free));
+    this.expireAt(this.failures.untilMs);
+  }
+
+  /** The copies that a shard can have: its replication factor, or fewer if there are fewer live brokers. */
+  factor(r: number): number {
+    return Math.min(this.shards.resources[r]!.replicationFactor, this.brokers.liveList.length);
+  }
+
+  /** Whether the shard is being placed, and has no copy yet. */
+  isNew(s: number): boolean {
+    return this.state[s] === EMPTY && this.copies.size(s) === 0;
+  }
+
+  /** The rendezvous score of a shard on a broker, unsigned 32 bits. */
+  score(s: number, b: number): number {
+    return scoreLane((this.#hash[s] ||= hashHigh(this.shards.key(s))), this.brokers.hash[b]!);
+  }
+
+  expireAt(ms: number): void {
+    this.expiresAtMs = Math.min(this.expiresAtMs, ms);
+  }
+
+  list(as: 'waiting' | 'unplaceable', s: number, reason: string, detail: string): void {
+    this[as].push({ shard: this.shards.key(s), reason, detail });
+  }
+
+  #read(s: number, row: Assignment, served: string | undefined): void {
+    const { brokers } = this;
+    const { durable } = this.shards.resource(s);
+    const leader = brokers.indexOf(row.leader);
+    const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
+    // A leader that is late to confirm is replaced, unless this very process may still serve the shard.
+    const replaced = !serves || (served !== undefined && served !== 'leader');
+    const able = replaced && durable ? this.#ableToLead(row) : null;
+    const isLed = serves && !able?.length;
+    const move = row.move !== null && this.#finishes(row.move, isLed, able ?? []) ? row.move : null;
+    const incomplete = row.move?.copied === true && !row.inSync.includes(row.move.to) ? row.move.to : null;
+    const leaves = move === null ? incomplete : move.drops;
+    for (const id of row.replicas) {
+      const b = id === row.leader ? leader : brokers.indexOf(id);
+      this.free[b]!--;
+      if (id === leaves) continue;
+      const seat = this.copies.add(s, b);
+      if (durable && !row.inSync.includes(id) && id !== move?.to) this.behind[seat] = 1;
+    }
+    if (move !== null) this.moves.set(s, move);
+    if (row.failures !== undefined) this.failures.add(s, row.failures);
+    if (isLed) {
+      this.state[s] = LED;
+      this.leader[s] = move?.role === 'leader' ? brokers.indexOf(move.to) : leader;
+    } else if (able !== null && able.length > 0) {
+      this.state[s] = LEADERLESS;
+      this.successors.set(s, move === null ? able : this.#apartFrom(move, able));
+    }
+  }
+
+  /** The in-sync copies that may be promoted. A draining broker is the last choice. */
+  #ableToLead({ inSync, leader, move }: Assignment): number[] {
+    const others = inSync.filter((id) => id !== leader).map((id) => this.brokers.indexOf(id));
+    const heard = others.filter((b) => this.heard[b] === 1);
+    const live = heard.filter((b) => this.brokers.live[b] === 1);
+    // The lost leader may have drained already. Then the walk cuts over, and the layout must agree.
+    const fenced = live.filter((b) => move?.step === 'fenced' && this.brokers.id(b) === move.to);
+    return [fenced, live].find((list) => list.length > 0) ?? heard;
+  }
+
+  #finishes(move: Move, isLed: boolean, able: readonly number[]): boolean {
+    const { brokers } = this;
+    if (brokers.live[brokers.indexOf(move.to)] === 0) return false;
+    if (move.role === 'leader') return isLed;
+    const isBack = move.reason === 'restore' && brokers.live[brokers.find(move.from ?? '') ?? NONE] === 1;
+    return !isBack && (isLed || this.#apartFrom(move, able).length > 0);
+  }
+
+  #apartFrom({ from, to, drops }: Move, brokers: readonly number[]): number[] {
+    return brokers.filter((b) => ![from, to, drops].includes(this.brokers.id(b)));
+  }
+}

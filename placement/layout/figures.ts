@@ -1,0 +1,97 @@
+import { EMPTY, IDLE, type Cluster } from './cluster.ts';
+import { fewestLeaderMoves } from './leaders.ts';
+import type { Places } from './objective.ts';
+import { NONE } from './sets.ts';
+import type { Shares } from './shares.ts';
+import type { Targets } from './targets.ts';
+import type { Layout, Objective } from './types.ts';
+
+type Figures = Pick<
+  Layout,
+  'leaderMoves' | 'minimumLeaderMoves' | 'copies' | 'copiesLowerBound' | 'minimumCopies'
+>;
+
+/** A finished layout in indices. */
+export interface Outcome extends Places {
+  /** By shard: its leader after promotions and placements, before any move starts. */
+  readonly firstLeader: Int32Array;
+  readonly objective: Objective;
+}
+
+/** Counts the moves of a layout, and proves what it can about them. */
+export function figuresOf(cluster: Cluster, targets: Targets, outcome: Outcome): Figures {
+  const moved = leadersMoved(cluster, outcome);
+  const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
+  const copies = copiesMade(cluster, outcome);
+  const copiesLowerBound = copies === 0 ? 0 : fewestCopies(cluster, targets, outcome);
+  return {
+    leaderMoves,
+    minimumLeaderMoves: isMinimal(cluster, targets, outcome, moved) ? leaderMoves : null,
+    copies,
+    copiesLowerBound,
+    minimumCopies: copies === copiesLowerBound ? copies : null,
+  };
+}
+
+/** Part 8 of the objective. */
+export function leadersMoved({ state, leader: today, successors }: Cluster, { leader }: Places): number {
+  const stays = (b: number, s: number): boolean =>
+    b === today[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
+  return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
+}
+
+/** Part 9 of the objective. */
+export function copiesMade(cluster: Cluster, { leader, copies }: Places): number {
+  return leader.reduce((sum, _, s) => sum + (cluster.isNew(s) ? 0 : copies.beyond(s, cluster.copies)), 0);
+}
+
+/** Whether leaders end balanced by weight alone, and no obstacle has cost a move. */
+function isMinimal(cluster: Cluster, targets: Targets, outcome: Outcome, moved: number): boolean {
+  const { live, liveList, weight, cap } = cluster.brokers;
+  const { leader, firstLeader, objective } = outcome;
+  if (objective[1] + objective[2] > 0 || leader.some((b) => b !== NONE && live[b] === 0)) return false;
+  const shards = leader.reduce((sum, b) => sum + Number(b !== NONE), 0);
+  const weights = liveList.reduce((sum, b) => sum + weight[b]!, 0);
+  if (liveList.some((b) => cap[b]! * weights < shards * weight[b]!)) return false;
+  const hasObstacles =
+    cluster.moves.size > 0 ||
+    cluster.failures.untilMs < Infinity ||
+    liveList.some((b) => cap[b]! < leader.length) ||
+    cluster.behind.some((behind, seat) => behind === 1 && live[cluster.copies.broker[seat]!] === 1);
+  return moved === 0 || !hasObstacles || moved === fewestLeaderMoves(cluster, targets, firstLeader);
+}
+
+/**
+ * A lower bound from counts alone. Each copy made adds one to a shard, a cell and a total, so it takes as many
+ * as shards lack, as brokers are below their floors, or as they are above their ceilings.
+ */
+function fewestCopies(cluster: Cluster, targets: Targets, { copies, objective }: Outcome): number {
+  const { brokers, shards } = cluster;
+  const sumOf = (counts: Int32Array): number => brokers.liveList.reduce((sum, b) => sum + counts[b]!, 0);
+  const needed = (shares: Shares, from: number, to: number, isReached: boolean): number => {
+    const [before, after] = [brokers.counts(), brokers.counts()];
+    let placed = 0;
+    for (let s = from; s < to; s++) {
+      if (cluster.isNew(s)) placed += copies.size(s);
+      else if (cluster.state[s] !== IDLE) {
+        cluster.copies.tally(before, s, s + 1);
+        copies.tally(after, s, s + 1);
+      }
+    }
+    const grown = sumOf(after) - sumOf(before);
+    if (!isReached) return Math.max(0, grown);
+    const below = sumOf(before.map((count, b) => Math.max(0, shares.floor[b]! - count)));
+    const above = sumOf(before.map((count, b) => Math.max(0, count - shares.ceiling[b]!)));
+    return Math.max(0, below - placed, above + grown);
+  };
+  const changed = new Set(shards.resourceOf.filter((_, s) => copies.beyond(s, cluster.copies) > 0));
+  let byResource = 0;
+  for (const r of changed)
+    byResource += needed(
+      targets.copies.shares[r]!,
+      shards.first[r]!,
+      shards.first[r + 1]!,
+      objective[4] === 0,
+    );
+  return Math.max(byResource, needed(targets.copies.totals, 0, shards.count, objective[6] === 0));
+}

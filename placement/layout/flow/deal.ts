@@ -1,0 +1,122 @@
+import { NONE } from '../sets.ts';
+import type { Shares } from '../shares.ts';
+import { isFree, isLess, type Problem } from './problem.ts';
+
+/** A seat goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
+const CHOICES = 6;
+/** The `fullness` of a cell that has its share. */
+const FULL = 2;
+
+/**
+ * Gives every shard the seats that cost it least, whatever the other shards do. Among equally cheap brokers
+ * it takes an empty one, so new shards land almost balanced, in a time that does not grow with the brokers.
+ *
+ * @returns The resources with a broker outside floor and ceiling, and the seats by broker.
+ */
+export function deal(problem: Problem): { unbalanced: number[]; total: Int32Array } {
+  const dealer = new Dealer(problem);
+  const unbalanced = [...problem.shares.keys()].filter((r) => !dealer.dealResource(r));
+  return { unbalanced, total: dealer.total };
+}
+
+class Dealer {
+  readonly total: Int32Array;
+  readonly #problem: Problem;
+  readonly #count: Int32Array;
+  #shares: Shares;
+  /** The best destination for the seat in hand. */
+  readonly #best = { broker: NONE, major: 0, minor: 0, cell: 0, total: 0 };
+
+  constructor(problem: Problem) {
+    this.#problem = problem;
+    this.#shares = problem.totals;
+    this.#count = new Int32Array(problem.groupOf.length);
+    this.total = problem.seats.tally(this.#count.slice());
+  }
+
+  /** Returns whether the resource is balanced afterwards. */
+  dealResource(r: number): boolean {
+    const { seats, firstShard, shares } = this.#problem;
+    const { floor, ceiling } = (this.#shares = shares[r]!);
+    const count = seats.tally(this.#count.fill(0), firstShard[r], firstShard[r + 1]);
+    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) this.#dealShard(s);
+    for (let b = 0; b < count.length; b++) if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) return false;
+    return true;
+  }
+
+  /** A shard's costs are those of a flow, so seats that no single move improves are the cheapest. */
+  #dealShard(s: number): void {
+    const { seats, pinned, costs } = this.#problem;
+    const size = seats.size(s);
+    if (size === 0) return;
+    costs.select(s);
+    for (let i = 0, unchanged = 0; unchanged < size && !costs.isCheapest(); i++, unchanged++) {
+      const seat = seats.end[s]! - 1 - (i % size);
+      const from = seats.broker[seat]!;
+      const to = pinned[seat] === 1 ? NONE : this.#cheaperThan(s, from, i);
+      if (to === NONE) continue;
+      seats.broker[seat] = to;
+      this.#count[from]!--;
+      this.total[from]!--;
+      this.#count[to]!++;
+      this.total[to]!++;
+      costs.select(s);
+      unchanged = 0;
+    }
+  }
+
+  #cheaperThan(s: number, from: number, turn: number): number {
+    const problem = this.#problem;
+    const { costs, groups, groupOf, known } = problem;
+    const best = this.#best;
+    best.broker = NONE;
+    best.major = 0;
+    best.minor = costs.at(from);
+    const offset = problem.score(s, turn % groupOf.length) >>> 2;
+    for (let group = 0; group < groups.length; group++) {
+      const major = costs.shift(groupOf[from]!, group);
+      const minor = costs.shiftMinor(groupOf[from]!, group);
+      for (let i = known.first[s]!; i < known.end[s]!; i++) {
+        const b = known.broker[i]!;
+        if (groupOf[b] === group && isFree(problem, s, b)) this.#consider(s, b, major, minor + costs.at(b));
+      }
+      const least = minor + costs.stranger(group);
+      if (least === Infinity || isLess(best.major, best.minor, major, least)) continue;
+      const members = groups[group]!;
+      for (let i = 0, choices = 0; i < members.length && choices < CHOICES; i++) {
+        const b = members[(offset + i) % members.length]!;
+        if (!isFree(problem, s, b)) continue;
+        const cost = minor + costs.at(b);
+        this.#consider(s, b, major, cost);
+        // A full cell is a poor choice, but in a zone that is full the search must end too.
+        if (cost === least) choices += this.#fullness(b) < FULL ? 1 : 1 / CHOICES;
+      }
+    }
+    return best.broker;
+  }
+
+  #consider(s: number, b: number, major: number, minor: number): void {
+    const problem = this.#problem;
+    const best = this.#best;
+    const dearer = major - best.major || minor - best.minor;
+    if (minor === Infinity || dearer > 0 || (dearer === 0 && best.broker === NONE)) return;
+    const cell = this.#fullness(b);
+    const total = (this.total[b]! + 1) / (problem.totals.exact[b]! + 1);
+    const order =
+      dearer || cell - best.cell || total - best.total || problem.score(s, best.broker) - problem.score(s, b);
+    if (order >= 0) return;
+    best.broker = b;
+    best.major = major;
+    best.minor = minor;
+    best.cell = cell;
+    best.total = total;
+  }
+
+  /** Orders cells: those below their floor by the part that they have, then those below their ceiling. */
+  #fullness(b: number): number {
+    const count = this.#count[b]!;
+    const share = this.#shares.exact[b]!;
+    if (count + 1 <= share) return count / share;
+    return count < share ? 1 : FULL + count - Math.ceil(share);
+  }
+}

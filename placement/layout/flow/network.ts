@@ -1,0 +1,107 @@
+import { NONE } from '../sets.ts';
+import type { Problem } from './problem.ts';
+import { Rings } from './rings.ts';
+
+/** The present flow. Only cells with a seat exist, so memory grows with the seats, not with resources × brokers. */
+export class Network {
+  readonly problem: Problem;
+  /** The number of brokers, including nowhere. */
+  readonly width: number;
+  /** By broker: its seats. */
+  readonly total: Int32Array;
+  /** By seat. */
+  readonly shardOf: Int32Array;
+  readonly cellOf: Int32Array;
+  /** By cell. */
+  readonly brokerOf: Int32Array;
+  readonly resourceOf: Int32Array;
+  readonly seatsOfCell: Rings;
+  readonly cellsOfBroker: Rings;
+  /** By broker: its cell of the open resource, or NONE, and the seats in it. */
+  readonly cell: Int32Array;
+  readonly count: Int32Array;
+  /** The one resource that is being balanced without regard to totals; NONE while all are balanced together. */
+  alone = NONE;
+  readonly #cellsOfResource: Rings;
+  readonly #unused: number[] = [];
+  #cells = 0;
+  #open = NONE;
+
+  constructor(problem: Problem) {
+    const { seats, shares, groupOf, firstShard } = problem;
+    const items = seats.broker.length;
+    this.problem = problem;
+    this.width = groupOf.length;
+    this.total = new Int32Array(this.width);
+    this.cell = new Int32Array(this.width);
+    this.count = new Int32Array(this.width);
+    this.shardOf = new Int32Array(items);
+    this.cellOf = new Int32Array(items);
+    this.brokerOf = new Int32Array(items);
+    this.resourceOf = new Int32Array(items);
+    this.seatsOfCell = new Rings({ owners: items, items });
+    this.cellsOfBroker = new Rings({ owners: this.width, items });
+    this.#cellsOfResource = new Rings({ owners: shares.length, items });
+    for (let r = 0; r < shares.length; r++) {
+      this.open(r);
+      for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
+        for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
+          this.shardOf[seat] = s;
+          this.#enter(seat, seats.broker[seat]!);
+        }
+      }
+    }
+    // Brokers begin at different resources. Otherwise all would offer seats for the same few cells.
+    this.cellsOfBroker.size.forEach((cells, b) => {
+      for (let i = Math.floor((cells * b) / this.width); i > 0; i--) this.cellsOfBroker.turn(b);
+    });
+  }
+
+  /** Lets `cell`, `count` and `cellStep` describe a resource. */
+  open(r: number): void {
+    if (r === this.#open) return;
+    this.#open = r;
+    this.cell.fill(NONE);
+    this.count.fill(0);
+    for (let i = this.#cellsOfResource.size[r]!; i > 0; i--) {
+      const cell = this.#cellsOfResource.turn(r);
+      this.cell[this.brokerOf[cell]!] = cell;
+      this.count[this.brokerOf[cell]!] = this.seatsOfCell.size[cell]!;
+    }
+  }
+
+  /** The cost of the arc from a cell to its broker. A resource that is alone pays it at the ends of a path. */
+  cellStep(r: number, b: number, count: number): number {
+    return this.alone === NONE ? this.problem.cellStep(this.problem.shares[r]!, b, count) : 0;
+  }
+
+  /** Moves a seat, and leaves its resource open. */
+  move(seat: number, to: number): void {
+    const cell = this.cellOf[seat]!;
+    const from = this.brokerOf[cell]!;
+    this.open(this.resourceOf[cell]!);
+    this.seatsOfCell.remove(cell, seat);
+    this.total[from]!--;
+    if (--this.count[from]! === 0) {
+      this.cellsOfBroker.remove(from, cell);
+      this.#cellsOfResource.remove(this.#open, cell);
+      this.cell[from] = NONE;
+      this.#unused.push(cell);
+    }
+    this.problem.seats.broker[seat] = to;
+    this.#enter(seat, to);
+  }
+
+  #enter(seat: number, b: number): void {
+    if (this.count[b]!++ === 0) {
+      const cell = (this.cell[b] = this.#unused.pop() ?? this.#cells++);
+      this.brokerOf[cell] = b;
+      this.resourceOf[cell] = this.#open;
+      this.cellsOfBroker.add(b, cell);
+      this.#cellsOfResource.add(this.#open, cell);
+    }
+    this.total[b]!++;
+    this.cellOf[seat] = this.cell[b]!;
+    this.seatsOfCell.add(this.cell[b]!, seat);
+  }
+}

@@ -1,0 +1,164 @@
+import { NONE } from '../sets.ts';
+import type { Network } from './network.ts';
+import type { Potentials } from './potentials.ts';
+import { isFree } from './problem.ts';
+
+/**
+ * Finds augmenting paths of tight arcs, and moves seats along them. Node `b` is a broker, and node `width + c`
+ * is cell `c`. Nodes take turns, one seat each, so a search costs little where paths are plenty.
+ *
+ * A seat reaches all its successors at once. A path therefore has no shortcut, and the costs of two moves of
+ * one shard add up (Murota, Discrete Convex Analysis, the unique-min condition).
+ */
+export class Paths {
+  readonly #network: Network;
+  readonly #potentials: Potentials;
+  /** By node: the phase in which it was reached, the seat that moves to it, and its items not yet tried. */
+  readonly #reachedIn: Int32Array;
+  readonly #via: Int32Array;
+  readonly #untried: Int32Array;
+  #queue: number[] = [];
+  /** The brokers that the last turn reached. */
+  #arrivals: number[] = [];
+  #phase = 0;
+
+  constructor(network: Network, potentials: Potentials) {
+    const nodes = network.width + network.cellOf.length;
+    this.#network = network;
+    this.#potentials = potentials;
+    this.#reachedIn = new Int32Array(nodes);
+    this.#via = new Int32Array(nodes);
+    this.#untried = new Int32Array(nodes);
+  }
+
+  /** Forgets the dead ends. Call it when the potentials have changed. */
+  beginPhase(): void {
+    this.#phase++;
+  }
+
+  /** Between searches: whether a failed search of this phase has passed the node. */
+  isReached(node: number): boolean {
+    return this.#reachedIn[node] === this.#phase;
+  }
+
+  /**
+   * Takes one seat from a broker's total and adds one to another's.
+   *
+   * @param choose Picks the taker among newly reached brokers, or NONE to search on.
+   * @returns The taker; NONE if no path leads to one.
+   */
+  augment(giver: number, choose: (brokers: readonly number[]) => number): number {
+    const { width } = this.#network;
+    this.#queue = [];
+    this.#reachBroker(giver, NONE);
+    for (const node of this.#queue) {
+      if (this.#arrivals.length > 0) this.#arrivals = [];
+      if (node < width) this.#turnOfBroker(node);
+      else this.#turnOfCell(node - width);
+      if (this.#untried[node]! > 0) this.#queue.push(node);
+      const taker = choose(this.#arrivals);
+      if (taker === NONE) continue;
+      for (const reached of this.#queue) this.#reachedIn[reached] = 0;
+      this.#moveTo(taker);
+      return taker;
+    }
+    return NONE;
+  }
+
+  #reach(node: number, via: number, items: number): void {
+    this.#reachedIn[node] = this.#phase;
+    this.#via[node] = via;
+    this.#untried[node] = items;
+    this.#queue.push(node);
+  }
+
+  #reachBroker(b: number, via: number): void {
+    const { alone, cellsOfBroker, count } = this.#network;
+    this.#reach(b, via, alone === NONE ? cellsOfBroker.size[b]! : Math.min(1, count[b]!));
+    this.#arrivals.push(b);
+  }
+
+  #turnOfBroker(b: number): void {
+    const network = this.#network;
+    const { broker, cell: cells } = this.#potentials;
+    while (this.#untried[b]!-- > 0) {
+      const cell = network.alone === NONE ? network.cellsOfBroker.turn(b) : network.cell[b]!;
+      if (this.isReached(network.width + cell)) continue;
+      const count = network.seatsOfCell.size[cell]!;
+      const major = broker.major[b]! - network.cellStep(network.resourceOf[cell]!, b, count - 1);
+      if (cells.compare(cell, major, broker.minor[b]!) !== 0) continue;
+      this.#reach(network.width + cell, NONE, count);
+      if (this.#turnOfCell(cell)) return;
+    }
+  }
+
+  /** Returns whether the cell had a seat to try. */
+  #turnOfCell(cell: number): boolean {
+    const { width, seatsOfCell } = this.#network;
+    while (this.#untried[width + cell]!-- > 0) {
+      const seat = seatsOfCell.turn(cell);
+      if (this.#potentials.promising[seat] === 0) continue;
+      this.#trySeat(seat, cell);
+      return true;
+    }
+    return false;
+  }
+
+  #trySeat(seat: number, cell: number): void {
+    const network = this.#network;
+    const { costs, groups, groupOf, known } = network.problem;
+    const [s, r, from] = [network.shardOf[seat]!, network.resourceOf[cell]!, network.brokerOf[cell]!];
+    network.open(r);
+    costs.select(s);
+    const startMinor = this.#potentials.cell.minor[cell]! - costs.at(from);
+    for (let group = 0; group < groups.length; group++) {
+      const major = this.#potentials.cell.major[cell]! + costs.shift(groupOf[from]!, group);
+      const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
+      const least = minor + costs.stranger(group);
+      for (const b of groups[group]!) if (this.#minorAt(b) >= least) this.#tryArc(seat, b, major, minor);
+      for (let i = known.first[s]!; i < known.end[s]!; i++) {
+        if (groupOf[known.broker[i]!] === group) this.#tryArc(seat, known.broker[i]!, major, minor);
+      }
+    }
+  }
+
+  /** The minor potential of a broker's cell of the open resource. */
+  #minorAt(b: number): number {
+    const cell = this.#network.cell[b]!;
+    return cell === NONE ? this.#potentials.broker.minor[b]! : this.#potentials.cell.minor[cell]!;
+  }
+
+  #tryArc(seat: number, b: number, major: number, minorBefore: number): void {
+    const network = this.#network;
+    const { broker, cell: cells } = this.#potentials;
+    const cell = network.cell[b]!;
+    if (this.isReached(cell === NONE ? b : network.width + cell)) return;
+    const onward = major + network.cellStep(network.resourceOf[network.cellOf[seat]!]!, b, network.count[b]!);
+    if (cell === NONE ? onward !== broker.major[b] : major !== cells.major[cell]) return;
+    const minor = minorBefore + network.problem.costs.at(b);
+    if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[seat]!, b)) return;
+    if (cell !== NONE) this.#reach(network.width + cell, seat, network.count[b]!);
+    if (!this.isReached(b) && broker.compare(b, onward, minor) === 0) this.#reachBroker(b, seat);
+  }
+
+  #moveTo(taker: number): void {
+    const network = this.#network;
+    const { seats, pinned } = network.problem;
+    const { broker, cell: cells, promising } = this.#potentials;
+    const moves = [];
+    for (let to = taker, seat = this.#via[taker]!; seat !== NONE;) {
+      moves.push({ seat, to });
+      to = seats.broker[seat]!;
+      const withinResource = this.#via[network.width + network.cellOf[seat]!]!;
+      seat = withinResource === NONE ? this.#via[to]! : withinResource;
+    }
+    // The giver goes first, so that no cell on the way is ever empty and loses its potential.
+    for (const { seat, to } of moves.reverse()) {
+      network.move(seat, to);
+      const [s, cell] = [network.shardOf[seat]!, network.cellOf[seat]!];
+      const step = network.cellStep(network.resourceOf[cell]!, to, 0);
+      if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);
+      for (let other = seats.first[s]!; other < seats.end[s]!; other++) promising[other] = 1 - pinned[other]!;
+    }
+  }
+}

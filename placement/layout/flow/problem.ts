@@ -1,0 +1,88 @@
+import type { Sets } from '../sets.ts';
+import type { Shares } from '../shares.ts';
+
+/**
+ * Seats to distribute over brokers, as a minimum-cost flow with convex costs:
+ *
+ *     shard → its zones → cell (resource × broker) → broker
+ *
+ * A seat is a leadership or a copy. The last broker index means *nowhere*: a seat there is vacant. Bounds are
+ * steep costs, so every problem has a solution. A cost is a pair of whole numbers, *major* before *minor*,
+ * because the objective has more levels than one double can keep apart.
+ */
+export interface Problem {
+  /** Where the seats are. The solver starts from here and writes its result here. */
+  readonly seats: Sets;
+  /** By seat: 1 if it may not move. */
+  readonly pinned: Uint8Array;
+  /** By resource: its first shard. One more entry marks the end. */
+  readonly firstShard: Int32Array;
+  /** By shard: the brokers that may cost less than `ShardCosts.stranger`, or are not in `groups`. */
+  readonly known: Sets;
+  /** The brokers that accept new seats, grouped by zone. */
+  readonly groups: readonly (readonly number[])[];
+  /** By broker, including nowhere. */
+  readonly groupOf: Int32Array;
+  readonly costs: ShardCosts;
+  /** By resource: the seats that each broker should have. */
+  readonly shares: readonly Shares[];
+  readonly totals: Shares;
+  /** Whether scores are part of the costs, so that hardly any two paths cost the same. */
+  readonly scored: boolean;
+  /** A hash of shard and broker, unsigned. The higher one wins where costs are equal. */
+  score(s: number, b: number): number;
+  /** The major cost of one more seat in a cell that has `count`. It never falls as `count` grows. */
+  cellStep(shares: Shares, b: number, count: number): number;
+  /** Like `cellStep`, for a broker's total. */
+  capStep(b: number, count: number): number;
+  /** The minor cost of one more seat in a broker's total. */
+  totalStep(b: number, count: number): number;
+}
+
+/** The arcs of one shard. They are computed when needed: there are shards × brokers of them. */
+export interface ShardCosts {
+  /** Chooses the shard that the other methods describe, with its seats as they are now. */
+  select(s: number): void;
+  /** True only if no other seats cost the shard less. It saves the search for them. */
+  isCheapest(): boolean;
+  /** The minor cost of a seat on the broker; `Infinity` if it is forbidden. */
+  at(b: number): number;
+  /** A lower bound of `at` for the brokers of a group that are not `known`. */
+  stranger(group: number): number;
+  /** The major cost of moving a seat between groups; `Infinity` if it is forbidden. */
+  shift(from: number, to: number): number;
+  /** The minor cost of that. */
+  shiftMinor(from: number, to: number): number;
+}
+
+/** Whether the first cost is lower than the second. */
+export function isLess(major: number, minor: number, thanMajor: number, thanMinor: number): boolean {
+  return major < thanMajor || (major === thanMajor && minor < thanMinor);
+}
+
+/** A cost for each index. */
+export class CostTable {
+  readonly major: Float64Array;
+  readonly minor: Float64Array;
+
+  constructor(size: number) {
+    this.major = new Float64Array(size);
+    this.minor = new Float64Array(size);
+  }
+
+  set(i: number, major: number, minor: number): void {
+    this.major[i] = major;
+    this.minor[i] = minor;
+  }
+
+  /** Negative if entry `i` is below the given cost, 0 if it is equal. */
+  compare(i: number, major: number, minor: number): number {
+    const difference = this.major[i]! - major;
+    return difference === 0 ? this.minor[i]! - minor : difference;
+  }
+}
+
+/** Whether a shard may take a seat on the broker: it has none there, or the broker is nowhere. */
+export function isFree({ seats, groupOf }: Problem, s: number, b: number): boolean {
+  return b === groupOf.length - 1 || !seats.has(s, b);
+}

@@ -1,0 +1,153 @@
+import { VACANT } from './brokers.ts';
+import { EMPTY, IDLE, LEADERLESS, type Cluster } from './cluster.ts';
+import type { Problem, ShardCosts } from './flow/problem.ts';
+import { solve } from './flow/solve.ts';
+import { NONE, Sets } from './sets.ts';
+import { squaredStep, type Shares } from './shares.ts';
+import type { Targets } from './targets.ts';
+import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './weights.ts';
+import { Spread } from './zones.ts';
+
+/** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
+export type Penalty = (s: number, b: number) => number;
+
+/**
+ * Chooses every leader, including those of new and leaderless shards: parts 2, 3 and 8 of the objective.
+ *
+ * @returns By shard: its leader at the end; NONE if it is idle.
+ */
+export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penalty): Int32Array {
+  const start = cluster.leader.slice();
+  // Promotions and placements start vacant, so that the solver deals them out.
+  const problem = leaderProblem(
+    cluster,
+    targets,
+    start,
+    (seats, minor) => new LeaderCosts(cluster, targets, { seats, minor, penalty }),
+  );
+  for (const [s, { reason, role }] of cluster.moves)
+    if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
+  solve(problem);
+  return start.map((today, s) => {
+    const b = problem.seats.broker[s]!;
+    if (cluster.state[s] === IDLE) return NONE;
+    return b === cluster.brokers.nowhere ? (cluster.successors.get(s)?.[0] ?? today) : b;
+  });
+}
+
+/** The fewest moves from these leaders to balanced ones, if every live broker could lead every shard. */
+export function fewestLeaderMoves(cluster: Cluster, targets: Targets, start: Int32Array): number {
+  let shard = NONE;
+  const problem = leaderProblem(cluster, targets, start, () => ({
+    select: (s) => (shard = s),
+    isCheapest: () => cluster.brokers.live[start[shard]!] === 1,
+    at: (b) => Number(b !== start[shard]),
+    stranger: () => 1,
+    shift: (from, to) => (to === VACANT ? Infinity : from === VACANT ? -MAJOR.vacant : 0),
+    shiftMinor: () => 0,
+  }));
+  const known = new Sets(problem.seats.first);
+  start.forEach((b, s) => b !== NONE && cluster.brokers.live[b] === 1 && known.add(s, b));
+  solve({ ...problem, known, scored: false, capStep: () => 0 });
+  return start.reduce((sum, _, s) => sum + problem.seats.beyond(s, known), 0);
+}
+
+function leaderProblem(
+  cluster: Cluster,
+  targets: Targets,
+  start: Int32Array,
+  costsOf: (seats: Sets, minor: Minor) => ShardCosts,
+): Problem {
+  const { shards, brokers } = cluster;
+  const seats = new Sets(new Int32Array(shards.count + 1).map((_, s) => s));
+  start.forEach((b, s) => {
+    if (cluster.state[s] !== IDLE) seats.add(s, b !== NONE && brokers.live[b] === 1 ? b : brokers.nowhere);
+  });
+  const minor = minorFor(cluster, shards.count);
+  const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
+  return { ...common, seats, pinned: new Uint8Array(shards.count), costs: costsOf(seats, minor), cellStep };
+}
+
+function cellStep(shares: Shares, b: number, count: number): number {
+  return MAJOR.resourceShare * Math.sign(squaredStep(shares, b, count));
+}
+
+/** Says which brokers may lead a shard, and at what cost. A vacant seat stays with its draining broker. */
+class LeaderCosts implements ShardCosts {
+  readonly #cluster: Cluster;
+  readonly #targets: Targets;
+  readonly #seats: Sets;
+  readonly #minor: Minor;
+  readonly #penalty: Penalty;
+  readonly #spread: Spread;
+  #s = NONE;
+  #successors: readonly number[] | undefined;
+  /** The cost of moving the leadership. */
+  #move = 0;
+
+  constructor(cluster: Cluster, targets: Targets, own: { seats: Sets; minor: Minor; penalty: Penalty }) {
+    this.#cluster = cluster;
+    this.#targets = targets;
+    this.#seats = own.seats;
+    this.#minor = own.minor;
+    this.#penalty = own.penalty;
+    this.#spread = new Spread(cluster.brokers);
+  }
+
+  select(s: number): void {
+    const { state, successors, moves, copies } = this.#cluster;
+    this.#s = s;
+    this.#spread.read(copies, s);
+    this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
+    // A leadership that is on its way is the last to move on.
+    const again = moves.size > 0 && moves.get(s)?.role === 'leader' ? 16 * this.#minor.copy : 0;
+    this.#move = state[s] === EMPTY ? 0 : this.#minor.leaderMove + again;
+  }
+
+  isCheapest(): boolean {
+    const b = this.#seats.broker[this.#s]!;
+    return b === this.#cluster.leader[this.#s] || (b !== this.#cluster.brokers.nowhere && this.at(b) === 0);
+  }
+
+  at(b: number): number {
+    const cluster = this.#cluster;
+    const s = this.#s;
+    if (cluster.brokers.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
+    const { scored, copy, preference } = this.#minor;
+    const seat = cluster.copies.seatOf(s, b);
+    const copying = seat === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
+    const cost = copying + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
+    if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
+    if (cluster.state[s] === EMPTY) return cluster.heard[b] === 1 ? cost : Infinity;
+    const blocked = seat === NONE ? cluster.failures.shuns(b) : cluster.behind[seat] === 1;
+    if (blocked || cluster.failures.bars(s, b)) return Infinity;
+    return cost + this.#move + 4 * preference * cluster.failures.times(s, b);
+  }
+
+  stranger(group: number): number {
+    if (group === VACANT) return 0;
+    const isFree = this.#successors !== undefined && !this.#cluster.shards.resource(this.#s).durable;
+    return (isFree ? 0 : this.#move) + this.#copying(group);
+  }
+
+  shift(from: number, to: number): number {
+    if (to !== VACANT) return from === VACANT ? -MAJOR.vacant : 0;
+    const today = this.#successors?.[0] ?? this.#cluster.leader[this.#s]!;
+    return from !== VACANT && today !== NONE && this.#cluster.brokers.live[today] === 0
+      ? MAJOR.vacant
+      : Infinity;
+  }
+
+  shiftMinor(): number {
+    return 0;
+  }
+
+  /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */
+  #copying(group: number): number {
+    const { inGroup, live } = this.#spread;
+    if (this.#cluster.isNew(this.#s)) return 0;
+    const { factor, limit } = this.#targets.zones[this.#cluster.shards.resourceOf[this.#s]!]!;
+    const isNeeded = live < factor && inGroup[group]! < limit[group]!;
+    return isNeeded ? this.#minor.preference * (inGroup[group] === 0 ? 1 : 8) : this.#minor.copy;
+  }
+}

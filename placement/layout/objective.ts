@@ -1,0 +1,67 @@
+import { IDLE, type Cluster } from './cluster.ts';
+import { NONE, type Sets } from './sets.ts';
+import { outside, type Shares } from './shares.ts';
+import type { Targets } from './targets.ts';
+import type { Objective } from './types.ts';
+import { Spread } from './zones.ts';
+
+/** The leader, or NONE, and the copies of every shard. */
+export interface Places {
+  readonly leader: Int32Array;
+  readonly copies: Sets;
+}
+
+/** Measures parts 1 to 7 of the objective (`placement/README.md`). */
+export function objectiveOf(cluster: Cluster, targets: Targets, { leader, copies }: Places): Objective {
+  const { brokers, shards } = cluster;
+  const spread = new Spread(brokers);
+  const [led, copied, allLed, allCopied] = [
+    brokers.counts(),
+    brokers.counts(),
+    brokers.counts(),
+    brokers.counts(),
+  ];
+  const sum = { unmet: 0, leaders: 0, zones: 0, copies: 0, narrowed: 0 };
+  const distance = (shares: Shares, counts: Int32Array, squared: boolean): number => {
+    let total = 0;
+    for (const b of brokers.liveList) {
+      const off = outside(shares, b, counts[b]!);
+      total += squared ? off * off : off;
+    }
+    return total;
+  };
+  targets.zones.forEach((rule, r) => {
+    const { replicationFactor } = shards.resources[r]!;
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      const b = leader[s]!;
+      spread.read(copies, s);
+      sum.unmet += b === NONE ? 2 : 1 - brokers.live[b]!;
+      sum.unmet += Math.max(0, rule.factor - spread.live) + Math.max(0, copies.size(s) - replicationFactor);
+      if (cluster.state[s] === IDLE) continue;
+      if (b !== NONE) {
+        led[b]!++;
+        allLed[b]!++;
+      }
+      copies.tally(copied, s, s + 1);
+      copies.tally(allCopied, s, s + 1);
+      sum.zones += spread.violations(rule);
+      sum.narrowed += Math.max(
+        0,
+        Math.min(spread.live, rule.factor) - (spread.live - spread.doubled) - targets.mayDouble[s]!,
+      );
+    }
+    sum.leaders += distance(targets.leaders.shares[r]!, led, false);
+    sum.copies += distance(targets.copies.shares[r]!, copied, true);
+    led.fill(0);
+    copied.fill(0);
+  });
+  for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! - targets.cap[b]!);
+  const leaderTotals = distance(targets.leaders.totals, allLed, true);
+  const copyTotals = distance(targets.copies.totals, allCopied, true);
+  return [sum.unmet, sum.leaders, leaderTotals, sum.zones, sum.copies, sum.narrowed, copyTotals];
+}
+
+/** Negative if `a` is better than `b`: the first part that differs decides. */
+export function compareObjectives(a: readonly number[], b: readonly number[]): number {
+  return a.reduce((order, part, i) => order || part - b[i]!, 0);
+}

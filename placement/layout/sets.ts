@@ -1,0 +1,65 @@
+/** Stands for "no broker", "no shard" or "no seat". Real indices are 0 or more. */
+export const NONE = -1;
+
+/** A short list of brokers for every shard, in one flat array. A position in that array is a *seat*. */
+export class Sets {
+  /** By shard: its first seat. One more entry marks the end. */
+  readonly first: Int32Array;
+  /** By shard: the seat after the last one in use. */
+  readonly end: Int32Array;
+  /** By seat. */
+  readonly broker: Int32Array;
+
+  /** Makes empty lists. Shard `s` has space for `first[s + 1] - first[s]` brokers. */
+  constructor(first: Int32Array) {
+    this.first = first;
+    this.end = first.slice(0, -1);
+    this.broker = new Int32Array(first.at(-1)!);
+  }
+
+  size(s: number): number {
+    return this.end[s]! - this.first[s]!;
+  }
+
+  seatOf(s: number, b: number): number {
+    for (let seat = this.first[s]!; seat < this.end[s]!; seat++) if (this.broker[seat] === b) return seat;
+    return NONE;
+  }
+
+  has(s: number, b: number): boolean {
+    return this.seatOf(s, b) !== NONE;
+  }
+
+  of(s: number): number[] {
+    const list = [];
+    for (let seat = this.first[s]!; seat < this.end[s]!; seat++) list.push(this.broker[seat]!);
+    return list;
+  }
+
+  /** Returns the new seat. */
+  add(s: number, b: number): number {
+    this.broker[this.end[s]!] = b;
+    return this.end[s]!++;
+  }
+
+  set(s: number, brokers: readonly number[]): void {
+    this.end[s] = this.first[s]!;
+    for (const b of brokers) this.add(s, b);
+  }
+
+  /** How many brokers of the shard's list the other list lacks. */
+  beyond(s: number, other: Sets): number {
+    let count = 0;
+    for (let seat = this.first[s]!; seat < this.end[s]!; seat++)
+      if (!other.has(s, this.broker[seat]!)) count++;
+    return count;
+  }
+
+  /** Adds the seats of the shards `from` to `to - 1` to the counts by broker. */
+  tally(counts: Int32Array, from = 0, to = this.end.length): Int32Array {
+    for (let s = from; s < to; s++) {
+      for (let seat = this.first[s]!; seat < this.end[s]!; seat++) counts[this.broker[seat]!]!++;
+    }
+    return counts;
+  }
+}

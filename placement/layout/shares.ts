@@ -1,0 +1,80 @@
+/** `cap` of a broker without `maxShards`: larger than any number of copies. */
+export const NO_CAP = 0x7fffffff;
+/** Above the rounding error of a share, and below the smallest fraction that weights can give. */
+export const EPSILON = 2e-8;
+
+/** How many leaderships or copies each broker should have. All arrays are by broker. */
+export interface Shares {
+  readonly floor: Int32Array;
+  readonly ceiling: Int32Array;
+  /** The share before rounding. */
+  readonly exact: Float64Array;
+}
+
+/** One broker in `waterFill`. */
+export interface Vessel {
+  readonly weight: number;
+  readonly least: number;
+  readonly most: number;
+}
+
+/**
+ * Divides `total` by weight within bounds: each gets `weight · level`, or the bound that this passes. If the
+ * bounds do not allow the total, all are at a bound (Bitran and Hax, 1981).
+ */
+export function waterFill(total: number, vessels: readonly Vessel[]): Float64Array {
+  const parts = new Float64Array(vessels.length);
+  let left = total;
+  for (let open = [...vessels.keys()]; open.length > 0;) {
+    const level = left / open.reduce((sum, i) => sum + vessels[i]!.weight, 0);
+    const cutOff = (i: number): number => vessels[i]!.weight * level - parts[i]!;
+    for (const i of open) {
+      const { weight, least, most } = vessels[i]!;
+      parts[i] = Math.max(least, Math.min(most, weight * level));
+    }
+    // If the bounds cut off more than they add, the true level is higher and the upper bounds stay reached.
+    const side = Math.sign(open.reduce((sum, i) => sum + cutOff(i), 0));
+    if (side === 0) break;
+    for (const i of open) if (Math.sign(cutOff(i)) === side) left -= parts[i]!;
+    open = open.filter((i) => Math.sign(cutOff(i)) !== side);
+  }
+  return parts;
+}
+
+/** Rounds shares down and up. A count within `tolerance` percent of its share is between the two as well. */
+export function rounded(parts: Float64Array, tolerance = 0): Shares {
+  const exact = parts.map((part) => (Math.abs(part - Math.round(part)) < EPSILON ? Math.round(part) : part));
+  const [floor, ceiling] = [new Int32Array(exact.length), new Int32Array(exact.length)];
+  exact.forEach((part, b) => {
+    const slack = (part * tolerance) / 100;
+    floor[b] = Math.min(Math.floor(part), Math.ceil(part - slack));
+    ceiling[b] = Math.max(Math.ceil(part), Math.floor(part + slack));
+  });
+  return { floor, ceiling, exact };
+}
+
+/**
+ * Divides `total` leaderships by weight. A broker whose cap is below its share gets its cap, and the others
+ * divide the rest.
+ *
+ * @param brokers By broker: 1 if it may lead, its weight, and the most shards that it may lead.
+ */
+export function shares(
+  total: number,
+  brokers: { readonly live: Uint8Array; readonly weight: Int32Array; readonly cap: Int32Array },
+): Shares {
+  const { live, weight, cap } = brokers;
+  const vessels = [...live].map((may, b) => ({ weight: weight[b] || 1, least: 0, most: may * cap[b]! }));
+  return rounded(waterFill(total, vessels));
+}
+
+/** How far a broker's count is outside floor and ceiling. */
+export function outside({ floor, ceiling }: Shares, b: number, count: number): number {
+  return Math.max(0, floor[b]! - count, count - ceiling[b]!);
+}
+
+/** How the square of `outside` changes when the count grows by one. */
+export function squaredStep({ floor, ceiling }: Shares, b: number, count: number): number {
+  if (count < floor[b]!) return 2 * (count - floor[b]!) + 1;
+  return count < ceiling[b]! ? 0 : 2 * (count - ceiling[b]!) + 1;
+}

@@ -1,0 +1,88 @@
+import type { UnspreadRow } from '../model/index.ts';
+import { IDLE, type Cluster } from './cluster.ts';
+import type { Places } from './objective.ts';
+import type { Targets } from './targets.ts';
+import { spanOf, Spread } from './zones.ts';
+
+/**
+ * Lists what even the finished layout leaves undone. Drains and restores without a destination are added to
+ * the cluster's `waiting`.
+ *
+ * @returns The shards that break a zone rule.
+ */
+export function listUnmet(
+  cluster: Cluster,
+  targets: Targets,
+  places: Places,
+  awaited: Uint8Array,
+): UnspreadRow[] {
+  const { brokers, shards } = cluster;
+  const { copies } = places;
+  const total = copies.tally(brokers.counts());
+  const spread = new Spread(brokers);
+  const unspread: UnspreadRow[] = [];
+  const short: number[] = [];
+  let missing = 0;
+  for (let s = 0; s < shards.count; s++) {
+    if (cluster.state[s] === IDLE) continue;
+    const rule = targets.zones[shards.resourceOf[s]!]!;
+    const lacks = shards.resource(s).replicationFactor - spread.read(copies, s).live;
+    if (lacks > 0 && lacks > copies.of(s).filter((b) => awaited[b] === 1).length) {
+      short.push(s);
+      missing += rule.factor - spread.live;
+    }
+    if (spread.violations(rule) === 0) continue;
+    const excess = (b: number): number =>
+      spread.inGroup[brokers.groupOf[b]!]! - rule.limit[brokers.groupOf[b]!]!;
+    const over = brokers.zones.map((zone) => zone[0]!).filter((b) => excess(b) > 0);
+    const full = brokers.liveList.filter(
+      (b) => excess(b) < 0 && total[b]! >= brokers.cap[b]! && !copies.has(s, b),
+    );
+    const details = [
+      ...over.map(
+        (b) =>
+          `zone ${brokers.zoneName(b)} has ${spread.inGroup[brokers.groupOf[b]!]} copies, and its limit is ${rule.limit[brokers.groupOf[b]!]}`,
+      ),
+      ...full.map((b) => `zone ${brokers.zoneName(b)}: ${atCap(cluster, b)}`),
+    ];
+    unspread.push({
+      shard: shards.key(s),
+      zones: spanOf(brokers, copies, s),
+      possible: Math.min(rule.factor, brokers.zones.length),
+      reason: full.length > 0 ? 'zone_full' : 'pending',
+      detail: details.join('; ') || 'a copy must still move to a missing zone',
+    });
+  }
+  for (const s of short) listShort(cluster, s, { set: copies.of(s), missing });
+  return unspread;
+}
+
+function listShort(cluster: Cluster, s: number, { set, missing }: { set: number[]; missing: number }): void {
+  const { brokers, failures } = cluster;
+  const stuck = set
+    .filter((b) => brokers.live[b] === 0)
+    .map((b) => `${brokers.id(b)} (${brokers.lifecycle(b)})`);
+  const need =
+    stuck.length > 0
+      ? `its copy on ${stuck.join(', ')} must be replaced`
+      : `it has ${set.length} of ${cluster.shards.resource(s).replicationFactor} copies`;
+  const others = brokers.liveList.filter((b) => !set.includes(b));
+  const failed = others.filter((b) => failures.bars(s, b) || failures.shuns(b)).map((b) => brokers.id(b));
+  const wait = (reason: string, why: string): void =>
+    cluster.list('waiting', s, reason, `${need}, but ${why}`);
+  if (others.length === 0) wait('no_destination', 'no live broker is outside its set');
+  else if (failed.length > 0)
+    wait(
+      'destination_failed',
+      `moves to ${failed.join(', ')} failed; a broker is tried again once it registers again or an hour has passed`,
+    );
+  else
+    wait(
+      'no_room',
+      `the brokers outside its set are full: ${others.map((b) => atCap(cluster, b)).join(', ')}; capacity for ${missing} ${missing === 1 ? 'copy' : 'copies'} is missing`,
+    );
+}
+
+function atCap({ brokers }: Cluster, b: number): string {
+  return `${brokers.id(b)} at maxShards ${brokers.cap[b]}`;
+}
