@@ -72,7 +72,10 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
     objective: made.objective,
   };
-  const aims = rows.flatMap(({ shard, aim }) => (aim === undefined ? [] : [{ shard, ...aim }]));
+  // A new shard gets its aim with its row.
+  const aims = rows.flatMap(({ shard, aim }) =>
+    aim === undefined || !cluster.assignments.has(shard) ? [] : [{ shard, ...aim }],
+  );
   return { decided: { header, aims, answers }, queue };
 }
 

@@ -156,9 +156,9 @@ export class Planner {
     for (const aim of made.aims) {
       const { shard, promote: to } = aim;
       const row = vacant.get(shard);
-      if (!pass.cluster.assignments.has(shard)) {
-        const move = { shard, role: 'leader', from: null, to: aim.leader, reason: 'new' } as const;
-        place(pass, aim, this.#explainer(pass).why(move));
+      if (aim.place !== null) {
+        const move = { shard, role: 'leader', from: null, to: aim.place[0] ?? null, reason: 'new' } as const;
+        place(pass, aim, aim.place, this.#explainer(pass).why(move));
       } else if (row !== undefined && to !== null && !pass.written.has(shard) && mayLead(pass, row, to)) {
         const move = { shard, role: 'leader', from: row.leader, to, reason: 'failover' } as const;
         promote(pass, row, to, this.#explainer(pass).why(move));

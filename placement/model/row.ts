@@ -27,7 +27,7 @@ export function changed<Row extends Assignment>(
 /** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim. */
 export function writeStep(
   current: Assignment | undefined,
-  step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next'>,
+  step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next' | 'aim'>,
   {
     maxGeneration,
   }: {
@@ -52,7 +52,7 @@ export function writeStep(
     ...(failures === undefined ? {} : { failures }),
     move,
   };
-  return withAim(row, current?.aim);
+  return withAim(row, (current ?? step).aim);
 }
 
 /**

@@ -67,6 +67,7 @@ export const stepFields = {
     of: decidedFields,
     meaning: 'the row that every member writes, without `generation` and `epoch`',
   },
+  aim: { ...assignmentFields.aim, meaning: 'the aim of a new shard that caps keep from its place for now' },
 } as const satisfies FieldTable;
 
 /** A planned write and the reasons for it. */
@@ -75,7 +76,10 @@ export interface Step extends RowOf<typeof stepFields> {
 }
 
 /** The part of a step that is needed to write it. */
-export type DecidedStep = Pick<Step, 'step' | 'shard' | 'expect' | 'requires' | 'opensEpoch' | 'next'>;
+export type DecidedStep = Pick<
+  Step,
+  'step' | 'shard' | 'expect' | 'requires' | 'opensEpoch' | 'next' | 'aim'
+>;
 
 /** Why the planner chose this broker. */
 export interface Why {

@@ -1,4 +1,4 @@
-import { compareStrings, zonesOf, type Hold } from '../model/index.ts';
+import { compareStrings, zonesOf } from '../model/index.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Entry } from './queue.ts';
@@ -7,7 +7,7 @@ import type { Entry } from './queue.ts';
  * Handles moves to full brokers when nothing else moves. If they wait for each other in a ring, one shard goes by
  * way of a broker with free capacity, which costs one more copy. Otherwise they are listed.
  */
-export function resolveFull(pass: Pass, blocked: readonly Entry[], hold: Hold | null): void {
+export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
   const { brokers } = pass.cluster;
   const free = [...brokers.keys()].filter(
     (id) => pass.isLive(id) && pass.isHeard(id) && pass.hasCapacity(id),
@@ -29,7 +29,10 @@ export function resolveFull(pass: Pass, blocked: readonly Entry[], hold: Hold | 
     return;
   }
   for (const { row, to } of blocked) {
-    const until = hold === null ? 'no copy can leave it first' : `the moves that may free it wait (${hold})`;
+    const until =
+      pass.cluster.facts.layout?.discarded === true
+        ? 'the moves that would free it were discarded'
+        : 'no copy can leave it first';
     pass.wait(row, 'no_room', `${to} is at maxShards ${brokers.get(to ?? '')?.maxShards}, and ${until}`);
   }
 }

@@ -32,7 +32,7 @@ export class Pass {
   readonly reports: Reports;
   readonly policy: Policy;
   readonly steps: Step[] = [];
-  /** By shard: the rows that the steps make of existing ones. A shard has at most one step in a pass. */
+  /** By shard: the rows that the steps make, except new ones without an aim. A shard has at most one step in a pass. */
   readonly written = new Map<string, Assignment>();
   readonly waiting = new Map<string, WaitingRow>();
   readonly slots = new MoveSlots();

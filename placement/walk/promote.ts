@@ -1,4 +1,12 @@
-import { MOST_TRIES, withFailure, type AimRow, type Assignment, type Why } from '../model/index.ts';
+import {
+  MOST_TRIES,
+  withFailure,
+  writeStep,
+  type AimRow,
+  type Assignment,
+  type Step,
+  type Why,
+} from '../model/index.ts';
 import { canCutOver } from './fence.ts';
 import { including } from './moves.ts';
 import type { Pass } from './pass.ts';
@@ -82,9 +90,11 @@ export function promote(pass: Pass, row: Assignment, to: string, why: Why): void
   );
 }
 
-/** Gives a new shard its first row. It is empty, so all copies are in sync. */
-export function place(pass: Pass, { shard, leader, replicas }: AimRow, why: Why): void {
-  pass.add({
+/** Gives a new shard its first row, on `replicas` (the leader first). It is empty, so all copies are in sync. */
+export function place(pass: Pass, target: AimRow, replicas: readonly string[], why: Why): void {
+  const { shard, reason } = target;
+  const leader = replicas[0] ?? target.leader;
+  const step: Step = {
     step: 'place',
     shard,
     role: 'leader',
@@ -98,5 +108,9 @@ export function place(pass: Pass, { shard, leader, replicas }: AimRow, why: Why)
     opensEpoch: true,
     next: { leader, replicas, inSync: replicas, state: 'assigning', failedMoves: 0, move: null },
     why,
-  });
+  };
+  if (reason === 'new') return pass.add(step);
+  const aimed = { ...step, aim: { leader: target.leader, replicas: target.replicas, reason } };
+  pass.add(aimed);
+  pass.written.set(shard, writeStep(undefined, aimed, { maxGeneration: 0 }));
 }

@@ -10,7 +10,8 @@ import type { Pass } from './pass.ts';
 
 /**
  * The replica to remove when `to` takes over; `null` if the shard stays within its replication factor. The choice
- * in `drops` stands unless it is fit and another copy is not. A move by hand comes without a choice.
+ * in `drops` stands unless it is fit and another copy is not, apart from one that the layout expects to catch up.
+ * A move by hand comes without a choice.
  */
 export function dropAtCutOver(
   pass: Pass,
@@ -22,7 +23,9 @@ export function dropAtCutOver(
   const others = row.replicas.filter((id) => id !== to);
   if (others.length < resource.replicationFactor) return null;
   const isFit = (id: string): boolean => pass.isLive(id) && row.inSync.includes(id);
-  if (drops !== null && (!isFit(drops) || others.every(isFit))) return drops;
+  const mayStay = (id: string): boolean =>
+    isFit(id) || (pass.isLive(id) && row.aim?.replicas.includes(id) === true);
+  if (drops !== null && (!isFit(drops) || others.every(mayStay))) return drops;
   const rows = Array.from({ length: resource.shards }, (_, n) =>
     cluster.assignments.get(shardKey(resource, n)),
   );

@@ -1,7 +1,7 @@
 import { isOptional, type Hold, type Wait, type Why } from '../model/index.ts';
 import { resolveFull } from './full.ts';
 import { startMove } from './moves.ts';
-import type { Pass } from './pass.ts';
+import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
 import type { Entry, Queue } from './queue.ts';
 
@@ -31,7 +31,39 @@ export function startMoves(pass: Pass, queue: Queue, hold: Hold | null, why: (en
     }
   }
   const isStill = pass.steps.length === 0 && slots.copies + slots.handovers === 0;
-  if (isStill && withoutRoom.length > 0) resolveFull(pass, withoutRoom, hold);
+  if (!isStill || withoutRoom.length === 0 || hold === 'settling') return;
+  if (hold === null || !freeCapacity(pass, queue, withoutRoom)) resolveFull(pass, withoutRoom);
+}
+
+/**
+ * A drain or restore never waits for approval, so neither does a move that frees its destination. Starts one and
+ * returns true, or adds those that lack capacity themselves to `blocked`.
+ */
+function freeCapacity(pass: Pass, queue: Queue, blocked: Entry[]): boolean {
+  const optional = queue.list().filter(({ reason }) => isOptional(reason));
+  const full = new Set(blocked.map(({ to }) => to));
+  for (const broker of full) {
+    const leaving = new Set(optional.filter(({ drops }) => drops === broker).map(({ row }) => row));
+    for (const entry of optional) {
+      const { row, to, drops } = entry;
+      // A leader's copy leaves only after the leadership.
+      if (to === null || !leaving.has(row) || (drops !== broker && row.leader !== broker)) continue;
+      const obstacle = obstacleTo(pass, entry, null);
+      if (obstacle === null) {
+        startMove(
+          pass,
+          row,
+          { ...entry, to },
+          byRule('frees_capacity', `a drain or restore needs capacity on ${broker}`),
+        );
+        return true;
+      }
+      if (obstacle !== 'no_room') continue;
+      blocked.push(entry);
+      full.add(to);
+    }
+  }
+  return false;
 }
 
 /** What a move waits for; `null` if it may start now. */

@@ -20,7 +20,7 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
     environment,
     async ({ client }) => {
       const data = await client.call('placement.status');
-      return { data, text: () => statusText(data, environment.size() !== null) };
+      return { data, text: () => statusText(data, environment.terminal) };
     },
   );
   clusterCommand(

@@ -1,9 +1,9 @@
-import type { Plan, Reports, Snapshot } from '../../placement/index.ts';
 import { Broker, type BrokerOptions } from '../../src/broker/index.ts';
 import type { BrokerClientOptions } from '../../src/client/index.ts';
 import type { Command } from '../../src/command/index.ts';
 import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner } from '../../src/control/index.ts';
 import { SimDisk, SimNetwork, SimProcess, SimWorld } from '../../src/sim/index.ts';
+import { ClusterState } from '../../src/state/index.ts';
 import { createBrokerSurface, type BrokerSurface } from '../../src/wire/index.ts';
 import { LocalQuorum, type LocalMember } from './local-control-plane.ts';
 import { openGuard } from './open-guard.ts';
@@ -21,25 +21,8 @@ export interface WorldBroker {
   readonly broker: Broker;
 }
 
-const NO_PLAN: Plan = {
-  steps: [],
-  waiting: [],
-  unplaceable: [],
-  unspread: [],
-  conflicts: [],
-  minimumLeaderMoves: 0,
-  nextDeadlineMs: null,
-  levels: {
-    leaders: {},
-    leadersTotal: {},
-    copiesTotal: {},
-    maxLeaderSpreadPerResource: 0,
-    leaderSpreadTotal: 0,
-    copySpreadTotal: 0,
-    maxCopySpreadPerResource: 0,
-    minZonesPerShard: 0,
-  },
-};
+/** A planner that sees an empty cluster never writes anything. */
+const EMPTY_STATE = new ClusterState();
 
 export const QUIET = { info: () => {}, warn: () => {}, error: () => {} };
 
@@ -49,19 +32,20 @@ export class BrokerWorld {
   readonly network: SimNetwork;
   readonly quorum: LocalQuorum;
   readonly nodes = new Map<string, WorldNode>();
-  readonly #plan: (snapshot: Snapshot, reports: Reports) => Plan;
+  readonly #plans: boolean;
   readonly #disks = new Map<string, SimDisk>();
   #lives = 0;
 
   constructor(options: {
     seed?: number;
-    plan?: (snapshot: Snapshot, reports: Reports) => Plan;
+    /** Whether the leader places shards. Otherwise the test writes the rows. */
+    plans?: boolean;
     ring?: { maxSets: number; maxRows: number };
   }) {
     this.world = new SimWorld(options.seed ?? 1);
     this.network = new SimNetwork(this.world, { lossyPaths: [] });
     this.quorum = new LocalQuorum('test', options.ring);
-    this.#plan = options.plan ?? (() => NO_PLAN);
+    this.#plans = options.plans ?? false;
   }
 
   process(host: string): SimProcess {
@@ -76,7 +60,7 @@ export class BrokerWorld {
       node,
       clock: process.clock,
       timings: DEFAULT_BROKER_TIMINGS,
-      planner: new InlinePlanner(node.state, this.#plan),
+      planner: new InlinePlanner(this.#plans ? node.state : EMPTY_STATE),
       log: QUIET,
     });
     control.start();

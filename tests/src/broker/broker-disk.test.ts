@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { plan } from '../../../placement/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
 import { DataClient } from '../../support/data-client.ts';
 
@@ -14,7 +13,7 @@ describe("a broker's disk", () => {
   const follower = () => row()?.replicas.find((id) => id !== leader()) ?? '';
 
   beforeEach(async () => {
-    w = new BrokerWorld({ plan });
+    w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.elect('n1');
     brokers = new Map();

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Assignment, Resource } from '../../../placement/index.ts';
-import { DEFAULT_POLICY, plan } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
 import { DataClient } from '../../support/data-client.ts';
 import { assignment, broker, resource } from '../../support/rows.ts';
@@ -19,7 +19,7 @@ describe('reference brokers under a planner', () => {
       .map(([id]) => id);
 
   beforeEach(async () => {
-    w = new BrokerWorld({ plan });
+    w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.elect('n1');
     brokers = new Map();

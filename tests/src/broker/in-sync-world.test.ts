@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { plan } from '../../../placement/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
 import { DataClient } from '../../support/data-client.ts';
 import { resource } from '../../support/rows.ts';
@@ -22,7 +21,7 @@ describe('a leader whose reports are lost', () => {
   const incarnation = (id: string) => w.quorum.machine.view.brokers.get(id)?.incarnation ?? 0;
 
   beforeEach(async () => {
-    w = new BrokerWorld({ plan });
+    w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.elect('n1');
     brokers = new Map();

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { plan } from '../../../placement/index.ts';
 import type { SimClock } from '../../../src/sim/clock.ts';
 import { BrokerWorld } from '../../support/broker-world.ts';
 import { DataClient } from '../../support/data-client.ts';
@@ -15,7 +14,7 @@ function setBack(clock: SimClock): (ms: number) => void {
 }
 
 it('a leader on a machine whose clocks stood still acknowledges nothing once another leads, and soon follows it', async () => {
-  const w = new BrokerWorld({ plan });
+  const w = new BrokerWorld({ plans: true });
   for (const id of ['n1', 'n2', 'n3']) await w.node(id);
   w.quorum.elect('n1');
   const brokers = new Map(['b1', 'b2', 'b3'].map((id) => [id, w.broker(id)]));

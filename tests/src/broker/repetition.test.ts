@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { plan } from '../../../placement/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
 import { replicated } from '../../support/rows.ts';
 
@@ -11,7 +10,7 @@ const IDLE_MS = 20_000;
 
 /** Three nodes with a planner, and three brokers that lead two shards each. */
 class Cluster {
-  readonly w = new BrokerWorld({ plan });
+  readonly w = new BrokerWorld({ plans: true });
   readonly brokers = new Map<string, WorldBroker>();
 
   async start(): Promise<void> {

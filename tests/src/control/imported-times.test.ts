@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, plan } from '../../../placement/index.ts';
+import { DEFAULT_POLICY } from '../../../placement/index.ts';
 import { BrokerWorld } from '../../support/broker-world.ts';
 import { importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../support/rows.ts';
@@ -12,7 +12,7 @@ describe.each([
 ])('after the import of a file from %s cluster', (_which, fileMs, ownMs) => {
   /** Two brokers have all copies, one is down, and one never starts although a move names it. */
   async function imported() {
-    const w = new BrokerWorld({ plan });
+    const w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.write({ type: 'openSession' }, { deadlineMs: 1 }, ownMs);
     w.quorum.elect('n1');

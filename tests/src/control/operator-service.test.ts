@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { plan } from '../../../placement/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
 import type { LocalMember } from '../../support/local-control-plane.ts';
@@ -13,7 +12,7 @@ describe("operators' requests to the leader", () => {
   const idle = () => w.quorum.machine.view.assignments.list().every(({ move }) => move === null);
 
   beforeEach(async () => {
-    w = new BrokerWorld({ plan });
+    w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.elect('n1');
     brokers = new Map();

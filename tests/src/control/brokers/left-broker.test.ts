@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest';
-import { plan } from '../../../../placement/index.ts';
 import { BrokerWorld } from '../../../support/broker-world.ts';
 import { replicated } from '../../../support/rows.ts';
 
 it('the copy of a broker that left is restored on another once its lease is over, though no entry wakes the planner', async () => {
-  const w = new BrokerWorld({ plan });
+  const w = new BrokerWorld({ plans: true });
   for (const id of ['n1', 'n2', 'n3']) await w.node(id);
   w.quorum.elect('n1');
   const brokers = new Map(['b1', 'b2', 'b3'].map((id) => [id, w.broker(id)]));

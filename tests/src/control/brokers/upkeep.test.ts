@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
-import { plan } from '../../../../placement/index.ts';
 import { BrokerClient } from '../../../../src/client/index.ts';
 import { BrokerWorld } from '../../../support/broker-world.ts';
 import { resource } from '../../../support/rows.ts';
 
 it('a shard is placed again each time its broker dies before it has served the shard', async () => {
-  const w = new BrokerWorld({ plan });
+  const w = new BrokerWorld({ plans: true });
   await w.node('n1');
   w.quorum.elect('n1');
   const { view } = w.quorum.machine;

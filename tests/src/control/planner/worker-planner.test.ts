@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, plan, type Snapshot } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY, type Snapshot } from '../../../../placement/index.ts';
 import type { Command } from '../../../../src/command/index.ts';
 import { InlinePlanner, type WorkerPlanner } from '../../../../src/control/index.ts';
 import { EmptyPlan } from '../../../../src/control/planner/empty-plan.ts';
