@@ -2,10 +2,11 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
+  aimFields,
   assignmentFields,
   brokerFields,
   failureFields,
-  movedFields,
+  layoutFields,
   moveFields,
   policyFields,
   resourceFields,
@@ -46,7 +47,8 @@ describe('docs/cluster-file.md', () => {
     ['Assignments', assignmentFields],
     ['Moves', moveFields],
     ['Failures', failureFields],
-    ['Moved', movedFields],
+    ['Aims', aimFields],
+    ['Layout', layoutFields],
     ['Policy', policyFields],
   ] as const;
 

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { operator, plan, planFile, type ClusterFile, type Plan } from '../../placement/index.ts';
+import { planFile, type ClusterFile, type Plan } from '../../placement/index.ts';
 import { parseClusterFile } from '../../src/cluster-file/index.ts';
 import { dice, randomCluster } from '../placement/support/random-cluster.ts';
 import { RUNS, SEED } from '../placement/support/seed.ts';
+import { comparable } from '../support/comparable-plan.ts';
 import { LivePlans } from '../support/live-plans.ts';
 import type { Moment } from '../support/plan-witness.ts';
 import { Stage } from '../support/stage.ts';
@@ -46,17 +47,11 @@ const LEAST: Readonly<Record<string, number>> = {
   moving: 0.5,
   'steps while moving': 0.5,
   waiting: 0.25,
-  moved: 0.5,
+  aimed: 0.5,
   failed: 0.5,
   'moved by hand': 0.25,
   'another leader': 0.01,
 };
-
-/** Returns the parts of a plan that are compared: all but the time of its steps. */
-const plain = (planned: Plan & { paused?: boolean }): unknown =>
-  JSON.parse(JSON.stringify(planned), (key, value: unknown) =>
-    key === 'startedAtMs' || key === 'progressAtMs' ? undefined : value,
-  );
 
 class Seen {
   readonly counts: Record<string, number> = {};
@@ -66,7 +61,7 @@ class Seen {
   }
 
   judge({ revision, plan: live, file }: Moment): void {
-    const [online, offline] = [plain(live), plain({ ...planOf(file), paused: file.policy.paused })];
+    const [online, offline] = [comparable(live, file), comparable(planOf(file), file)];
     // Comparing by text first, because a structural comparison of equal plans is slow.
     if (!isDeepStrictEqual(online, offline)) expect(online, `revision ${revision}`).toEqual(offline);
     const isMoving = file.assignments.some(({ move }) => move !== null);
@@ -76,8 +71,8 @@ class Seen {
     this.add('steps while moving', isMoving && live.steps.length > 0);
     this.add('waiting', live.waiting.length > 0);
     this.add(
-      'moved',
-      file.assignments.some(({ moved }) => moved !== undefined),
+      'aimed',
+      file.assignments.some(({ aim }) => aim !== undefined),
     );
     this.add(
       'failed',
@@ -88,7 +83,7 @@ class Seen {
 
 /** Returns the plan that a user gets offline from the output of `export`. */
 function planOf(file: ClusterFile): Plan {
-  return planFile(parseClusterFile(JSON.stringify(file)), { plan, ...operator });
+  return planFile(parseClusterFile(JSON.stringify(file)));
 }
 
 describe('the plan of a running quorum', () => {

@@ -10,6 +10,7 @@ import {
   type BrokerRegistration,
   type DecidedAssignment,
   type FieldTable,
+  type LayoutHeader,
   type Move,
   type Resource,
   type ValueOf,
@@ -115,6 +116,17 @@ export function staged(fields: Partial<Move> = {}): Move {
   const move = { role: 'leader', from: 'b1', to: 'b2', step: 'staged', reason: 'balance' } as const;
   return {
     ...orderMove({ ...MOVE, ...move, copied: false, startedAtMs: 1_000, progressAtMs: 1_000 }),
+    ...fields,
+  };
+}
+
+/** The header of a layout that no operator has approved. */
+export function layoutHeader(fields: Partial<LayoutHeader> = {}): LayoutHeader {
+  const level = [0, 0, 0, 0, 0, 0, 0];
+  return {
+    ...{ id: 1, revision: 0, madeAtMs: 0, expiresAtMs: null, because: [], approved: false, discarded: false },
+    ...{ leaderMoves: 0, copies: 0, minimumLeaderMoves: null, copiesLowerBound: 0, minimumCopies: null },
+    objective: { before: level, after: level },
     ...fields,
   };
 }

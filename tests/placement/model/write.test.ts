@@ -49,41 +49,28 @@ function context(over: Partial<WriteContext> & { brokers?: Broker[] } = {}): Wri
 
 describe('writeStep', () => {
   it('raises the generation, and the epoch only if the step opens one', () => {
-    expect(writeStep(row(), step(), { maxGeneration: 90, phase: 2 })).toMatchObject({
+    expect(writeStep(row(), step(), { maxGeneration: 90 })).toMatchObject({
       generation: 8,
       epoch: 4,
     });
-    expect(writeStep(row(), step({ opensEpoch: true }), { maxGeneration: 90, phase: 2 })).toMatchObject({
+    expect(writeStep(row(), step({ opensEpoch: true }), { maxGeneration: 90 })).toMatchObject({
       generation: 8,
       epoch: 8,
     });
   });
 
-  it('records a finished move in `moved` until the phase ends', () => {
-    const copy = move({ role: 'follower', step: 'joining', from: 'b2', to: 'b3' });
-    const at = (over: Partial<Assignment>, name: DecidedStep['step']) =>
-      writeStep(row(over), step({ step: name, next: decided() }), { maxGeneration: 90, phase: 2 }).moved;
-    const before = { phase: 2, leader: false, copies: [{ from: 'b4', to: 'b2' }] };
-    expect(at({ move: move() }, 'cutOver')).toEqual({ phase: 2, leader: true, copies: [] });
-    expect(at({ move: copy }, 'seat')).toEqual({
-      phase: 2,
-      leader: false,
-      copies: [{ from: 'b2', to: 'b3' }],
-    });
-    // The copy was missing, so it left no broker.
-    expect(at({ move: { ...copy, from: null } }, 'seat')).toBeUndefined();
-    expect(at({ move: copy }, 'abandon')).toBeUndefined();
-    expect(at({ move: copy, moved: before }, 'seat')?.copies).toEqual([
-      { from: 'b4', to: 'b2' },
-      { from: 'b2', to: 'b3' },
-    ]);
-    expect(at({ move: move(), moved: before }, 'fence')).toEqual(before);
-    expect(at({ move: move(), moved: { ...before, phase: 1 } }, 'fence')).toBeUndefined();
-    expect(at({ move: move(), moved: { ...before, phase: 1 } }, 'cutOver')?.copies).toEqual([]);
+  it('keeps the aim until the write with which the row arrives', () => {
+    const aim = { leader: 'b2', replicas: ['b2', 'b1'], reason: 'balance' } as const;
+    const ledBy = (leader: string) =>
+      writeStep(row({ aim }), step({ next: { ...decided(), leader, replicas: ['b1', 'b2'], move: null } }), {
+        maxGeneration: 90,
+      });
+    expect(ledBy('b1').aim).toEqual(aim);
+    expect(ledBy('b2')).not.toHaveProperty('aim');
   });
 
   it('gives a new shard a generation above every one used before, and its own epoch', () => {
-    expect(writeStep(undefined, step(), { maxGeneration: 90, phase: 2 })).toMatchObject({
+    expect(writeStep(undefined, step(), { maxGeneration: 90 })).toMatchObject({
       generation: 91,
       epoch: 91,
     });

@@ -3,12 +3,9 @@ import { describe, expect, it } from 'vitest';
 import {
   clusterFile,
   DEFAULT_POLICY,
-  operator,
-  plan,
   simulate,
   type Broker,
   type ClusterFile,
-  type Planner,
   type Resource,
   type SimAction,
   type SimEvent,
@@ -16,7 +13,6 @@ import {
 import { broker } from '../../support/rows.ts';
 import { RUNS, SEED } from '../support/seed.ts';
 
-const PLANNER: Planner = { plan, ...operator };
 const TIMEOUT_MS = 60_000 * RUNS;
 const IDS = ['b1', 'b2', 'b3', 'b4', 'b5'] as const;
 
@@ -108,7 +104,7 @@ describe('any sequence of events', () => {
     fc.assert(
       fc.property(start, events, (file, happening) => {
         const options = { events: happening, maxPasses: 2_000 };
-        const result = simulate(file, options, PLANNER);
+        const result = simulate(file, options);
         expect(result.settled).toBe(true);
         for (const [i, { cluster }] of result.phases.entries()) {
           const before = new Map(result.phases[i - 1]?.cluster.assignments.map((row) => [row.shard, row]));
@@ -125,7 +121,7 @@ describe('any sequence of events', () => {
           brokers: [...file.brokers].reverse(),
           resources: [...file.resources].reverse(),
         };
-        expect(simulate(reversed, options, PLANNER)).toEqual(result);
+        expect(simulate(reversed, options)).toEqual(result);
       }),
       { seed: SEED, numRuns: clusters },
     );

@@ -3,13 +3,11 @@ import {
   clusterFile,
   DEFAULT_POLICY,
   EventRefused,
-  plan as realPlan,
   planFile,
   simulate,
   type Assignment,
   type ClusterFile,
-  type Plan,
-  type Planner,
+  type PassResult,
   type Policy,
   type Reports,
   type SimAction,
@@ -36,25 +34,21 @@ const event = (action: SimAction, afterMs: number | null = null): SimEvent => ({
   source: { [action.type]: true },
 });
 
-const NOTHING: Plan = {
-  steps: [],
-  waiting: [],
-  unplaceable: [],
-  unspread: [],
-  conflicts: [],
-  minimumLeaderMoves: 0,
-  nextDeadlineMs: null,
-  levels: {
-    leaders: {},
-    leadersTotal: {},
-    copiesTotal: {},
-    maxLeaderSpreadPerResource: 0,
-    leaderSpreadTotal: 0,
-    copySpreadTotal: 0,
-    maxCopySpreadPerResource: 0,
-    minZonesPerShard: 0,
+const NOTHING: PassResult = {
+  ...{
+    decided: null,
+    steps: [],
+    waiting: [],
+    hold: null,
+    pending: null,
+    minimumLeaderMoves: 0,
+    nextDeadlineMs: null,
   },
+  findings: { waiting: [], unplaceable: [], unspread: [], conflicts: [] },
+  left: { leaderMoves: 0, copies: 0, optional: 0, needed: 0 },
 };
+
+type PlannerOf = NonNullable<Parameters<typeof simulate>[2]>;
 
 interface Seen {
   readonly snapshot: Snapshot;
@@ -62,17 +56,18 @@ interface Seen {
 }
 
 /** A planner that returns what the test scripts for each pass, and records what it saw. */
-function scripted(answer: (seen: Seen, pass: number) => Partial<Plan>): Planner & { readonly seen: Seen[] } {
+function scripted(
+  answer: (seen: Seen, pass: number) => Partial<PassResult>,
+): PlannerOf & { readonly seen: Seen[] } {
   const seen: Seen[] = [];
-  return {
-    seen,
-    plan(snapshot, reports) {
+  const plannerOf: PlannerOf = (cluster) => ({
+    pass(nowMs, reports) {
+      const snapshot = cluster.snapshotAt(nowMs);
       seen.push({ snapshot, reports });
       return { ...NOTHING, ...answer({ snapshot, reports }, seen.length) };
     },
-    startMove: () => ({ refused: 'not here' }),
-    cancelMove: () => ({ refused: 'not here' }),
-  };
+  });
+  return Object.assign(plannerOf, { seen });
 }
 
 const rowIn = (snapshot: Snapshot, shard = 'stream:s/0'): Assignment => {
@@ -98,7 +93,6 @@ function stepFrom(
     drops: null,
     reason: 'balance',
     copies: false,
-    vector: null,
     expect: current.generation,
     requires: ids.map((id) => ({ broker: id, incarnation: 1, allowDraining: true })),
     opensEpoch: false,
@@ -152,7 +146,7 @@ const mover = (to: string, copied: boolean) =>
     return {};
   });
 
-const run = (from: ClusterFile, planner: Planner, events: SimEvent[] = [], maxPasses = 100) =>
+const run = (from: ClusterFile, planner?: PlannerOf, events: SimEvent[] = [], maxPasses = 100) =>
   simulate(from, { events, maxPasses }, planner);
 
 describe('copies and fences', () => {
@@ -430,18 +424,7 @@ describe('events', () => {
   });
 
   it('an operator move is a step of pass 0, and counts like any other move', () => {
-    const byHand: Planner = {
-      plan: (snapshot, reports) => {
-        const current = rowIn(snapshot);
-        const report = reports.shards.get(current.shard);
-        if (current.move === null) return NOTHING;
-        if (current.move.step === 'staged') return { ...NOTHING, steps: [fenceOf(current)] };
-        return { ...NOTHING, steps: report?.drained === true ? [cutOverOf(current)] : [] };
-      },
-      startMove: (snapshot, _reports, { shard, to }) => stageTo(rowIn(snapshot, shard), to, false),
-      cancelMove: () => ({ refused: 'not here' }),
-    };
-    const { phases } = run(file(), byHand, [
+    const { phases } = run(file(), undefined, [
       event({ type: 'move', shard: 'stream:s/0', role: 'leader', from: null, to: 'b2' }),
     ]);
     expect(phases[1]?.steps.map(({ pass, step }) => `${pass} ${step}`)).toEqual([
@@ -454,14 +437,13 @@ describe('events', () => {
 });
 
 describe('with the real planner', () => {
-  const planner: Planner = { ...scripted(() => ({})), plan: realPlan };
   const lopsided = file({
     resources: [resource('s', 6, { replicationFactor: 3 })],
     assignments: [0, 1, 2, 3, 4, 5].map((n) => assignment(`stream:s/${n}`, ['b1', 'b2', 'b3'])),
   });
 
   it('a skewed stream is balanced in the fewest moves, whatever the order of the rows', () => {
-    const result = run(lopsided, planner);
+    const result = run(lopsided);
     const [phase] = result.phases;
     expect(result.settled).toBe(true);
     expect(phase?.levels.leaders).toEqual({ 'stream:s': { b1: 2, b2: 2, b3: 2 } });
@@ -472,22 +454,22 @@ describe('with the real planner', () => {
       brokers: [...lopsided.brokers].reverse(),
       assignments: [...lopsided.assignments].reverse(),
     };
-    expect(run(shuffled, planner)).toEqual(result);
+    expect(run(shuffled)).toEqual(result);
   });
 
   it('a converged cluster is a fixed point: another simulation writes nothing', () => {
-    const cluster = run(lopsided, planner).phases[0]?.cluster;
+    const cluster = run(lopsided).phases[0]?.cluster;
     if (cluster === undefined) throw new Error('no phase');
-    expect(planFile(cluster, planner).steps).toEqual([]);
-    expect(run(cluster, planner)).toMatchObject({ settled: true, passes: 1 });
+    expect(planFile(cluster).steps).toEqual([]);
+    expect(run(cluster)).toMatchObject({ settled: true, passes: 1 });
   });
 
   it('the copies of a broker that is down are replaced after restoreAfterMs, not before', () => {
-    const cluster = run(lopsided, planner).phases[0]?.cluster;
+    const cluster = run(lopsided).phases[0]?.cluster;
     if (cluster === undefined) throw new Error('no phase');
     const { brokers, resources, assignments } = cluster;
     const four = file({ brokers: [...brokers, broker('b4')], resources, assignments });
-    const { phases } = run(four, planner, [event({ type: 'down', broker: 'b1' })], 1_000);
+    const { phases } = run(four, undefined, [event({ type: 'down', broker: 'b1' })], 1_000);
     const [, lost] = phases;
     expect(lost?.settled).toBe(true);
     expect(lost?.virtualMs).toBeGreaterThanOrEqual(DEFAULT_POLICY.restoreAfterMs);

@@ -27,7 +27,8 @@ const snapshotOf = (state: StateView): Snapshot => ({
   assignments: state.assignments.list(),
   policy: state.policy,
   firstRegisteredAtMs: state.firstRegisteredAtMs,
-  phase: state.phase,
+  layout: state.layout,
+  events: state.events,
 });
 
 /** Returns the commands that a leader plans from the current state. */

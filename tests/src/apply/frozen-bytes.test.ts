@@ -4,12 +4,21 @@ import { DEFAULT_POLICY } from '../../../placement/index.ts';
 import { exportCluster } from '../../../src/cluster-file/index.ts';
 import { encodeCommand, type Command } from '../../../src/command/index.ts';
 import { Harness, importOf } from './harness.ts';
-import { assignment, decided, importedBroker, replicated, staged } from '../../support/rows.ts';
+import { assignment, decided, importedBroker, layoutHeader, replicated, staged } from '../../support/rows.ts';
 
 const digest = (bytes: Uint8Array | string): string =>
   createHash('sha256').update(bytes).digest('hex').slice(0, 16);
 
-/** Makes rows with every field: settings, labels, a failure, moves in flight and finished ones. */
+const AIM = { leader: 'b2', replicas: ['b2', 'b1'], reason: 'balance' } as const;
+const header = layoutHeader({ because: [{ event: 'broker_down', broker: 'b3' }] });
+const LAYOUT = {
+  type: 'layout',
+  part: 0,
+  aims: [{ shard: 'stream:s/1', ...AIM }],
+  last: { header, answers: 99 },
+} as const;
+
+/** Makes rows with every field: settings, labels, a failure, a move in flight, an aim. */
 function script(h: Harness): void {
   h.timeMs = 1_000;
   h.register('b1', { zone: 'a', maxShards: 9, weight: 2, labels: { rack: '1', disk: 'ssd' }, starts: 3 });
@@ -30,6 +39,9 @@ function script(h: Harness): void {
   h.place({ shard: 'stream:s/1', next: { ...handOver, failures: [{ to: 'b3', times: 2, atMs: 4_000 }] } });
   h.report('b1', [{ shard: 'stream:s/2', inSync: ['b1'] }]);
   h.ok({ type: 'setLifecycle', broker: 'b3', incarnation: 1, lifecycle: 'down', silentSinceMs: 3_000 });
+  h.ok(LAYOUT);
+  h.report('b1', [{ shard: 'stream:s/2', inSync: ['b1', 'b2'] }]);
+  h.ok({ ...LAYOUT, last: null });
 }
 
 const decidedAt = (step: 'fenced') =>
@@ -38,6 +50,7 @@ const decidedAt = (step: 'fenced') =>
 const COMMANDS: readonly Command[] = [
   { type: 'createResource', resource: replicated('a/b', 1, { zonePolicy: 'majority', labels: { é: '😀' } }) },
   { type: 'setPolicy', expectedRevision: 3, patch: { ...DEFAULT_POLICY, maxMovesPerBroker: 4 } },
+  LAYOUT,
   ...importOf({
     brokers: [importedBroker('b1', { zone: 'a', maxShards: 3 })],
     resources: [replicated('s')],
@@ -45,7 +58,7 @@ const COMMANDS: readonly Command[] = [
       assignment('stream:s/0', ['b1', 'b2'], {
         failures: [{ to: 'b3', times: 1, atMs: 9 }],
         move: staged({ copied: true, drops: 'b1' }),
-        moved: { phase: 3, leader: true, copies: [{ from: 'b3', to: 'b2' }] },
+        aim: AIM,
       }),
     ],
   }),
@@ -60,7 +73,7 @@ describe('bytes that other versions read do not change', () => {
     let step = steps.next();
     while (step.done !== true) step = steps.next();
     const rows = [...h.state.assignments.list()];
-    const optional = ['failures', 'moved'] as const;
+    const optional = ['failures', 'aim'] as const;
     expect(optional.map((key) => rows.filter((row) => key in row).length)).toEqual([1, 1]);
     expect({
       stateHash: h.state.stateHash,

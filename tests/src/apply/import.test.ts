@@ -75,15 +75,16 @@ describe('an import', () => {
     expect(h.assignment()).not.toHaveProperty('failures');
   });
 
-  it('drops `moved` of the old cluster', () => {
+  it('drops the aims of the old cluster, and asks for a layout', () => {
     const h = new Harness();
-    const moved = { phase: 1, leader: true, copies: [{ from: 'b2', to: 'b1' }] };
+    const aim = { leader: 'b2', replicas: ['b1', 'b2'], reason: 'balance' } as const;
     for (const command of importOf({
       ...rows(),
-      assignments: [assignment('stream:s/0', ['b1', 'b2'], { moved })],
+      assignments: [assignment('stream:s/0', ['b1', 'b2'], { aim })],
     }))
       h.ok(command);
-    expect(h.assignment()).not.toHaveProperty('moved');
+    expect(h.assignment()).not.toHaveProperty('aim');
+    expect(h.state.events).toMatchObject([{ cause: { event: 'imported' } }]);
   });
 
   it('does not change the cluster time', () => {

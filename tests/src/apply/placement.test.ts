@@ -1,10 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Move } from '../../../placement/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACEMENT_ROWS, type RowResult } from '../../../src/command/index.ts';
-import { Machine } from '../../../src/apply/index.ts';
-import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index.ts';
-import { ChangeRing } from '../../../src/watch/index.ts';
-import { drained } from '../../support/drained.ts';
 import { Harness } from './harness.ts';
 import { decided } from '../../support/rows.ts';
 
@@ -159,65 +155,22 @@ describe('a move', () => {
     expect(h.place({ step: 'abandon', next })).toMatchObject({ result: 'refused' });
   });
 
-  it('is stored as `moved` until a broker, a resource or the policy changes', () => {
-    const { phase } = h.state;
-    stage();
-    expect(h.assignment()).not.toHaveProperty('moved');
-    fence();
-    h.report('b1', [{ drained: true }]);
-    cutOver();
-    const moved = { phase, leader: true, copies: [] };
-    expect(h.assignment().moved).toEqual(moved);
-    h.confirm('b2');
-    expect(h.state.phase).toBe(phase);
-    expect(h.assignment().moved).toEqual(moved);
-
-    const copy = new Machine(new ChangeRing());
-    copy.restore(h.machine.snapshot(), h.state.appliedIndex);
-    expect(copy.view.phase).toBe(phase);
-    expect(copy.view.assignments.get('stream:s/0')?.moved).toEqual(moved);
-    expect(copy.view.stateHash).toBe(h.state.stateHash);
-    const file = drained(exportCluster(h.state, 0));
-    expect([file.phase, file.assignments[0]?.moved]).toEqual([phase, moved]);
-    expect(parseClusterFile(JSON.stringify(file))).toEqual(file);
-
-    const begun = (change: () => void): boolean => {
-      const before = h.state.phase;
+  it('is an event when an operator starts or cancels it, not at its later steps', () => {
+    const isEvent = (change: () => void): boolean => {
       change();
-      return h.state.phase > before && h.state.phase === h.state.appliedIndex;
-    };
-    expect(begun(() => h.register('b4'))).toBe(true);
-    expect(begun(() => h.ok({ type: 'setDrain', broker: 'b4', drain: true }))).toBe(true);
-    expect(begun(() => h.create('t'))).toBe(true);
-    const patch = { maxConcurrentMoves: 3 };
-    expect(begun(() => h.ok({ type: 'setPolicy', expectedRevision: null, patch }))).toBe(true);
-    expect(begun(() => void h.place({ shard: 'stream:s/1', next: decided(['b1', 'b2']) }))).toBe(false);
-    const later = drained(exportCluster(h.state, 0));
-    expect(later).not.toHaveProperty('phase');
-    expect(later.assignments[0]).not.toHaveProperty('moved');
-    // The next write of the row removes it.
-    h.place({ step: 'stage', next: decided(['b2', 'b1'], { state: 'active', move: null }) });
-    expect(h.assignment()).not.toHaveProperty('moved');
-  });
-
-  it('starts a new phase when an operator starts or cancels it, not at its later steps', () => {
-    const begun = (change: () => void): boolean => {
-      const before = h.state.phase;
-      change();
-      return h.state.phase > before && h.state.phase === h.state.appliedIndex;
+      return h.state.events.at(-1)?.serial === h.state.appliedIndex;
     };
     const staged = decided(['b1', 'b2'], { state: 'active', move: toB2({ reason: 'operator' }) });
     const by = { rule: 'operator', reason: 'operator' } as const;
-    expect(begun(() => void h.place({ step: 'stage', next: staged, ...by }))).toBe(true);
+    expect(isEvent(() => void h.place({ step: 'stage', next: staged, ...by }))).toBe(true);
     const kept = decided(['b1', 'b2'], { state: 'active' });
-    expect(begun(() => void h.place({ step: 'abandon', next: kept, ...by }))).toBe(true);
-    expect(begun(() => void h.place({ step: 'stage', next: staged, ...by }))).toBe(true);
-    expect(begun(fence)).toBe(false);
-    expect(begun(() => void h.report('b1', [{ drained: true }]))).toBe(false);
-    expect(begun(cutOver)).toBe(false);
-    expect(h.assignment().moved).toMatchObject({ phase: h.state.phase, leader: true });
+    expect(isEvent(() => void h.place({ step: 'abandon', next: kept, ...by }))).toBe(true);
+    expect(isEvent(() => void h.place({ step: 'stage', next: staged, ...by }))).toBe(true);
+    expect(isEvent(fence)).toBe(false);
+    expect(isEvent(() => void h.report('b1', [{ drained: true }]))).toBe(false);
+    expect(isEvent(cutOver)).toBe(false);
     // A refused row changes nothing.
-    expect(begun(() => void h.place({ step: 'stage', next: staged, expect: 1, ...by }))).toBe(false);
+    expect(isEvent(() => void h.place({ step: 'stage', next: staged, expect: 1, ...by }))).toBe(false);
   });
 
   it('stays bound to the incarnation that it was staged for', () => {

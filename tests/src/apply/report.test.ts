@@ -23,18 +23,23 @@ describe('a report', () => {
     expect(h.state.revision).toBe(revision);
   });
 
-  it('starts a new phase only if a copy has caught up without a move', () => {
-    const { phase } = h.state;
-    h.report('b1', [{ inSync: ['b1', 'b3'] }]);
-    expect(h.state.phase).toBe(phase);
-    h.report('b1', [{ inSync: ['b1', 'b2', 'b3'] }]);
-    expect(h.state.phase).toBe(h.state.appliedIndex);
-    h.report('b1', [{ inSync: ['b1', 'b3'] }]);
-    const begun = h.state.phase;
+  it('is an event unless the copy is the destination of a move', () => {
+    for (const inSync of [
+      ['b1', 'b3'],
+      ['b1', 'b2', 'b3'],
+      ['b1', 'b3'],
+    ]) {
+      h.report('b1', [{ inSync }]);
+      expect(h.state.events.at(-1)).toMatchObject({
+        serial: h.state.appliedIndex,
+        cause: { event: 'in_sync_changed' },
+      });
+    }
+    const { events } = h.state;
     h.place({ step: 'stage', next: decided(['b1', 'b2', 'b3'], { inSync: ['b1', 'b3'], move: staged() }) });
     h.report('b1', [{ inSync: ['b1', 'b2', 'b3'] }]);
     expect(h.assignment()).toMatchObject({ inSync: ['b1', 'b2', 'b3'], move: { to: 'b2' } });
-    expect(h.state.phase).toBe(begun);
+    expect(h.state.events).toEqual(events);
   });
 
   it.each(['active', 'assigning'])(

@@ -151,7 +151,6 @@ describe('abandoning a shard', () => {
     expect(h.refused(abandon(h.assignment().generation + 1)).code).toBe('stale');
     h.ok(abandon(h.assignment().generation));
     expect(h.state.assignments.has('stream:s/0')).toBe(false);
-    expect(h.state.phase).toBe(h.state.appliedIndex);
   });
 
   it('is possible while copies are up if no broker ever served it', () => {

@@ -96,33 +96,13 @@ describe('defaults of a cluster file', () => {
     );
   });
 
-  it('keep `moved` only if it is of the phase of the file', () => {
-    const moved = { leader: true, copies: [{ from: 'b1', to: 'b2' }] };
-    const read = (over: object, phase?: number) =>
-      readClusterFile({ ...assignment({ moved: over }), ...(phase === undefined ? {} : { phase }) });
-    expect(read({ leader: true }).assignments[0]?.moved).toEqual({ phase: 0, leader: true, copies: [] });
-    expect(read({ phase: 7, ...moved }, 7).assignments[0]?.moved).toEqual({ phase: 7, ...moved });
-    expect(read({ phase: 7, ...moved }, 7).phase).toBe(7);
-    expect(read({ phase: 6, ...moved }, 7)).not.toHaveProperty('phase');
-    expect(read({ phase: 6, ...moved }, 7).assignments[0]).not.toHaveProperty('moved');
-  });
-
-  it('drop `moved` if the brokers, resources or policy were edited after the export', () => {
-    const moved = { phase: 7, leader: true, copies: [] };
-    const printed = readClusterFile({ ...assignment({ moved }), phase: 7 });
-    expect(printed.phaseOf).toMatch(/^[0-9a-f]{16}$/);
-    expect(readClusterFile(printed)).toEqual(printed);
-    const { phase: _, phaseOf: __, ...rest } = printed;
-    const { moved: ___, ...row } = printed.assignments[0]!;
-    const [first, second] = printed.brokers;
-    for (const edit of [
-      { brokers: [...printed.brokers, { ...first!, id: 'b3' }] },
-      { brokers: [{ ...first!, weight: 2 }, second!] },
-      { resources: printed.resources.map((resource) => ({ ...resource, shards: 3 })) },
-      { policy: { ...printed.policy, paused: true } },
-    ]) {
-      expect(readClusterFile({ ...printed, ...edit })).toEqual({ ...rest, ...edit, assignments: [row] });
-    }
+  it('accept an export from before there were layouts and approval', () => {
+    const old = { ...assignment({ moved: { phase: 7, leader: true, copies: [] } }), phase: 7, phaseOf: 'ab' };
+    expect(readClusterFile(old)).toEqual(readClusterFile(assignment({})));
+    expect(readClusterFile(old).policy).toMatchObject({ approval: 'none', copyTolerance: 0 });
+    expect(() => readClusterFile(file({ policy: { approval: true } }))).toThrow(
+      /policy.approval: .*"none".*"rebalance"/,
+    );
   });
 
   it('fill in the settings that a policy leaves out', () => {

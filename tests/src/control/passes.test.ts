@@ -58,7 +58,7 @@ class World {
       log: QUIET,
       nowMs: () => input().nowMs,
       reports: () => input().reports,
-      propose: (command) => this.#propose(command),
+      propose: async (command) => (command.type === 'placement' ? this.#propose(command) : null),
       stats: this.stats,
     });
   }
@@ -92,8 +92,8 @@ class World {
     this.plans++;
     const { summary } = this;
     if (summary === null) throw new Error('not prepared');
-    if (this.plans === 1 || this.isStuck) return { summary, slices: this.#slices() };
-    return { summary: { ...summary, steps: 0 }, slices: this.#none() };
+    if (this.plans === 1 || this.isStuck) return { summary, slices: this.#slices(), aims: this.#none() };
+    return { summary: { ...summary, steps: 0, decided: null }, slices: this.#none(), aims: this.#none() };
   }
 
   async *#slices(): AsyncGenerator<readonly Step[], void> {
@@ -105,7 +105,7 @@ class World {
     }
   }
 
-  async *#none(): AsyncGenerator<readonly Step[], void> {}
+  async *#none(): AsyncGenerator<never, void> {}
 
   async #propose({ rows }: PlacementCommand): Promise<readonly RowResult[]> {
     this.written.push(...rows);

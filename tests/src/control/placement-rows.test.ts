@@ -41,14 +41,14 @@ describe('RowBatcher', () => {
   it('returns every row in order, in entries within their limits', () => {
     fc.assert(
       fc.property(fc.array(row, { maxLength: 260, size: 'max' }), (rows) => {
-        const batcher = new RowBatcher();
+        const batcher = new RowBatcher<PlacementRow>();
         const entries: PlacementCommand[] = [];
         for (const one of rows) {
           const full = batcher.add(one);
-          if (full !== null) entries.push(full);
+          if (full !== null) entries.push({ type: 'placement', rows: full });
         }
         const rest = batcher.flush();
-        if (rest !== null) entries.push(rest);
+        if (rest !== null) entries.push({ type: 'placement', rows: rest });
         expect(entries.flatMap((entry) => entry.rows)).toEqual(rows);
         for (const command of entries) {
           expect(command.rows.length).toBeLessThanOrEqual(ROWS_PER_ENTRY);

@@ -1,4 +1,4 @@
-import { DEFAULT_POLICY, type Broker, type Step } from '../../../../placement/index.ts';
+import { DEFAULT_POLICY, type AimRow, type Broker, type Step } from '../../../../placement/index.ts';
 import { Machine } from '../../../../src/apply/index.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
 import { COMMAND_VERSION, encodeCommand, type Command } from '../../../../src/command/index.ts';
@@ -85,12 +85,15 @@ export const input = () => ({
 export interface Whole {
   readonly summary: PlanSummary;
   readonly steps: readonly Step[];
+  readonly aims: readonly AimRow[];
 }
 
-export async function readAll({ summary, slices }: OpenPlan): Promise<Whole> {
+export async function readAll({ summary, slices, aims: parts }: OpenPlan): Promise<Whole> {
   const steps: Step[] = [];
   for await (const slice of slices) steps.push(...slice);
-  return { summary, steps };
+  const aims: AimRow[] = [];
+  for await (const part of parts) aims.push(...part);
+  return { summary, steps, aims };
 }
 
 /** Returns a plain copy, to compare plans with getters. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Step, WaitingRow } from '../../../../placement/index.ts';
-import { passPlanOf } from '../../../../src/control/planner/plan-summary.ts';
+import { summaryOf } from '../../../../src/control/planner/plan-summary.ts';
 
 describe('the summary of a plan', () => {
   it('counts the rows of each list by reason, in order, with the first row of each', () => {
@@ -8,20 +8,25 @@ describe('the summary of a plan', () => {
     const a = row('stream:s/0', 'no_room');
     const b = row('stream:s/1', 'settling');
     const steps = [{}, {}, {}] as Step[];
-    const made = passPlanOf({
-      steps,
-      waiting: [a, b, row('stream:s/2', 'no_room'), row('stream:s/3', 'no_room')],
+    const left = { leaderMoves: 4, copies: 0, optional: 4, needed: 0 };
+    const rest = {
+      decided: null,
+      left,
+      hold: null,
+      pending: null,
+      minimumLeaderMoves: 4,
+      nextDeadlineMs: null,
+    };
+    const findings = {
+      waiting: [a, b, row('stream:s/2', 'no_room')],
       unplaceable: [b],
       unspread: [],
       conflicts: [],
-      minimumLeaderMoves: 4,
-      nextDeadlineMs: null,
-      get levels(): never {
-        throw new Error('a summary must not compute the levels');
-      },
-    });
-    expect(made.steps).toBe(steps);
-    const { waiting, unplaceable, ...figures } = made.summary;
+    };
+    const result = { ...rest, steps, findings, waiting: [row('stream:s/3', 'no_room')] };
+    // The findings are counted once, and a pass must not add to that count.
+    summaryOf(result);
+    const { waiting, unplaceable, ...figures } = summaryOf(result);
     expect([...waiting]).toEqual([
       ['no_room', { count: 3, first: a }],
       ['settling', { count: 1, first: b }],
@@ -30,8 +35,7 @@ describe('the summary of a plan', () => {
     expect(figures).toEqual({
       steps: 3,
       unspread: new Map(),
-      minimumLeaderMoves: 4,
-      nextDeadlineMs: null,
+      ...rest,
     });
   });
 });

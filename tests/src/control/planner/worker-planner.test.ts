@@ -1,15 +1,13 @@
 import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
-import { DEFAULT_POLICY, type Snapshot } from '../../../../placement/index.ts';
 import type { Command } from '../../../../src/command/index.ts';
 import { InlinePlanner, type WorkerPlanner } from '../../../../src/control/index.ts';
-import { EmptyPlan } from '../../../../src/control/planner/empty-plan.ts';
 import { StateFeeder } from '../../../../src/control/planner/state-feeder.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
 import { brokersOf, Fixture, input, plain, wholePlan, workerFor, type Whole } from './fixture.ts';
-import { registration, replicated, resource } from '../../../support/rows.ts';
+import { registration, resource } from '../../../support/rows.ts';
 
 describe('WorkerPlanner', () => {
   let worker: WorkerPlanner | null = null;
@@ -118,105 +116,6 @@ describe('a planner whose thread dies', () => {
       expect(threads).toHaveLength(deaths + 1);
     }
     await worker.close();
-  });
-});
-
-describe('EmptyPlan', () => {
-  const snapshot = (nowMs: number, leader: string): Snapshot => ({
-    nowMs,
-    brokers: brokersOf(3),
-    resources: [resource('s', 1, { replicationFactor: 1 })],
-    assignments: [
-      {
-        ...{ shard: 'stream:s/0', leader, replicas: [leader], inSync: [leader], generation: 1, epoch: 1 },
-        ...{ state: 'active', failedMoves: 0, move: null },
-      },
-    ],
-    policy: DEFAULT_POLICY,
-    firstRegisteredAtMs: 0,
-    phase: 1,
-  });
-  const quiet = {
-    shards: new Map(),
-    leasedUntilMs: new Map(),
-    unheard: new Set<string>(),
-    unconfirmed: new Map(),
-  };
-
-  const ask = (cache: EmptyPlan, { brokers, resources, assignments, ...facts }: Snapshot, reports = quiet) =>
-    cache.plan(facts, reports, () => ({ brokers, resources, assignments }));
-  const unasked = (): never => {
-    throw new Error('the rows are not needed');
-  };
-
-  it('reuses the plan of a balanced cluster until a changed row needs a step', () => {
-    const cache = new EmptyPlan();
-    const { policy, firstRegisteredAtMs, phase, assignments } = snapshot(20_000, 'b00');
-    const first = ask(cache, snapshot(20_000, 'b00'));
-    const facts = { nowMs: 30_000, policy: { ...policy }, firstRegisteredAtMs, phase };
-    expect(cache.plan(facts, quiet, unasked)).toBe(first);
-    const leased = { ...quiet, leasedUntilMs: new Map([['b00', 40_000]]) };
-    expect(cache.plan(facts, leased, unasked)).toBe(first);
-    cache.rowsChanged(assignments.map((row) => ({ ...row, generation: 2, failedMoves: 1 })));
-    expect(cache.plan(facts, quiet, unasked)).toBe(first);
-    cache.rowsChanged(assignments.map((row) => ({ ...row, generation: 3, inSync: [] })));
-    expect(() => cache.plan(facts, quiet, unasked)).toThrow(/not needed/);
-  });
-
-  it('plans again after a change of brokers, resources or policy', () => {
-    const cache = new EmptyPlan();
-    const first = ask(cache, snapshot(20_000, 'b00'));
-    const { policy } = snapshot(0, 'b00');
-    const other = ask(cache, { ...snapshot(20_000, 'b00'), policy: { ...policy, settleMs: 1 } });
-    expect(other).not.toBe(first);
-    cache.forget();
-    expect(ask(cache, { ...snapshot(20_000, 'b00'), policy: { ...policy, settleMs: 1 } })).not.toBe(other);
-  });
-
-  it('plans again in the next phase only if shards that had moved were waiting for it', () => {
-    const cache = new EmptyPlan();
-    const first = ask(cache, snapshot(20_000, 'b00'));
-    expect(ask(cache, { ...snapshot(20_000, 'b00'), phase: 2 })).toBe(first);
-    const led = snapshot(20_000, 'b00').assignments.map((row) => ({
-      ...row,
-      replicas: ['b00', 'b01'],
-      inSync: ['b00', 'b01'],
-      moved: { phase: 1, leader: true, copies: [] },
-    }));
-    const held = {
-      ...snapshot(20_000, 'b00'),
-      resources: [replicated('s', 2)],
-      assignments: [...led, ...led.map((row) => ({ ...row, shard: 'stream:s/1' }))],
-      brokers: brokersOf(2),
-    };
-    cache.forget();
-    const holding = ask(cache, held);
-    expect(holding.steps).toEqual([]);
-    expect(ask(cache, held)).toBe(holding);
-    expect(ask(cache, { ...held, phase: 2 }).steps).toHaveLength(1);
-  });
-
-  it('plans again at the deadline, and whenever the last plan had steps', () => {
-    const cache = new EmptyPlan();
-    const brokers = brokersOf(3).map((row) =>
-      row.id === 'b02' ? { ...row, lifecycle: 'down' as const, downSinceMs: 1_000 } : row,
-    );
-    const two = { ...snapshot(2_000, 'b00'), brokers, resources: [replicated('s', 1)] };
-    const [row] = two.assignments;
-    if (row === undefined) throw new Error('no row');
-    const lost = { ...two, assignments: [{ ...row, replicas: ['b00', 'b02'], inSync: ['b00'] }] };
-    const waiting = ask(cache, lost);
-    const deadlineMs = 1_000 + DEFAULT_POLICY.restoreAfterMs;
-    expect(waiting.steps).toEqual([]);
-    expect(waiting.summary.nextDeadlineMs).toBe(deadlineMs);
-    expect(ask(cache, { ...lost, nowMs: deadlineMs - 1 })).toBe(waiting);
-    cache.rowsChanged(lost.assignments);
-    const again = ask(cache, { ...lost, nowMs: deadlineMs - 1 });
-    expect(again).toEqual(waiting);
-    expect(again).not.toBe(waiting);
-    const due = ask(cache, { ...lost, nowMs: deadlineMs });
-    expect(due.steps.map((step) => step.step)).toEqual(['join']);
-    expect(ask(cache, { ...lost, nowMs: deadlineMs })).not.toBe(due);
   });
 });
 

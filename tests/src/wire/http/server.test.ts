@@ -238,8 +238,14 @@ describe('/metrics', () => {
       unspread: rows({ zone_full: 1 }),
       minimumLeaderMoves: 7,
       nextDeadlineMs: null,
+      ...{
+        decided: null,
+        hold: null,
+        pending: null,
+        left: { leaderMoves: 7, copies: 0, optional: 7, needed: 0 },
+      },
     };
-    admin.lastPlan = { plan, revision: 1 };
+    admin.lastPlan = { plan, layout: null, revision: 1 };
     const text = await (await fetch(`${admin.url}/metrics`)).text();
     const values = text
       .split('\n')

@@ -9,8 +9,8 @@ import {
   type Move,
   type MoveRequest,
   type Policy,
-} from '../../placement/index.ts';
-import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+} from '../../../placement/index.ts';
+import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
 const ROWS = [
   broker('b1', { zone: 'a' }),

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { canCutOver, isNearEnough } from '../../placement/fence.ts';
-import type { Move, Reports, ShardReport } from '../../placement/model/index.ts';
-import { View } from '../../placement/view.ts';
-import { staged } from '../support/rows.ts';
-import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+import { canCutOver, isNearEnough } from '../../../placement/walk/fence.ts';
+import type { Move, Reports, ShardReport } from '../../../placement/model/index.ts';
+import { Cluster, Pass } from '../../../placement/walk/index.ts';
+import { staged } from '../../support/rows.ts';
+import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
 const policy = { fenceMaxLagRecords: 1_000, fenceTimeoutMs: 10_000 };
 
@@ -49,7 +49,7 @@ function takesOver({
     shards: new Map([[shard, { ...drained, ...report }]]),
     unheard: new Set(unheard),
   };
-  return canCutOver(new View(cluster, reports), 0);
+  return canCutOver(new Pass(new Cluster(cluster), 0, reports), cluster.assignments[0]!);
 }
 
 it('a successor takes over once the fenced leader has drained, even if that leader is silent', () => {

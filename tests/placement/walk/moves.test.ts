@@ -7,8 +7,8 @@ import {
   type Plan,
   type Policy,
   type ShardReport,
-} from '../../placement/index.ts';
-import { assignment, broker, brokers, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+} from '../../../placement/index.ts';
+import { assignment, broker, brokers, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
 const MOVE: Move = {
   role: 'leader',

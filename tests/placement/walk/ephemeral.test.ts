@@ -1,16 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import {
   malformed,
-  operator,
   plan,
   simulate,
   type Assignment,
   type ClusterFile,
   type Phase,
   type Snapshot,
-} from '../../placement/index.ts';
-import { staged } from '../support/rows.ts';
-import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+} from '../../../placement/index.ts';
+import { staged } from '../../support/rows.ts';
+import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
 /**
  * `kv` is ephemeral, so its shards move at once, as many in a pass as there are slots. A copy of `log` takes
@@ -46,7 +45,7 @@ function destinations(file: ClusterFile): (string | null)[] {
 
 /** Throws if a step would exceed a cap: the simulated cluster refuses it, as a real one does. */
 function settled(file: ClusterFile): Phase {
-  const phase = simulate(file, { events: [], maxPasses: 200 }, { plan, ...operator }).phases[0];
+  const phase = simulate(file, { events: [], maxPasses: 200 }).phases[0];
   if (phase?.settled !== true) throw new Error('not converged');
   return phase;
 }

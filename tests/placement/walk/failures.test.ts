@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_FAILURES, plan, type ClusterFile, type Plan } from '../../placement/index.ts';
-import { withFailure } from '../../placement/model/index.ts';
-import { SimCluster } from '../../placement/simulate/index.ts';
-import { assignment, broker, clusterOf, resource } from './support/rows.ts';
+import { MAX_FAILURES, Planner, type ClusterFile, type PassResult } from '../../../placement/index.ts';
+import { withFailure } from '../../../placement/model/index.ts';
+import { SimCluster } from '../../../placement/simulate/index.ts';
+import { assignment, broker, clusterOf, resource } from '../support/rows.ts';
 
 const BAD = 'b2';
 const HOUR_MS = 3_600_000;
@@ -12,7 +12,7 @@ class WithBadBroker {
   readonly cluster: SimCluster;
   /** Moves to the bad broker, by shard. */
   readonly tries = new Map<string, number>();
-  last: Plan | null = null;
+  last: PassResult | null = null;
 
   constructor(file: ClusterFile) {
     this.cluster = new SimCluster(file);
@@ -20,9 +20,11 @@ class WithBadBroker {
 
   /** Runs passes until nothing is due before `untilMs`. */
   run(untilMs: number): void {
+    const planner = new Planner(this.cluster);
     for (let passes = 0; passes < 2_000; passes++) {
       this.cluster.beginPass();
-      this.last = plan(this.cluster.snapshot(), this.cluster.reports());
+      this.last = planner.pass(this.cluster.nowMs, this.cluster.reports());
+      if (this.last.decided !== null) this.cluster.adopt(this.last.decided);
       for (const step of this.last.steps) {
         this.cluster.carryOut(step);
         const { move } = step.next;
@@ -100,10 +102,10 @@ describe('a shard whose move to one broker failed', () => {
     );
     w.run(HOUR_MS - 1);
     expect(w.mostTries).toBe(2);
-    expect(w.last?.waiting).toMatchObject([{ shard: 'stream:s/0', reason: 'destination_failed' }]);
+    expect(w.last?.findings.waiting).toMatchObject([{ shard: 'stream:s/0', reason: 'destination_failed' }]);
     w.run(2 * HOUR_MS);
     expect(w.mostTries).toBe(4);
-    w.cluster.register(broker(BAD, { incarnation: 2, registeredAtMs: w.cluster.nowMs + 1 }));
+    w.cluster.putBroker(broker(BAD, { incarnation: 2, registeredAtMs: w.cluster.nowMs + 1 }));
     w.cluster.nowMs += 1;
     w.run(w.cluster.nowMs + 1_000_000);
     expect(w.mostTries).toBe(6);

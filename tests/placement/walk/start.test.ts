@@ -1,0 +1,118 @@
+import { describe, expect, it } from 'vitest';
+import {
+  planFile,
+  simulate,
+  type Assignment,
+  type Broker,
+  type ClusterFile,
+  type Phase,
+  type Policy,
+  type Reason,
+} from '../../../placement/index.ts';
+import { layoutHeader } from '../../support/rows.ts';
+import { assignment, broker, brokers, clusterOf, resource } from '../support/rows.ts';
+
+/** The copies of a shard and those of its aim, one letter a broker and the leader first. */
+type Way = readonly [from: string, to: string, reason?: Reason, more?: Partial<Assignment>];
+
+/** A cluster with a layout that the test has made. Shard `n` is `stream:n/0`. */
+function aimed(rows: readonly Broker[], ways: readonly Way[], policy: Partial<Policy> = {}): ClusterFile {
+  return clusterOf({
+    brokers: rows,
+    resources: ways.map(([, to], n) => resource(String(n), 1, { replicationFactor: to.length })),
+    assignments: ways.map(([from, to, reason = 'level', more], n) =>
+      assignment(`stream:${n}/0`, from.split(''), {
+        aim: { leader: to.charAt(0), replicas: to.split(''), reason },
+        ...more,
+      }),
+    ),
+    layout: layoutHeader(),
+    policy,
+  });
+}
+
+const walked = (file: ClusterFile): Phase => simulate(file, { events: [], maxPasses: 200 }).phases[0]!;
+const movesOf = (file: ClusterFile): string[] =>
+  walked(file).moves.map(({ from, to }) => `${from ?? ''}>${to}`);
+const full = (id: string): Broker => broker(id, { maxShards: 1 });
+const draining = broker('d', { lifecycle: 'draining', drain: true });
+
+describe('the walk', () => {
+  it('takes drains first, then restores, leaders, zones and copies', () => {
+    const ways: Way[] = [
+      ['ab', 'ac'],
+      ['ab', 'ac', 'zone'],
+      ['a', 'c', 'balance'],
+      ['a', 'ac', 'restore'],
+      ['ad', 'ac', 'drain'],
+      ['d', 'c', 'drain'],
+    ];
+    const { moves } = walked(aimed([...brokers('a', 'b', 'c'), draining], ways));
+    expect(moves.map(({ shard }) => shard)).toEqual([5, 4, 3, 2, 1, 0].map((n) => `stream:${n}/0`));
+  });
+
+  it('lets no hand-over wait behind a copy, and sends a failed move to the back', () => {
+    const ways: Way[] = [
+      ['ab', 'ac', 'level', { failedMoves: 1 }],
+      ['ab', 'ac'],
+      ['ab', 'ba', 'balance'],
+    ];
+    const { moves } = planFile(aimed(brokers('a', 'b', 'c'), ways));
+    expect(moves.map(({ shard, state }) => `${shard} ${state}`)).toEqual([
+      'stream:2/0 starts',
+      'stream:1/0 starts',
+      'stream:0/0 slot',
+    ]);
+  });
+
+  it('replaces each copy within its zone, so that the shard spans both all the way', () => {
+    const rows = Object.entries({ a: 'x', b: 'y', c: 'y', e: 'x' }).map(([id, zone]) => broker(id, { zone }));
+    const { steps } = walked(aimed(rows, [['ab', 'ce', 'balance']]));
+    expect(steps.flatMap(({ to, drops }) => (drops === null ? [] : `${drops}>${to}`))).toEqual([
+      'b>c',
+      'a>e',
+    ]);
+  });
+
+  it('empties a full broker before it fills it again', () => {
+    const ways: Way[] = [
+      ['ab', 'ac'],
+      ['ac', 'ae'],
+    ];
+    expect(movesOf(aimed([...brokers('a', 'b', 'e'), full('c')], ways, { maxConcurrentMoves: 2 }))).toEqual([
+      'c>e',
+      'b>c',
+    ]);
+  });
+
+  const ring: Way[] = [
+    ['ab', 'ac'],
+    ['ac', 'ab'],
+  ];
+
+  it('opens a ring of full brokers with one more copy', () => {
+    expect(movesOf(aimed([...brokers('a', 'e'), full('b'), full('c')], ring))).toEqual(['b>e', 'c>b', 'e>c']);
+  });
+
+  it('lists a ring of full brokers if no other broker has capacity', () => {
+    const phase = walked(aimed([broker('a'), full('b'), full('c')], ring));
+    expect(phase).toMatchObject({ steps: [], waiting: [{ reason: 'no_room' }, { reason: 'no_room' }] });
+  });
+
+  it('makes without approval only those optional moves that free capacity for a drain', () => {
+    const ways: Way[] = [
+      ['af', 'ae'],
+      ['ad', 'ab', 'drain'],
+      ['ab', 'ac'],
+      ['ac', 'ae'],
+    ];
+    const rows = [...brokers('a', 'e', 'f'), full('b'), full('c'), draining];
+    expect(movesOf(aimed(rows, ways, { approval: 'rebalance' }))).toEqual(['c>e', 'b>c', 'd>b']);
+  });
+
+  it('drops no copy for an aim from before the replication factor was raised', () => {
+    const file = aimed(brokers('a', 'b'), [['ab', 'a', 'surplus']]);
+    expect(planFile(file).steps).toMatchObject([{ step: 'drop', drops: 'b' }]);
+    expect(planFile({ ...file, resources: [resource('0', 1, { replicationFactor: 2 })] }).steps).toEqual([]);
+  });
+});
