@@ -1,0 +1,96 @@
+import fc from 'fast-check';
+import { EventRefused, simulate, type ClusterFile, type Phase, type SimAction } from '../../../placement/index.ts';
+import { admit } from '../../../placement/layout/admission.ts';
+import { Cluster } from '../../../placement/layout/cluster.ts';
+import { objectiveOf } from '../../../placement/layout/objective.ts';
+import { targetsOf } from '../../../placement/layout/targets.ts';
+import type { Objective } from '../../../placement/layout/types.ts';
+import { applyAction } from '../../../placement/simulate/events.ts';
+import { SimCluster } from '../../../placement/simulate/index.ts';
+import { dice, randomCluster } from './random-cluster.ts';
+import { randomEvents } from './random-events.ts';
+
+/** More passes than any of these clusters needs. */
+export const MAX_PASSES = 4_000;
+
+/** Simulates a cluster until it is at rest, or for some passes. */
+export function runToRest(file: ClusterFile, maxPasses = MAX_PASSES): Phase {
+  return simulate(file, { events: [], maxPasses }).phases[0]!;
+}
+
+/** The cluster without its layout, as if a planner saw it for the first time. */
+export function rowsAlone({ layout: _layout, ...file }: ClusterFile): ClusterFile {
+  return { ...file, assignments: file.assignments.map(({ aim: _aim, ...row }) => row) };
+}
+
+export function hasCaps({ brokers }: ClusterFile): boolean {
+  return brokers.some(({ maxShards }) => maxShards !== null);
+}
+
+/**
+ * Takes one random cluster through up to three events. Some come while moves are in flight, and some are moves
+ * by hand. One cluster in twenty has up to 30 brokers.
+ *
+ * @param run Gets the rows at the start and after each event, and returns them at rest.
+ */
+export function trial(seed: number, run: (start: ClusterFile) => ClusterFile): void {
+  const roll = dice(Math.imul(seed, 0x85ebca6b));
+  const oneIn = (n: number): boolean => roll(1_009) % n === 0;
+  const size = oneIn(20) ? { brokers: 30, resources: 5, shards: 30 } : { brokers: 10, resources: 4, shards: 12 };
+  const has = { weights: oneIn(2), caps: oneIn(3), troubles: oneIn(2), outOfSync: oneIn(4), ephemeral: oneIn(6) };
+  const shape = { ...size, ...has, zones: true, fresh: true, skewed: oneIn(2) };
+  let start = fc.sample(randomCluster(shape), { seed, numRuns: 1, unbiased: true })[0]!;
+  const actions = randomEvents(start, { seed: roll(2 ** 30), most: 2, caps: has.caps }).map(({ action }) => action);
+  const row = start.assignments[roll(start.assignments.length + 1)];
+  if (row !== undefined && oneIn(5)) actions.push({ type: 'move', shard: row.shard, to: `b${roll(start.brokers.length)}` });
+  let rest = run(start);
+  for (const action of actions) {
+    const next = after(oneIn(5) ? runToRest(start, 1 + roll(6)).cluster : rest, action);
+    if (next !== null) rest = run((start = next));
+  }
+}
+
+function after(file: ClusterFile, action: SimAction): ClusterFile | null {
+  const cluster = new SimCluster(rowsAlone(file));
+  try {
+    applyAction(cluster, action);
+  } catch (error) {
+    if (error instanceof EventRefused) return null;
+    throw error;
+  }
+  // The copies of a broker that is back catch up. A cluster file cannot say that they are about to.
+  while (action.type === 'up' && cluster.awaitsCopies) cluster.beginPass();
+  return rowsAlone(cluster.file());
+}
+
+/** The objective of the rows at the end. Part 6 compares with the zones at the start. */
+export function objectiveAt(start: ClusterFile, end: ClusterFile): Objective {
+  const [first, last] = [start, end].map((file) => new Cluster(new SimCluster(file).snapshot())) as [Cluster, Cluster];
+  admit(first);
+  return objectiveOf(last, { ...targetsOf(last), mayDouble: targetsOf(first).mayDouble }, last);
+}
+
+/** The copies of data that a phase started, and those of them that do not lie between its first and last rows. */
+export function copiesOf(start: ClusterFile, { steps, cluster }: Phase): { made: number; inVain: number } {
+  const [first, last] = [start, cluster].map(({ assignments }) => new Set(
+    assignments.flatMap(({ shard, replicas, move }) => replicas.filter((id) => id !== move?.drops).map((id) => `${shard} ${id}`)),
+  ));
+  const made = steps.filter(({ step, copies }) => copies && (step === 'stage' || step === 'join')).map(({ shard, to }) => `${shard} ${to}`);
+  const kept = new Set(made.filter((copy) => last!.has(copy) && !first!.has(copy)));
+  return { made: made.length, inVain: made.length - kept.size };
+}
+
+export function leaderMovesOf({ moves }: Phase): number {
+  return moves.filter(({ role }) => role === 'leader').length;
+}
+
+/** Whether a layout made half-way through a phase, from the rows alone, ends with the same leaders and copies. */
+export function sameFromHalfWay(start: ClusterFile, phase: Phase): { leaders: boolean; copies: boolean } {
+  const halfWay = runToRest(start, Math.ceil(phase.passes / 2)).cluster;
+  const again = new Map(runToRest(rowsAlone(halfWay)).cluster.assignments.map((row) => [row.shard, row]));
+  const rows = phase.cluster.assignments;
+  return {
+    leaders: rows.every(({ shard, leader }) => again.get(shard)?.leader === leader),
+    copies: rows.every(({ shard, replicas }) => replicas.every((id) => again.get(shard)?.replicas.includes(id))),
+  };
+}
