@@ -1,7 +1,7 @@
 import { EMPTY, IDLE, type Cluster } from './cluster.ts';
 import { fewestLeaderMoves } from './leaders.ts';
 import type { Places } from './objective.ts';
-import { NONE } from './sets.ts';
+import { NONE, type Sets } from './sets.ts';
 import type { Shares } from './shares.ts';
 import type { Targets } from './targets.ts';
 import type { Layout, Objective } from './types.ts';
@@ -40,9 +40,13 @@ export function leadersMoved({ state, leader: today, successors }: Cluster, { le
   return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
 }
 
-/** Part 9 of the objective. */
+/** Part 9 of the objective. New and ephemeral shards have no data to copy. */
 export function copiesMade(cluster: Cluster, { leader, copies }: Places): number {
-  return leader.reduce((sum, _, s) => sum + (cluster.isNew(s) ? 0 : copies.beyond(s, cluster.copies)), 0);
+  return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
+}
+
+function madeOf(cluster: Cluster, copies: Sets, s: number): number {
+  return cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : copies.beyond(s, cluster.copies);
 }
 
 /** Whether leaders end balanced by weight alone, and no obstacle has cost a move. */
@@ -67,31 +71,30 @@ function isMinimal(cluster: Cluster, targets: Targets, outcome: Outcome, moved: 
  */
 function fewestCopies(cluster: Cluster, targets: Targets, { copies, objective }: Outcome): number {
   const { brokers, shards } = cluster;
-  const sumOf = (counts: Int32Array): number => brokers.liveList.reduce((sum, b) => sum + counts[b]!, 0);
-  const needed = (shares: Shares, from: number, to: number, isReached: boolean): number => {
-    const [before, after] = [brokers.counts(), brokers.counts()];
-    let placed = 0;
+  const [before, after] = [brokers.counts(), brokers.counts()];
+  const needed = ({ floor, ceiling }: Shares, from: number, to: number, squaresLeft: number): number => {
+    let [free, grown, below, above] = [0, 0, 0, 0];
     for (let s = from; s < to; s++) {
-      if (cluster.isNew(s)) placed += copies.size(s);
-      else if (cluster.state[s] !== IDLE) {
+      if (cluster.state[s] === IDLE) continue;
+      if (cluster.isNew(s) || !shards.resource(s).durable) free += copies.size(s);
+      else {
         cluster.copies.tally(before, s, s + 1);
         copies.tally(after, s, s + 1);
       }
     }
-    const grown = sumOf(after) - sumOf(before);
-    if (!isReached) return Math.max(0, grown);
-    const below = sumOf(before.map((count, b) => Math.max(0, shares.floor[b]! - count)));
-    const above = sumOf(before.map((count, b) => Math.max(0, count - shares.ceiling[b]!)));
-    return Math.max(0, below - placed, above + grown);
+    // A layout that is as balanced leaves no broker further out than this.
+    const slack = Math.floor(Math.sqrt(squaresLeft));
+    for (const b of brokers.liveList) {
+      grown += after[b]! - before[b]!;
+      below += Math.max(0, floor[b]! - slack - before[b]!);
+      above += Math.max(0, before[b]! - ceiling[b]! - slack);
+      before[b] = after[b] = 0;
+    }
+    return Math.max(0, below - free, above + grown);
   };
-  const changed = new Set(shards.resourceOf.filter((_, s) => copies.beyond(s, cluster.copies) > 0));
   let byResource = 0;
-  for (const r of changed)
-    byResource += needed(
-      targets.copies.shares[r]!,
-      shards.first[r]!,
-      shards.first[r + 1]!,
-      objective[4] === 0,
-    );
-  return Math.max(byResource, needed(targets.copies.totals, 0, shards.count, objective[6] === 0));
+  for (const r of new Set(shards.resourceOf.filter((_, s) => madeOf(cluster, copies, s) > 0))) {
+    byResource += needed(targets.copies.shares[r]!, shards.first[r]!, shards.first[r + 1]!, objective[4]);
+  }
+  return Math.max(byResource, needed(targets.copies.totals, 0, shards.count, objective[6]));
 }

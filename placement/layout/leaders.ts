@@ -48,7 +48,7 @@ export function fewestLeaderMoves(cluster: Cluster, targets: Targets, start: Int
   }));
   const known = new Sets(problem.seats.first);
   start.forEach((b, s) => b !== NONE && cluster.brokers.live[b] === 1 && known.add(s, b));
-  solve({ ...problem, known, scored: false, capStep: () => 0 });
+  solve({ ...problem, known, capStep: () => 0 });
   return start.reduce((sum, _, s) => sum + problem.seats.beyond(s, known), 0);
 }
 

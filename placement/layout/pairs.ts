@@ -6,7 +6,7 @@ import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
 /** Exchanges to try. Beyond these limits the counts are large or sparse, and hashing spreads them well enough. */
-const MOST = { triesPerShard: 200, tries: 100_000, brokers: 256 };
+const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256 };
 
 /**
  * Part 10 of the objective. New shards of a resource exchange followers while pairs of brokers then share

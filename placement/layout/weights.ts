@@ -46,7 +46,7 @@ export function scoreCost(cluster: Cluster, s: number, b: number): number {
 export function commonProblem(
   cluster: Cluster,
   { shares, totals, cap, wall }: Target & Pick<Targets, 'cap' | 'wall'>,
-  { totalShare, scored }: Minor,
+  { totalShare }: Minor,
 ): Omit<Problem, 'seats' | 'pinned' | 'costs' | 'cellStep'> {
   return {
     firstShard: cluster.shards.first,
@@ -55,7 +55,8 @@ export function commonProblem(
     groupOf: cluster.brokers.groupOf,
     shares,
     totals,
-    scored,
+    cellUnit: MAJOR.resourceShare,
+    totalUnit: totalShare,
     score: (s, b) => cluster.score(s, b),
     capStep: (b, count) => (count >= wall[b]! ? MAJOR.overWall : count >= cap[b]! ? MAJOR.overCap : 0),
     totalStep: (b, count) => totalShare * squaredStep(totals, b, count),

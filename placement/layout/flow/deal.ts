@@ -1,9 +1,9 @@
 import { NONE } from '../sets.ts';
 import type { Shares } from '../shares.ts';
-import { isFree, isLess, type Problem } from './problem.ts';
+import { isFree, type Problem } from './problem.ts';
 
 /** A seat goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
-const CHOICES = 6;
+const CHOICES = 4;
 /** The `fullness` of a cell that has its share. */
 const FULL = 2;
 
@@ -81,7 +81,7 @@ class Dealer {
         if (groupOf[b] === group && isFree(problem, s, b)) this.#consider(s, b, major, minor + costs.at(b));
       }
       const least = minor + costs.stranger(group);
-      if (least === Infinity || isLess(best.major, best.minor, major, least)) continue;
+      if (!this.#competes(major, least)) continue;
       const members = groups[group]!;
       for (let i = 0, choices = 0; i < members.length && choices < CHOICES; i++) {
         const b = members[(offset + i) % members.length]!;
@@ -95,11 +95,17 @@ class Dealer {
     return best.broker;
   }
 
+  /** Whether a cost is below that of staying, and no higher than the best so far. */
+  #competes(major: number, minor: number): boolean {
+    const dearer = major - this.#best.major || minor - this.#best.minor;
+    return minor < Infinity && (dearer < 0 || (dearer === 0 && this.#best.broker !== NONE));
+  }
+
   #consider(s: number, b: number, major: number, minor: number): void {
     const problem = this.#problem;
     const best = this.#best;
+    if (!this.#competes(major, minor)) return;
     const dearer = major - best.major || minor - best.minor;
-    if (minor === Infinity || dearer > 0 || (dearer === 0 && best.broker === NONE)) return;
     const cell = this.#fullness(b);
     const total = (this.total[b]! + 1) / (problem.totals.exact[b]! + 1);
     const order =

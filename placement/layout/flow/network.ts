@@ -16,13 +16,12 @@ export class Network {
   readonly brokerOf: Int32Array;
   readonly resourceOf: Int32Array;
   readonly seatsOfCell: Rings;
-  readonly cellsOfBroker: Rings;
   /** By broker: its cell of the open resource, or NONE, and the seats in it. */
   readonly cell: Int32Array;
   readonly count: Int32Array;
   /** The one resource that is being balanced without regard to totals; NONE while all are balanced together. */
   alone = NONE;
-  readonly #cellsOfResource: Rings;
+  readonly cellsOfResource: Rings;
   readonly #unused: number[] = [];
   #cells = 0;
   #open = NONE;
@@ -40,8 +39,7 @@ export class Network {
     this.brokerOf = new Int32Array(items);
     this.resourceOf = new Int32Array(items);
     this.seatsOfCell = new Rings({ owners: items, items });
-    this.cellsOfBroker = new Rings({ owners: this.width, items });
-    this.#cellsOfResource = new Rings({ owners: shares.length, items });
+    this.cellsOfResource = new Rings({ owners: shares.length, items });
     for (let r = 0; r < shares.length; r++) {
       this.open(r);
       for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
@@ -51,10 +49,6 @@ export class Network {
         }
       }
     }
-    // Brokers begin at different resources. Otherwise all would offer seats for the same few cells.
-    this.cellsOfBroker.size.forEach((cells, b) => {
-      for (let i = Math.floor((cells * b) / this.width); i > 0; i--) this.cellsOfBroker.turn(b);
-    });
   }
 
   /** Lets `cell`, `count` and `cellStep` describe a resource. */
@@ -63,8 +57,8 @@ export class Network {
     this.#open = r;
     this.cell.fill(NONE);
     this.count.fill(0);
-    for (let i = this.#cellsOfResource.size[r]!; i > 0; i--) {
-      const cell = this.#cellsOfResource.turn(r);
+    for (let i = this.cellsOfResource.size[r]!; i > 0; i--) {
+      const cell = this.cellsOfResource.turn(r);
       this.cell[this.brokerOf[cell]!] = cell;
       this.count[this.brokerOf[cell]!] = this.seatsOfCell.size[cell]!;
     }
@@ -83,8 +77,7 @@ export class Network {
     this.seatsOfCell.remove(cell, seat);
     this.total[from]!--;
     if (--this.count[from]! === 0) {
-      this.cellsOfBroker.remove(from, cell);
-      this.#cellsOfResource.remove(this.#open, cell);
+      this.cellsOfResource.remove(this.#open, cell);
       this.cell[from] = NONE;
       this.#unused.push(cell);
     }
@@ -97,8 +90,7 @@ export class Network {
       const cell = (this.cell[b] = this.#unused.pop() ?? this.#cells++);
       this.brokerOf[cell] = b;
       this.resourceOf[cell] = this.#open;
-      this.cellsOfBroker.add(b, cell);
-      this.#cellsOfResource.add(this.#open, cell);
+      this.cellsOfResource.add(this.#open, cell);
     }
     this.total[b]!++;
     this.cellOf[seat] = this.cell[b]!;

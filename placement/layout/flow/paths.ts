@@ -17,6 +17,9 @@ export class Paths {
   readonly #reachedIn: Int32Array;
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
+  /** By broker: its promising seats, including some that have left, and whose turn it is. */
+  #offers: number[][] = [];
+  #turns: number[] = [];
   #queue: number[] = [];
   /** The brokers that the last turn reached. */
   #arrivals: number[] = [];
@@ -33,7 +36,16 @@ export class Paths {
 
   /** Forgets the dead ends. Call it when the potentials have changed. */
   beginPhase(): void {
+    const { alone, width, problem } = this.#network;
+    const { promising } = this.#potentials;
     this.#phase++;
+    if (alone !== NONE) return;
+    this.#offers = Array.from({ length: width }, () => []);
+    for (let seat = 0; seat < promising.length; seat++) {
+      if (promising[seat] === 1) this.#offers[problem.seats.broker[seat]!]!.push(seat);
+    }
+    // Brokers begin at different resources. Otherwise all would offer seats for the same few cells.
+    this.#turns = this.#offers.map((seats, b) => Math.floor((seats.length * b) / width));
   }
 
   /** Between searches: whether a failed search of this phase has passed the node. */
@@ -73,8 +85,8 @@ export class Paths {
   }
 
   #reachBroker(b: number, via: number): void {
-    const { alone, cellsOfBroker, count } = this.#network;
-    this.#reach(b, via, alone === NONE ? cellsOfBroker.size[b]! : Math.min(1, count[b]!));
+    const { alone, count } = this.#network;
+    this.#reach(b, via, alone === NONE ? this.#offers[b]!.length : Math.min(1, count[b]!));
     this.#arrivals.push(b);
   }
 
@@ -82,14 +94,18 @@ export class Paths {
     const network = this.#network;
     const { broker, cell: cells } = this.#potentials;
     while (this.#untried[b]!-- > 0) {
-      const cell = network.alone === NONE ? network.cellsOfBroker.turn(b) : network.cell[b]!;
-      if (this.isReached(network.width + cell)) continue;
+      const cell = network.alone === NONE ? network.cellOf[this.#nextOffer(b)]! : network.cell[b]!;
+      if (network.brokerOf[cell] !== b || this.isReached(network.width + cell)) continue;
       const count = network.seatsOfCell.size[cell]!;
       const major = broker.major[b]! - network.cellStep(network.resourceOf[cell]!, b, count - 1);
       if (cells.compare(cell, major, broker.minor[b]!) !== 0) continue;
       this.#reach(network.width + cell, NONE, count);
       if (this.#turnOfCell(cell)) return;
     }
+  }
+
+  #nextOffer(b: number): number {
+    return this.#offers[b]![this.#turns[b]!++ % this.#offers[b]!.length]!;
   }
 
   /** Returns whether the cell had a seat to try. */
@@ -143,8 +159,8 @@ export class Paths {
 
   #moveTo(taker: number): void {
     const network = this.#network;
-    const { seats, pinned } = network.problem;
-    const { broker, cell: cells, promising } = this.#potentials;
+    const { seats } = network.problem;
+    const { broker, cell: cells } = this.#potentials;
     const moves = [];
     for (let to = taker, seat = this.#via[taker]!; seat !== NONE;) {
       moves.push({ seat, to });
@@ -155,10 +171,11 @@ export class Paths {
     // The giver goes first, so that no cell on the way is ever empty and loses its potential.
     for (const { seat, to } of moves.reverse()) {
       network.move(seat, to);
+      this.#offers[to]?.push(seat);
       const [s, cell] = [network.shardOf[seat]!, network.cellOf[seat]!];
       const step = network.cellStep(network.resourceOf[cell]!, to, 0);
       if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);
-      for (let other = seats.first[s]!; other < seats.end[s]!; other++) promising[other] = 1 - pinned[other]!;
+      this.#potentials.shardChanged(s);
     }
   }
 }

@@ -27,8 +27,10 @@ export interface Problem {
   /** By resource: the seats that each broker should have. */
   readonly shares: readonly Shares[];
   readonly totals: Shares;
-  /** Whether scores are part of the costs, so that hardly any two paths cost the same. */
-  readonly scored: boolean;
+  /** Every `cellStep` is a multiple of this. */
+  readonly cellUnit: number;
+  /** Every `totalStep` is a multiple of this, and the minor cost of a path stays below half of it. */
+  readonly totalUnit: number;
   /** A hash of shard and broker, unsigned. The higher one wins where costs are equal. */
   score(s: number, b: number): number;
   /** The major cost of one more seat in a cell that has `count`. It never falls as `count` grows. */

@@ -5,9 +5,6 @@ import { Paths } from './paths.ts';
 import { Potentials } from './potentials.ts';
 import { CostTable, isLess, type Problem } from './problem.ts';
 
-/** A major cost above that of any path. */
-const FAR = 2 ** 51;
-
 /**
  * Moves the seats of a problem to where they cost least, by successive shortest paths (Ahuja, Magnanti and
  * Orlin, Network Flows, sections 9.7 and 14.4). It adds one layer at a time: each shard alone, each resource
@@ -53,8 +50,10 @@ class Balancer {
     for (const b of this.#brokers) broker.set(b, 0, 0);
     for (const b of this.#brokers) this.#price(b);
     while (!this.#isOptimal()) {
-      if (!this.#network.problem.scored) this.#bulkPhase();
-      if (!this.#isOptimal()) this.#exactPhase();
+      this.#startAtLevels();
+      if (this.#augment() > 0 || this.#isOptimal()) continue;
+      this.#startAtCosts();
+      if (this.#augment() === 0 && !this.#isOptimal()) throw new Error('the flow missed a path that pays');
     }
   }
 
@@ -67,24 +66,32 @@ class Balancer {
    * Measures distances from the true cost of giving a seat up. This finds a path that pays if there is one,
    * but only from the fullest brokers.
    */
-  #exactPhase(): void {
+  #startAtCosts(): void {
     const { broker } = this.#potentials;
-    const give = this.#give;
-    for (const b of this.#brokers)
-      broker.set(b, broker.major[b]! + give.major[b]!, broker.minor[b]! + give.minor[b]!);
-    const moved = this.#augment();
-    if (moved === 0 && !this.#isOptimal()) throw new Error('the flow has a shorter path, but none was found');
+    const { major, minor } = this.#give;
+    for (const b of this.#brokers) broker.set(b, broker.major[b]! + major[b]!, broker.minor[b]! + minor[b]!);
   }
 
-  /** Measures distances to the neediest brokers from all others alike, so that one phase moves many seats. */
-  #bulkPhase(): void {
-    const giver = this.#cheapest(this.#give, this.#brokers);
-    const taker = this.#cheapest(this.#take, this.#brokers);
-    const major = (this.#take.major[taker]! - this.#give.major[giver]!) / 2;
-    const minor = (this.#take.minor[taker]! - this.#give.minor[giver]!) / 2;
-    for (const b of this.#brokers)
-      this.#potentials.broker.set(b, this.#take.compare(b, major, minor) <= 0 ? FAR : 0, 0);
-    this.#augment();
+  /**
+   * Guesses the final potentials, so that one phase moves many seats. Brokers that reach each other share a
+   * level, and will end near their mean. All that are fuller start at that mean, and give alike.
+   */
+  #startAtLevels(): void {
+    const { alone, problem } = this.#network;
+    const { broker } = this.#potentials;
+    const [lane, unit] =
+      alone === NONE ? [broker.minor, problem.totalUnit] : [broker.major, problem.cellUnit];
+    const levels = new Map<number, number[]>();
+    for (const b of this.#brokers) {
+      const level = Math.round(lane[b]! / unit);
+      if (!levels.has(level)) levels.set(level, []);
+      if (problem.totals.exact[b]! > 0) levels.get(level)!.push(b);
+    }
+    this.#startAtCosts();
+    for (const members of levels.values()) {
+      const mean = unit * Math.trunc(members.reduce((sum, b) => sum + lane[b]! / unit, 0) / members.length);
+      for (const b of members) lane[b] = Math.max(lane[b]!, mean);
+    }
   }
 
   /** Computes the potentials and uses the tight paths that pay. Returns how many. */
@@ -92,6 +99,8 @@ class Balancer {
     this.#potentials.compute();
     this.#paths.beginPhase();
     for (const b of this.#brokers) this.#price(b);
+    const { minor } = this.#potentials.broker;
+    const { totalUnit, cellUnit } = this.#network.problem;
     let moved = 0;
     for (let open = this.#brokers; open.length > 0;) {
       const giver = this.#cheapest(this.#give, open);
@@ -99,10 +108,16 @@ class Balancer {
         const best = this.#cheapest(this.#take, brokers);
         return best !== NONE && this.#pays(giver, best) ? best : NONE;
       };
-      if (choose(open) === NONE) break;
-      const taker = this.#paths.augment(giver, choose);
+      // A broker that gave beyond its level would only have to take the seats back.
+      const isSpent =
+        this.#give.compare(giver, this.#network.alone === NONE ? 0 : cellUnit / 2, totalUnit / 2) > 0;
+      if (isSpent || choose(open) === NONE) break;
+      const isHopeful = open.some(
+        (b) => this.#pays(giver, b) && Math.abs(minor[b]! - minor[giver]!) < totalUnit / 2,
+      );
+      const taker = isHopeful ? this.#paths.augment(giver, choose) : NONE;
       if (taker === NONE) {
-        open = open.filter((b) => !this.#paths.isReached(b));
+        open = open.filter((b) => b !== giver && !this.#paths.isReached(b));
         continue;
       }
       this.#price(giver);

@@ -1,5 +1,11 @@
 import fc from 'fast-check';
-import { EventRefused, simulate, type ClusterFile, type Phase, type SimAction } from '../../../placement/index.ts';
+import {
+  EventRefused,
+  simulate,
+  type ClusterFile,
+  type Phase,
+  type SimAction,
+} from '../../../placement/index.ts';
 import { admit } from '../../../placement/layout/admission.ts';
 import { Cluster } from '../../../placement/layout/cluster.ts';
 import { objectiveOf } from '../../../placement/layout/objective.ts';
@@ -36,13 +42,24 @@ export function hasCaps({ brokers }: ClusterFile): boolean {
 export function trial(seed: number, run: (start: ClusterFile) => ClusterFile): void {
   const roll = dice(Math.imul(seed, 0x85ebca6b));
   const oneIn = (n: number): boolean => roll(1_009) % n === 0;
-  const size = oneIn(20) ? { brokers: 30, resources: 5, shards: 30 } : { brokers: 10, resources: 4, shards: 12 };
-  const has = { weights: oneIn(2), caps: oneIn(3), troubles: oneIn(2), outOfSync: oneIn(4), ephemeral: oneIn(6) };
+  const size = oneIn(20)
+    ? { brokers: 30, resources: 5, shards: 30 }
+    : { brokers: 10, resources: 4, shards: 12 };
+  const has = {
+    weights: oneIn(2),
+    caps: oneIn(3),
+    troubles: oneIn(2),
+    outOfSync: oneIn(4),
+    ephemeral: oneIn(6),
+  };
   const shape = { ...size, ...has, zones: true, fresh: true, skewed: oneIn(2) };
   let start = fc.sample(randomCluster(shape), { seed, numRuns: 1, unbiased: true })[0]!;
-  const actions = randomEvents(start, { seed: roll(2 ** 30), most: 2, caps: has.caps }).map(({ action }) => action);
+  const actions = randomEvents(start, { seed: roll(2 ** 30), most: 2, caps: has.caps }).map(
+    ({ action }) => action,
+  );
   const row = start.assignments[roll(start.assignments.length + 1)];
-  if (row !== undefined && oneIn(5)) actions.push({ type: 'move', shard: row.shard, to: `b${roll(start.brokers.length)}` });
+  if (row !== undefined && oneIn(5))
+    actions.push({ type: 'move', shard: row.shard, to: `b${roll(start.brokers.length)}` });
   let rest = run(start);
   for (const action of actions) {
     const next = after(oneIn(5) ? runToRest(start, 1 + roll(6)).cluster : rest, action);
@@ -65,17 +82,27 @@ function after(file: ClusterFile, action: SimAction): ClusterFile | null {
 
 /** The objective of the rows at the end. Part 6 compares with the zones at the start. */
 export function objectiveAt(start: ClusterFile, end: ClusterFile): Objective {
-  const [first, last] = [start, end].map((file) => new Cluster(new SimCluster(file).snapshot())) as [Cluster, Cluster];
+  const [first, last] = [start, end].map((file) => new Cluster(new SimCluster(file).snapshot())) as [
+    Cluster,
+    Cluster,
+  ];
   admit(first);
   return objectiveOf(last, { ...targetsOf(last), mayDouble: targetsOf(first).mayDouble }, last);
 }
 
 /** The copies of data that a phase started, and those of them that do not lie between its first and last rows. */
 export function copiesOf(start: ClusterFile, { steps, cluster }: Phase): { made: number; inVain: number } {
-  const [first, last] = [start, cluster].map(({ assignments }) => new Set(
-    assignments.flatMap(({ shard, replicas, move }) => replicas.filter((id) => id !== move?.drops).map((id) => `${shard} ${id}`)),
-  ));
-  const made = steps.filter(({ step, copies }) => copies && (step === 'stage' || step === 'join')).map(({ shard, to }) => `${shard} ${to}`);
+  const [first, last] = [start, cluster].map(
+    ({ assignments }) =>
+      new Set(
+        assignments.flatMap(({ shard, replicas, move }) =>
+          replicas.filter((id) => id !== move?.drops).map((id) => `${shard} ${id}`),
+        ),
+      ),
+  );
+  const made = steps
+    .filter(({ step, copies }) => copies && (step === 'stage' || step === 'join'))
+    .map(({ shard, to }) => `${shard} ${to}`);
   const kept = new Set(made.filter((copy) => last!.has(copy) && !first!.has(copy)));
   return { made: made.length, inVain: made.length - kept.size };
 }
@@ -91,6 +118,8 @@ export function sameFromHalfWay(start: ClusterFile, phase: Phase): { leaders: bo
   const rows = phase.cluster.assignments;
   return {
     leaders: rows.every(({ shard, leader }) => again.get(shard)?.leader === leader),
-    copies: rows.every(({ shard, replicas }) => replicas.every((id) => again.get(shard)?.replicas.includes(id))),
+    copies: rows.every(({ shard, replicas }) =>
+      replicas.every((id) => again.get(shard)?.replicas.includes(id)),
+    ),
   };
 }
