@@ -1,5 +1,5 @@
 /**
- * Plans without a cluster: prints what the next pass over a cluster file would write, and why.
+ * Plans without a cluster: prints every move that would level a cluster file, and why.
  *
  *     node plan.js cluster.json
  */
@@ -9,8 +9,8 @@ import { planFile } from 'evenkeel/placement';
 
 const path = process.argv[2] ?? 'lopsided.json';
 const cluster = parseClusterFile(await readFile(path, 'utf8'), path);
-const { steps, minimumLeaderMoves } = planFile(cluster);
-for (const { step, shard, from, to, why } of steps) {
-  console.log(`${step} ${shard}: ${from ?? '-'} to ${to ?? '-'}, because ${why.detail}`);
+const { moves, minimumLeaderMoves } = planFile(cluster);
+for (const { role, shard, from, to, why } of moves) {
+  console.log(`${role} ${shard}: ${from ?? '-'} to ${to ?? '-'}, because ${why.detail}`);
 }
 console.log(`fewest leadership moves until the cluster is level: ${minimumLeaderMoves ?? 'unknown'}`);

@@ -118,7 +118,7 @@ export {
   type WriteRefusal,
   type ZonePolicy,
 } from './model/index.ts';
-export { NO_CAP, shares, type Shares } from './layout/index.ts';
+export { NO_CAP, shares, SHUNNED_AFTER, type Shares } from './layout/index.ts';
 export {
   abandonRefusal,
   Cluster,

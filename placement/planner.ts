@@ -161,7 +161,7 @@ export class Planner {
         place(pass, aim, aim.place, this.#explainer(pass).why(move));
       } else if (row !== undefined && to !== null && !pass.written.has(shard) && mayLead(pass, row, to)) {
         const move = { shard, role: 'leader', from: row.leader, to, reason: 'failover' } as const;
-        promote(pass, row, to, this.#explainer(pass).why(move));
+        promote(pass, row, { to, keeps: aim.replicas }, this.#explainer(pass).why(move));
       }
     }
     return pass.steps.length > before;

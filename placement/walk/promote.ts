@@ -58,17 +58,23 @@ export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
   return row.replicas.includes(id) || pass.hasCapacity(id);
 }
 
+interface Promotion {
+  readonly to: string;
+  /** The copies that the layout keeps. A new ephemeral copy replaces the old leader's, unless that is among them. */
+  readonly keeps: readonly string[];
+}
+
 /**
  * Makes a broker the leader at once. A joining copy continues unless it involves the new leader. A leader move
  * ends, and its copy is dropped if it is incomplete.
  */
-export function promote(pass: Pass, row: Assignment, to: string, why: Why): void {
+export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, why: Why): void {
   const { move, leader: from } = row;
   const isNew = !row.replicas.includes(to);
   const goesOn =
     move?.role === 'follower' && pass.isLive(move.to) && ![move.to, move.from, move.drops].includes(to);
   const isIncomplete = move !== null && move.copied && move.to !== to && !row.inSync.includes(move.to);
-  const drops = isNew ? from : isIncomplete && !goesOn ? move.to : null;
+  const drops = isNew && !keeps.includes(from) ? from : isIncomplete && !goesOn ? move.to : null;
   // The new leader may acknowledge records without the copies on brokers that do not serve.
   const inSync = including(row.inSync, to).filter((id) => pass.serves(id));
   // Without this, each layout would hand the broker another shard that it does not open.

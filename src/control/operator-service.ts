@@ -50,7 +50,10 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     const forMs = serves ? leaderTerm.liveness.silentForMs(id, incarnation) : 0;
     return forMs > timings.leaseMs ? [{ broker: id, forMs }] : [];
   });
+  const { plan, layout } = leaderTerm.passes.last ?? {};
+  const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
   return {
+    ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),
     nowMs: leaderTerm.nowMs(),
     blocked: blocked(leaderTerm),
     stuck: leaderTerm.inactive.longerThan(state.policy.fenceTimeoutMs),

@@ -92,6 +92,8 @@ export interface Concerns {
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
   /** A broker is declared down after this much silence, ms. */
   readonly downAfterMs: number;
+  /** Present while moves wait for the approval of their layout. */
+  readonly unapproved?: { readonly layout: number; readonly moves: number };
 }
 
 /** Steps that the last pass wanted and could not take until somebody adds capacity or brings a broker back. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Clock } from '../../../raft/index.ts';
-import { compareStrings, failureCounts, MOST_TRIES } from '../../../placement/index.ts';
+import { compareStrings, failureCounts, MOST_TRIES, SHUNNED_AFTER } from '../../../placement/index.ts';
 import type { Concerns } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
 import {
@@ -28,6 +28,7 @@ export const concernsSchema = z.object({
   }),
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
   downAfterMs: z.number(),
+  unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
 }) satisfies z.ZodType<Concerns>;
 
 interface Check {
@@ -135,20 +136,26 @@ interface Failing {
   /** Shards that still have a move to make and whose moves have failed several times in a row. */
   readonly count: number;
   readonly worst: AssignmentRow | null;
-  /** By broker: the shards that avoid it because their moves there failed. */
-  readonly destinations: ReadonlyMap<string, { readonly shards: number; readonly lastAtMs: number }>;
+  /** By broker: the shards that avoid it, and all whose moves there failed. */
+  readonly destinations: ReadonlyMap<
+    string,
+    { readonly shards: number; readonly failed: number; readonly lastAtMs: number }
+  >;
 }
 
 const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> => {
   let count = 0;
   let worst: AssignmentRow | null = null;
-  const destinations = new Map<string, { shards: number; lastAtMs: number }>();
+  const destinations = new Map<string, { shards: number; failed: number; lastAtMs: number }>();
   const isLeaving = (id: string): boolean => state.brokers.get(id)?.lifecycle !== 'live';
   await inSlices(state.assignments.list(), clock, (row) => {
     for (const { to, times, atMs } of row.failures ?? []) {
-      if (times < MOST_TRIES) continue;
-      const { shards = 0, lastAtMs = 0 } = destinations.get(to) ?? {};
-      destinations.set(to, { shards: shards + 1, lastAtMs: Math.max(lastAtMs, atMs) });
+      const { shards = 0, failed = 0, lastAtMs = 0 } = destinations.get(to) ?? {};
+      destinations.set(to, {
+        shards: shards + Number(times >= MOST_TRIES),
+        failed: failed + 1,
+        lastAtMs: Math.max(lastAtMs, atMs),
+      });
     }
     if (row.failedMoves < FAILING_MOVES) return;
     if (row.move === null && !row.replicas.some(isLeaving) && row.inSync.length === row.replicas.length)
@@ -168,12 +175,14 @@ function movesCheck({ count, worst, destinations }: Failing, state: StateView, n
         `run evenkeel shard explain ${worst.shard}`,
     );
   }
-  for (const [id, { shards, lastAtMs }] of destinations) {
+  for (const [id, { shards, failed, lastAtMs }] of destinations) {
     if (!failureCounts(lastAtMs, state.brokers.get(id), nowMs)) continue;
-    const avoid = shards === 1 ? 'avoids' : 'avoid';
-    lines.push(
-      `${shardsText(shards)} ${avoid} ${id}, where moves failed: check its log, then restart it to try again`,
-    );
+    if (shards === 0 && failed < SHUNNED_AFTER) continue;
+    const avoid =
+      failed < SHUNNED_AFTER
+        ? `${shardsText(shards)} ${shards === 1 ? 'avoids' : 'avoid'}`
+        : 'no copies go to';
+    lines.push(`${avoid} ${id}, where moves failed: check its log, then restart it to try again`);
   }
   const ok = lines.length === 0;
   return { name: 'moves', ok, detail: ok ? 'no move keeps failing' : lines.join('; ') };
@@ -206,6 +215,14 @@ function placementCheck(concerns: Concerns | string): Check {
   if (typeof concerns === 'string')
     return { name, ok: false, detail: `the Raft leader did not report on placement: ${concerns}` };
   const { reasons, example } = concerns.blocked;
+  if (example === null && concerns.unapproved !== undefined) {
+    const { layout, moves } = concerns.unapproved;
+    return {
+      name,
+      ok: true,
+      detail: `optional moves (${moves}) wait for evenkeel placement approve ${layout}`,
+    };
+  }
   if (example === null) return { name, ok: true, detail: 'no shard waits for free capacity or for a broker' };
   const counts = Object.entries(reasons).map(([reason, count]) => `${count} ${reason}`);
   return {

@@ -121,8 +121,8 @@ export const APPLY: readonly Fault[] = [
   {
     what: 'a move by hand does not let other shards move again',
     file: 'src/apply/placement.ts',
-    find: 'if (row.rule === BY_HAND) state.beginPhase();',
-    replace: '',
+    find: 'row.step, byHand)',
+    replace: 'row.step, false)',
     tests: ['tests/src/apply/placement.test.ts'],
   },
   {
@@ -156,7 +156,7 @@ export const APPLY: readonly Fault[] = [
   {
     what: 'leaderships stay blocked after a copy has caught up',
     file: 'src/apply/report.ts',
-    find: 'if (inSync.some((id) => id !== destination && !row.inSync.includes(id))) state.beginPhase();',
+    find: 'state.noteEvent(inSyncEvent(row, inSync));',
     replace: '',
     tests: ['tests/src/apply/report.test.ts'],
   },

@@ -37,8 +37,8 @@ export const CONTROL: readonly Fault[] = [
   {
     what: 'no pass follows one that wrote something',
     file: 'src/control/passes.ts',
-    find: 'if (planned > 0) this.#changed = true;',
-    replace: '',
+    find: 'await this.#write(open);\n    this.#changed = true;',
+    replace: 'await this.#write(open);',
     tests: ['tests/src/control/passes.test.ts', 'tests/src/control/planner/open-plan.test.ts'],
   },
   {
@@ -113,9 +113,9 @@ export const CONTROL: readonly Fault[] = [
   },
   {
     what: 'a cluster whose new shards wait to be placed is level',
-    file: 'src/control/operator-service.ts',
-    find: 'isQuiet && isPlaced && movesInFlight',
-    replace: 'isQuiet && movesInFlight',
+    file: 'src/control/progress.ts',
+    find: 'isQuiet && isPlaced &&',
+    replace: 'isQuiet &&',
     tests: [
       'tests/src/control/operator-service.test.ts',
       'tests/src/control/passes.test.ts',
@@ -126,8 +126,8 @@ export const CONTROL: readonly Fault[] = [
   {
     what: 'of the shards that wait for one reason only the first is counted',
     file: 'src/control/planner/plan-summary.ts',
-    find: 'else known.count++;',
-    replace: '',
+    find: 'count: count + 1',
+    replace: 'count: 1',
     tests: ['tests/src/control/planner/plan-summary.test.ts'],
   },
   {

@@ -9,6 +9,7 @@ import { LOG } from './log.ts';
 import { PLACEMENT } from './placement.ts';
 import { RAFT } from './raft.ts';
 import { STATE } from './state.ts';
+import { WALK } from './walk.ts';
 import { WIRE } from './wire.ts';
 import { MISSED_ONCE } from './missed-once.ts';
 import { ROUND_4 } from './round-4.ts';
@@ -26,6 +27,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   wire: WIRE,
   access: ACCESS,
   cli: CLI,
+  walk: WALK,
   raft: RAFT,
   placement: PLACEMENT,
   'round-4': ROUND_4,

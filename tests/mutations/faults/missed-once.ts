@@ -44,8 +44,8 @@ export const MISSED_ONCE: readonly Fault[] = [
   {
     what: 'the policy is left out of the state hash',
     file: 'src/state/cluster-state.ts',
-    find: '{ ...counters, policy: canonicalPolicy(policy) }',
-    replace: '{ ...counters, policy: canonicalPolicy({ ...policy, ...DEFAULT_POLICY }) }',
+    find: "hashRow('header', header)",
+    replace: "hashRow('header', { ...header, policy: null })",
     tests: ['tests/src/state/header-hash.test.ts', 'tests/src/state/hash.test.ts'],
   },
   {
@@ -131,27 +131,6 @@ export const MISSED_ONCE: readonly Fault[] = [
     find: ': more !== true;',
     replace: ': more !== null;',
     tests: ['tests/src/client/admin-client.test.ts'],
-  },
-  {
-    what: 'caps forget the copies of shards that do not count',
-    file: 'placement/copies/caps.ts',
-    find: 'for (const b of view.copies(s)) idle[b] = (idle[b] ?? 0) + 1;',
-    replace: 'for (const b of view.copies(s)) idle[b] = 0;',
-    tests: ['tests/placement/copies/caps.test.ts'],
-  },
-  {
-    what: 'the quiet check ignores copies on dead brokers',
-    file: 'placement/quiet.ts',
-    find: 'for (const b of copies) if (view.brokers.live[b] === 0) return false;',
-    replace: '',
-    tests: ['tests/placement/quiet.test.ts'],
-  },
-  {
-    what: 'nothing wakes the planner when the lease of a left broker ends',
-    file: 'placement/restore.ts',
-    find: 'pass.wakeAt(until);',
-    replace: '',
-    tests: ['tests/src/control/brokers/left-broker.test.ts', 'tests/placement/returning.test.ts'],
   },
   {
     what: 'a page of a filtered list repeats the last row of the one before',

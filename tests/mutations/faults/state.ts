@@ -86,13 +86,6 @@ export const STATE: readonly Fault[] = [
     tests: ['tests/src/cluster-file/parse.test.ts', 'tests/src/apply/import.test.ts'],
   },
   {
-    what: '`moved` may name brokers that do not exist',
-    file: 'src/command/cluster-rows.ts',
-    find: 'for (const { from, to } of moved?.copies ?? []) named.push(from, to);',
-    replace: 'void moved;',
-    tests: ['tests/src/cluster-file/parse.test.ts', 'tests/src/apply/import.test.ts'],
-  },
-  {
     what: 'a move that has ended keeps its slot',
     file: 'src/state/cluster-state.ts',
     find: 'if (ended !== null) this.slots.remove(ended);',

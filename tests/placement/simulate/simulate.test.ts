@@ -415,8 +415,8 @@ describe('events', () => {
     ],
     [
       'a move that the planner refuses',
-      { type: 'move', shard: 'stream:s/0', role: 'leader', from: null, to: 'b2' },
-      /not here/,
+      { type: 'move', shard: 'stream:s/0', role: 'leader', from: null, to: 'b1' },
+      /b1 already leads it/,
     ],
   ])('%s is refused', (_what, action, message) => {
     expect(() => last([action])).toThrow(EventRefused);

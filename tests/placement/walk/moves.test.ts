@@ -357,7 +357,8 @@ describe('the queue', () => {
       order.push(shard);
       failed[Number(shard?.split('/')[1])]!++;
     }
-    expect(new Set(order.slice(0, 4)).size).toBe(4);
-    expect(order.slice(4)).toEqual(order.slice(0, 4));
+    // The layout moves two of the four.
+    expect(order[1]).not.toBe(order[0]);
+    expect(order.slice(2)).toEqual(order.slice(0, -2));
   });
 });

@@ -76,10 +76,10 @@ describe("an operator's move", () => {
   });
 
   it.each<[string, Partial<MoveRequest>, Partial<Assignment>, string]>([
-    ['an unknown shard', { shard: 'stream:s/9' }, {}, 'the cluster has no shard stream:s/9'],
-    ['an unknown resource', { shard: 'stream:t/0' }, {}, 'the cluster has no shard stream:t/0'],
+    ['an unknown shard', { shard: 'stream:s/9' }, {}, 'no shard named stream:s/9'],
+    ['an unknown resource', { shard: 'stream:t/0' }, {}, 'no shard named stream:t/0'],
     ['a shard that is not placed', { shard: 'stream:s/1' }, {}, 'not placed'],
-    ['an unknown broker', { to: 'b9' }, {}, 'no broker b9'],
+    ['an unknown broker', { to: 'b9' }, {}, 'no broker named b9'],
     ['a broker that is not live', { to: 'b5' }, {}, 'b5 is down'],
     ['a broker at its cap', { to: 'b4' }, {}, 'b4 is at maxShards 0'],
     ['the leader itself', { to: 'b1' }, {}, 'b1 already leads it'],

@@ -80,9 +80,9 @@ describe('bytes that other versions read do not change', () => {
       snapshot: digest(h.machine.snapshot()),
       clusterFile: digest(JSON.stringify(step.value)),
     }).toEqual({
-      stateHash: 'f2b8a96d50601c6c',
-      snapshot: '28bf31c6ece7d9ab',
-      clusterFile: '0b9979b5c9f39a31',
+      stateHash: '03de69019f430c56',
+      snapshot: 'c724e1589ba8af1f',
+      clusterFile: '15601b9800ab98aa',
     });
   });
 
@@ -93,9 +93,10 @@ describe('bytes that other versions read do not change', () => {
     });
     expect(found).toEqual([
       'createResource 3e1a283317e2bc03',
-      'setPolicy 6d9be8bf531e3c4f',
-      'importPart cdc76a6394a4efbd',
-      'importCommit dfd37bcfccab90c0',
+      'setPolicy 2dbd941b0c492c3c',
+      'layout 093ac3328594d374',
+      'importPart 6b933714ee05d0a4',
+      'importCommit eee9515819a5db9b',
     ]);
   });
 });

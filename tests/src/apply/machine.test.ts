@@ -164,8 +164,8 @@ describe('the state machine', () => {
     expect(() => g.machine.restore(data.subarray(0, data.length - 1), 1)).toThrow(/cannot be read/);
     expect(() => g.machine.restore(data, 1)).toThrow(/of index 12, not 1/);
     const later = Buffer.from(data);
-    later[later.indexOf('version') + 'version'.length] = 2;
-    expect(() => g.machine.restore(later, h.state.appliedIndex)).toThrow(/format version 2/);
+    later[later.indexOf('version') + 'version'.length] = 3;
+    expect(() => g.machine.restore(later, h.state.appliedIndex)).toThrow(/format version 3/);
     const extra = Buffer.from(data);
     extra[0] = 0x89;
     expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/cannot be read/);
@@ -194,6 +194,7 @@ describe('hazard 22: the same log makes the same bytes', () => {
     shuffled.deleteBroker(first.id);
     shuffled.putBroker(first);
     state.putBroker(first);
+    for (const one of [state, shuffled]) one.answerEvents(one.appliedIndex);
     const floor = shuffled.header.incarnationFloor;
     expect([...shuffled.brokers.keys()]).not.toEqual([...state.brokers.keys()]);
     const bytes = (s: typeof state) =>

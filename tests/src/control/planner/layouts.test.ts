@@ -93,6 +93,7 @@ describe('a layout', () => {
     expect(JSON.stringify(live.export())).not.toContain('b4');
     live.h.timeMs += settleMs;
     await live.pass();
+    expect([live.h.state.layout?.id, live.steps]).toEqual([2, []]);
     expect(JSON.stringify(live.h.state.assignments.list())).not.toContain('b4');
   });
 

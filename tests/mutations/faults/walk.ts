@@ -1,0 +1,88 @@
+import type { Fault } from '../fault.ts';
+
+export const WALK: readonly Fault[] = [
+  {
+    what: 'a layout is kept after an event',
+    file: 'placement/answer.ts',
+    find: ' && !because.some(({ event }) => EVENTS[event].replaces)',
+    replace: '',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'an aim is kept on arrival',
+    file: 'placement/model/route.ts',
+    find: ' && (row.move !== null || !isAt(row, aim))',
+    replace: '',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'a refused row is not counted as an event',
+    file: 'src/apply/placement.ts',
+    find: "state.noteEvent({ event: 'row_refused' })",
+    replace: 'state.noteEvent(null)',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'a cap is checked only at the end of the walk',
+    file: 'placement/walk/start.ts',
+    find: "pass.hasCapacity(to) ? null : 'no_room'",
+    replace: 'null',
+    tests: ['tests/placement/walk/start.test.ts'],
+  },
+  {
+    what: 'a layout answers events that came while it was made',
+    file: 'src/apply/layout.ts',
+    find: 'answerEvents(last.answers)',
+    replace: 'answerEvents(state.appliedIndex)',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'a new layout leaves aims of the old one',
+    file: 'src/apply/layout.ts',
+    find: 'if (!aimed.has(row.shard)) setAim(state, row, undefined);',
+    replace: '',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'the half-written layout of a deposed leader is kept',
+    file: 'src/apply/machine.ts',
+    find: "if (entry.kind === 'noop') state.dropLayoutParts();",
+    replace: '',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'a new layout inherits the approval of the old one',
+    file: 'placement/answer.ts',
+    find: "policy.approval === 'none'",
+    replace: "policy.approval === 'none' || standing?.approved === true",
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'a discard also gives up a drain',
+    file: 'src/apply/layout.ts',
+    find: 'withoutOptional(row, state.brokers).aim',
+    replace: 'undefined',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'events that never stop delay their layout for ever',
+    file: 'placement/model/event.ts',
+    find: 'first.atMs + MOST_SETTLES * settleMs',
+    replace: 'Infinity',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
+    what: 'a shard loses a zone on the way to its aim',
+    file: 'placement/model/route.ts',
+    find: 'pair(shareZone);',
+    replace: '',
+    tests: ['tests/placement/walk/start.test.ts'],
+  },
+  {
+    what: 'an aim may name brokers that do not exist',
+    file: 'src/command/cluster-rows.ts',
+    find: 'if (aim !== undefined) named.push(aim.leader, ...aim.replicas);',
+    replace: '',
+    tests: ['tests/src/cluster-file/aims.test.ts'],
+  },
+];
