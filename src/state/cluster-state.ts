@@ -1,6 +1,5 @@
 import {
   brokerEvent,
-  DEFAULT_POLICY,
   MoveSlots,
   policyEvent,
   resourceEvent,
@@ -12,6 +11,7 @@ import {
   type Policy,
 } from '../../placement/index.ts';
 import { hashRow, StateHash } from './hash.ts';
+import { EMPTY_HEADER, HEADER_BYTES, type Header } from './header.ts';
 import {
   canonicalAssignment,
   canonicalBroker,
@@ -39,40 +39,7 @@ import type {
 /** `hashAt` is updated at every multiple of this index, so that members can compare their states under load. */
 export const HASH_INTERVAL = 1_000;
 
-/** The most bytes that the header and the names of the tables take in a snapshot. */
-const HEADER_BYTES = 65_536;
-
-/** The single values of the state. */
-export interface Header {
-  readonly appliedIndex: number;
-  readonly revision: number;
-  readonly timeMs: number;
-  readonly policy: Policy;
-  readonly policyRevision: number;
-  readonly firstRegisteredAtMs: number | null;
-  readonly maxGeneration: number;
-  readonly layout: LayoutHeader | null;
-  readonly events: readonly PendingEvent[];
-  /** The highest incarnation of any removed broker. A broker that is new to the state starts above it. */
-  readonly incarnationFloor: number;
-  readonly hashAt: { readonly index: number; readonly hash: string };
-}
-
 type MutableHeader = { -readonly [K in keyof Header]: Header[K] };
-
-const EMPTY: Header = {
-  appliedIndex: 0,
-  revision: 0,
-  timeMs: 0,
-  policy: DEFAULT_POLICY,
-  policyRevision: 0,
-  firstRegisteredAtMs: null,
-  maxGeneration: 0,
-  layout: null,
-  events: [],
-  incarnationFloor: 0,
-  hashAt: { index: 0, hash: '0000000000000000' },
-};
 
 /** The view that readers have while an entry is half applied. */
 interface FrozenState {
@@ -104,7 +71,7 @@ export class ClusterState implements StateView {
   readonly #copies = new Map<string, number>();
   readonly #moving = new Map<string, AssignmentRow>();
   #shardCount = 0;
-  readonly #header: MutableHeader = { ...EMPTY };
+  readonly #header: MutableHeader = { ...EMPTY_HEADER };
   #changes: Change[] = [];
   #frozen: FrozenState | null = null;
 

@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../errors.ts';
-import { ClusterState, type Header } from './cluster-state.ts';
+import { ClusterState } from './cluster-state.ts';
 import { asInteger, Fields } from './fields.ts';
+import type { Header } from './header.ts';
 import {
   readAssignment,
   readAssignmentRow,
@@ -63,9 +64,13 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   yield* key(reader, 'version');
   const version = asInteger(yield* reader.value(), 'snapshot.version');
   if (version !== SNAPSHOT_VERSION) {
+    const advice =
+      version > SNAPSHOT_VERSION
+        ? 'upgrade this member'
+        : 'export the cluster with the old version, and import it';
     throw new EvenkeelError(
       'corrupt',
-      `the snapshot has format version ${version}, this version reads ${SNAPSHOT_VERSION}: upgrade this member`,
+      `the snapshot has format version ${version}, this version reads ${SNAPSHOT_VERSION}: ${advice}`,
     );
   }
   const state = new ClusterState();

@@ -130,3 +130,11 @@ export function layoutHeader(fields: Partial<LayoutHeader> = {}): LayoutHeader {
     ...fields,
   };
 }
+
+/** What the Raft leader says half-way to a layout. */
+export const HALF_WAY = {
+  ...{ paused: false, level: false, pending: null, movesInFlight: 1, waiting: [], timeLeftMs: 90_000 },
+  layout: layoutHeader({ because: [{ event: 'broker_drained', broker: 'b2' }], leaderMoves: 2, copies: 4 }),
+  leaderMoves: { done: 1, total: 2 },
+  copies: { done: 2, total: 4 },
+};

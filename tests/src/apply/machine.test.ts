@@ -169,8 +169,8 @@ describe('the state machine', () => {
     const extra = Buffer.from(data);
     extra[0] = 0x89;
     expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/cannot be read/);
-    extra[0] = 0x8a;
-    expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/not a map of 8 keys/);
+    extra[0] = 0x8b;
+    expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/not a map of 9 keys/);
     const renamed = Buffer.from(data);
     renamed.write('imqorts', renamed.indexOf('imports'));
     expect(() => g.machine.restore(renamed, h.state.appliedIndex)).toThrow(/"imports" was expected/);

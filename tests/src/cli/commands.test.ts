@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../../src/node/index.ts';
 import { AdminNode } from '../../support/admin-node.ts';
 import { runCli, type CliOptions, type CliRun } from '../../support/cli.ts';
 import { importOf } from '../apply/harness.ts';
-import { assignment, importedBroker, replicated } from '../../support/rows.ts';
+import { assignment, HALF_WAY, importedBroker, replicated } from '../../support/rows.ts';
 import { VERSION } from '../../../src/version.ts';
 
 let admin: AdminNode;
@@ -45,6 +45,7 @@ beforeEach(async () => {
   };
   for (const command of importOf(rows)) admin.node.harness.ok(command);
   admin.node.serve('cluster.concerns', async () => concerns());
+  admin.node.serve('placement.progress', async () => HALF_WAY);
   admin.node.serve('placement.status', async () => ({
     paused: false,
     level: false,
@@ -414,7 +415,7 @@ describe('writes', () => {
     });
     expect(code).toBe(0);
     expect(note.split('\n')).toEqual([
-      'b2: 1 leader, 2 copies left',
+      'b2: 1 leader, 2 copies left; leaderships 1 of 2, copies 2 of 4',
       'b2: 0 leaders, 0 copies left',
       'removed b2',
       '',
@@ -426,6 +427,7 @@ describe('writes', () => {
   it('broker drain --wait prints progress and what blocks the drain', async () => {
     admin.node.harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     admin.node.serve('placement.plan', async () => ({
+      moves: [],
       steps: [],
       unplaceable: [],
       waiting: [
@@ -439,7 +441,7 @@ describe('writes', () => {
     expect(code).toBe(0);
     expect(note.split('\n')).toEqual([
       'draining b2',
-      'b2: 1 leader, 2 copies left',
+      'b2: 1 leader, 2 copies left; leaderships 1 of 2, copies 2 of 4',
       '  placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
       '  1 waiting, no_room: 1 copy of room is missing',
       '  other brokers lack capacity for 1 copy: add brokers or raise maxShards',
@@ -547,6 +549,7 @@ describe('writes', () => {
       ...(params as object),
       decision: null,
       place: ['b1 leads and serves it: it leads 2 of stream:perf-quorum'],
+      moves: [],
       next: [{ step: 'stage', role: 'leader', from: 'b1', to: 'b3', reason: 'balance', why }],
       waiting: [{ reason: 'slot', detail: 'one copy is under way' }],
       offsets: { leaderOffset: 4_000, followers: { b1: 4_000, b2: 1_050 } },

@@ -37,7 +37,7 @@ describe('plan', () => {
   it('prints the rule and the detail of each step for people', async () => {
     const { code, out } = await cli(['plan', '-f', 'c.json']);
     expect(code).toBe(0);
-    expect(out).toMatch(/^STEP +SHARD +ROLE +FROM +TO +REASON +RULE/);
+    expect(out).toMatch(/^NEXT PASS +SHARD +ROLE +FROM +TO +REASON +RULE/m);
     expect(out).toMatch(/minimum leader moves: 4/);
   });
 
@@ -69,6 +69,7 @@ describe('simulate', () => {
       'passes',
       'virtualMs',
       'steps',
+      'layouts',
       'moves',
       'minimumLeaderMoves',
       'waiting',
@@ -122,7 +123,7 @@ describe('simulate', () => {
     const { out } = await cli(['simulate', '-f', 'c.json', '--events', 'e.json'], {
       'e.json': [{ down: 'b1' }],
     });
-    expect(out).toMatch(/^start\nPASS +STEP/);
+    expect(out).toMatch(/^start\nlayout 1: 4 leader moves \(minimum 4\), 0 copies\nPASS +STEP/);
     expect(out).toMatch(/leader moves: 4 \(fewest possible: 4\), copy moves: 0/);
     expect(out).toMatch(/event \{"down":"b1"\}/);
     expect(out).toMatch(/converged after \d+ passes\n$/);
@@ -219,13 +220,13 @@ describe('a plan and a simulation of a cluster', () => {
       'with a replication factor above the number of live brokers',
       { ...start, resources: [{ name: 's', shards: 6, replicationFactor: 4 }] },
       'waiting',
-      /stream:s\/0: no_destination: no live broker is outside its replica set: all 3 have a copy already/,
+      /stream:s\/0: no_destination: it has 3 of 4 copies, but no live broker is outside its set/,
     ],
     [
       'with all brokers at their caps',
       { ...start, brokers: ['b1', 'b2', 'b3'].map((id) => ({ id, maxShards: 1 })) },
       'unplaceable',
-      /stream:s\/5: no_room: its 3 copies need 3 brokers with free capacity .*: b1 has 1 of maxShards 1, b2 has 1 /,
+      /stream:s\/5: no_room: each of its copies needs a broker with free capacity .*: b1 has 1 of maxShards 1, b2 has 1 /,
     ],
   ])('%s name the reason, exit with 0 and remove no copy', async (_what, file, list, message) => {
     const planned = await cli(['plan', '-f', 'x.json'], { 'x.json': file });

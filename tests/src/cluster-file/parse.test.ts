@@ -205,13 +205,6 @@ describe('a cluster file is refused for', () => {
     ['a move that drops a stranger', move({ drops: 'b9' }), /names "b9"/],
     ['a leader move that joins', move({ step: 'joining' }), /cannot be at step joining/],
     ['a leader move from a follower', move({ from: 'b2', to: 'b1' }), /from the leader b1/],
-    [
-      'a copy that has moved from a stranger',
-      assignment({ moved: { copies: [{ from: 'b9', to: 'b2' }] } }),
-      /names "b9"/,
-    ],
-    ['a phase above its limit', assignment({ moved: { phase: 2 ** 52 + 1 } }), /phase/],
-    ['an unknown key of moved', assignment({ moved: { led: true } }), /assignments\[0\].moved: "led"/],
     ['a move without a reason', move({ reason: undefined }), /assignments\[0\].move.reason/],
     [
       'a policy outside its limits',

@@ -4,7 +4,7 @@ import { DEFAULT_POLICY, planFile } from '../../../../placement/index.ts';
 import { RPC_METHODS, findMethod } from '../../../../src/wire/index.ts';
 import { AdminNode } from '../../../support/admin-node.ts';
 import { importOf } from '../../apply/harness.ts';
-import { assignment, importedBroker, replicated } from '../../../support/rows.ts';
+import { assignment, HALF_WAY, importedBroker, replicated } from '../../../support/rows.ts';
 
 let admin: AdminNode;
 beforeAll(async () => {
@@ -20,11 +20,16 @@ beforeAll(async () => {
   };
   for (const command of importOf(rows)) admin.node.harness.ok(command);
   admin.node.harness.ok(importOf({}, { importId: '9' })[0]);
+  const aims = [
+    { shard: 'stream:orders/0', leader: 'b2', replicas: ['b2', 'b1'], reason: 'balance' },
+  ] as const;
+  admin.node.harness.ok({ type: 'layout', part: 0, aims, last: { header: HALF_WAY.layout, answers: 0 } });
   const empty = { version: 1, brokers: [], resources: [], assignments: [], policy: DEFAULT_POLICY } as const;
   admin.node.serve('placement.plan', async () => planFile(empty));
   admin.node.serve('raft.transfer', async () => ({ from: 'n2', to: 'n1', term: 3 }));
   admin.node.serve('member.change', async ({ id }) => ({ id, changed: true, warning: null }));
   admin.node.serve('raft.snapshot', async () => ({ id: 'n1', index: 5 }));
+  admin.node.serve('placement.progress', async () => HALF_WAY);
   admin.node.serve('placement.status', async () => ({
     paused: false,
     level: true,
@@ -47,7 +52,15 @@ beforeAll(async () => {
   admin.node.serve('move.start', async () => ({ ...move, revision: 77 }));
   admin.node.serve('move.cancel', async () => ({ ...move, detail: 'the move is undone', revision: 78 }));
   const place = ['b1 leads'];
-  const explained = { assignment: null, decision: null, place, offsets: null, next: [], waiting: [] };
+  const explained = {
+    assignment: null,
+    decision: null,
+    place,
+    offsets: null,
+    moves: [],
+    next: [],
+    waiting: [],
+  };
   admin.node.serve('shard.explain', async (params) => ({ ...(params as object), ...explained }));
   admin.node.serve('shard.abandon', async (params) => ({ ...(params as object), revision: 79 }));
 });
@@ -86,6 +99,10 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'placement.levels': {},
   'placement.replication': {},
   'placement.plan': {},
+  'placement.status': {},
+  'placement.approve': { layout: 1 },
+  'placement.discard': { layout: 1 },
+  'placement.rebalance': {},
   'placement.pause': {},
   'placement.resume': {},
   'placement.policy.get': {},

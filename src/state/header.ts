@@ -1,0 +1,34 @@
+import { DEFAULT_POLICY, type LayoutHeader, type PendingEvent, type Policy } from '../../placement/index.ts';
+
+/** The most bytes that the header and the names of the tables take in a snapshot. */
+export const HEADER_BYTES = 65_536;
+
+/** The single values of the state. */
+export interface Header {
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly timeMs: number;
+  readonly policy: Policy;
+  readonly policyRevision: number;
+  readonly firstRegisteredAtMs: number | null;
+  readonly maxGeneration: number;
+  readonly layout: LayoutHeader | null;
+  readonly events: readonly PendingEvent[];
+  /** The highest incarnation of any removed broker. A broker that is new to the state starts above it. */
+  readonly incarnationFloor: number;
+  readonly hashAt: { readonly index: number; readonly hash: string };
+}
+
+export const EMPTY_HEADER: Header = {
+  appliedIndex: 0,
+  revision: 0,
+  timeMs: 0,
+  policy: DEFAULT_POLICY,
+  policyRevision: 0,
+  firstRegisteredAtMs: null,
+  maxGeneration: 0,
+  layout: null,
+  events: [],
+  incarnationFloor: 0,
+  hashAt: { index: 0, hash: '0000000000000000' },
+};
