@@ -1,4 +1,4 @@
-import { PAUSED } from '../../placement/model/policy.ts';
+import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient } from '../client/index.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
@@ -20,7 +20,7 @@ export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
     const paused = await isPaused(session.client);
     session.done(`draining ${id}`, await session.client.call('broker.drain', { id }), [id]);
     if (wait === true) await waitUntilEmpty(session, id, 'the drain continues');
-    else if (paused) environment.note(`warning: ${PAUSED}\n`);
+    else if (paused) environment.note(`warning: ${WAITS.paused}\n`);
   });
 }
 

@@ -1,6 +1,7 @@
 import { WebSocket } from 'ws';
 
 export interface WatchedAssignment {
+  readonly aim?: { readonly leader: string };
   readonly shard: string;
   readonly leader: string;
   readonly replicas: readonly string[];
@@ -13,6 +14,7 @@ export interface WatchedAssignment {
     readonly from: string;
     readonly to: string;
     readonly step: string;
+    readonly startedAtMs: number;
   } | null;
 }
 
