@@ -13,7 +13,7 @@ import { numbers } from './support.ts';
 const SLOTS = 1_000;
 
 const { values } = parseArgs({ options: { layouts: { type: 'string', default: '0,1' } } });
-const { plan } = await built<typeof Placement>('placement/index.js');
+const { plan, Planner } = await built<typeof Placement>('placement/index.js');
 const { SimCluster } = await built<typeof Simulated>('placement/simulate/index.js');
 
 console.log(
@@ -29,7 +29,7 @@ for (const n of numbers(values.layouts)) {
 function joinOne(layout: Layout): string[] {
   const empty = emptyCluster(layout);
   const policy = { ...empty.policy, maxConcurrentMoves: SLOTS, maxConcurrentHandovers: SLOTS };
-  const { nowMs, ...rest } = { ...empty, policy };
+  const { nowMs, layout: _none, ...rest } = { ...empty, policy };
   const assignments = placedBy(plan({ ...empty, policy }, NO_REPORTS));
   const cluster = new SimCluster({
     ...rest,
@@ -37,21 +37,25 @@ function joinOne(layout: Layout): string[] {
     brokers: brokersOf(layout.brokers + 1),
     assignments,
   });
+  const planner = new Planner(cluster);
   const passesMs: number[] = [];
   const moved = { leader: 0, follower: 0 };
   let fewest: number | null = null;
   for (;;) {
     cluster.beginPass();
     const before = process.cpuUsage();
-    const made = plan(cluster.snapshot(), cluster.reports());
+    const made = planner.pass(nowMs, cluster.reports());
+    if (made.decided !== null) cluster.adopt(made.decided);
     const { user, system } = process.cpuUsage(before);
     passesMs.push((user + system) / 1_000);
     fewest ??= made.minimumLeaderMoves;
     for (const step of made.steps) {
-      if (cluster.attempt(step) && (step.step === 'cutOver' || step.step === 'seat')) moved[step.role]++;
+      if (cluster.carryOut(step) !== null) moved[step.role]++;
     }
     if (made.steps.length > 0 || cluster.awaitsCopies) continue;
-    const copies = Object.values(made.levels.copiesTotal);
+    const again = plan({ ...cluster.snapshot(), layout: null }, NO_REPORTS);
+    if (again.moves.length > 0) throw new Error(`a new layout wants ${again.moves.length} more moves`);
+    const copies = Object.values(again.levels.copiesTotal);
     return [
       `${passesMs.length}`,
       seconds(passesMs.reduce((sum, ms) => sum + ms, 0)),
@@ -59,7 +63,7 @@ function joinOne(layout: Layout): string[] {
       `${moved.leader} (${fewest ?? '–'})`,
       `${moved.follower}`,
       `${Math.min(...copies)}–${Math.max(...copies)}`,
-      seconds(passesMs.at(-1) ?? 0),
+      `${(passesMs.at(-1) ?? 0).toFixed(2)} ms`,
     ];
   }
 }

@@ -9,15 +9,10 @@ import {
   type Layout,
 } from './planner-layouts.ts';
 
-/** The number of rows that a small change rewrites. */
-const CHANGED_ROWS = 100;
-
 /** A measured pass and the state before it. */
 export interface Scene {
   readonly name: string;
   readonly snapshot: Snapshot;
-  /** The state differs from a balanced one only in these rows. A planner that keeps results may use that. */
-  readonly since?: { readonly settled: Snapshot; readonly rows: readonly Assignment[] };
 }
 
 export function emptyCluster(layout: Layout): Snapshot {
@@ -28,20 +23,16 @@ export function emptyCluster(layout: Layout): Snapshot {
     assignments: [],
     policy: DEFAULT_POLICY,
     firstRegisteredAtMs: 0,
-    phase: 0,
+    layout: null,
+    events: [],
   };
 }
 
 /** Everything that is measured after the first placement. */
 export function* scenesOf(layout: Layout, base: Snapshot, rows: readonly Assignment[]): Generator<Scene> {
   const settled = { ...base, assignments: rows };
-  yield { name: 'nothing to do', snapshot: settled };
-  const changed = rows.slice(0, CHANGED_ROWS).map((row) => ({ ...row, generation: row.generation + 1 }));
-  yield {
-    name: `nothing to do, ${CHANGED_ROWS} rows changed`,
-    snapshot: { ...settled, assignments: [...changed, ...rows.slice(CHANGED_ROWS)] },
-    since: { settled, rows: changed },
-  };
+  yield { name: 'a layout that moves nothing', snapshot: settled };
+
   yield* troubles(layout, settled, '');
   const uneven = { ...base, assignments: skewed(rows) };
   yield { name: '5 % skewed', snapshot: uneven };

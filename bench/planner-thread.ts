@@ -41,7 +41,8 @@ export async function measureStops(layout: Layout): Promise<void> {
     const endOfWatch = watchLoop();
     await state.become(snapshot);
     const began = performance.now();
-    const { slices } = await planner.plan(() => ({ nowMs: NOW_MS, reports: NO_REPORTS }));
+    const { slices, aims } = await planner.plan(() => ({ nowMs: NOW_MS, reports: NO_REPORTS }));
+    for await (const _slice of aims) await turn();
     for await (const steps of slices) {
       write(steps);
       await turn();
@@ -88,7 +89,8 @@ class FedState {
       resources: this.#resources,
       assignments: this.#assignments,
       firstRegisteredAtMs: 0,
-      phase: 0,
+      layout: null,
+      events: [],
       revision: 0,
       get policy() {
         return policy();

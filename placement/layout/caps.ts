@@ -53,7 +53,7 @@ export function fitsToday(cluster: Cluster, { leader, copies }: Places): boolean
 
 /**
  * Places the new shards in today's free capacity, as near to `wanted` as it allows, and adds them to the
- * cluster. They may move on from there like any other shard.
+ * cluster. Their followers may move on from there.
  */
 export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): void {
   const { leader, copies: seats } = wanted;

@@ -43,6 +43,8 @@ export class Cluster {
   readonly successors = new Map<number, readonly number[]>();
   /** By broker: 1 if it serves and was heard within its lease. */
   readonly heard: Uint8Array;
+  /** By broker: 1 if it registered less than `moveStallMs` ago and still has copies out of sync. */
+  readonly catchingUp: Uint8Array;
   /** By broker: the copies that its cap allows right now, before any leaves. */
   readonly free: Int32Array;
   readonly waiting: WaitingRow[] = [];
@@ -67,6 +69,7 @@ export class Cluster {
     this.leader = new Int32Array(shards.count).fill(NONE);
     this.#hash = new Int32Array(shards.count);
     this.heard = brokers.serving.map((serves, b) => Number(serves === 1 && !unheard.has(brokers.id(b))));
+    this.catchingUp = new Uint8Array(this.heard.length);
     this.free = brokers.cap.slice();
     this.failures = new Failures(brokers, snapshot.nowMs);
     shards.rows.forEach((row, s) => {
@@ -117,7 +120,7 @@ export class Cluster {
       this.free[b]!--;
       if (id === leaves) continue;
       const seat = this.copies.add(s, b);
-      if (durable && !row.inSync.includes(id) && id !== move?.to) this.behind[seat] = 1;
+      if (durable && !row.inSync.includes(id) && id !== move?.to) this.#noteBehind(seat, b);
     }
     if (move !== null) this.moves.set(s, move);
     if (row.failures !== undefined) this.failures.add(s, row.failures);
@@ -128,6 +131,16 @@ export class Cluster {
       this.state[s] = LEADERLESS;
       this.successors.set(s, move === null ? able : this.#apartFrom(move, able));
     }
+  }
+
+  #noteBehind(seat: number, b: number): void {
+    const { registeredAtMs } = this.brokers.rows[b]!;
+    const untilMs = registeredAtMs + this.snapshot.policy.moveStallMs;
+    this.behind[seat] = 1;
+    // 0 means that a cluster file gives no time.
+    if (this.brokers.live[b] === 0 || registeredAtMs === 0 || untilMs <= this.snapshot.nowMs) return;
+    this.catchingUp[b] = 1;
+    this.expireAt(untilMs);
   }
 
   /** The in-sync copies that may be promoted. A draining broker is the last choice. */

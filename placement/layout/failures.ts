@@ -1,23 +1,23 @@
 import { COUNTS_FOR_MS, failureCounts, MOST_TRIES, type Failure } from '../model/index.ts';
 import type { Brokers } from './brokers.ts';
 
-/** A broker that is barred for this many shards is given no copies. */
+/** A broker at which moves of this many shards failed is given no copies. */
 export const SHUNNED_AFTER = 3;
 
 /** The failed moves that still count. */
 export class Failures {
-  /** When the first bar ends, cluster time in ms. */
+  /** When the first of them stops counting, cluster time in ms. */
   untilMs = Infinity;
   readonly #brokers: Brokers;
   readonly #nowMs: number;
   /** By shard, then by broker. */
   readonly #times = new Map<number, Map<number, number>>();
-  readonly #barredShards: Int32Array;
+  readonly #failedShards: Int32Array;
 
   constructor(brokers: Brokers, nowMs: number) {
     this.#brokers = brokers;
     this.#nowMs = nowMs;
-    this.#barredShards = brokers.counts();
+    this.#failedShards = brokers.counts();
   }
 
   add(s: number, failures: readonly Failure[]): void {
@@ -25,8 +25,8 @@ export class Failures {
       const b = this.#brokers.find(to);
       if (b === undefined || !failureCounts(atMs, this.#brokers.rows[b], this.#nowMs)) continue;
       this.#times.set(s, (this.#times.get(s) ?? new Map<number, number>()).set(b, times));
-      if (times < MOST_TRIES) continue;
-      this.#barredShards[b]!++;
+
+      this.#failedShards[b]!++;
       this.untilMs = Math.min(this.untilMs, atMs + COUNTS_FOR_MS);
     }
   }
@@ -43,6 +43,6 @@ export class Failures {
 
   /** Whether no data is copied to the broker for now. */
   shuns(b: number): boolean {
-    return this.#barredShards[b]! >= SHUNNED_AFTER;
+    return this.#failedShards[b]! >= SHUNNED_AFTER;
   }
 }

@@ -119,7 +119,7 @@ class LeaderCosts implements ShardCosts {
     const cost = copying + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
     if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
     if (cluster.state[s] === EMPTY) return cluster.heard[b] === 1 ? cost : Infinity;
-    const blocked = seat === NONE ? cluster.failures.shuns(b) : cluster.behind[seat] === 1;
+    const blocked = seat === NONE ? !this.#mayCopyTo(b) : cluster.behind[seat] === 1;
     if (blocked || cluster.failures.bars(s, b)) return Infinity;
     return cost + this.#move + 4 * preference * cluster.failures.times(s, b);
   }
@@ -140,6 +140,13 @@ class LeaderCosts implements ShardCosts {
 
   shiftMinor(): number {
     return 0;
+  }
+
+  /** A new shard is led from where it is placed. A broker that is catching up will soon need no copy to lead. */
+  #mayCopyTo(b: number): boolean {
+    const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
+    const canWait = catchingUp[b] === 1 && brokers.live[leader[this.#s]!] === 1;
+    return shards.rows[this.#s] !== undefined && !canWait && !failures.shuns(b);
   }
 
   /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */

@@ -90,6 +90,7 @@ class Explainer implements Reasons {
     const promoted = brokers.isDraining(to) ? 'draining_last_choice' : 'in_sync_copy';
     const rule =
       reason === 'failover' ? promoted : reason === 'balance' || reason === 'level' ? uneven : reason;
+    const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
     const pool = reason === 'failover' || to === NONE ? copies.of(s) : brokers.liveList;
     const rivals = pool
       .filter((b) => !ends.includes(b))
@@ -103,7 +104,7 @@ class Explainer implements Reasons {
     const nearest = rivals.sort((x, y) => rank(x) - rank(y) || x.over - y.over).slice(0, MOST_REJECTED);
     return {
       rule,
-      detail: [RULES[rule], ...ends.map((b) => `${brokers.id(b)} ${text(b)}`)].join('; '),
+      detail: [RULES[rule], ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join('; '),
       rejected: nearest.map(({ b, bar }) => ({ broker: brokers.id(b), by: bar ?? text(b) })),
       runnerUp: to !== NONE && nearest[0]?.bar === null ? brokers.id(nearest[0].b) : null,
     };
@@ -134,7 +135,7 @@ class Explainer implements Reasons {
     if (brokers.live[b] === 0) return brokers.lifecycle(b);
     if (copies.has(s, b) && role === 'follower') return 'has a copy';
     if (failures.bars(s, b) || failures.shuns(b)) return 'moves to it failed';
-    if (copies.has(s, b)) return behind[copies.seatOf(s, b)] === 1 ? 'out of sync' : null;
+    if (copies.has(s, b)) return behind[copies.seatOf(s, b)] === 1 ? 'out_of_sync' : null;
     if (free[b] === 0) return `at maxShards ${brokers.cap[b]}`;
     const limit = this.#targets.zones[shards.resourceOf[s]!]!.limit[brokers.groupOf[b]!]!;
     const inZone = copies.of(s).filter((other) => other !== from && brokers.zone[other] === brokers.zone[b]);

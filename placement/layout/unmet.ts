@@ -53,11 +53,16 @@ export function listUnmet(
       detail: details.join('; ') || 'a copy must still move to a missing zone',
     });
   }
-  for (const s of short) listShort(cluster, s, { set: copies.of(s), missing });
+  for (const s of short) listShort(cluster, s, { set: copies.of(s), leader: places.leader[s]!, missing });
   return unspread;
 }
 
-function listShort(cluster: Cluster, s: number, { set, missing }: { set: number[]; missing: number }): void {
+function listShort(
+  cluster: Cluster,
+  s: number,
+  end: { set: number[]; leader: number; missing: number },
+): void {
+  const { set, leader, missing } = end;
   const { brokers, failures } = cluster;
   const stuck = set
     .filter((b) => brokers.live[b] === 0)
@@ -70,7 +75,15 @@ function listShort(cluster: Cluster, s: number, { set, missing }: { set: number[
   const failed = others.filter((b) => failures.bars(s, b) || failures.shuns(b)).map((b) => brokers.id(b));
   const wait = (reason: string, why: string): void =>
     cluster.list('waiting', s, reason, `${need}, but ${why}`);
-  if (others.length === 0) wait('no_destination', 'no live broker is outside its set');
+  const behind = set.filter(
+    (b) => brokers.live[b] === 1 && cluster.behind[cluster.copies.seatOf(s, b)] === 1,
+  );
+  if (brokers.live[leader] === 0 && behind.length > 0)
+    wait(
+      'no_destination',
+      `no broker can lead it; live but out of sync: ${behind.map((b) => brokers.id(b)).join(', ')}`,
+    );
+  else if (others.length === 0) wait('no_destination', 'no live broker is outside its set');
   else if (failed.length > 0)
     wait(
       'destination_failed',

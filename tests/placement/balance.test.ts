@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import {
-  operator,
-  plan,
   simulate,
   splitShard,
   type Assignment,
@@ -45,7 +43,7 @@ function skewed(rows: readonly Broker[], resources: Record<string, Counts>, fact
 
 function run(file: ClusterFile, ...actions: readonly SimAction[]): readonly Phase[] {
   const events = actions.map((action) => ({ action, afterMs: null, source: action }));
-  const { phases } = simulate(file, { events, maxPasses: 4_000 }, { plan, ...operator });
+  const { phases } = simulate(file, { events, maxPasses: 4_000 });
   phases.forEach((phase, i) => judgeCalm(phases[i - 1]?.cluster ?? file, phase));
   return phases;
 }
@@ -303,7 +301,7 @@ describe('a first placement on uneven racks (KAFKA-19507) needs no later move', 
     [60, 'broker', [36, 36, 36, 36, 36], 12],
     [60, 'zone', [40, 40, 40, 30, 30], 0],
     [61, 'broker', [37, 37, 37, 36, 36], null],
-    [61, 'zone', [41, 41, 40, 31, 30], 0],
+    [61, 'zone', [41, 41, 41, 30, 30], 0],
     [1_000, 'broker', [600, 600, 600, 600, 600], 200],
     [1_000, 'zone', [667, 667, 666, 500, 500], 0],
   ] as const)('racks of 2, 1, 1 and 1, %i shards, `%s`', (shards, policy, copies, onTwo) => {

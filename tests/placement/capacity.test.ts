@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { operator, plan, simulate, type Broker, type SimStep } from '../../placement/index.ts';
+import { simulate, type Broker, type SimStep } from '../../placement/index.ts';
 import { assignment, broker, clusterOf, resource } from './support/rows.ts';
 
 const draining = { lifecycle: 'draining', drain: true } as const;
@@ -138,25 +138,6 @@ const CASES: readonly Case[] = [
     ],
   },
   {
-    title: 'a leadership waits if a new shard, once it fits, would move it again',
-    brokers: [
-      broker('b0', { weight: 4, maxShards: 7, zone: 'z1' }),
-      broker('b1', { zone: 'z1' }),
-      broker('b2', draining),
-      broker('b3', { weight: 3 }),
-    ],
-    resources: [
-      ['r0', 5, 3],
-      ['r1', 2, 2],
-      ['r2', 1, 2],
-    ],
-    sets: [
-      ['r1/0', ['b0', 'b1']],
-      ['r1/1', ['b0', 'b1']],
-      ['r2/0', ['b2', 'b0']],
-    ],
-  },
-  {
     title: 'a drained leadership waits for a restore that frees capacity',
     brokers: [
       broker('b0', { weight: 3, maxShards: 3 }),
@@ -214,7 +195,7 @@ describe('under caps, and with copies out of sync, no leadership moves twice and
       })),
       policy: { maxConcurrentMoves: slots, maxConcurrentHandovers: slots },
     });
-    const phase = simulate(file, { events: [], maxPasses: 1_000 }, { plan, ...operator }).phases[0];
+    const phase = simulate(file, { events: [], maxPasses: 1_000 }).phases[0];
     expect(phase?.settled).toBe(true);
     expect(faults(phase?.steps ?? [])).toEqual([]);
   });

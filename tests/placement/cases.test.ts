@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { operator, plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { judgeCalm, judgeEnd } from './support/judge.ts';
+import { copiesOf } from './support/trials.ts';
 
 /** Layouts that broke other systems, with a link to each report, and the results they must have. */
 interface Case {
@@ -15,7 +16,7 @@ interface Case {
 
 const read = (file: string): Case[] =>
   JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as Case[];
-const CASES = [...read('cases/cases.json'), ...read('cases/own.json')];
+const CASES = ['cases/cases.json', 'cases/copies-kept.json', 'cases/own.json'].flatMap(read);
 const MAX_PASSES = 3_000;
 
 type Counts = Record<string, number>;
@@ -73,6 +74,7 @@ const CHECKS: Record<string, (f: Facts, v: never) => boolean> = {
   minimumLeaderMoves: (f, v: number) => f.phase.minimumLeaderMoves === v,
   followerMoves: (f, v: number) => f.phase.moves.length - f.leaders.length === v,
   copiedMoves: (f, v: number) => f.phase.moves.filter((move) => move.copied).length === v,
+  maxCopies: (f, v: number) => copiesOf(f.before, f.phase).made <= v,
   moves: (f, v: number) => f.phase.moves.length === v,
   noShardMovesTwice: (f) => new Set(f.phase.moves.map((move) => move.shard)).size === f.phase.moves.length,
   noLeaderMovesTwice: (f) => new Set(f.leaders.map((move) => move.shard)).size === f.leaders.length,
@@ -136,7 +138,7 @@ function run({ cluster, events }: Case): { file: ClusterFile; phases: readonly P
   const parsed = events === undefined ? [] : parseEvents(JSON.stringify(events), 'events');
   return {
     file,
-    phases: simulate(file, { events: parsed, maxPasses: MAX_PASSES }, { plan, ...operator }).phases,
+    phases: simulate(file, { events: parsed, maxPasses: MAX_PASSES }).phases,
   };
 }
 

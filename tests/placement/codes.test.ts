@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { operator, plan, simulate, type ClusterFile, type Plan } from '../../placement/index.ts';
+import { Planner, simulate, type ClusterFile, type PassResult } from '../../placement/index.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { randomCluster } from './support/random-cluster.ts';
 
@@ -56,19 +56,21 @@ describe('codes', () => {
     if (detail === '') throw new Error(`${heading} ${code} has no detail`);
     seen.get(heading)?.add(code);
   };
-  const noting: typeof plan = (snapshot, reports) => {
-    const made: Plan = plan(snapshot, reports);
+  const noting = (made: PassResult): PassResult => {
     for (const step of made.steps) {
       note('reason', step.reason, step.why.detail);
       note('rule', step.why.rule, step.why.detail);
     }
-    for (const row of made.waiting) note('waiting', row.reason, row.detail);
-    for (const row of made.unplaceable) note('unplaceable', row.reason, row.detail);
-    for (const row of made.unspread) note('unspread', row.reason, row.detail);
+    for (const row of [...made.waiting, ...made.findings.waiting]) note('waiting', row.reason, row.detail);
+    for (const row of made.findings.unplaceable) note('unplaceable', row.reason, row.detail);
+    for (const row of made.findings.unspread) note('unspread', row.reason, row.detail);
     return made;
   };
   const run = (file: ClusterFile, events: ReturnType<typeof parseEvents> = []): void =>
-    void simulate(file, { events, maxPasses: 4_000 }, { plan: noting, ...operator });
+    void simulate(file, { events, maxPasses: 4_000 }, (cluster) => {
+      const planner = new Planner(cluster);
+      return { pass: (nowMs, reports) => noting(planner.pass(nowMs, reports)) };
+    });
 
   it('of every case are in the README', { timeout: 60_000 }, () => {
     expect([...known.keys()]).toEqual(['reason', 'rule', 'waiting', 'unplaceable', 'unspread']);

@@ -1,19 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import {
-  operator,
-  plan,
-  simulate,
-  type ClusterFile,
-  type Phase,
-  type ZonePolicy,
-} from '../../placement/index.ts';
+import { plan, simulate, type ClusterFile, type Phase, type ZonePolicy } from '../../placement/index.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+import { copiesOf } from './support/trials.ts';
 
 /** Returns the phase after the replication factor of `stream:x` has changed. */
 function setFactor(file: ClusterFile, replicationFactor: number): Phase {
   const action = { type: 'setResource', resource: 'stream:x', patch: { replicationFactor } } as const;
   const events = [{ action, afterMs: null, source: action }];
-  const { phases } = simulate(file, { events, maxPasses: 2_000 }, { plan, ...operator });
+  const { phases } = simulate(file, { events, maxPasses: 2_000 });
   const phase = phases[1];
   if (phase?.settled !== true) throw new Error('not converged');
   return phase;
@@ -47,7 +41,7 @@ describe('raising a replication factor', () => {
 describe('lowering a replication factor', () => {
   // `y` stays uneven. A planner that balances it before the last copy of `x` is dropped must balance the
   // totals again.
-  it('by more than one drops all surplus copies before it balances any', () => {
+  it('by more than one drops all surplus copies at once, and none that balancing would make again', () => {
     const ids = ['b1', 'b2', 'b3'];
     const file = clusterOf({
       brokers: brokers(...ids),
@@ -67,13 +61,12 @@ describe('lowering a replication factor', () => {
     const { phases } = simulate(
       { ...paused, policy: { ...paused.policy, paused: false } },
       { events: [], maxPasses: 200 },
-      { plan, ...operator },
     );
     const steps = phases[0]?.steps ?? [];
     const lastDrop = Math.max(...steps.filter(({ step }) => step === 'drop').map(({ pass }) => pass));
-    const firstJoin = Math.min(...steps.filter(({ step }) => step === 'join').map(({ pass }) => pass));
+
     expect(lastDrop).toBe(2);
-    expect(firstJoin).toBeGreaterThanOrEqual(lastDrop);
+    expect(copiesOf(paused, phases[0]!).inVain).toBe(0);
   });
 });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { operator, plan, simulate, type Assignment, type ClusterFile } from '../../placement/index.ts';
+import { simulate, type Assignment, type ClusterFile } from '../../placement/index.ts';
 import { judgeCalm, judgeMinimum } from './support/judge.ts';
 import { dice, randomCluster } from './support/random-cluster.ts';
 import { RUNS, SEED } from './support/seed.ts';
@@ -27,7 +27,7 @@ describe('moves in flight that the planner would not make', () => {
   const shape = { brokers: 7, resources: 4, shards: 10, zones: true, skewed: true, fresh: true };
 
   it(
-    `are not undone, and the claimed minimum holds (${clusters} clusters, seed ${SEED})`,
+    `count as finished, and the claimed minimum holds (${clusters} clusters, seed ${SEED})`,
     {
       timeout: TIMEOUT_MS * RUNS,
     },
@@ -35,7 +35,7 @@ describe('moves in flight that the planner would not make', () => {
       fc.assert(
         fc.property(randomCluster(shape), fc.nat(), (cluster, seed) => {
           const file = withMoves(cluster, seed);
-          const [phase] = simulate(file, { events: [], maxPasses: MAX_PASSES }, { plan, ...operator }).phases;
+          const [phase] = simulate(file, { events: [], maxPasses: MAX_PASSES }).phases;
           if (phase === undefined) throw new Error('no phase');
           judgeCalm(file, phase);
           judgeMinimum(phase);

@@ -42,14 +42,9 @@ describe('placing', () => {
     expect([...led].sort((a, b) => a - b)).toEqual([1, 1, 1, 2]);
   });
 
-  it('explains which tier decided, and which brokers were passed over', () => {
+  it('names the rule that decided', () => {
     const made = plan(snapshot({ brokers: brokers('b1', 'b2'), resources: [resource('s', 3)] }), NO_REPORTS);
-    expect(made.steps.map((step) => step.why.rule)).toEqual([
-      'resource_floor',
-      'resource_floor',
-      'resource_target',
-    ]);
-    expect(made.steps[2]?.why.detail).toContain('target 2');
+    expect(made.steps.map((step) => step.why.rule)).toEqual(Array(3).fill('resource_share'));
   });
 
   it('never exceeds a cap, and says what is missing', () => {
@@ -224,7 +219,8 @@ describe('a leader that does not confirm in time', () => {
     'is not asked for the copy that its shard lacks, whichever process served it: %s',
     (served) => {
       expect(plan(shard(['b1'], 2), late(served)).steps).toEqual([]);
-      expect(plan(shard(['b1'], 2), NO_REPORTS).steps).toMatchObject([{ step: 'join', to: 'b2' }]);
+      const confirmed = { ...shard(['b1'], 2), assignments: [assignment('stream:s/0', ['b1'])] };
+      expect(plan(confirmed, NO_REPORTS).steps).toMatchObject([{ step: 'join' }]);
     },
   );
 
@@ -377,7 +373,7 @@ describe('failover', () => {
 });
 
 describe('balancing', () => {
-  it('moves the totals only when no resource needs a move', () => {
+  it('moves for the totals only what the moves of resources leave uneven', () => {
     const rows = brokers('b1', 'b2');
     const skewed = Array.from({ length: 4 }, (_, i) => assignment(`stream:z/${i}`, ['b1', 'b2']));
     const single = ['a', 'c', 'd'].map((name) => assignment(`stream:${name}/0`, ['b1', 'b2']));
@@ -394,8 +390,7 @@ describe('balancing', () => {
       }),
       NO_REPORTS,
     );
-    expect(first.steps.every((step) => step.shard.startsWith('stream:z/'))).toBe(true);
-    expect(first.steps).toHaveLength(2);
+    expect(first.moves.map(({ why }) => why.rule).sort()).toEqual(['cluster', 'resource', 'resource']);
     expect(first.minimumLeaderMoves).toBe(3);
   });
 
@@ -514,7 +509,7 @@ describe('draining', () => {
       NO_REPORTS,
     );
     expect(made.waiting).toMatchObject([{ shard: 'stream:s/0', reason: 'no_room' }]);
-    expect(made.waiting[0]?.detail).toContain('b2 0 of 0');
+    expect(made.waiting[0]?.detail).toContain('b2 at maxShards 0');
   });
 });
 

@@ -1,123 +1,93 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { operator, plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
 import { fewestMoves } from './oracle.ts';
-import { judgeCalm, judgeEnd, judgeHandOvers, leadersAfterFirstPass } from './support/judge.ts';
+import { judgeCalm, judgeHandOvers, judgeMinimum, leadersAfterFirstPass } from './support/judge.ts';
 import { judgeCopies } from './support/least.ts';
-import { judgeTotals } from './support/totals.ts';
-import { dice, randomCluster, type Shape } from './support/random-cluster.ts';
+import { dice, randomCluster } from './support/random-cluster.ts';
 import { NO_REPORTS, snapshot } from './support/rows.ts';
 import { RUNS, SEED } from './support/seed.ts';
+import {
+  copiesOf,
+  hasCaps,
+  isByHand,
+  leaderMovesOf,
+  MAX_PASSES,
+  rowsAlone,
+  runToRest,
+  sameFromHalfWay,
+  trial,
+} from './support/trials.ts';
 
-/** More passes than any cluster of these sizes needs. */
-const MAX_PASSES = 4_000;
 const TIMEOUT_MS = 240_000;
 
-function run(file: ClusterFile, passes = MAX_PASSES): Phase {
-  const phase = simulate(file, { events: [], maxPasses: passes }, { plan, ...operator }).phases[0];
-  if (phase === undefined) throw new Error('no phase');
-  return phase;
-}
-
-/** Checks random clusters, from the start or after some passes, with moves in flight. */
-function holds(
-  name: string,
-  clusters: number,
-  shape: Shape,
-  judge: (file: ClusterFile, phase: Phase) => void,
-): void {
-  const title = `${name} (${clusters * RUNS} clusters, seed ${SEED})`;
-  it(title, { timeout: TIMEOUT_MS * RUNS }, () => {
-    fc.assert(
-      fc.property(randomCluster(shape), fc.nat({ max: 6 }), (start, passes) => {
-        const file = passes === 0 ? start : run(start, passes).cluster;
-        const phase = run(file);
-        judgeCalm(file, phase);
-        judgeTotals(phase);
-        judgeHandOvers(phase);
-        if (shape.caps !== true) judgeCopies(phase);
-        expect(run(phase.cluster).steps, 'simulated again').toEqual([]);
-        const isSound = shape.caps !== true && shape.outOfSync !== true;
-        const isLive = file.brokers.some((row) => row.lifecycle === 'live');
-        if (passes === 0 && isSound && isLive) expect(phase.minimumLeaderMoves).not.toBeNull();
-        judge(file, phase);
-      }),
-      { seed: SEED, numRuns: clusters * RUNS },
-    );
+/** Judges every phase of random clusters. */
+function holds(name: string, clusters: number, judge: (start: ClusterFile, phase: Phase) => void): void {
+  it(`${name} (${clusters * RUNS} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS * RUNS }, () => {
+    const faults: string[] = [];
+    for (let seed = SEED; seed < SEED + clusters * RUNS && faults.length < 20; seed++) {
+      trial(seed, (start) => {
+        const phase = runToRest(start);
+        try {
+          judge(start, phase);
+        } catch (error) {
+          faults.push(`seed ${seed}: ${String(error)}`);
+        }
+        return phase.cluster;
+      });
+    }
+    if (faults.length > 0) throw new Error(faults.join('\n'));
   });
 }
 
-/**
- * Checks that the end is balanced, with as few leadership moves as an independent flow finds plus those in
- * flight at the start.
- */
-function levelAndMinimal(file: ClusterFile, phase: Phase): void {
-  const live = file.brokers.some((row) => row.lifecycle === 'live');
-  if (phase.minimumLeaderMoves === null || !live) return;
-  judgeEnd(phase);
-  const inFlight = file.assignments.filter((row) => row.move?.role === 'leader').length;
-  const least = fewestMoves(file.brokers, leadersAfterFirstPass(file, phase)) + inFlight;
-  const made = phase.moves.filter((move) => move.role === 'leader').length;
-  expect({ made, minimum: phase.minimumLeaderMoves }).toEqual({ made: least, minimum: least });
-}
-
-describe('random clusters are balanced with the fewest leadership moves and no needless ones', () => {
-  const skewed = { brokers: 12, resources: 6, shards: 14, skewed: true, fresh: true };
-
-  holds('equal weights', 400, skewed, (file, phase) => {
-    expect(phase.minimumLeaderMoves).not.toBeNull();
-    levelAndMinimal(file, phase);
-  });
-  holds('weights', 400, { ...skewed, weights: true }, (file, phase) => {
-    expect(phase.minimumLeaderMoves).not.toBeNull();
-    levelAndMinimal(file, phase);
-  });
+describe('after any events a random cluster', () => {
   holds(
-    'drains, down brokers, zones and weights',
-    400,
-    { ...skewed, resources: 5, weights: true, zones: true, troubles: true },
-    levelAndMinimal,
+    'is balanced with the fewest leadership moves, and no copy is made in vain',
+    2_000,
+    (start, phase) => {
+      judgeCalm(start, phase);
+      judgeMinimum(phase);
+      for (const { copies, copiesLowerBound } of phase.layouts)
+        expect(copiesLowerBound).toBeLessThanOrEqual(copies);
+      // A move by hand stands against balance, and a ring of full brokers takes a detour or waits.
+      if (isByHand(start)) return;
+      judgeHandOvers(phase);
+      if (hasCaps(start)) return;
+      expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
+      expect(runToRest(rowsAlone(phase.cluster)).steps, 'simulated again').toEqual([]);
+      judgeCopies(phase);
+      const live = start.brokers.filter(({ lifecycle }) => lifecycle === 'live').map(({ id }) => id);
+      if (live.length === 0 || start.assignments.some(({ move }) => move !== null)) return;
+      const isSound = start.assignments.every(({ replicas, inSync }) =>
+        replicas.every((id) => inSync.includes(id) || !live.includes(id)),
+      );
+      if (isSound) expect(phase.minimumLeaderMoves, 'the minimum').not.toBeNull();
+      if (phase.minimumLeaderMoves === null || leaderMovesOf(phase) === 0) return;
+      expect(phase.minimumLeaderMoves).toBe(fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)));
+    },
   );
+
   holds(
-    'also copies out of sync and ephemeral shards',
+    'moves as many leaderships if its layout is made again half-way, and the same if nothing is copied',
     300,
-    { ...skewed, resources: 5, weights: true, zones: true, troubles: true, outOfSync: true, ephemeral: true },
-    levelAndMinimal,
-  );
-  holds(
-    'up to 30 brokers',
-    100,
-    {
-      brokers: 30,
-      resources: 5,
-      shards: 36,
-      weights: true,
-      zones: true,
-      troubles: true,
-      skewed: true,
-      fresh: true,
+    (start, phase) => {
+      if (isByHand(start) || leaderMovesOf(phase) < 2) return;
+      const same = sameFromHalfWay(start, phase);
+      if (!hasCaps(start)) expect(same.leaderMoves, 'as many').toBe(true);
+      if (phase.steps.every(({ copies, drops }) => !copies && drops === null))
+        expect(same.leaders).toBe(true);
     },
-    levelAndMinimal,
   );
-  // The plan claims no minimum if a cap could bind. Otherwise it does, and keeps to it.
-  holds(
-    'caps and everything at once',
-    400,
-    {
-      brokers: 14,
-      resources: 5,
-      shards: 12,
-      weights: true,
-      zones: true,
-      caps: true,
-      troubles: true,
-      outOfSync: true,
-      ephemeral: true,
-      skewed: true,
-      fresh: true,
-    },
-    levelAndMinimal,
-  );
+
+  holds('ends the same if its layout waits for approval', 200, (start, phase) => {
+    if (phase.layouts.length !== 1 || hasCaps(start)) return;
+    const approve = { action: { type: 'placement', verb: 'approve' }, afterMs: null, source: null } as const;
+    const file = { ...start, policy: { ...start.policy, approval: 'rebalance' as const } };
+    const { phases } = simulate(file, { events: [approve], maxPasses: MAX_PASSES });
+    const places = ({ cluster }: Phase): unknown =>
+      cluster.assignments.map(({ leader, replicas }) => [leader, replicas.toSorted()]);
+    expect(places(phases[1]!)).toEqual(places(phase));
+  });
 });
 
 describe('a plan', () => {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isMainThread, parentPort } from 'node:worker_threads';
 import fc from 'fast-check';
-import { operator, plan, simulate } from '../../../placement/index.ts';
+import { plan, simulate } from '../../../placement/index.ts';
 import { randomCluster } from './random-cluster.ts';
 import { NO_REPORTS, snapshot } from './rows.ts';
 
@@ -16,7 +16,7 @@ export function digestOfPlans(clusters: number, seed: number): string {
   fc.sample(randomCluster(SHAPE), { seed, numRuns: clusters }).forEach((file, i) => {
     hash.update(JSON.stringify(plan(snapshot(file), NO_REPORTS)));
     if (i % 10 !== 0) return;
-    hash.update(JSON.stringify(simulate(file, { events: [], maxPasses: 4_000 }, { plan, ...operator })));
+    hash.update(JSON.stringify(simulate(file, { events: [], maxPasses: 4_000 })));
   });
   return hash.digest('hex');
 }

@@ -19,8 +19,8 @@ function text(step: SimStep): string {
 export function judgeCalm(file: ClusterFile, phase: Phase): void {
   if (!phase.settled) fail(`not converged after ${phase.passes} passes`);
   judgeCaps(file, phase);
-  judgeVectors(phase);
-  judgeMoves(phase);
+  judgeObjectives(phase);
+  judgeMoves(file, phase);
   judgeSteps(phase);
   for (const row of phase.cluster.assignments) {
     if (row.move !== null) fail(`${row.shard} is still moving`);
@@ -55,16 +55,14 @@ function judgeCaps(file: ClusterFile, phase: Phase): void {
   }
 }
 
-function judgeVectors(phase: Phase): void {
-  for (const step of phase.steps) {
-    const optional =
-      ['balance', 'zone', 'level'].includes(step.reason) && ['stage', 'join'].includes(step.step);
-    if (!optional) continue;
-    if (step.vector === undefined) fail(`${text(step)} has no objective`);
-    const { before, after } = step.vector;
+/** No layout raises the objective. */
+function judgeObjectives({ layouts }: Phase): void {
+  for (const {
+    id,
+    objective: { before, after },
+  } of layouts) {
     const at = before.findIndex((n, i) => n !== after[i]);
-    if (at < 0 || (after[at] ?? 0) >= (before[at] ?? 0))
-      fail(`${text(step)}: ${before.join()} to ${after.join()}`);
+    if (at >= 0 && after[at]! > before[at]!) fail(`layout ${id}: ${before.join()} rises to ${after.join()}`);
   }
 }
 
@@ -75,13 +73,15 @@ function judgeSteps(phase: Phase): void {
   if (moved > copies) fail(`${moved} followers moved, but there are only ${copies} copies`);
 }
 
-/** No leadership moves twice, and no move is undone. */
-function judgeMoves(phase: Phase): void {
+/** No leadership moves twice, and no move is undone. A move in flight at the start belongs to an earlier layout. */
+function judgeMoves(file: ClusterFile, phase: Phase): void {
+  const inFlight = new Set(file.assignments.filter(({ move }) => move !== null).map(({ shard }) => shard));
   const led = new Set<string>();
   const went = new Set<string>();
   for (const step of phase.steps) {
     if (step.step !== 'cutOver' && step.step !== 'seat') continue;
     const { shard, role, from, to } = step;
+    if (inFlight.delete(shard)) continue;
     if (role === 'leader' && led.has(shard)) fail(`${text(step)}: its leadership moved before`);
     if (role === 'leader') led.add(shard);
     if (went.has(`${shard} ${role} ${to}>${from}`)) fail(`${text(step)} undoes an earlier move`);
@@ -120,10 +120,10 @@ export function judgeEnd(phase: Phase): void {
 
 /**
  * Checks that no leader could still hand a shard to an in-sync copy and so bring its resource closer to floor
- * and ceiling. Ignores leaderships that have already moved.
+ * and ceiling.
  */
 export function judgeHandOvers(phase: Phase): void {
-  const { brokers, assignments, phase: number = 0 } = phase.cluster;
+  const { brokers, assignments } = phase.cluster;
   const live = Uint8Array.from(brokers, (row) => (row.lifecycle === 'live' ? 1 : 0));
   const weight = Int32Array.from(brokers, (row) => row.weight);
   const cap = Int32Array.from(brokers, (row) => row.maxShards ?? 2 ** 31 - 1);
@@ -140,9 +140,9 @@ export function judgeHandOvers(phase: Phase): void {
     for (const { leader } of rows) led[at.get(leader) ?? 0] = (led[at.get(leader) ?? 0] ?? 0) + 1;
     const off = (b: number, by: number): number =>
       Math.max(0, (led[b] ?? 0) + by - (ceiling[b] ?? 0), (floor[b] ?? 0) - (led[b] ?? 0) - by);
-    for (const { shard, leader, inSync, moved } of rows) {
+    for (const { shard, leader, inSync } of rows) {
       const from = at.get(leader) ?? 0;
-      if (live[from] !== 1 || (moved?.phase === number && moved.leader)) continue;
+      if (live[from] !== 1) continue;
       for (const id of inSync) {
         const to = at.get(id) ?? 0;
         if (to === from || live[to] !== 1) continue;

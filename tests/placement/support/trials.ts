@@ -29,6 +29,10 @@ export function rowsAlone({ layout: _layout, ...file }: ClusterFile): ClusterFil
   return { ...file, assignments: file.assignments.map(({ aim: _aim, ...row }) => row) };
 }
 
+export function isByHand({ assignments }: ClusterFile): boolean {
+  return assignments.some(({ move }) => move?.reason === 'operator');
+}
+
 export function hasCaps({ brokers }: ClusterFile): boolean {
   return brokers.some(({ maxShards }) => maxShards !== null);
 }
@@ -59,7 +63,13 @@ export function trial(seed: number, run: (start: ClusterFile) => ClusterFile): v
   );
   const row = start.assignments[roll(start.assignments.length + 1)];
   if (row !== undefined && oneIn(5))
-    actions.push({ type: 'move', shard: row.shard, to: `b${roll(start.brokers.length)}` });
+    actions.push({
+      type: 'move',
+      role: 'leader',
+      from: null,
+      shard: row.shard,
+      to: `b${roll(start.brokers.length)}`,
+    });
   let rest = run(start);
   for (const action of actions) {
     const next = after(oneIn(5) ? runToRest(start, 1 + roll(6)).cluster : rest, action);
@@ -112,11 +122,16 @@ export function leaderMovesOf({ moves }: Phase): number {
 }
 
 /** Whether a layout made half-way through a phase, from the rows alone, ends with the same leaders and copies. */
-export function sameFromHalfWay(start: ClusterFile, phase: Phase): { leaders: boolean; copies: boolean } {
-  const halfWay = runToRest(start, Math.ceil(phase.passes / 2)).cluster;
-  const again = new Map(runToRest(rowsAlone(halfWay)).cluster.assignments.map((row) => [row.shard, row]));
+export function sameFromHalfWay(
+  start: ClusterFile,
+  phase: Phase,
+): Record<'leaderMoves' | 'leaders' | 'copies', boolean> {
+  const first = runToRest(start, Math.ceil(phase.passes / 2));
+  const second = runToRest(rowsAlone(first.cluster));
+  const again = new Map(second.cluster.assignments.map((row) => [row.shard, row]));
   const rows = phase.cluster.assignments;
   return {
+    leaderMoves: leaderMovesOf(first) + leaderMovesOf(second) === leaderMovesOf(phase),
     leaders: rows.every(({ shard, leader }) => again.get(shard)?.leader === leader),
     copies: rows.every(({ shard, replicas }) =>
       replicas.every((id) => again.get(shard)?.replicas.includes(id)),

@@ -1,8 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { copyTargets } from '../../../placement/copies/index.ts';
-import { ZoneLayout } from '../../../placement/copies/zone-layout.ts';
-import { zoneRule } from '../../../placement/copies/zone-limit.ts';
-import { cluster, place, racks, viewOf, type BrokerSpec } from './support.ts';
+import type { Snapshot } from '../../../placement/index.ts';
+import { Brokers } from '../../../placement/layout/brokers.ts';
+import { Cluster } from '../../../placement/layout/cluster.ts';
+import { targetsOf } from '../../../placement/layout/targets.ts';
+import { zoneRule } from '../../../placement/layout/zones.ts';
+import { cluster, place, racks, type BrokerSpec } from './support.ts';
+
+/** By resource and broker: floor and ceiling of copies. */
+function bounds(start: Snapshot) {
+  const { shares } = targetsOf(new Cluster(place(start).end)).copies;
+  return shares.map(({ floor, ceiling }) => start.brokers.map((_, b) => [floor[b], ceiling[b]]));
+}
 
 function shares(
   brokers: readonly BrokerSpec[],
@@ -11,9 +19,7 @@ function shares(
   policy: 'broker' | 'zone' | 'majority',
 ) {
   const start = cluster(brokers, [{ name: 't', shards, factor }], { zonePolicy: policy });
-  const { view } = place(start);
-  const targets = copyTargets(view);
-  return [...view.brokers.liveList].map((b) => [targets.floor(0, b), targets.ceiling(0, b)]);
+  return bounds(start)[0];
 }
 
 describe("a broker's target for copies", () => {
@@ -81,12 +87,7 @@ describe("a broker's target for copies", () => {
         { name: 'u', shards: 6, factor: 2 },
       ],
     );
-    const { view } = place(start);
-    const before = copyTargets(view);
-    const parts = [0, 1].map((r) =>
-      [...view.brokers.liveList].map((b) => [before.floor(r, b), before.ceiling(r, b)]),
-    );
-    expect(parts).toEqual([
+    expect(bounds(start)).toEqual([
       [
         [2, 2],
         [5, 5],
@@ -101,35 +102,8 @@ describe("a broker's target for copies", () => {
   });
 });
 
-describe('the parts of a cap', () => {
-  /** The parts of broker a for two resources. It leads 2 shards of each and should lead `toLead`. */
-  function parts(cap: number, toLead: readonly [number, number]): number[] {
-    const sizes = { shards: 6, factor: 3 };
-    const start = cluster(
-      [{ id: 'a', cap }, { id: 'b' }, { id: 'c' }],
-      [
-        { name: 't', ...sizes },
-        { name: 'u', ...sizes },
-      ],
-    );
-    const { view } = place(start);
-    const [a] = view.brokers.liveList;
-    if (a === undefined) throw new Error('no broker is live');
-    expect([view.tally.leadersOf(0, a), view.tally.leadersOf(1, a)]).toEqual([2, 2]);
-    const targets = copyTargets(view, (r) => toLead[r] ?? 0);
-    return [0, 1].map((r) => targets.ceiling(r, a));
-  }
-
-  it('include the leaderships that the broker should take', () => {
-    expect(parts(6, [2, 2])).toEqual([3, 3]);
-    expect(parts(6, [4, 2])).toEqual([4, 2]);
-    expect(parts(6, [4, 0])).toEqual([4, 2]);
-  });
-});
-
 describe('the most copies of a shard in one zone', () => {
-  const zoneLayout = (letters: string): ZoneLayout =>
-    new ZoneLayout(viewOf(cluster(racks(letters), [])).brokers);
+  const zoneLayout = (letters: string): Brokers => new Brokers(cluster(racks(letters), []).brokers);
   it.each([
     ['broker', 'AABBC', 3, 2, 2],
     ['broker', 'AAAAA', 3, 3, 3],

@@ -1,10 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { operator, plan, simulate, type Planner } from '../../placement/index.ts';
-import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';
-import { RUNS, SEED } from './support/seed.ts';
+import { plan, simulate } from '../../../placement/index.ts';
+import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
+import { RUNS, SEED } from '../support/seed.ts';
 
-const PLANNER: Planner = { plan, ...operator };
 const TIMEOUT_MS = 60_000 * RUNS;
 
 describe('a broker that returns with its data', () => {
@@ -37,7 +36,7 @@ describe('a broker that returns with its data', () => {
           { action: { type: 'down', broker: 'b0' }, afterMs: null, source: 'down' },
           { action: { type: 'up', broker: 'b0' }, afterMs: awayMs, source: 'up' },
         ] as const;
-        const { settled, phases } = simulate(file, { events, maxPasses: 5_000 }, PLANNER);
+        const { settled, phases } = simulate(file, { events, maxPasses: 5_000 });
         expect(settled).toBe(true);
         const back = phases.at(-1);
         // Its copies are in sync in the second pass. No leadership may be copied to it before that.

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
-import { levelsOf } from '../../placement/levels.ts';
-import { View } from '../../placement/view.ts';
-import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+import { levelsOf } from '../../../placement/layout/levels.ts';
+import { assignment, broker, resource, snapshot } from '../support/rows.ts';
 
 it('levels count the leaders and copies of every broker, and their spreads compare live brokers only', () => {
   const cluster = snapshot({
@@ -18,7 +17,7 @@ it('levels count the leaders and copies of every broker, and their spreads compa
       assignment('stream:audit/0', ['b1']),
     ],
   });
-  expect(levelsOf(new View(cluster, NO_REPORTS))).toEqual({
+  expect(levelsOf(cluster)).toEqual({
     leaders: {
       'stream:audit': { b1: 1, b2: 0, b3: 0 },
       'stream:orders': { b1: 2, b2: 1, b3: 0 },
@@ -34,7 +33,7 @@ it('levels count the leaders and copies of every broker, and their spreads compa
 });
 
 it('levels of a cluster without brokers and shards are zero', () => {
-  expect(levelsOf(new View(snapshot({}), NO_REPORTS))).toMatchObject({
+  expect(levelsOf(snapshot({}))).toMatchObject({
     maxLeaderSpreadPerResource: 0,
     leaderSpreadTotal: 0,
     copySpreadTotal: 0,

@@ -1,22 +1,16 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Admission } from '../../placement/admission.ts';
-import { plan } from '../../placement/index.ts';
-import { View } from '../../placement/view.ts';
-import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
-import { SEED } from './support/seed.ts';
-
-function admissionFor(caps: readonly (number | null)[]): Admission {
-  const brokers = caps.map((maxShards, i) => broker(`b${i}`, { maxShards }));
-  return new Admission(new View(snapshot({ brokers }), NO_REPORTS));
-}
+import { Capacity } from '../../../placement/layout/admission.ts';
+import { plan } from '../../../placement/index.ts';
+import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
+import { SEED } from '../support/seed.ts';
 
 /** Whether all shards fit. Each shard in turn takes the brokers with the most capacity, which is optimal. */
 function fit(caps: readonly (number | null)[], shards: readonly number[]): boolean {
   const free = caps.map((cap) => cap ?? Infinity);
   return shards.every((copies) => {
     free.sort((a, b) => b - a);
-    if (copies === 0 || (free[copies - 1] ?? 0) <= 0) return false;
+    if ((free[copies - 1] ?? 0) <= 0) return false;
     for (let i = 0; i < copies; i++) free[i] = (free[i] ?? 0) - 1;
     return true;
   });
@@ -26,10 +20,10 @@ it('a new shard is admitted exactly if its copies fit on distinct brokers beside
   const capacities = fc.array(fc.option(fc.nat({ max: 6 }), { freq: 8 }), { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(capacities, fc.array(fc.nat({ max: 5 }), { maxLength: 15 }), (caps, wanted) => {
-      const admission = admissionFor(caps);
+      const admission = new Capacity(caps.map((cap) => cap ?? Infinity));
       const admitted: number[] = [];
       // A shard never wants more copies than there are live brokers.
-      for (const copies of wanted.filter((n) => n <= caps.length)) {
+      for (const copies of wanted.filter((n) => n > 0 && n <= caps.length)) {
         const expected = fit(caps, [...admitted, copies]);
         expect(admission.admit(copies)).toBe(expected);
         if (expected) admitted.push(copies);

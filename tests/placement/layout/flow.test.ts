@@ -1,0 +1,158 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { ClusterFile } from '../../../placement/index.ts';
+import { admit } from '../../../placement/layout/admission.ts';
+import { Cluster, EMPTY, IDLE } from '../../../placement/layout/cluster.ts';
+import { chooseCopies } from '../../../placement/layout/copies.ts';
+import { chooseLeaders } from '../../../placement/layout/leaders.ts';
+import { outside } from '../../../placement/layout/shares.ts';
+import { targetsOf, type Target, type Targets } from '../../../placement/layout/targets.ts';
+import { minorFor } from '../../../placement/layout/weights.ts';
+import { randomCluster } from '../support/random-cluster.ts';
+import { resource, snapshot } from '../support/rows.ts';
+import { RUNS, SEED } from '../support/seed.ts';
+
+/** Compares both flows with trying every possibility. Costs are written out here, from the README. */
+
+const SHAPE = {
+  brokers: 5,
+  resources: 3,
+  shards: 3,
+  weights: true,
+  zones: true,
+  troubles: true,
+  outOfSync: true,
+  skewed: true,
+  fresh: true,
+};
+const CLUSTERS = 200 * RUNS;
+const MOST_POSSIBILITIES = 1_500;
+
+/** By counted shard: its seats. */
+type Choice = readonly (readonly number[])[];
+
+interface Scene {
+  readonly cluster: Cluster;
+  readonly targets: Targets;
+  readonly counted: readonly number[];
+}
+
+function sceneOf(file: ClusterFile, scored: boolean): Scene {
+  // Idle shards make the flow large enough to do without scores.
+  const padding = scored ? [] : [resource('z', 1_025)];
+  const cluster = new Cluster(snapshot({ ...file, resources: [...file.resources, ...padding] }));
+  admit(cluster);
+  cluster.state.fill(IDLE, cluster.shards.first[file.resources.length]);
+  expect(minorFor(cluster, cluster.shards.count).scored).toBe(scored);
+  return {
+    cluster,
+    targets: targetsOf(cluster),
+    counted: [...cluster.state.keys()].filter((s) => cluster.state[s] !== IDLE),
+  };
+}
+
+const sum = <T>(items: readonly T[], of: (item: T, i: number) => number): number =>
+  items.reduce((total, item, i) => total + of(item, i), 0);
+
+function subsets(items: readonly number[], size: number): number[][] {
+  return size === 0
+    ? [[]]
+    : items.flatMap((item, i) => subsets(items.slice(i + 1), size - 1).map((rest) => [item, ...rest]));
+}
+
+/** @param options By counted shard: all seats that it could have. */
+function lowest(options: readonly Choice[], cost: (choice: Choice) => number[]): number[] {
+  const possibilities = options.reduce((product, each) => product * each.length, 1);
+  fc.pre(possibilities > 1 && possibilities <= MOST_POSSIBILITIES);
+  const all = options.reduce<Choice[]>(
+    (choices, each) => choices.flatMap((choice) => each.map((set) => [...choice, set])),
+    [[]],
+  );
+  return all
+    .map(cost)
+    .reduce((a, b) => (a.reduce((order, part, i) => order || part - b[i]!, 0) <= 0 ? a : b));
+}
+
+function imbalance(
+  { cluster, counted }: Scene,
+  { shares, totals }: Target,
+  choice: Choice,
+  power: number,
+): [number, number] {
+  const { liveList } = cluster.brokers;
+  const count = (b: number, r?: number): number =>
+    sum(choice, (set, i) =>
+      Number(set.includes(b) && (r === undefined || r === cluster.shards.resourceOf[counted[i]!])),
+    );
+  return [
+    sum(shares, (share, r) => sum(liveList, (b) => outside(share, b, count(b, r)) ** power)),
+    sum(liveList, (b) => outside(totals, b, count(b)) ** 2),
+  ];
+}
+
+function judgeLeaders(scene: Scene): void {
+  const { cluster, targets, counted } = scene;
+  const isBehind = (s: number, b: number): boolean =>
+    cluster.copies.has(s, b) && !cluster.shards.rows[s]!.inSync.includes(cluster.brokers.id(b));
+  const stays = (s: number, b: number): boolean =>
+    cluster.state[s] === EMPTY || (cluster.successors.get(s) ?? [cluster.leader[s]]).includes(b);
+  const cost = (choice: Choice): number[] => [
+    sum(counted, (s, i) => Number(isBehind(s, choice[i]![0]!))),
+    ...imbalance(scene, targets.leaders, choice, 1),
+    sum(counted, (s, i) => Number(!stays(s, choice[i]![0]!))),
+  ];
+  const best = lowest(
+    counted.map((s) =>
+      subsets(
+        cluster.brokers.liveList.filter((b) => !isBehind(s, b)),
+        1,
+      ),
+    ),
+    cost,
+  );
+  const leader = chooseLeaders(cluster, targets, () => 0);
+  expect(cost(counted.map((s) => [leader[s]!]))).toEqual(best);
+}
+
+function judgeCopies(scene: Scene): void {
+  const { cluster, targets, counted } = scene;
+  const { liveList, zone, zones, groupOf } = cluster.brokers;
+  const leader = chooseLeaders(cluster, targets, () => 0);
+  const rule = (s: number) => targets.zones[cluster.shards.resourceOf[s]!]!;
+  const span = (set: readonly number[]): number => new Set(set.map((b) => zone[b])).size;
+  const cost = (choice: Choice): number[] => {
+    const overShards = (of: (s: number, set: readonly number[]) => number): number =>
+      sum(counted, (s, i) => Math.max(0, of(s, choice[i]!)));
+    const overLimit = overShards((s, set) =>
+      sum(zones, (members) =>
+        Math.max(0, set.filter((b) => members.includes(b)).length - rule(s).limit[groupOf[members[0]!]!]!),
+      ),
+    );
+    const narrowed = overShards(
+      (s, set) => Math.min(span(cluster.copies.of(s)), zones.length, set.length) - span(set),
+    );
+    const [resources, totals] = imbalance(scene, targets.copies, choice, 2);
+    return [
+      overLimit + overShards((s, set) => rule(s).span - span(set)),
+      ...(cluster.snapshot.policy.zonePolicy === 'broker' ? [resources, narrowed] : [narrowed, resources]),
+      totals,
+      overShards((s, set) => set.filter((b) => !cluster.copies.has(s, b)).length),
+    ];
+  };
+  const best = lowest(
+    counted.map((s) => subsets(liveList, rule(s).factor).filter((set) => set.includes(leader[s]!))),
+    cost,
+  );
+  const sets = chooseCopies(cluster, targets, { leader });
+  expect(cost(counted.map((s) => sets.of(s)))).toEqual(best);
+}
+
+describe.each([true, false])(`with scores %s (${CLUSTERS} clusters, seed ${SEED}), brute force`, (scored) => {
+  it.each([
+    ['leaders', judgeLeaders],
+    ['copies', judgeCopies],
+  ] as const)('finds no better %s than the flow', { timeout: 120_000 * RUNS }, (_name, judge) => {
+    const property = fc.property(randomCluster(SHAPE), (file) => judge(sceneOf(file, scored)));
+    fc.assert(property, { seed: SEED, numRuns: CLUSTERS, unbiased: true, endOnFailure: true });
+  });
+});
