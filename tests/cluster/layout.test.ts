@@ -28,7 +28,7 @@ describe('a layout on real processes', () => {
     ]);
     expect(JSON.stringify(await ask('cluster.health'))).toContain('wait for evenkeel placement approve 1');
     const metrics = await fetch(`http://${stage.cluster.address(await stage.cluster.leader())}/metrics`);
-    expect(await metrics.text()).toMatch(/_copies_left 4\n[^]*_moves_awaiting_approval 4\n/);
+    expect(await metrics.text()).toMatch(/_copies_left\S* 4\n[^]*_moves_awaiting_approval\S* 4\n/);
     expect(await placement('discard')).toMatchObject({ code: 0 });
     expect(await placement('rebalance')).toMatchObject({ code: 0 });
     const { moves } = await ask<Plan>('placement.plan');

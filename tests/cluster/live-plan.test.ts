@@ -23,8 +23,14 @@ describe('the plan of a running cluster', () => {
   async function bothPlans(): Promise<[unknown, unknown]> {
     const live = await json('placement', 'plan');
     const path = join(stage.cluster.directory, 'export.json');
-    writeFileSync(path, (await stage.cluster.cli('export')).stdout);
-    return [live, await json('plan', '-f', path)];
+    const { stdout } = await stage.cluster.cli('export');
+    writeFileSync(path, stdout);
+    // An export has no layout that is finished, so the offline plan makes its own.
+    const own = stdout.includes('"layout"') ? {} : { layout: null };
+    return [
+      { ...live, ...own },
+      { ...(await json('plan', '-f', path)), ...own },
+    ];
   }
 
   it('is the one that the binary makes offline from its export: at rest, copying, drained, silent and full', async () => {

@@ -50,6 +50,8 @@ describe('a pause', () => {
     await placedAnew();
     const led = (): number[] => leaderCounts(stage.watcher.rows.values(), 'stream:s', four);
     const paused = led();
+    // Copies run beside hand-overs, so some have started before the pause.
+    const copyStarts = [...stage.watcher.copyStarts];
     expect(paused.slice(0, 2)).toEqual([5, 3]);
     expect(paused.reduce((a, b) => a + b)).toBe(9);
     expect(stage.watcher.leaderChanges).toHaveLength(1);
@@ -72,7 +74,7 @@ describe('a pause', () => {
     await deposeTheLeader();
     const { steps } = await rpc<Plan>(await address(), 'placement.plan');
     expect(steps).toEqual([]);
-    expect(stage.watcher.copyStarts).toEqual([]);
+    expect(stage.watcher.copyStarts).toEqual(copyStarts);
 
     // An operator can still move it.
     const own = [...stage.watcher.rows.values()].find(
