@@ -59,6 +59,7 @@ const WITHOUT_FACE = ['platform'];
 const LIGHT = [
   'placement/model/broker.ts',
   'placement/model/names.ts',
+  'placement/model/plan.ts',
   'placement/model/policy.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',

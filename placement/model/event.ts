@@ -37,9 +37,11 @@ export const EVENTS = {
   rebalance: { settles: false, replaces: true },
 } as const;
 
+const EVENT_NAMES = Object.keys(EVENTS) as (keyof typeof EVENTS)[];
+
 /** An event, and what it happened to. */
 export const causeFields = {
-  event: { type: 'oneOf', of: Object.keys(EVENTS) as (keyof typeof EVENTS)[], meaning: 'what happened' },
+  event: { type: 'oneOf', of: EVENT_NAMES, meaning: 'what happened' },
   broker: { type: 'id', optional: true, meaning: 'the broker that it happened to' },
   resource: { type: 'text', optional: true, meaning: 'the resource that it happened to' },
   shard: { type: 'shard', optional: true, meaning: 'the shard that it happened to' },

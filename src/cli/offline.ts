@@ -12,7 +12,7 @@ import {
 } from '../../placement/index.ts';
 import { AdminClient } from '../client/admin-client.ts';
 import { EvenkeelError } from '../errors.ts';
-import { MoveCount } from '../views/move-totals.ts';
+import { MoveCount } from '../views/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { outputOption, table, type Column } from './output.ts';

@@ -189,7 +189,9 @@ function explainedText(explained: AdminResult<'shard.explain'>): string {
       .filter(() => moves.every(({ state }) => state !== 'starts'))
       .flatMap((step) => decidedLines(`next pass: ${step.step}`, step)),
   ];
-  const waits = waiting.map(({ reason, detail }) => `waiting: ${reason}: ${detail}`);
+  const waits = waiting
+    .filter(({ reason }) => moves.every(({ state }) => state !== reason))
+    .map(({ reason, detail }) => `waiting: ${reason}: ${detail}`);
   const rest = [...steps, ...waits];
   return [
     now,

@@ -35,7 +35,7 @@ const status = defineRead({
     timeLeftMs: counterSchema
       .nullable()
       .describe(
-        'at the pace of the last moves; `null` before the first has finished, and while moves are held back',
+        'at the pace of the last moves; `null` before the first has finished, and during a pause or a wait for approval',
       ),
   },
   http: { verb: 'GET', path: '/placement/status' },
