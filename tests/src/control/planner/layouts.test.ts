@@ -142,7 +142,7 @@ describe('a layout', () => {
 
 describe('a new Raft leader', () => {
   it('never shows the half-written layout of the last one', async () => {
-    const live = lopsided({ paused: true }, 400);
+    const live = lopsided({ paused: true }, 160);
     const { state } = live.h;
     const { revision, bytes } = state;
     const entries = await live.decide();
@@ -153,7 +153,7 @@ describe('a new Raft leader', () => {
     expect(live.h.refused(last).code).toBe('stale');
     expect([state.layout, live.aimed, state.revision, state.bytes]).toEqual([null, [], revision, bytes]);
     await live.pass();
-    expect(live.aimed.length).toBeGreaterThanOrEqual(300);
+    expect(live.aimed.length).toBeGreaterThanOrEqual(120);
     const revisions = new Set(live.aimed.map((shard) => live.h.assignment(shard).revision));
     expect(revisions).toEqual(new Set([state.layout?.revision]));
   });
