@@ -127,3 +127,99 @@ export function fewestMoves(brokers: readonly Broker[], leaders: ReadonlyMap<str
   if (moves < 0 || moves > total) throw new Error('a floor could not be met');
   return Math.round(moves);
 }
+
+/**
+ * A single number for how balanced leaders are: leaders outside floor and ceiling, then squares by resource,
+ * then squares of totals.
+ */
+const OUTSIDE = 1_000_000;
+const RESOURCE = 1_000_000;
+
+interface Scale {
+  readonly live: readonly Broker[];
+  readonly weights: number;
+  readonly sizes: ReadonlyMap<string, number>;
+  readonly total: number;
+}
+
+function scaleOf(brokers: readonly Broker[], shards: readonly string[]): Scale {
+  const live = brokers.filter((row) => row.lifecycle === 'live' && !row.drain);
+  const sizes = new Map<string, number>();
+  for (const shard of shards) {
+    const { resource } = splitShard(shard);
+    sizes.set(resource, (sizes.get(resource) ?? 0) + 1);
+  }
+  return { live, weights: live.reduce((sum, row) => sum + row.weight, 0), sizes, total: shards.length };
+}
+
+/** The weighted squared distance of `n` from a share of `total`, scaled to a whole number. */
+function square({ weights }: Scale, n: number, total: number, row: Broker): number {
+  return weights * n * n - 2 * n * total * row.weight;
+}
+
+function costInResource(scale: Scale, n: number, resource: string, row: Broker): number {
+  const size = scale.sizes.get(resource) ?? 0;
+  const { floor, ceiling } = part(size, scale.live, row);
+  return OUTSIDE * Math.max(0, n - ceiling, floor - n) + square(scale, n, size, row);
+}
+
+/** The balance of a finished choice. Lower is better. */
+export function levelness(brokers: readonly Broker[], leaders: ReadonlyMap<string, string>): number {
+  const scale = scaleOf(brokers, [...leaders.keys()]);
+  let cost = 0;
+  for (const row of scale.live) {
+    const led = [...leaders]
+      .filter(([, leader]) => leader === row.id)
+      .map(([shard]) => splitShard(shard).resource);
+    cost += square(scale, led.length, scale.total, row);
+    for (const resource of scale.sizes.keys()) {
+      cost += RESOURCE * costInResource(scale, led.filter((r) => r === resource).length, resource, row);
+    }
+  }
+  return cost;
+}
+
+/**
+ * The lowest `levelness` that any choice of promotions can reach.
+ *
+ * @param led By shard: the leaders that stay.
+ * @param lost By shard: the live in-sync copies that may lead it.
+ */
+export function bestPromotions(
+  brokers: readonly Broker[],
+  led: ReadonlyMap<string, string>,
+  lost: ReadonlyMap<string, readonly string[]>,
+): number {
+  const scale = scaleOf(brokers, [...led.keys(), ...lost.keys()]);
+  const flow = new Flow();
+  const source = flow.node();
+  const sink = flow.node();
+  const stay = (leader: string, resource: string | null): number =>
+    [...led].filter(
+      ([s, who]) => who === leader && (resource === null || splitShard(s).resource === resource),
+    ).length;
+  let start = 0;
+  // A convex cost becomes unit arcs of increasing cost.
+  const units = (from: number, to: number, now: number, cost: (n: number) => number): void => {
+    start += cost(now);
+    for (let i = 0; i < lost.size; i++) flow.arc(from, to, 1, cost(now + i + 1) - cost(now + i));
+  };
+  const pairs = new Map<string, number>();
+  for (const row of scale.live) {
+    const all = flow.node();
+    units(all, sink, stay(row.id, null), (n) => square(scale, n, scale.total, row));
+    for (const resource of scale.sizes.keys()) {
+      const node = flow.node();
+      pairs.set(`${resource} ${row.id}`, node);
+      units(node, all, stay(row.id, resource), (n) => RESOURCE * costInResource(scale, n, resource, row));
+    }
+  }
+  for (const [shard, copies] of lost) {
+    const node = flow.node();
+    flow.arc(source, node, 1, 0);
+    for (const copy of copies) flow.arc(node, pairs.get(`${splitShard(shard).resource} ${copy}`) ?? 0, 1, 0);
+  }
+  const { flow: sent, cost } = flow.run(source, sink);
+  if (sent !== lost.size) throw new Error('a lost shard has no copy to lead it');
+  return start + cost;
+}
