@@ -1,4 +1,7 @@
 import type { ResourceKind } from '../../placement/index.ts';
+import { printable, UNPRINTABLE } from '../platform/printable.ts';
+
+export { printable };
 
 const SEGMENT = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 const MAX_SEGMENTS = 3;
@@ -54,9 +57,6 @@ export function parseResource(text: string): { kind: ResourceKind; name: string 
   return { kind: match?.[1] === 'cache' ? 'cache' : 'stream', name };
 }
 
-/** Control characters, and characters that reverse text or break lines. Output must never contain them. */
-const UNPRINTABLE = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/u;
-
 /**
  * Checks free text that tables and logs show.
  * @returns what is wrong, or null
@@ -65,12 +65,6 @@ export function textProblem(what: string, text: string): string | null {
   return UNPRINTABLE.test(text)
     ? `${what} ${quote(text)} has a control character: use letters, digits, signs and spaces`
     : null;
-}
-
-/** Makes text from outside safe to print: escapes characters that could forge a table row or control a terminal. */
-export function printable(text: string): string {
-  const all = new RegExp(UNPRINTABLE, 'gu');
-  return text.replace(all, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /** Quotes a string for an error message: cuts long ones and escapes control characters. */

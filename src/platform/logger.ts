@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import type { LogLevel } from './log-levels.ts';
+import { printable } from './printable.ts';
 import { withoutSecrets } from './secrets.ts';
 
 /**
@@ -36,7 +37,8 @@ export function createLogger(options: {
       level: options.level,
       base: { node: options.node },
       timestamp: pino.stdTimeFunctions.isoTime,
-      hooks: { streamWrite: withoutSecrets },
+      // JSON escapes only the first 32 control characters.
+      hooks: { streamWrite: (line) => `${printable(withoutSecrets(line).trimEnd())}\n` },
       formatters: { level: (label) => ({ level: label }) },
     },
     destination,

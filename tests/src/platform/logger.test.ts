@@ -21,3 +21,14 @@ test('a log line is JSON with node, level, message and the given fields', () => 
     time: expect.stringMatching(/^\d{4}-\d\d-\d\dT/),
   });
 });
+
+test('a name cannot put a control character into a log line', () => {
+  let line = '';
+  const peer = 'a\n\u001b\u007f\u009b\u2028\u202e';
+  createLogger({ level: 'info', node: 'n1', destination: { write: (text) => (line = text) } }).warn(
+    { peer },
+    peer,
+  );
+  expect(line).toMatch(/^[ -~]+\n$/);
+  expect(JSON.parse(line)).toMatchObject({ peer, msg: peer });
+});
