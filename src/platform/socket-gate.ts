@@ -28,6 +28,8 @@ interface Visitor {
   readonly host: string;
   readonly deadline: NodeJS.Timeout;
   restriction: Restriction | null;
+  /** Set during the TLS handshake: what to report if the socket closes now. */
+  failure: string | null;
   /** `open`: handed on without a certificate. `certified`: handed on with one. */
   stage: 'new' | 'open' | 'certified';
 }
@@ -64,6 +66,7 @@ export class SocketGate {
       host,
       deadline: setTimeout(() => socket.destroy(), HANDSHAKE_TIMEOUT_MS).unref(),
       restriction: limit === null ? null : { kind: 'limit', status: 429, reason: limit },
+      failure: null,
       stage: 'new',
     };
     this.#visitors.set(ends, visitor);
@@ -71,6 +74,8 @@ export class SocketGate {
     socket.once('close', () => {
       clearTimeout(visitor.deadline);
       this.#shares.delete(socket);
+      if (visitor.failure !== null)
+        this.#options.onRefused?.({ kind: 'handshake', host, reason: visitor.failure });
       if (this.#visitors.get(ends) === visitor) this.#visitors.delete(ends);
     });
     onFirstByte(socket, (byte) => this.#sort(visitor, byte));
@@ -85,6 +90,7 @@ export class SocketGate {
   #sort(visitor: Visitor, firstByte: number | undefined): void {
     const { tls } = this.#options;
     if (tls !== undefined && firstByte === TLS_HANDSHAKE) {
+      visitor.failure = 'the TLS handshake was not finished: the client may not trust this node';
       // Nothing is left to say to a client that ends a handshake halfway.
       visitor.socket.allowHalfOpen = false;
       if (this.#waiting.push(visitor.socket) === 1) setImmediate(() => this.#shakeHands(tls));
@@ -114,11 +120,8 @@ export class SocketGate {
       else this.#verify(socket, tls);
     });
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      const reason =
-        error.code === 'ECONNRESET'
-          ? 'the client left during the TLS handshake: it may not trust the certificate of this node'
-          : `the TLS handshake failed: ${error.code}`;
-      this.#options.onRefused?.({ kind: 'handshake', host: socket.remoteAddress ?? '', reason });
+      const visitor = this.#visitors.get(endsOf(socket));
+      if (visitor !== undefined) visitor.failure = `the TLS handshake failed: ${error.code}`;
       socket.destroy();
     });
     this.#secure = { keys, server };
@@ -128,6 +131,7 @@ export class SocketGate {
   #verify(socket: TLSSocket, tls: ListenTls): void {
     const visitor = this.#visitors.get(endsOf(socket));
     if (visitor === undefined) return void socket.destroy();
+    visitor.failure = null;
     const problem = clientProblem(socket, tls);
     if (problem !== null) {
       const reason = `the client certificate ${problem}`;

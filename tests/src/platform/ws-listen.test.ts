@@ -96,6 +96,10 @@ test('a TLS listener refuses TLS 1.2, and serves only its probes in plain text',
   expect(await status('/livez/../v1')).toBe(426);
   await expect(dial(null)).rejects.toThrow('this port needs TLS');
   expect(refused.map(({ kind }) => kind)).toEqual(['handshake', 'plain', 'plain']);
+  expect(refused[0]).toMatchObject({
+    host: '127.0.0.1',
+    reason: expect.stringContaining('UNSUPPORTED_PROTOCOL'),
+  });
 });
 
 test('a TLS listener resumes no session, so it checks a certificate each time', async () => {
