@@ -10,6 +10,7 @@ import { PLACEMENT } from './placement.ts';
 import { RAFT } from './raft.ts';
 import { STATE } from './state.ts';
 import { WALK } from './walk.ts';
+import { TLS } from './tls.ts';
 import { WIRE } from './wire.ts';
 import { MISSED_ONCE } from './missed-once.ts';
 import { ROUND_4 } from './round-4.ts';
@@ -26,6 +27,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   log: LOG,
   wire: WIRE,
   access: ACCESS,
+  tls: TLS,
   cli: CLI,
   walk: WALK,
   raft: RAFT,
