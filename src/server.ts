@@ -226,6 +226,8 @@ function startSurfaces(
   const guard = new Guard({ ...parts.access, node, clock, random, logger });
   guard.start();
   stoppers.add(() => guard.stop());
+  const { keys } = parts.listeners;
+  if (keys !== null) node.serve('node.keys', async () => ({ problems: keys.problems }));
   const brokers = createBrokerSurface({ node, guard, clock: shared });
   stoppers.add(() => brokers.drain());
   const metrics = createMetrics({

@@ -54,6 +54,8 @@ export interface MemberServices {
     readonly after: number;
     readonly limit: number;
   }) => Promise<{ readonly lines: readonly string[] }>;
+  /** What is wrong with the member's TLS files. Only a member with TLS serves it. */
+  'node.keys': (params: NoParams) => Promise<{ readonly problems: readonly string[] }>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

@@ -13,7 +13,7 @@ import { unawaited } from './unawaited.ts';
 
 /** The time between two looks at the files, ms. Unlike inotify, a look follows the links that Kubernetes swaps. */
 const LOOK_EVERY_MS = 1_000;
-/** The log warns during this last part of a certificate's life. */
+/** The log and the health check warn during this last part of a certificate's life. */
 const WARNING_PART = 0.1;
 const WARN_EVERY_MS = 3_600_000;
 
@@ -64,6 +64,18 @@ export class WatchedKeys implements RotatingKeys {
   /** The end of the certificate in use, ms since 1970. */
   get expiresAtMs(): number {
     return Date.parse(this.#loaded.own.validTo);
+  }
+
+  /** Why an operator has to act; empty if all is well. */
+  get problems(): string[] {
+    const unusable = this.#problem === null ? null : `it could not start again, because ${this.#problem}`;
+    return [this.#ending, unusable].filter((problem) => problem !== null);
+  }
+
+  get #ending(): string | null {
+    const lifeMs = this.expiresAtMs - Date.parse(this.#loaded.own.validFrom);
+    if (this.expiresAtMs - this.#options.clock.wallNow() > WARNING_PART * lifeMs) return null;
+    return `the certificate is valid only until ${new Date(this.expiresAtMs).toISOString()}: renew it`;
   }
 
   onDistrust(callback: () => void): () => void {
@@ -124,12 +136,10 @@ export class WatchedKeys implements RotatingKeys {
 
   #warnOfExpiry(): void {
     const { clock, logger } = this.#options;
-    const { validFrom, validTo } = this.#loaded.own;
-    const lifeMs = this.expiresAtMs - Date.parse(validFrom);
-    if (this.expiresAtMs - clock.wallNow() > WARNING_PART * lifeMs) return;
-    if (clock.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
+    const ending = this.#ending;
+    if (ending === null || clock.now() - this.#warnedAtMs < WARN_EVERY_MS) return;
     this.#warnedAtMs = clock.now();
-    logger.warn({ expires: validTo }, 'the certificate of this node is at the end of its life: renew it');
+    logger.warn({}, ending);
   }
 }
 

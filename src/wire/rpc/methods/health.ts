@@ -5,6 +5,7 @@ import { bytesText } from '../../../platform/byte-sizes.ts';
 import { durationText } from '../../../views/index.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health-shards.ts';
+import { certificateChecks } from '../health-certificates.ts';
 import { tokenChecks } from '../health-tokens.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
@@ -38,9 +39,10 @@ const health = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
-    const [members, disks, concerns] = await Promise.all([
+    const [members, disks, certificates, concerns] = await Promise.all([
       askMembers(context),
       askDisks(context),
+      certificateChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
       askConcerns(context),
     ]);
     const checks = [
@@ -50,6 +52,7 @@ const health = defineRead({
       disksCheck(disks),
       hashesCheck(members),
       sizeCheck(context.node),
+      ...certificates,
       ...tokenChecks(context.node.state, context.clock.wallNow()),
       ...(await shardChecks(context.node.state, context.clock, concerns)),
     ];
