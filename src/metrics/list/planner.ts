@@ -79,6 +79,7 @@ export const PLANNER_METRICS = [
     ({ control }) => (control.timeLeftMs ?? 0) / MS_PER_SECOND,
   ),
   byReason('waiting', 'Shards whose next step has to wait, by reason', [
+    'awaits_approval',
     'brokers_unheard',
     'copies_unheard',
     'destination_failed',
