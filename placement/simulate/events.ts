@@ -222,13 +222,13 @@ function setInSync(cluster: SimCluster, row: Assignment, named: readonly string[
 
 function brokerOf(cluster: SimCluster, id: string): Broker {
   const broker = cluster.brokers.get(id);
-  if (broker === undefined) throw new EventRefused(`there is no broker ${id}`);
+  if (broker === undefined) throw new EventRefused(`no broker named ${id}`);
   return broker;
 }
 
 function resourceAt(cluster: SimCluster, key: string): Resource {
   const resource = cluster.resources.get(key);
-  if (resource === undefined) throw new EventRefused(`there is no resource ${key}`);
+  if (resource === undefined) throw new EventRefused(`no ${key.replace(':', ' named ')}`);
   return resource;
 }
 

@@ -4,6 +4,7 @@ import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type SimAction } from './events.ts';
 import { SimCluster, type FinishedMove } from './cluster.ts';
+import { checkWhole } from './whole-file.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
 export const DEFAULT_MAX_PASSES = 100_000;
@@ -76,6 +77,7 @@ export function simulate(
   { events: given, maxPasses }: SimulateOptions,
   plannerOf = (rows: Cluster): Pick<Planner, 'pass'> => new Planner(rows),
 ): Simulation {
+  checkWhole(file);
   const cluster = new SimCluster(file);
   const planner = plannerOf(cluster);
   const phases: Phase[] = [];
@@ -108,6 +110,7 @@ export function simulate(
  * const { moves } = planFile(parseClusterFile(await readFile('cluster.json', 'utf8')));
  */
 export function planFile(file: ClusterFile): Plan {
+  checkWhole(file);
   const cluster = new SimCluster(file);
   cluster.beginPass();
   return plan(cluster.snapshot(), cluster.reports());

@@ -388,7 +388,7 @@ describe('events', () => {
     [
       'a drain of an unknown broker',
       { type: 'drain', broker: 'b9' },
-      /event 1 \(drain\): there is no broker b9/,
+      /event 1 \(drain\): no broker named b9/,
     ],
     ['an up of a live broker', { type: 'up', broker: 'b1' }, /b1 is live, not down/],
     [
@@ -401,7 +401,7 @@ describe('events', () => {
       { type: 'create', resource: replicated('s') },
       /stream:s already exists/,
     ],
-    ['the deletion of an unknown resource', { type: 'delete', resource: 'stream:t' }, /no resource stream:t/],
+    ['the deletion of an unknown resource', { type: 'delete', resource: 'stream:t' }, /no stream named t/],
     ['fewer shards', { type: 'setResource', resource: 'stream:s', patch: { shards: 0 } }, /can only grow/],
     [
       'an in-sync broker without a copy',
