@@ -33,7 +33,7 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
       const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
       if (copies === 0) return { done: true, text, left: 0 };
       const status = await client.call('placement.status');
-      const progress = status.pending === null ? progressText(status) : 'a layout follows after settleMs';
+      const progress = status.pending === null ? progressText(status) : 'waiting for the next layout';
       return { done: false, text: `${text}; ${progress}`, left: leaders + copies };
     },
     reasons: () => drainReasons(client, id),

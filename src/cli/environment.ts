@@ -82,8 +82,8 @@ function lazyNet(): Net {
 }
 
 function status(line: string): void {
-  // A line that wraps could not be replaced.
-  process.stderr.write(`\r\u001b[2K${printable(line).slice(0, (process.stderr.columns || 80) - 1)}`);
+  // A line that wraps could not be replaced, and Ctrl-C adds two characters to it.
+  process.stderr.write(`\r\u001b[2K${printable(line).slice(0, (process.stderr.columns || 80) - 3)}`);
 }
 
 function ask(question: string): Promise<string> {

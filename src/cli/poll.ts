@@ -1,3 +1,4 @@
+import type { Timer } from '../../raft/index.ts';
 import type { CliEnvironment } from './environment.ts';
 
 /** Why `poll` has ended. */
@@ -5,7 +6,7 @@ export type PollEnd = 'done' | 'interrupted' | 'late';
 
 /**
  * Runs a step until it returns true. A signal or the time limit ends the polling at once, even during a step. That step
- * then finds its `signal` aborted and must print nothing.
+ * then finds its `signal` aborted and must print nothing. Only the first step may outlast the time limit.
  */
 export async function poll(
   { clock, onInterrupt }: CliEnvironment,
@@ -15,8 +16,9 @@ export async function poll(
   const controller = new AbortController();
   const { signal } = controller;
   const ended = new Promise<PollEnd>((resolve, reject) => {
-    let pause: ReturnType<typeof clock.setTimeout> | null = null;
-    const limit = limitMs === undefined ? null : clock.setTimeout(() => resolve('late'), limitMs);
+    let pause: Timer | null = null;
+    let limit: Timer | null = null;
+    const endsAt = limitMs === undefined ? null : clock.now() + limitMs;
     const release = onInterrupt(() => resolve('interrupted'));
     signal.addEventListener('abort', () => {
       release();
@@ -25,7 +27,10 @@ export async function poll(
     const next = (): void => {
       step(signal).then((isDone) => {
         if (isDone) resolve('done');
-        else if (!signal.aborted) pause = clock.setTimeout(next, everyMs);
+        if (isDone || signal.aborted) return;
+        pause = clock.setTimeout(next, everyMs);
+        if (endsAt !== null)
+          limit ??= clock.setTimeout(() => resolve('late'), Math.max(0, endsAt - clock.now()));
       }, reject);
     };
     next();

@@ -43,8 +43,9 @@ export class ProgressLine {
     const nowMs = this.#environment.clock.now();
     if (left > this.#start.left) this.#start = { left, atMs: nowMs };
     const done = this.#start.left - left;
-    const line = `${barText(done, this.#start.left)} ${text}`;
-    if (done === 0 || left === 0) return line;
-    return `${line}, about ${durationText(((nowMs - this.#start.atMs) * left) / done)} to go`;
+    const bar = barText(done, this.#start.left);
+    if (done === 0 || left === 0) return `${bar} ${text}`;
+    // The time comes first, because a narrow terminal cuts the end off.
+    return `${bar} about ${durationText(((nowMs - this.#start.atMs) * left) / done)} to go; ${text}`;
   }
 }

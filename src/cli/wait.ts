@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { EvenkeelError } from '../errors.ts';
-import { durationText } from '../views/duration.ts';
+import { exactDuration } from '../platform/durations.ts';
 import { parseDuration } from './arguments.ts';
 import type { Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
@@ -10,8 +10,6 @@ import { ProgressLine } from './progress.ts';
 const POLL_MS = 500;
 /** After this many polls without progress, the wait prints its reasons. */
 const POLLS_BEFORE_REASONS = 4;
-/** A shorter time limit counts as this one, so that a wait can look at the cluster once, ms. */
-const MIN_LIMIT_MS = 1_000;
 
 export interface WaitOptions {
   readonly wait?: boolean;
@@ -23,7 +21,7 @@ export function withWait(command: CliCommand, until: string): CliCommand {
   return command
     .option('--wait', `wait until ${until}`)
     .addOption(
-      new Option('--wait-timeout <duration>', '--wait with a time limit, 1s at least (no limit)')
+      new Option('--wait-timeout <duration>', '--wait with a time limit (no limit)')
         .argParser(parseDuration)
         .implies({ wait: true }),
     );
@@ -52,10 +50,9 @@ export interface Wait {
  * @throws EvenkeelError `deadline_exceeded` after `--wait-timeout`, `refused` after a signal
  */
 export async function waitUntil({ command, environment }: Session, wait: Wait): Promise<void> {
-  const { waitTimeout } = command.opts<WaitOptions>();
-  const limitMs = waitTimeout && Math.max(waitTimeout, MIN_LIMIT_MS);
+  const { waitTimeout: limitMs } = command.opts<WaitOptions>();
   const line = new ProgressLine(environment);
-  let last = 'no node has answered';
+  let last = '';
   let unchanged = 0;
   const end = await poll(environment, { everyMs: POLL_MS, limitMs }, async (signal) => {
     const progress = await wait.check().catch(troubleOf);
@@ -73,7 +70,7 @@ export async function waitUntil({ command, environment }: Session, wait: Wait): 
   if (end === 'late') {
     throw new EvenkeelError(
       'deadline_exceeded',
-      `${last} after ${durationText(limitMs ?? 0)}; ${wait.afterwards}`,
+      `${last} after ${exactDuration(limitMs ?? 0)}; ${wait.afterwards}`,
     );
   }
 }

@@ -19,7 +19,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
     4,
     /b1 still holds 2 shards \(stream:s\/0, stream:s\/1\): drain it.*\(refused\)/,
   ],
-  ['broker remove b1 --yes --wait --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left after 1 s/],
+  ['broker remove b1 --yes --wait --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left; .* after 50ms/],
   ['broker drain b/1', 3, /b\/1.*\(invalid_argument\)/],
   [`broker drain ${LONG}`, 3, /\(invalid_argument\)/],
   ['broker drain b1 --wait-timeout soon', 2, /duration like 500ms/],
@@ -88,7 +88,11 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['placement policy paused=perhaps', 3, /paused.*\(invalid_argument\)/],
   ['placement policy restoreAfterMs=1 --expected-revision 1', 4, /revision.*\(conflict\)/],
   ['placement plan --output xml', 2, /Allowed choices are table, wide, json, yaml/],
-  ['placement rebalance', 2, /unknown command 'rebalance'/],
+  ['placement shuffle', 2, /unknown command 'shuffle'/],
+  ['placement rebalance s', 2, /too many arguments/],
+  ['placement status s', 2, /too many arguments/],
+  ['placement approve 99', 4, /layout 99.*\(refused\)/],
+  ['placement discard 99', 4, /layout 99.*\(refused\)/],
   ['placement pause now', 2, /too many arguments/],
   ['cluster status now', 2, /too many arguments/],
   ['cluster status --timeout 61s', 2, /at most 60s/],
@@ -153,7 +157,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   // Contradictory arguments.
   ['placement policy --expected-revision 3', 2, /--expected-revision is for a change/],
   ['move start s/0 --from b2 --to b2', 4, /stream:s\/0: b1 leads it, not b2 \(refused\)/],
-  ['broker remove b1 --yes --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left after 1 s/],
+  ['broker remove b1 --yes --wait-timeout 50ms', 124, /b1: 2 leaders, 2 copies left; .* after 50ms/],
   ['stream show cache:s', 3, /is a cache, but the command is for a stream \(invalid_argument\)/],
   ['resource create cache:x --kind stream --shards 1', 3, /is a cache, but the command is for a stream/],
   ['simulate --live -f file.json', 2, /cannot be used with/],
@@ -215,6 +219,7 @@ describe('an invalid command', () => {
     cluster = await Cluster.start({ flags: ['--expiry-ms', '3600000', '--lease-ms', '3000000'] });
     const stream = skewed({ name: 's', brokers: ['b1', 'b2'], leaders: [2, 0], replicationFactor: 2 });
     await cluster.import(clusterFile(['b1', 'b2'], [stream], { paused: true }));
+    await until('the first layout', async () => 'layout' in ((await exported()) as object));
     before = await exported();
   });
   afterAll(async () => {

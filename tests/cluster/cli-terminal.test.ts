@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vit
 import { importOf } from '../src/apply/harness.ts';
 import { AdminNode } from '../support/admin-node.ts';
 import { needs } from '../support/installed.ts';
-import { assignment, importedBroker, replicated } from '../support/rows.ts';
+import { assignment, HALF_WAY, importedBroker, replicated } from '../support/rows.ts';
 import { Tmux } from '../support/tmux.ts';
 
 let admin: AdminNode;
@@ -18,6 +18,7 @@ beforeAll(async () => {
     assignments: Array.from({ length: 30 }, (_, i) => assignment(`stream:orders/${i}`, ['east-1', 'west-1'])),
   };
   for (const command of importOf(rows)) admin.node.harness.ok(command);
+  admin.node.serve('placement.progress', async () => HALF_WAY);
   home = mkdtempSync(join(tmpdir(), 'evenkeel-home-'));
   symlinkSync(join(import.meta.dirname, '../../dist/src/main.js'), join(home, 'evenkeel'));
   writeFileSync(join(home, 'data.json'), '');
@@ -90,7 +91,7 @@ describe('on a terminal', () => {
   it('--wait draws a bar, and removes it at Ctrl-C', async (context) => {
     const tmux = terminal(context, 80, 24);
     tmux.type('evenkeel broker drain west-1 --wait', 'Enter');
-    await tmux.shows(/draining west-1\n░+ west-1: 0 leaders, 30 copies left$/);
+    await tmux.shows(/draining west-1\n░+ west-1: 0 leaders, 30 copies left.*$/);
     tmux.type('C-c');
     expect(await tmux.shows(/the drain continues/)).not.toContain('░');
   });

@@ -53,8 +53,8 @@ export const CLI: readonly Fault[] = [
   {
     what: 'a wrong option exits with the code for errors',
     file: 'src/cli/run.ts',
-    find: "new EvenkeelError('usage',",
-    replace: "new EvenkeelError('internal',",
+    find: "'usage',",
+    replace: "'internal',",
     tests: ['tests/src/cli/commands.test.ts'],
   },
   {

@@ -35,6 +35,7 @@ function masked(text: string): string {
       indexes.replace(/ +\d+/g, (cell) => '#'.padStart(cell.length)),
     )
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z|\b[\da-f]{16}\b/g, (timeOrId) => '#'.repeat(timeOrId.length))
+    .replace(/\d+ of \d+(?= committed)/g, '# of #')
     .replaceAll(VERSION, 'x.y.z')
     .replace(/\b(revision:?|commit|applied|last|entry) \d+( of \d+)?/g, '$1 #')
     .replace(/(?<=\b(?:for|in) )(?:\d+ m )?[\d.]+ s\b|[\d.]+ s(?= ago)/g, '# s')

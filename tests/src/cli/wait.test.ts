@@ -16,7 +16,7 @@ describe('--wait', () => {
     const { code, note } = await world.cli('move start orders/0 --to b3 --wait', { environment });
     expect(code).toBe(0);
     expect(lines).toContainEqual(
-      expect.stringMatching(/^█+░+ .* b3 has \d+ of 30 records, about .* s to go$/),
+      expect.stringMatching(/^█+░+ about .* s to go; .* b3 has \d+ of 30 records$/),
     );
     expect(note).toMatch(/^moving .*\nb3 leads stream:orders\/0\n$/);
     expect((await world.cli('shard show orders/0')).out).toMatch(/orders\/0 +b3 .* active/);
@@ -50,7 +50,7 @@ describe('--wait', () => {
     await world.advance(10_000);
     const { code, note } = await world.cli('stream create late --shards 2 --wait-timeout 5s');
     expect(code).toBe(124);
-    expect(note).toMatch(/2 waiting, .*\nerror: late: 0 of 2 shards served after 5 s/s);
+    expect(note).toMatch(/2 waiting, .*\nerror: late: 0 of 2 shards served after 5s/s);
   });
 
   it('of an undrain does not end while placement is paused', async () => {
@@ -60,6 +60,19 @@ describe('--wait', () => {
       code: 124,
       note: expect.stringContaining('placement is paused'),
     });
+  });
+
+  it('of an undrain outlasts the time in which placement waits for further events', async () => {
+    await world.cli('broker drain b3 --wait');
+    await world.cli('placement policy settle=10s');
+    await world.advance(15_000);
+    expect((await world.cli('broker undrain b3 --wait')).note).toMatch(
+      /b3 is live with 1 leader, 2 copies\n$/,
+    );
+  });
+
+  it('looks once, however short its time limit is', async () => {
+    expect((await world.cli('cluster health --wait-timeout 1ms')).code).toBe(0);
   });
 
   it('for health outlasts a node that does not run yet', async () => {
@@ -82,6 +95,6 @@ describe('--wait', () => {
     expect(line).toBe('░░░░░░░░░░░░░░░░ 8 left');
     await world.advance(30_100);
     progress.update('6 left', 6);
-    expect(line).toBe('████░░░░░░░░░░░░ 6 left, about 1 m 30 s to go');
+    expect(line).toBe('████░░░░░░░░░░░░ about 1 m 30 s to go; 6 left');
   });
 });
