@@ -5,6 +5,7 @@ import { auditedParams } from './audit-params.ts';
 
 /** The lines that a node keeps in memory for `audit.tail`. */
 export const AUDIT_TAIL_LINES = 1_000;
+const STRANGER_TAIL_LINES = 100;
 const MAX_METHOD_CHARS = 200;
 
 /** Takes the lines of the audit log. `write` may throw. */
@@ -22,12 +23,19 @@ export interface AuditedRequest {
 
 interface AuditEvent extends AuditedRequest {
   readonly principal: string | null;
+  /** A name can be used again after a revocation; the id tells the tokens apart. */
+  readonly tokenId?: string | undefined;
   readonly address: string;
   /** `ok`, or the code of the error. */
   readonly result: string;
   readonly revision: number;
   /** For a failed login: how many the address has had in this minute. */
   readonly failures?: number;
+}
+
+interface KeptLine {
+  readonly sequence: number;
+  readonly line: string;
 }
 
 interface AuditOptions {
@@ -42,7 +50,9 @@ export class AuditLog {
   /** Lines that the sink did not take. */
   lost = 0;
   readonly #options: AuditOptions;
-  readonly #recent: { readonly sequence: number; readonly line: string }[] = [];
+  readonly #recent: KeptLine[] = [];
+  /** Apart, so that they push out no line of a principal. */
+  readonly #ofStrangers: KeptLine[] = [];
   #sequence = 0;
   #isFailing = false;
 
@@ -55,27 +65,33 @@ export class AuditLog {
     // It follows the clock, so that it also grows across a restart.
     const sequence = (this.#sequence = Math.max(this.#sequence + 1, nowMs * 1_000));
     const { requestId, deadlineMs: _routine, ...params } = auditedParams(given);
-    const line = withoutSecrets(
-      JSON.stringify({
-        time: new Date(nowMs).toISOString(),
-        node: this.#options.nodeId,
-        sequence,
-        principal,
-        address,
-        method: method.slice(0, MAX_METHOD_CHARS),
-        params,
-        requestId: typeof requestId === 'string' ? requestId : null,
-        ...outcome,
-      }),
-    );
-    if (this.#recent.push({ sequence, line }) > AUDIT_TAIL_LINES) this.#recent.shift();
+    const asked = {
+      method: method.slice(0, MAX_METHOD_CHARS),
+      params,
+      requestId: typeof requestId === 'string' ? requestId : null,
+    };
+    const line = JSON.stringify({
+      time: new Date(nowMs).toISOString(),
+      node: this.#options.nodeId,
+      sequence,
+      principal,
+      address,
+      ...(JSON.parse(withoutSecrets(JSON.stringify(asked))) as object),
+      ...outcome,
+    });
+    const recent = principal === null ? this.#ofStrangers : this.#recent;
+    if (recent.push({ sequence, line }) > (principal === null ? STRANGER_TAIL_LINES : AUDIT_TAIL_LINES))
+      recent.shift();
     this.#write(line);
   }
 
   /** Returns the newest `limit` lines with a sequence number above `after`, the oldest first. */
   tail({ after, limit }: { readonly after: number; readonly limit: number }): string[] {
-    const newer = this.#recent.filter(({ sequence }) => sequence > after);
-    return newer.slice(-limit).map(({ line }) => line);
+    const newer = [...this.#recent, ...this.#ofStrangers].filter(({ sequence }) => sequence > after);
+    return newer
+      .sort((a, b) => a.sequence - b.sequence)
+      .slice(-limit)
+      .map(({ line }) => line);
   }
 
   /** A full disk under the audit log must not stop failovers, so the node continues. */

@@ -10,9 +10,17 @@ const MAX_DELAY_MS = 1_000;
 export const MAX_ADDRESSES = 10_000;
 /** Further refusals are sent at once: each that waits keeps a request in memory. */
 export const MAX_DELAYED = 1_024;
+/** The most failures of a window in the audit log, so that strangers cannot rotate the history away quickly. */
+export const AUDITED_FAILURES = { perAddress: 20, perNode: 100 };
+
+export interface Failure {
+  /** How many the address has had in this window. */
+  readonly failures: number;
+  readonly isAudited: boolean;
+}
 
 /**
- * Slows down the refusals of an address that fails again and again. Valid credentials never wait, so a stranger
+ * Slows down the refusals of an address that fails again and again. A login that succeeds never waits, so a stranger
  * cannot lock out others behind the same proxy.
  */
 export class FailedLogins {
@@ -20,25 +28,30 @@ export class FailedLogins {
   readonly #failures = new Map<string, number>();
   #sinceMs = -Infinity;
   #delayed = 0;
+  #audited = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Counts a failure. Resolves after its delay, with the number of failures of the address in this window. */
-  async add(address: string): Promise<number> {
+  /** Counts a failure. Resolves after its delay. */
+  async add(address: string): Promise<Failure> {
     if (this.#clock.now() - this.#sinceMs >= FAILURE_WINDOW_MS) {
       this.#failures.clear();
+      this.#audited = 0;
       this.#sinceMs = this.#clock.now();
     }
     const key = this.#failures.has(address) || this.#failures.size < MAX_ADDRESSES ? address : '';
     const count = (this.#failures.get(key) ?? 0) + 1;
     this.#failures.set(key, count);
-    if (count <= FREE_FAILURES || this.#delayed >= MAX_DELAYED) return count;
+    const isAudited = count <= AUDITED_FAILURES.perAddress && this.#audited < AUDITED_FAILURES.perNode;
+    if (isAudited) this.#audited += 1;
+    const failure = { failures: count, isAudited };
+    if (count <= FREE_FAILURES || this.#delayed >= MAX_DELAYED) return failure;
     const delayMs = Math.min(FIRST_DELAY_MS * 2 ** (count - FREE_FAILURES - 1), MAX_DELAY_MS);
     this.#delayed += 1;
     await new Promise<void>((resolve) => void this.#clock.setTimeout(resolve, delayMs));
     this.#delayed -= 1;
-    return count;
+    return failure;
   }
 }

@@ -107,8 +107,8 @@ export class Guard {
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       if (error.code === 'unauthenticated') this.count('denied', error.code);
-      const failures = await this.#failed.add(address);
-      return refusedPass(this.#host, { error, principal: principal?.name ?? null, address, failures });
+      const failure = await this.#failed.add(address);
+      return refusedPass(this.#host, { error, principal: principal?.name ?? null, address, ...failure });
     }
   }
 
@@ -156,6 +156,7 @@ export class Guard {
       this.#open.delete(pass);
       onLapse(lapse);
     }
+    for (const quota of this.#quotas.values()) quota.dropSlowReaders();
     if (round % CHECKS_PER_UPKEEP !== 0) return;
     for (const [name, quota] of this.#quotas) if (quota.isIdle) this.#quotas.delete(name);
     this.#host.tokens.flush().catch((error: unknown) => {

@@ -3,12 +3,11 @@ import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
 import { withoutSecrets } from '../platform/secrets.ts';
 import type { AuditedRequest, AuditLog } from './audit.ts';
+import type { Failure } from './failed-logins.ts';
 import { ANONYMOUS, grants, unauthenticated, type Need, type Principal } from './principal.ts';
 import { noQuota, type Quota } from './quota.ts';
 import type { TokenKeeper } from './token-keeper.ts';
 
-/** Past this many failed logins of an address in a minute, only one in this many is a line of the audit log. */
-export const AUDITED_FAILURES = 100;
 /** For the pace, a denial counts as this many requests: it writes to the audit log, whatever the role. */
 const DENIAL_COST = 20;
 
@@ -61,7 +60,14 @@ export function grantedPass(
 ): Pass {
   const { node, tokens, audit } = host;
   const record: Pass['record'] = (request, result, revision = node.state.revision) =>
-    audit.record({ ...request, principal: principal.name, address, result, revision });
+    audit.record({
+      ...request,
+      principal: principal.name,
+      address,
+      result,
+      revision,
+      tokenId: principal.tokenId ?? undefined,
+    });
   return {
     principal,
     quota,
@@ -87,15 +93,18 @@ export function grantedPass(
   };
 }
 
-/** A pass that refuses everything. It records its first request, or that it had none. */
+/** A pass that refuses everything. It records the method of its first request, or that it had none. */
 export function refusedPass(
   { node, audit }: PassHost,
-  { error, ...caller }: { error: EvenkeelError; principal: string | null; address: string; failures: number },
+  {
+    error,
+    isAudited,
+    ...caller
+  }: { error: EvenkeelError; principal: string | null; address: string } & Failure,
 ): Pass {
-  // Otherwise a stranger could rotate the history out of the audit log.
-  let isDue = caller.failures <= AUDITED_FAILURES || caller.failures % AUDITED_FAILURES === 0;
-  const record = (request: AuditedRequest): void => {
-    if (isDue) audit.record({ ...request, result: error.code, revision: node.state.revision, ...caller });
+  let isDue = isAudited;
+  const record = ({ method }: AuditedRequest): void => {
+    if (isDue) audit.record({ method, result: error.code, revision: node.state.revision, ...caller });
     isDue = false;
   };
   return {

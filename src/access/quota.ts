@@ -18,6 +18,13 @@ export const REGISTRATIONS = { perSecond: 0.5, burst: 10 };
 /** Proposals of a paced principal on their way through the log. Another principal's write waits behind no more. */
 export const PROPOSAL_WINDOW = 16;
 
+/** A connection to which the node has written. */
+export interface Reader {
+  unreadBytes(): number;
+  /** Ends the connection and frees those bytes at once. */
+  drop(): void;
+}
+
 /** The share of one principal in one node. */
 export interface Quota {
   /**
@@ -33,12 +40,15 @@ export interface Quota {
   register(): void;
   /** Work on the whole state passes here before it joins the node's queue, so that principals take turns. */
   readonly turns: Semaphore;
+  /** Each adds and removes itself. */
+  readonly readers: Set<Reader>;
 }
 
 /** For callers that cannot be told apart. The limits of the node and of each connection still apply. */
 export function noQuota(): Quota {
   return {
     take: () => () => {},
+    readers: new Set(),
     throttle: null,
     proposals: null,
     register() {},
@@ -48,6 +58,7 @@ export function noQuota(): Quota {
 
 export class PrincipalQuota implements Quota {
   readonly turns = new Semaphore(1);
+  readonly readers = new Set<Reader>();
   readonly throttle: Throttle | null;
   readonly proposals: Semaphore | null;
   readonly #name: string;
@@ -83,6 +94,25 @@ export class PrincipalQuota implements Quota {
       this.#used[counted] -= taken;
       taken = 0;
     };
+  }
+
+  /**
+   * Drops the connections with the most unread bytes while the principal is over its limit: errors, short answers and
+   * pushes are never refused. One connection may be beyond the limit, as `take` allows.
+   */
+  dropSlowReaders(): void {
+    if (this.readers.size < 2) return;
+    const bySize = [...this.readers]
+      .map((reader) => ({ reader, bytes: reader.unreadBytes() }))
+      .sort((a, b) => a.bytes - b.bytes);
+    let total = 0;
+    for (const { reader, bytes } of bySize) {
+      if (total >= QUOTAS.unread.limit) {
+        this.#onLimit('unread');
+        reader.drop();
+      }
+      total += bytes;
+    }
   }
 
   register(): void {

@@ -43,6 +43,13 @@ export function defineToken(token: CliCommand, environment: CliEnvironment): voi
       .destructive(),
     environment,
     async ({ client, confirm, done }, _options, [name = '']) => {
+      const { items } = await client.call('security.token.list');
+      const admins = items.filter(({ role, expired }) => role === 'admin' && !expired);
+      if (admins.length === 1 && admins[0]?.name === name) {
+        environment.note(
+          `warning: ${name} is the last admin token; a new one then needs an admin's certificate or JWT, or a restart with a new --admin-verifier-file\n`,
+        );
+      }
       await confirm(`revoke the token ${name}`);
       done(`the token ${name} is revoked`, await client.call('security.token.revoke', { name }));
     },

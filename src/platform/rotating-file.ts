@@ -1,4 +1,4 @@
-import { appendFileSync, closeSync, existsSync, fstatSync, openSync, renameSync } from 'node:fs';
+import { appendFileSync, closeSync, existsSync, fchmodSync, lstatSync, openSync, renameSync } from 'node:fs';
 
 /** How many full files are kept: `FILE.1`, the newest, to `FILE.9`. */
 export const ROTATED_FILES = 9;
@@ -36,7 +36,14 @@ export class RotatingFile {
 
   #open(): number {
     this.#descriptor = openSync(this.#path, 'a', 0o600);
-    this.#bytes = fstatSync(this.#descriptor).size;
+    const found = lstatSync(this.#path);
+    // A device or link such as /dev/stdout must be neither renamed nor made private.
+    if (!found.isFile()) {
+      this.close();
+      throw new Error(`${this.#path} is not a regular file`);
+    }
+    fchmodSync(this.#descriptor, 0o600);
+    this.#bytes = found.size;
     return this.#descriptor;
   }
 

@@ -1,10 +1,13 @@
-/** The secret part of a token, and a JWT. Both match if they are cut short, as in a quotation. */
-const SECRETS = /(?<=evk_[0-9a-f]{16}_)[0-9a-f]+|(?<![\w-])eyJ[\w.-]{20,}/g;
+/**
+ * A token or a JWT, even if it is cut short. The group is the part that is not secret, so a name that
+ * only looks like one can still be told.
+ */
+const SECRETS = /(evk_[0-9a-f]{16}_|(?<![\w-])eyJ[\w-]+\.[\w-]+\.)[\w-]+/g;
 const WHOLE_TOKEN = /evk_[0-9a-f]{16}_[0-9a-f]{64}/;
 
-/** Returns the text with `[redacted]` in the place of tokens. People paste them into the wrong field. */
+/** Returns the text with `[redacted]` for the secret part of tokens. People paste them into the wrong field. */
 export function withoutSecrets(text: string): string {
-  return text.includes('evk_') || text.includes('eyJ') ? text.replace(SECRETS, '[redacted]') : text;
+  return text.includes('evk_') || text.includes('eyJ') ? text.replace(SECRETS, '$1[redacted]') : text;
 }
 
 /** Whether the bytes contain a token that a cluster has made. */

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../raft/index.ts';
-import type { Credentials, Guard, Pass } from '../access/index.ts';
+import type { Credentials, Guard, Pass, Reader } from '../access/index.ts';
 import type { EvenkeelError } from '../errors.ts';
 import type { Connection } from '../platform/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -17,6 +17,8 @@ export interface GuardedHandlers {
   tokenIn?(frame: Frame): string | null;
   /** Resolves once the message is answered. */
   onMessage(frame: Frame, pass: Pass): Promise<void>;
+  /** Returns how much the node has written that the client has not read. */
+  unreadBytes(): number;
   /** Called once, as soon as either end has closed the connection. No message follows. */
   onEnd(): void;
 }
@@ -26,7 +28,7 @@ export interface GuardedHandlers {
  * of its principal, and closes it when the credentials lapse. While a message waits, the socket is not read, so a
  * flood stays in the sender's buffers. A client whose login fails gets the reason in the answer to its first message.
  */
-export class GuardedConnection {
+export class GuardedConnection implements Reader {
   readonly #connection: Connection;
   readonly #guard: Guard;
   readonly #clock: Clock;
@@ -68,6 +70,15 @@ export class GuardedConnection {
     this.#end();
   }
 
+  unreadBytes(): number {
+    return this.#handlers.unreadBytes();
+  }
+
+  drop(): void {
+    this.#connection.terminate();
+    this.#end();
+  }
+
   /** Reads nothing for a while, unless the connection waits already. */
   hold(delayMs: number): void {
     if (this.#isWaiting || this.#isEnded) return;
@@ -98,6 +109,7 @@ export class GuardedConnection {
           this.#clock.clearTimeout(this.#loginTimer);
           this.#liftInputLimit?.();
         }
+        pass.quota.readers.add(this);
         return this.#continue(() => (this.#pass = pass));
       }),
     );
@@ -156,6 +168,7 @@ export class GuardedConnection {
     this.#cancelWait?.();
     // The client's answer to the close message has to be read.
     this.#connection.resume?.();
+    this.#pass?.quota.readers.delete(this);
     this.#pass?.close();
     this.#handlers.onEnd();
   }

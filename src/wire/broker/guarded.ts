@@ -25,10 +25,10 @@ export async function runGuarded<T extends object>(
   const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
   pass.require(needOf(request, pass.principal?.role ?? null), audited);
   if ('shards' in request) pass.quota.throttle?.charge(request.shards.length / SHARDS_PER_REQUEST);
-  const isAudited = request.type === 'register' || request.type === 'leave';
-  const release = pass.quota.take('calls');
+  let release = (): void => {};
   try {
-    if (!isAudited) {
+    release = pass.quota.take('calls');
+    if (!isAudited(type)) {
       guard.count('routine', request.type);
       return await run(request);
     }
@@ -39,11 +39,15 @@ export async function runGuarded<T extends object>(
     pass.record(audited, 'ok', 'revision' in answer ? Number(answer.revision) : undefined);
     return answer;
   } catch (error) {
-    if (isAudited) pass.record(audited, error instanceof EvenkeelError ? error.code : 'internal');
+    if (isAudited(type)) pass.record(audited, error instanceof EvenkeelError ? error.code : 'internal');
     throw error;
   } finally {
     release();
   }
+}
+
+export function isAudited(type: string): boolean {
+  return type === 'register' || type === 'leave';
 }
 
 /** A registration's fields stand alone, so that long labels do not hide the id. */

@@ -15,13 +15,14 @@ import {
   type ParamsOf,
   type SessionParams,
 } from '../../node/index.ts';
+import { quote } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Connection } from '../../platform/net.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { withoutSecrets } from '../../platform/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
-import { runGuarded } from './guarded.ts';
+import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { lastStart } from './last-start.ts';
 import { resolve, waitForRevision } from './resolve.ts';
@@ -72,6 +73,7 @@ export class BrokerSession {
     this.#guarded = new GuardedConnection(connection, host, {
       tokenIn: (frame) => tokenIn(frame, this.#codec),
       onMessage: (frame, pass) => this.#take(frame, pass),
+      unreadBytes: () => connection.bufferedBytes,
       onEnd: () => this.#ended(),
     });
   }
@@ -110,6 +112,7 @@ export class BrokerSession {
     const limit = isHeartbeat ? MAX_HEARTBEATS_IN_FLIGHT : MAX_REQUESTS_IN_FLIGHT;
     if ((isHeartbeat ? this.#heartbeatsInFlight : this.#inFlight) >= limit) {
       const message = `${limit} requests of this connection already wait for a response; retry after the next one`;
+      if (isAudited(type)) pass.record({ method: `broker/${type}` }, 'overloaded');
       this.#sendError(id, new EvenkeelError('overloaded', message));
       return;
     }
@@ -164,7 +167,7 @@ export class BrokerSession {
     const { node } = this.#host;
     const { clusterId, broker, incarnation } = request;
     if (clusterId !== node.clusterId) {
-      const message = `this is cluster ${node.clusterId}, not ${JSON.stringify(clusterId)}: check the endpoints of the broker`;
+      const message = `this is cluster ${node.clusterId}, not ${quote(clusterId)}: check the endpoints of the broker`;
       throw new EvenkeelError('wrong_cluster', message);
     }
     if (this.#registering || (this.#self !== null && this.#self.broker !== broker.id)) {

@@ -139,5 +139,7 @@ async function respondToPost(
     response.writeHead(204).end();
     return;
   }
-  await sendReply(response, reply, caller.clock);
+  const reader = { unreadBytes: () => reply.bytes, drop: () => void response.req.socket.destroy() };
+  pass.quota.readers.add(reader);
+  await sendReply(response, reply, caller.clock).finally(() => pass.quota.readers.delete(reader));
 }

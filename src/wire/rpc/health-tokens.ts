@@ -4,25 +4,26 @@ import type { StateView, TokenRow } from '../../state/index.ts';
 const LAST_PART = 0.1;
 const MAX_NAMED = 5;
 
-/** A broker whose token expires loses its shards. Returns no check if no broker has a token. */
+/** A broker whose token expires loses its shards, and after the last admin token nobody can make another. */
 export function tokenChecks(
   state: StateView,
   wallNowMs: number,
 ): { name: string; ok: boolean; detail: string }[] {
-  const ofBrokers = [...state.tokens.values()].filter(({ role }) => role.startsWith('broker:'));
-  if (ofBrokers.length === 0) return [];
-  const isEnding = ({ createdAtMs, expiresAtMs, lastUsedAtMs }: TokenRow): boolean =>
-    expiresAtMs !== null &&
-    lastUsedAtMs !== null &&
-    expiresAtMs - wallNowMs < LAST_PART * (expiresAtMs - createdAtMs);
-  const names = ofBrokers
-    .filter(isEnding)
-    .map(({ name }) => name)
-    .sort();
+  const tokens = [...state.tokens.values()].filter(({ revoked }) => !revoked);
+  const isEnding = ({ createdAtMs, expiresAtMs }: TokenRow): boolean =>
+    expiresAtMs !== null && expiresAtMs - wallNowMs < LAST_PART * (expiresAtMs - createdAtMs);
+  const ofBrokers = tokens.filter(({ role }) => role.startsWith('broker:'));
+  const ofAdmins = tokens.filter(({ role }) => role === 'admin');
+  const ending = [
+    ...ofBrokers.filter((row) => row.lastUsedAtMs !== null && isEnding(row)),
+    ...(ofAdmins.every(isEnding) ? ofAdmins : []),
+  ];
+  if (ofBrokers.length + ending.length === 0) return [];
+  const names = ending.map(({ name }) => name).sort();
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
   const detail =
     names.length === 0
       ? "no broker's token is about to expire"
-      : `tokens of brokers expire soon or have expired (${names.slice(0, MAX_NAMED).join(', ')}${more}): replace and revoke them`;
+      : `tokens of brokers, or the last admin tokens, expire soon or have expired (${names.slice(0, MAX_NAMED).join(', ')}${more}): replace and revoke them`;
   return [{ name: 'tokens', ok: names.length === 0, detail }];
 }

@@ -9,6 +9,8 @@ import type { Client } from './call-slots.ts';
 
 /** The most requests in one batch. A longer one is refused as a whole. */
 export const MAX_BATCH = 100;
+/** Every response repeats its request's id. */
+const MAX_ID_CHARS = 256;
 
 /** Error codes of the protocol itself (JSON-RPC 2.0, section 5.1). */
 const PARSE_ERROR = -32700;
@@ -68,7 +70,11 @@ class Answering {
     const known = id === undefined || isId(id) ? (id ?? null) : null;
     if (jsonrpc !== '2.0') return this.fault(known, INVALID_REQUEST, '"jsonrpc" must be "2.0"');
     if (id !== undefined && !isId(id)) {
-      return this.fault(null, INVALID_REQUEST, '"id" must be a string, a number or null');
+      return this.fault(
+        null,
+        INVALID_REQUEST,
+        `"id" must be a string, a number or null, of at most ${MAX_ID_CHARS} characters`,
+      );
     }
     if (typeof method !== 'string') return this.fault(known, INVALID_REQUEST, '"method" must be a string');
     // OpenRPC tools send an empty list to a method without params.
@@ -118,5 +124,7 @@ class Answering {
 }
 
 function isId(value: unknown): value is Id {
-  return value === null || typeof value === 'string' || Number.isFinite(value);
+  return (
+    value === null || (typeof value === 'string' && value.length <= MAX_ID_CHARS) || Number.isFinite(value)
+  );
 }

@@ -32,7 +32,8 @@ export class RpcSockets {
     this.#caller = caller;
     this.#refusing = {
       answers: caller.answers,
-      call: (_method, _params, { client }) => {
+      call: ({ name, kind }, params, { client }) => {
+        if (kind === 'write') client.pass.record({ method: name, params }, 'overloaded');
         client.onOverload?.();
         return Promise.reject(tooManyMessages());
       },
@@ -59,6 +60,7 @@ export class RpcSockets {
     let client: Client | null = null;
     let inFlight = 0;
     const guarded: GuardedConnection = new GuardedConnection(connection, this.#caller, {
+      unreadBytes: () => outbox.waitingBytes,
       onEnd: () => {
         this.#open.delete(guarded);
         outbox.end();

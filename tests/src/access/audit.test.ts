@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { auditedParams } from '../../../src/access/audit-params.ts';
@@ -37,10 +37,33 @@ it('an audit log that cannot be written says so once, counts its losses and keep
   expect(audit.tail({ after: 0, limit: 5_000 })[0]).toContain('"revision":1}');
 });
 
+it('neither a name that looks like a secret nor a flood of strangers hides who did what', () => {
+  const audit = new AuditLog({
+    nodeId: 'n1',
+    clock: createSystemClock(),
+    logger: loggerInto([]),
+    sink: null,
+  });
+  const event = {
+    principal: 'token:eyJa.b.c',
+    params: { name: `eyJ${'a'.repeat(30)}` },
+    address: 'a',
+    method: 'm',
+    result: 'ok',
+    revision: 1,
+  };
+  audit.record(event);
+  for (let n = 0; n < AUDIT_TAIL_LINES; n++) audit.record({ ...event, principal: null });
+  expect(JSON.parse(audit.tail({ after: 0, limit: AUDIT_TAIL_LINES })[0]!)).toMatchObject(event);
+});
+
 it('the audit file is private, is rotated by size also across restarts, and loses only its oldest lines', async () => {
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
   const name = join(path, 'audit');
+  writeFileSync(name, '', { mode: 0o644 });
+  new RotatingFile(name, 6).close();
+  expect(statSync(name).mode & 0o777).toBe(0o600);
   for (let n = 10; n < 40; n += 3) {
     const file = new RotatingFile(name, 6);
     for (const line of [n, n + 1, n + 2]) file.write(`${line}\n`);
@@ -68,7 +91,7 @@ it("a node's log shows no token and no JWT", async () => {
       `evk_${'a'.repeat(16)}_${'b'.repeat(64)}`,
     );
   expect(JSON.parse(written)).toMatchObject({
-    where: 'GET /?a=[redacted]',
+    where: expect.stringMatching(/=eyJ[\w-]+\.[\w-]+\.\[redacted\]$/),
     msg: `evk_${'a'.repeat(16)}_[redacted]`,
   });
 });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import {
+  AUDITED_FAILURES,
   FailedLogins,
   FAILURE_WINDOW_MS,
   MAX_ADDRESSES,
   MAX_DELAYED,
 } from '../../../src/access/failed-logins.ts';
 import { Guard, OPEN_ACCESS } from '../../../src/access/index.ts';
-import { AUDITED_FAILURES } from '../../../src/access/pass.ts';
 import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
 import { HarnessNode } from '../../support/admin-node.ts';
 
@@ -37,11 +37,14 @@ it('failed logins of an address wait longer and longer, and are logged in part; 
   });
   const fail = async (address: string): Promise<void> =>
     (await guard.login({ address, token: 'wrong', certified: null }, () => {})).close();
-  for (let n = 0; n < 3 * AUDITED_FAILURES; n++) await fail('a');
+  for (let n = 0; n < 300; n++) await fail('a');
   expect(clock.delays).toHaveLength(295);
   expect(clock.delays.splice(0).slice(0, 7)).toEqual([50, 100, 200, 400, 800, 1_000, 1_000]);
   const lines = guard.audit.tail({ after: 0, limit: 1_000 });
-  expect([lines.length, JSON.parse(lines.at(-1)!)]).toMatchObject([102, { address: 'a', failures: 300 }]);
+  expect([lines.length, JSON.parse(lines.at(-1)!)]).toMatchObject([
+    AUDITED_FAILURES.perAddress,
+    { address: 'a', failures: 20 },
+  ]);
   expect(guard.counts.denied.get('unauthenticated')).toBe(300);
   const certified = { name: 'cert:view/ann', role: 'view', expiresAtMs: null, tokenId: null } as const;
   expect((await guard.login({ address: 'a', token: null, certified }, () => {})).principal).toBe(certified);
@@ -57,5 +60,6 @@ it('failed logins take bounded memory, however many addresses fail', async () =>
   const counts = await Promise.all(
     Array.from({ length: MAX_ADDRESSES + 2_000 }, (_, n) => failed.add(`a${n}`)),
   );
-  expect([counts.at(-1), clock.delays.length]).toEqual([2_000, MAX_DELAYED]);
+  expect(counts.filter(({ isAudited }) => isAudited)).toHaveLength(AUDITED_FAILURES.perNode);
+  expect([counts.at(-1)?.failures, clock.delays.length]).toEqual([2_000, MAX_DELAYED]);
 });

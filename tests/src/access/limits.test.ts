@@ -35,6 +35,17 @@ it('--auth accept lets a caller without credentials in, and checks those of othe
   expect(answers.map(verdictOf)).toEqual(['ok', 'unauthenticated', 'permission_denied']);
 });
 
+it('a long id or cluster id is not repeated in the answer', async () => {
+  const [long, login] = ['x'.repeat(50_000), await cluster.token('echo', 'broker:echo')];
+  const { text } = await http(cluster.address(), 'POST /rpc', login, {
+    jsonrpc: '2.0',
+    id: long,
+    method: 'x',
+  });
+  const said = await brokerLine(login).request('register', { ...registration('echo'), clusterId: long });
+  expect((text + JSON.stringify(said)).length).toBeLessThan(1_000);
+});
+
 describe('one principal', () => {
   it('has a limited number of watches on both surfaces together, and gets them back', async () => {
     const greedy = await cluster.token('watches', 'view');

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { Guard, OPEN_ACCESS, type Pass } from '../../../src/access/index.ts';
 import { noQuota, PROPOSAL_WINDOW, PrincipalQuota, QUOTAS } from '../../../src/access/quota.ts';
 import {
@@ -8,6 +8,7 @@ import {
   Throttle,
 } from '../../../src/access/throttle.ts';
 import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
+import type { Connection } from '../../../src/platform/net.ts';
 import { inSeries } from '../../../src/platform/semaphore.ts';
 import { Ticket } from '../../../src/wire/rpc/ticket.ts';
 import { AnswerMemory } from '../../../src/wire/rpc/answer-memory.ts';
@@ -19,8 +20,10 @@ import {
   type Client,
 } from '../../../src/wire/rpc/call-slots.ts';
 import { findMethod } from '../../../src/wire/index.ts';
+import { GuardedConnection } from '../../../src/wire/guarded-connection.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
 import { HarnessNode } from '../../support/admin-node.ts';
+import { until } from '../../support/cluster.ts';
 
 const clock = { ...createSystemClock(), now: () => 0 };
 const quotaOf = (): PrincipalQuota => new PrincipalQuota('ann', { clock, perSecond: 1_000, onLimit() {} });
@@ -71,6 +74,43 @@ it('a principal that leaves long answers unread gets only short ones', async () 
   await answers.write('short', undefined, quota);
   last.release();
   await answers.write(long, undefined, quota);
+});
+
+it("a principal with too much unread on all its connections loses the fullest, and no other's", async () => {
+  const guard = new Guard({
+    config: { ...OPEN_ACCESS, mode: 'require' },
+    node: new HarnessNode(),
+    clock,
+    random: createSystemRandom(),
+    logger: SILENT_LOGGER,
+  });
+  const dropped: number[] = [];
+  for (const [name, mib] of [
+    ['eve', 63],
+    ['eve', 0],
+    ['eve', 50],
+    ['eve', 51],
+    ['eve', 52],
+    ['eve', 60],
+    ['ann', 200],
+    ['ann', 1],
+  ] as const) {
+    const certificate = { uris: [`evenkeel://test/view/${name}`], expiresAtMs: Infinity };
+    const connection = {
+      handshake: { host: 'a', headers: {}, certificate },
+      terminate: () => dropped.push(mib),
+    } as unknown as Connection;
+    const guarded = new GuardedConnection(
+      connection,
+      { guard, clock },
+      { unreadBytes: () => mib * 2 ** 20, async onMessage() {}, onEnd() {} },
+    );
+    onTestFinished(() => guarded.drop());
+  }
+  guard.start();
+  onTestFinished(() => guard.stop());
+  await until('a check', async () => dropped.length > 0);
+  expect(dropped).toEqual([60, 63]);
 });
 
 it('a throttle lets a few messages through in each turn, and a long one uses up the pace by its size', () => {

@@ -191,7 +191,7 @@ it('the audit log has each write and each denial, and audit.tail merges the node
   expect(cluster.audit(1).at(-1)).toEqual({
     ...{ time: expect.stringMatching(/^\d{4}-.*Z$/), node: 'n2', sequence: expect.any(Number) },
     ...{ principal: 'token:ann', address: '127.0.0.1', method: 'resource.create', params },
-    ...{ requestId: `${session}:1`, result: 'ok', revision },
+    ...{ requestId: `${session}:1`, result: 'ok', revision, tokenId: ann.token.slice(4, 20) },
   });
   const [line, broker] = [
     new Line(cluster.address(2), '/rpc', ann),

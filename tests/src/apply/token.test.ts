@@ -77,3 +77,12 @@ it("health names a broker's token in use in the last tenth of its life", () => {
   expect(tokenChecks(h.state, 900)).toMatchObject([{ ok: true }]);
   expect(tokenChecks(h.state, 901)).toMatchObject([{ ok: false, detail: expect.stringContaining('(b1)') }]);
 });
+
+it('health names an admin token that ends only if it is the last', () => {
+  const h = new Harness();
+  h.ok(create('first', { role: 'admin', bootstrap: true }));
+  h.ok(create('ann', { role: 'admin', expiresAtMs: 1_000 }));
+  expect(tokenChecks(h.state, 901)).toEqual([]);
+  h.ok({ type: 'revokeToken', name: 'first' });
+  expect(tokenChecks(h.state, 901)).toMatchObject([{ ok: false, detail: expect.stringContaining('(ann)') }]);
+});

@@ -81,3 +81,8 @@ it('audit tail --follow prints each new line once', async () => {
       .map((line): unknown => JSON.parse(line)),
   ).toMatchObject([{ method: 'session.open' }, { method: 'placement.pause' }]);
 });
+
+it('security token revoke warns of the last admin token before it asks', async () => {
+  const { note } = await run(`security token revoke bootstrap-${cluster.bootstrap.id}`);
+  expect(note).toMatch(/is the last admin token.*\n.*--yes/);
+});

@@ -16,6 +16,7 @@ const auditLine = z.object({
   requestId: z.string().nullable().describe("the `requestId` of a call, or the `id` of a broker's request"),
   result: z.string().describe('`ok`, or the code of the error'),
   revision: counterSchema.describe('the revision of the state after the call'),
+  tokenId: z.string().optional().describe("the id of the caller's token, if it has one"),
   failures: counterSchema.optional().describe('failed logins of this address in the current minute'),
 });
 type AuditLine = z.output<typeof auditLine>;
