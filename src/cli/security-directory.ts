@@ -4,6 +4,7 @@ import { mintToken } from '../access/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import {
   createAuthority,
+  hostsIn,
   issueCertificate,
   type Subject,
   type Validity,
@@ -13,6 +14,8 @@ import { createSystemRandom } from '../platform/random.ts';
 import { readTlsFiles, tlsPathsIn } from '../platform/tls-files.ts';
 
 const YEAR_MS = 365 * 86_400_000;
+/** Short, because a certificate cannot be revoked. */
+const OPERATOR_LIFE_MS = 30 * 86_400_000;
 const CA_LIFE_MS = 10 * YEAR_MS;
 /** A certificate is valid from this long ago, for machines whose clocks are behind, ms. */
 const BACKDATE_MS = 300_000;
@@ -83,6 +86,12 @@ export class SecurityDirectory {
     return existsSync(tlsPathsIn(this.directoryOf(`member/${id}`)).cert);
   }
 
+  /** The DNS names and IP addresses in a member's certificate, if it has one. */
+  hostsOf(id: string): string[] {
+    if (!this.hasMember(id)) return [];
+    return hostsIn(readPublicFile(tlsPathsIn(this.directoryOf(`member/${id}`)).cert));
+  }
+
   /** The options of `serve` that secure this member. */
   flagsOf(id: string): string[] {
     const directory = this.directoryOf(`member/${id}`);
@@ -99,7 +108,7 @@ export class SecurityDirectory {
   }
 
   /** Writes the files of a broker or operator. Its certificate cannot pass for a node's. */
-  issueClient(name: string, lifeMs = YEAR_MS): Promise<void> {
+  issueClient(name: string, lifeMs = name.startsWith('broker/') ? YEAR_MS : OPERATOR_LIFE_MS): Promise<void> {
     return this.#issue({ name, hosts: [], uses: ['clientAuth'], ...validFor(lifeMs) });
   }
 

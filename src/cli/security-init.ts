@@ -33,7 +33,10 @@ export function addSecurityInit(noun: CliCommand, environment: CliEnvironment): 
     )
     .option('--hosts <list>', 'further names or IP addresses by which clients reach any member', parseHosts)
     .option('--valid-for <duration>', 'life of the certificates (365d)', parseLife)
-    .option('--renew', 'replace the certificates and keys of these members')
+    .option(
+      '--renew',
+      'replace the certificates and keys of these members; without --hosts they keep their names',
+    )
     .addOption(outputOption());
   init.action(async (options: InitOptions) => print(init, environment, await initialize(options)));
 
@@ -43,7 +46,7 @@ export function addSecurityInit(noun: CliCommand, environment: CliEnvironment): 
     .argument('<principal>', 'broker/ID, view/NAME, operate/NAME or admin/NAME', parsePrincipal)
     .example('security issue broker/b1 --dir secrets', 'security issue view/ann --dir secrets --valid-for 7d')
     .requiredOption('--dir <dir>', 'directory of the CA')
-    .option('--valid-for <duration>', 'life of the certificate (365d)', parseLife)
+    .option('--valid-for <duration>', 'life of the certificate (365d for a broker, else 30d)', parseLife)
     .addOption(outputOption());
   issue.action(async (name: string, { dir, validFor }: Pick<InitOptions, 'dir' | 'validFor'>) => {
     const { SecurityDirectory } = await import('./security-directory.ts');
@@ -63,7 +66,8 @@ async function initialize(options: InitOptions): Promise<View> {
   const members: { id: string; issued: boolean; flags: string[] }[] = [];
   for (const [id, host] of options.members) {
     const issued = options.renew === true || !secrets.hasMember(id);
-    if (issued) await secrets.issueMember(id, [host, ...(options.hosts ?? [])], options.validFor);
+    if (issued)
+      await secrets.issueMember(id, [host, ...(options.hosts ?? secrets.hostsOf(id))], options.validFor);
     members.push({ id, issued, flags: secrets.flagsOf(id) });
   }
   const { clusterId, caFile: ca, tokenFile } = secrets;

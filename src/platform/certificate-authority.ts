@@ -77,6 +77,12 @@ export async function issueCertificate(authority: KeyPair, subject: Subject): Pr
   return pemOf(certificate, keys);
 }
 
+/** Returns the DNS names and IP addresses of a PEM certificate. */
+export function hostsIn(cert: string): string[] {
+  const names = new x509.X509Certificate(cert).getExtension(x509.SubjectAlternativeNameExtension)?.names;
+  return (names?.items ?? []).filter(({ type }) => type === 'dns' || type === 'ip').map(({ value }) => value);
+}
+
 function newKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
 }

@@ -47,6 +47,17 @@ test('init again adds members, renews only if asked, and never replaces the CA o
   expect(unchanged()).toEqual([true, true, false]);
 });
 
+test('a renewed certificate keeps its hosts, unless others are given', async () => {
+  const { run, read } = directory('hosts');
+  const namesAfter = async (options: string) => {
+    await run(`init --members n1=a ${options}`);
+    return new X509Certificate(read('member/n1/tls.crt')).subjectAltName;
+  };
+  const before = await namesAfter('--hosts lb,10.0.0.9,fd00::9');
+  expect(await namesAfter('--renew')).toBe(before);
+  expect(await namesAfter('--renew --hosts other')).not.toContain('DNS:lb');
+});
+
 test('issue makes a certificate for clients only, with the life that was asked for', async () => {
   const { run, read } = directory('issue');
   await run('init --members n1=a');
