@@ -29,6 +29,8 @@ export interface WatchedKeysOptions {
 interface Loaded {
   readonly keys: TlsKeys;
   readonly own: X509Certificate;
+  /** Of the certificate, its intermediates and its CA: the one that expires first. */
+  readonly shortest: X509Certificate;
   /** The fingerprints of the CAs. */
   readonly trusted: readonly string[];
 }
@@ -61,9 +63,9 @@ export class WatchedKeys implements RotatingKeys {
     return this.#loaded.keys;
   }
 
-  /** The end of the certificate in use, ms since 1970. */
+  /** The end of the certificate in use, or of an issuer if that comes first, ms since 1970. */
   get expiresAtMs(): number {
-    return Date.parse(this.#loaded.own.validTo);
+    return Date.parse(this.#loaded.shortest.validTo);
   }
 
   /** Why an operator has to act; empty if all is well. */
@@ -73,9 +75,11 @@ export class WatchedKeys implements RotatingKeys {
   }
 
   get #ending(): string | null {
-    const lifeMs = this.expiresAtMs - Date.parse(this.#loaded.own.validFrom);
+    const lifeMs = this.expiresAtMs - Date.parse(this.#loaded.shortest.validFrom);
     if (this.expiresAtMs - this.#options.clock.wallNow() > WARNING_PART * lifeMs) return null;
-    return `the certificate is valid only until ${new Date(this.expiresAtMs).toISOString()}: renew it`;
+    const which =
+      this.#loaded.shortest === this.#loaded.own ? 'the certificate' : 'an issuer of the certificate';
+    return `${which} is valid only until ${new Date(this.expiresAtMs).toISOString()}: renew it`;
   }
 
   onDistrust(callback: () => void): () => void {
@@ -162,7 +166,15 @@ async function load({ directory, check }: WatchedKeysOptions): Promise<Loaded> {
         certificateProblem(code ?? message) ?? `fails: ${message}`,
     ));
   if (problem !== null) throw new EvenkeelError('invalid_argument', `${paths.cert} ${problem}`);
-  return { keys, own, trusted: certificatesIn(keys.ca ?? '').map((ca) => ca.fingerprint256) };
+  const cas = certificatesIn(keys.ca ?? '').sort(byExpiry);
+  const chain = [own, ...certificatesIn(keys.cert ?? '').slice(1)];
+  const root = cas.findLast((ca) => chain.at(-1)?.checkIssued(ca));
+  const [shortest = own] = [...chain, root ?? own].sort(byExpiry);
+  return { keys, own, shortest, trusted: cas.map((ca) => ca.fingerprint256) };
+}
+
+function byExpiry(a: X509Certificate, b: X509Certificate): number {
+  return Date.parse(a.validTo) - Date.parse(b.validTo);
 }
 
 /** A handshake in memory with these keys on both ends: OpenSSL judges chain, dates and usage as a peer will. */

@@ -1,6 +1,7 @@
 import { chmodSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { createAuthority } from '../../../src/platform/certificate-authority.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import { WatchedKeys } from '../../../src/platform/watched-keys.ts';
 import { MemberNames } from '../../../src/wire/peer/member-names.ts';
@@ -93,4 +94,12 @@ test("the log warns in the last tenth of a certificate's life, and not at each l
   await look();
   await look();
   expect(lines).toEqual([expect.stringContaining('renew it')]);
+});
+
+test('the keys expire with the first certificate of their chain', async () => {
+  const notAfter = new Date(inDays(0.5).setMilliseconds(0));
+  const { cert } = await createAuthority({ notBefore: inDays(-100), notAfter });
+  const { keys } = await watch(directoryWith({ ...first, cert: first.cert + cert }));
+  expect(keys.expiresAtMs).toBe(notAfter.getTime());
+  expect(keys.problems).toEqual([expect.stringContaining('an issuer')]);
 });
