@@ -101,7 +101,7 @@ export async function load(
 }
 
 /** Runs calls until the code is compiled, or until the time is over. */
-async function warmUp(call: (n: number) => Promise<unknown>): Promise<void> {
+export async function warmUp(call: (n: number) => Promise<unknown>): Promise<void> {
   const endMs = performance.now() + MAX_WARM_UP_MS;
   for (let calls = 0; calls < WARM_UP_CALLS && performance.now() < endMs;) {
     const { latencies } = await load(call, 64, 500);

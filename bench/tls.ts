@@ -10,7 +10,7 @@ import { createSystemClock, createWebSocketNet, withTls, type AdminResult } from
 import { Bell } from '../tests/support/bell.ts';
 import { Cluster, until } from '../tests/support/cluster.ts';
 import { credentialsIn, initSecrets, securedEnv } from '../tests/support/secured-cluster.ts';
-import { cpuSeconds, load, median } from './support.ts';
+import { cpuSeconds, load, median, warmUp } from './support.ts';
 
 const WATCHERS = 500;
 const TIMEOUT_MS = 30_000;
@@ -45,7 +45,7 @@ class Side {
     await Promise.all(NODES.map((node) => this.cluster.startNode(node)));
     const link = await this.#open(await this.#leader());
     await link.request('resource.create', { kind: 'cache', name: 'bench', shards: 1 }, TIMEOUT_MS);
-    while (this.#writes < 20_000) await load(() => this.#write(link), 64, 500);
+    await warmUp(() => this.#write(link));
     link.close();
   }
 
