@@ -134,7 +134,8 @@ export interface Connection {
   terminate(): void;
   /**
    * Drops the connection once more than `maxBytes` have arrived, even in an unfinished message: for as long as the other
-   * end is a stranger. Returns a function that lifts the limit. Simulated connections do not have it.
+   * end is a stranger. Its bytes are read in turns. Returns a function that lifts the limit.
+   * Simulated connections do not have it.
    */
   limitInput?(maxBytes: number): () => void;
   /** Stops reading from the socket until `resume`. Messages that were read already still arrive. */

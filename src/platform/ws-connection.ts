@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { RawData, WebSocket } from 'ws';
 import { handshakeOf } from './handshake.ts';
 import type { Connection, Handshake } from './net.ts';
+import type { ReadTurns } from './read-turns.ts';
 import { Liveness, PING_EVERY_MS } from './silence.ts';
 
 /** How long a peer may take to reply to a close before its socket is dropped. */
@@ -15,6 +16,8 @@ export class WebSocketConnection implements Connection {
   onClose: (code: number, reason: string) => void = () => {};
   readonly remoteAddress: string;
   readonly handshake: Handshake;
+  readonly #turns: ReadTurns | undefined;
+  #endPace: (() => void) | undefined;
   readonly #socket: WebSocket;
   readonly #stream: Socket;
   readonly #pings: NodeJS.Timeout;
@@ -22,7 +25,8 @@ export class WebSocketConnection implements Connection {
   readonly #liveness = new Liveness();
   #gathering = false;
 
-  constructor(socket: WebSocket, upgrade: IncomingMessage, remoteAddress: string) {
+  constructor(socket: WebSocket, upgrade: IncomingMessage, remoteAddress: string, turns?: ReadTurns) {
+    this.#turns = turns;
     this.#socket = socket;
     this.#stream = upgrade.socket;
     this.handshake = handshakeOf(upgrade);
@@ -87,7 +91,12 @@ export class WebSocketConnection implements Connection {
       if (left < 0) this.terminate();
     };
     this.#stream.on('data', count);
-    return () => void this.#stream.off('data', count);
+    this.#endPace ??= this.#turns?.pace(this.#stream, () => this.#socket.isPaused);
+    return () => {
+      this.#stream.off('data', count);
+      this.#endPace?.();
+      this.#endPace = undefined;
+    };
   }
 
   /**

@@ -1,17 +1,34 @@
 import { createServer as createHttpServer, type IncomingMessage, type Server as HttpServer } from 'node:http';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from './ws-package.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseAddress } from './address.ts';
 import { BROWSER_HEADERS, isForKnownHost, isFromForeignPage } from './browser-rules.ts';
 import type { Listener, ListenOptions, Route } from './net.ts';
+import { ReadTurns } from './read-turns.ts';
 import { refuseRequest, refuseSocket } from './refusal.ts';
 import { SocketGate, type Restriction } from './socket-gate.ts';
 import { CLOSE_GRACE_MS, WebSocketConnection } from './ws-connection.ts';
 
 /** The head of a request or upgrade: its size in bytes, and how long a client may take to send it, ms. */
 const HEAD_LIMITS = { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, connectionsCheckingInterval: 2_000 };
+/** A socket with more HTTP requests than this without a response is dropped. */
+export const MAX_PIPELINED = 32;
+
+/** A socket, for as long as it carries HTTP. */
+interface HttpClient {
+  readonly restriction: Restriction | null;
+  unanswered: number;
+  endPace(): void;
+}
+
+interface Parts {
+  readonly host: string;
+  readonly open: Set<WebSocketConnection>;
+  readonly clients: WeakMap<Duplex, HttpClient>;
+  readonly turns: ReadTurns;
+}
 
 const FOREIGN_PAGE: Restriction = {
   kind: 'origin',
@@ -35,13 +52,16 @@ export async function listen(address: string, options: ListenOptions): Promise<L
   }
   const { host, port } = parsed;
   const open = new Set<WebSocketConnection>();
-  const restrictions = new WeakMap<Socket, Restriction>();
+  const clients = new WeakMap<Duplex, HttpClient>();
+  const turns = new ReadTurns();
   const server = createServer({ allowHalfOpen: true, noDelay: true });
   await bind(server, address, host, port);
-  const http = serveHttp(options, { host, open, restrictions });
+  const http = serveHttp(options, { host, open, clients, turns });
   const gate = new SocketGate(options, (socket, restriction) => {
-    if (restriction !== null) restrictions.set(socket, restriction);
+    clients.set(socket, { restriction, unanswered: 0, endPace: turns.pace(socket) });
     http.emit('connection', socket);
+    // Unless somebody else listens, Node's parser reads from the system, past the stream and its pace.
+    socket.on('data', () => {});
   });
   server.on('connection', (socket) => gate.accept(socket));
   // The process has run out of file descriptors. The port stays open.
@@ -58,33 +78,37 @@ export async function listen(address: string, options: ListenOptions): Promise<L
   return { address: boundAddress(server, host), close };
 }
 
-function serveHttp(
-  options: ListenOptions,
-  parts: { host: string; open: Set<WebSocketConnection>; restrictions: WeakMap<Socket, Restriction> },
-): HttpServer {
+function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
   const { routes, http, probes = [], hosts = [] } = options;
   const names = new Set([parts.host, ...hosts].map((name) => name.toLowerCase()));
   const screen = (request: IncomingMessage, isProbe: boolean): Restriction | undefined => {
     // Without HTTP a page can only upgrade, and then its browser sends an origin.
     const mayBePage = http !== undefined || request.headers.origin !== undefined;
-    let refusal = isProbe ? undefined : parts.restrictions.get(request.socket);
+    let refusal = isProbe ? undefined : (parts.clients.get(request.socket)?.restriction ?? undefined);
     if (isFromForeignPage(request)) refusal ??= FOREIGN_PAGE;
     if (mayBePage && !isForKnownHost(request, names)) refusal ??= UNKNOWN_HOST;
     if (refusal !== undefined) options.onRefused?.({ ...refusal, host: request.socket.remoteAddress ?? '' });
     return refusal;
   };
   const server = createHttpServer(HEAD_LIMITS, (request, response) => {
+    const client = parts.clients.get(request.socket);
+    if (
+      client === undefined ||
+      (client.unanswered += 1) > (client.restriction === null ? MAX_PIPELINED : 1)
+    ) {
+      request.socket.destroy();
+      return;
+    }
+    response.once('finish', () => (client.unanswered -= 1));
     const refusal = screen(request, probes.includes(pathOf(request)));
     if (refusal !== undefined) return refuseRequest(response, refusal);
     if (http === undefined)
       return refuseRequest(response, { status: 404, reason: 'this port serves only WebSockets' });
     for (const [name, value] of Object.entries(BROWSER_HEADERS)) response.setHeader(name, value);
-    if (parts.restrictions.has(request.socket)) response.setHeader('connection', 'close');
+    if (client.restriction !== null) response.setHeader('connection', 'close');
     http(request, response);
   });
-  const upgrades = new Map(
-    Object.entries(routes).map(([path, route]) => [path, upgradeTo(route, parts.open)]),
-  );
+  const upgrades = new Map(Object.entries(routes).map(([path, route]) => [path, upgradeTo(route, parts)]));
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     const refusal = screen(request, false);
     const upgrade = upgrades.get(pathOf(request));
@@ -102,7 +126,7 @@ function pathOf({ url = '' }: IncomingMessage): string {
 
 type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 
-function upgradeTo(route: Route, open: Set<WebSocketConnection>): Upgrade {
+function upgradeTo(route: Route, { open, clients, turns }: Parts): Upgrade {
   const known = [...route.subprotocols, ...(route.optionalSubprotocols ?? [])];
   const sockets = new WebSocketServer({
     noServer: true,
@@ -118,8 +142,9 @@ function upgradeTo(route: Route, open: Set<WebSocketConnection>): Upgrade {
       return;
     }
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      clients.get(socket)?.endPace();
       const { remoteAddress, remotePort } = request.socket;
-      const connection = new WebSocketConnection(webSocket, request, `${remoteAddress}:${remotePort}`);
+      const connection = new WebSocketConnection(webSocket, request, `${remoteAddress}:${remotePort}`, turns);
       open.add(connection);
       webSocket.once('close', () => open.delete(connection));
       route.onConnection(connection);

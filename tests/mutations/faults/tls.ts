@@ -2,6 +2,13 @@ import type { Fault } from '../fault.ts';
 
 export const TLS: readonly Fault[] = [
   {
+    what: 'strangers do not take turns',
+    file: 'src/platform/read-turns.ts',
+    find: '!hasSlice && !this.#take()',
+    replace: 'false',
+    tests: ['tests/src/platform/ws-listen.test.ts'],
+  },
+  {
     what: 'a certificate counts without being verified',
     file: 'src/platform/handshake.ts',
     find: 'socket.authorized ? socket.getPeerX509Certificate() : undefined',

@@ -1,14 +1,18 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
 import { connect, type Socket } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, expect, test, vi } from 'vitest';
 import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
 import type { Connection, ListenOptions, Refused, TlsKeys } from '../../../src/platform/net.ts';
+import { SLICE_BYTES, SLICES_PER_TURN } from '../../../src/platform/read-turns.ts';
 import { HANDSHAKE_TIMEOUT_MS } from '../../../src/platform/socket-gate.ts';
 import { MAX_SPARE_PER_ADDRESS } from '../../../src/platform/socket-shares.ts';
 import { withTls } from '../../../src/platform/tls.ts';
+import { MAX_PIPELINED } from '../../../src/platform/ws-listen.ts';
 import { TestAuthority, TestKeys } from '../../support/certificates.ts';
 
 const authority = await TestAuthority.create();
@@ -43,7 +47,7 @@ async function listen(options: Partial<ListenOptions> = {}) {
       request.on('response', (response) => resolve(response.resume())).on('error', reject);
     });
   return {
-    ...{ accepted, refused, get },
+    ...{ at, accepted, refused, get },
     status: async (path: string, more?: https.RequestOptions) => (await get(path, more)).statusCode,
     dial: (keys: TlsKeys | null, headers = {}) =>
       (keys === null ? net : withTls(net, keys)).connect(listener.address, {
@@ -225,4 +229,58 @@ test('a socket that is silent, or stops within its handshake, is closed after th
   vi.advanceTimersByTime(HANDSHAKE_TIMEOUT_MS);
   await Promise.all(sockets.map((socket) => once(socket, 'close')));
   expect(await status('/', { ca })).toBe(200);
+});
+
+/** Counts events, and the most of them in one turn of the event loop. */
+function turnCounter() {
+  const counts = { all: 0, now: 0, most: 0 };
+  const count = (): void => {
+    if (counts.now === 0) setImmediate(() => (counts.now = 0));
+    counts.all += 1;
+    counts.most = Math.max(counts.most, (counts.now += 1));
+  };
+  return { counts, count };
+}
+
+/** The turn of a counter may overlap two of the listener. */
+const MAX_TURN_BYTES = 2 * SLICES_PER_TURN * SLICE_BYTES;
+
+test.each([
+  [{}, MAX_PIPELINED],
+  [{ tls }, 1],
+])('floods of pipelined requests are parsed in turns, and cut off (%#)', async (options, each) => {
+  const { counts, count } = turnCounter();
+  const { idle, status } = await listen({ ...options, http: count });
+  const sockets = await idle(40);
+  const request = 'GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n';
+  // The listener has accepted them all once it has refused this.
+  await status('/', { headers: { origin: 'null' } });
+  for (const socket of sockets) socket.write(request.repeat(1_500));
+  await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.once('close', resolve))));
+  expect(counts.all).toBe(sockets.length * each);
+  expect(counts.most * request.length).toBeLessThan(1.1 * MAX_TURN_BYTES);
+});
+
+test("a stranger's tiny frames are parsed in turns", async () => {
+  const { counts, count } = turnCounter();
+  const { dial, accepted } = await listen({ tls });
+  const stranger = await dial({ ca });
+  accepted[0]!.limitInput?.(Infinity);
+  accepted[0]!.onMessage = count;
+  for (let i = 0; i < 10_000; i += 1) stranger.send('');
+  await vi.waitFor(() => expect(counts.all).toBe(10_000), 30_000);
+  expect(counts.most * 6).toBeLessThan(1.1 * MAX_TURN_BYTES);
+});
+
+test('bodies that are read in turns arrive whole, also at a reader that pauses', async () => {
+  const { at } = await listen({ tls, http: (request, response) => request.pipe(response) });
+  const echoes = Array.from({ length: SLICES_PER_TURN + 2 }, async () => {
+    const body = randomBytes(300_000);
+    const [response] = await once(
+      https.request({ ...at, ca, method: 'POST', agent: false }).end(body),
+      'response',
+    );
+    expect((await buffer(response as http.IncomingMessage)).equals(body)).toBe(true);
+  });
+  await Promise.all(echoes);
 });
