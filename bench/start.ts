@@ -43,12 +43,13 @@ for (let round = 0; round < ROUNDS; round += 1) {
 }
 await node.stop();
 
-const budgetMs = 100 + 2 * median(runs[0]?.cpuMs ?? []);
-console.table(
-  runs.map(({ name, wallMs, cpuMs }) => ({
-    command: name,
-    'wall ms': median(wallMs),
-    'CPU ms': median(cpuMs),
-    'CPU / budget': Number((median(cpuMs) / budgetMs).toFixed(2)),
-  })),
-);
+const budgetOf = (time: 'wallMs' | 'cpuMs'): number => 100 + 2 * median(runs[0]?.[time] ?? []);
+const rows = runs.map(({ name, wallMs, cpuMs }) => ({
+  command: name,
+  'wall ms': median(wallMs),
+  'wall / budget': Number((median(wallMs) / budgetOf('wallMs')).toFixed(2)),
+  'CPU ms': median(cpuMs),
+  'CPU / budget': Number((median(cpuMs) / budgetOf('cpuMs')).toFixed(2)),
+}));
+console.table(rows);
+if (!rows.every((row) => row['wall / budget'] <= 1)) process.exitCode = 1;

@@ -135,6 +135,11 @@ export class Broker {
     return this.#parts?.client.incarnation ?? null;
   }
 
+  /** Whether its lease runs. Without one it serves nothing. */
+  get hasLease(): boolean {
+    return this.#parts?.client.hasLease() === true;
+  }
+
   /** Shards that this broker may serve as leader right now. */
   get serving(): readonly string[] {
     return [...(this.#parts?.keeper.led.keys() ?? [])].filter((shard) => this.#mayServe(shard));

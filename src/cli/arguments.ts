@@ -19,7 +19,9 @@ export const MAX_TIMEOUT_MS = 60_000;
 export function parseTimeout(text: string): number {
   const value = parseDuration(text);
   if (value > MAX_TIMEOUT_MS)
-    throw new InvalidArgumentError(`It must be at most ${MAX_TIMEOUT_MS / 1_000}s.`);
+    throw new InvalidArgumentError(
+      `It must be at most ${MAX_TIMEOUT_MS / 1_000}s. A longer --wait takes --wait-timeout.`,
+    );
   return value;
 }
 

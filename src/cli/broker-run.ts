@@ -58,6 +58,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   const { createSystemRandom } = await import('../platform/random.ts');
   const { onUncaughtError } = await import('../platform/uncaught-errors.ts');
   const { settingsOf } = await import('../../placement/model/broker.ts');
+  const { logLease } = await import('./lease-log.ts');
   const log = createLogger({ level: options.logLevel, node: id });
   const interrupted = new Promise<string>((resolve) => void environment.onInterrupt(resolve));
   environment.onOutputLost((code) =>
@@ -84,16 +85,24 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     onStopped: (reason) => stoppedItself(reason),
   });
   const started = await Promise.race([broker.start(), stopped]);
-  if (!(started instanceof Error)) environment.out(`ready broker=${id} listen=${started.address}\n`);
+  const lease = logLease(broker, connection, log);
+  const first = await Promise.race([lease.known, interrupted, stopped]);
+  if (!(started instanceof Error) && !isRefusal(first))
+    environment.out(`ready broker=${id} listen=${started.address}\n`);
   const reason = await Promise.race([interrupted, stopped]);
+  lease.stop();
   if (typeof reason === 'string') {
     log.info({ signal: reason }, 'stopping');
     await broker.stop();
     return;
   }
-  // A usage error, or another process replaced this one: the command reports it like any other error.
-  if (reason instanceof EvenkeelError && ERRORS[reason.code].exit !== EXIT_STOPPED_ITSELF) throw reason;
+  if (isRefusal(reason)) throw reason;
   const fields = reason instanceof EvenkeelError ? { code: reason.code } : {};
   log.fatal(fields, `the broker stops: ${reason.message}`);
   throw new CliExit(EXIT_STOPPED_ITSELF);
+}
+
+/** A usage error, or another process replaced this one: the command reports it like any other error. */
+function isRefusal(reason: unknown): boolean {
+  return reason instanceof EvenkeelError && ERRORS[reason.code].exit !== EXIT_STOPPED_ITSELF;
 }

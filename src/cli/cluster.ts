@@ -18,7 +18,7 @@ interface ClusterStatus {
 
 const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
   { name: 'ID', cell: ({ id }) => id },
-  { name: 'ADDRESS', cell: ({ address }) => address },
+  { name: 'PEER ADDRESS', cell: ({ address }) => address },
   { name: 'ROLE', cell: ({ role }) => role, tone: ({ role }) => (role === 'unreachable' ? 'bad' : null) },
   { name: 'VOTER', cell: ({ voter }) => voter },
   { name: 'READY', cell: ({ ready }) => ready, tone: ({ ready }) => (ready ? 'good' : 'bad') },

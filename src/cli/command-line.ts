@@ -45,6 +45,12 @@ export async function findOption(command: CliCommand, flag: string): Promise<Opt
   return found;
 }
 
+/** Returns the commands with this verb, for a line that has left out the noun: `cluster status` for `status`. */
+export async function commandsWithVerb(program: CliCommand, verb: string): Promise<string[]> {
+  await Promise.all(program.commands.map((noun) => noun.loadAll()));
+  return program.commands.flatMap((noun) => noun.child(verb)?.path ?? []);
+}
+
 /** Returns the value of `-o`, also from a command line that is not valid. */
 export function formatOf(args: readonly string[]): string | undefined {
   let format: string | undefined;

@@ -1,7 +1,12 @@
 import { Command, Help, type Option } from 'commander';
 
 /** By verb: the name that other tools give it. */
-const ALIASES: Readonly<Record<string, string>> = { list: 'ls', show: 'describe' };
+const ALIASES: Readonly<Record<string, string>> = {
+  list: 'ls',
+  show: 'describe',
+  delete: 'rm',
+  remove: 'rm',
+};
 
 /**
  * A command of the CLI: a noun, a verb or the program. The placeholder of a value says how a shell completes it, as in

@@ -8,7 +8,7 @@ import { waitUntil, withWait, type Progress, type WaitOptions } from './wait.ts'
 
 export const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
   { name: 'ID', cell: ({ id }) => id },
-  { name: 'ADDRESS', cell: ({ address }) => address },
+  { name: 'PEER ADDRESS', cell: ({ address }) => address },
   { name: 'VOTER', cell: ({ voter }) => voter },
   { name: 'DIRECTORY', wide: true, cell: ({ directory }) => directory },
 ];

@@ -15,7 +15,7 @@ import { EvenkeelError } from '../errors.ts';
 import { MoveCount } from '../views/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
-import { outputOption, table, type Column } from './output.ts';
+import { counted, outputOption, table, type Column } from './output.ts';
 import { levelsText } from './placement.ts';
 import { findingsLines, layoutText, planText } from './plan-text.ts';
 import { CliExit } from './run.ts';
@@ -23,6 +23,7 @@ import { addConnectionOptions, connectionOf } from './connection.ts';
 import { exportCluster, readClusterFile, sourceOf } from './import-export.ts';
 import type { CliCommand } from './command.ts';
 import { print } from './print.ts';
+import { durationText } from '../views/duration.ts';
 
 /** The exit code of a simulation that still has moves to make after its last pass. */
 const NOT_SETTLED = 1;
@@ -139,7 +140,8 @@ const STEP_COLUMNS: readonly Column<SimStep>[] = [
 function simulationText(simulation: Simulation, events: readonly SimEvent[]): string {
   const phases = simulation.phases.map((phase, i) => phaseText(phase, events[i - 1]));
   const end = simulation.settled ? 'converged' : 'not converged';
-  return [...phases, `${end} after ${simulation.passes} passes`].join('\n\n');
+  const total = `in all: ${end} after ${counted(simulation.passes, 'pass', 'passes')}`;
+  return [...phases, ...(events.length === 0 ? [] : [total])].join('\n\n');
 }
 
 function phaseText(phase: Phase, event: SimEvent | undefined): string {
@@ -151,7 +153,7 @@ function phaseText(phase: Phase, event: SimEvent | undefined): string {
     ...findingsLines(phase),
     '',
     levelsText(phase.levels),
-    `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}`,
-    `${phase.settled ? 'converged' : 'not converged'} after ${phase.passes} passes, at ${phase.virtualMs} ms`,
+    `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}, promotions: ${phase.steps.filter(({ step }) => step === 'promote').length}`,
+    `${phase.settled ? 'converged' : 'not converged'} after ${counted(phase.passes, 'pass', 'passes')}, at ${durationText(phase.virtualMs)}`,
   ].join('\n');
 }

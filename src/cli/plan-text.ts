@@ -55,9 +55,9 @@ export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): 
 /** Returns a line for each shard that waits or breaks a rule, and for each zone in conflict. */
 export function findingsLines(findings: Findings): string[] {
   const shards = (['waiting', 'unplaceable', 'unspread'] as const).flatMap((name) =>
-    findings[name]
-      .filter(({ reason }) => reason !== 'awaits_approval')
-      .map(({ shard, reason, detail }) => `${name}: ${shard}: ${reason}: ${detail}`),
+    grouped(findings[name].filter(({ reason }) => reason !== 'awaits_approval')).map(
+      (line) => `${name}: ${line}`,
+    ),
   );
   const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
   return [
@@ -67,6 +67,20 @@ export function findingsLines(findings: Findings): string[] {
       : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
     ...findings.conflicts.map(({ zone, detail }) => `conflict: zone ${zone}: ${detail}`),
   ];
+}
+
+/** Returns one line for all shards that have the same reason, with the first of them. */
+function grouped(rows: readonly { shard: string; reason: string; detail: string }[]): string[] {
+  const groups = new Map<string, { first: string; more: number }>();
+  for (const { shard, reason, detail } of rows) {
+    const why = `${reason}: ${detail}`;
+    const group = groups.get(why);
+    if (group === undefined) groups.set(why, { first: shard, more: 0 });
+    else group.more += 1;
+  }
+  return [...groups].map(
+    ([why, { first, more }]) => `${first}${more === 0 ? '' : ` and ${more} more`}: ${why}`,
+  );
 }
 
 /** Returns a plan for people: the layout, every move to come, their totals, the next pass, and what waits. */

@@ -12,7 +12,7 @@ export function buildProgram(environment: CliEnvironment, more: readonly Noun[] 
       'The control plane of a sharded stream broker: assigns shard leaders and keeps them balanced.',
     )
     .example('dev', 'cluster health', 'stream create orders --shards 12', 'broker drain b2 --wait')
-    .version(VERSION, '--version', 'print the version of this program')
+    .version(VERSION, '-v, --version', 'print the version of this program')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => environment.out(text),

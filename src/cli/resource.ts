@@ -98,6 +98,8 @@ function addCreate(noun: CliCommand, environment: CliEnvironment): void {
   clusterCommand(create, environment, async (session, options: CreateOptions, [name = '']) => {
     const resource = resourceArgument(name, options.kind);
     const { shards, replicationFactor, zonePolicy, label: labels } = options;
+    const { items } = await session.client.call('broker.list');
+    const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
     const answer = await session.client.call('resource.create', {
       ...resource,
       shards,
@@ -108,6 +110,10 @@ function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     });
     const key = resourceKey(resource);
     session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
+    if (live < (replicationFactor ?? 1)) {
+      const lack = `each shard wants ${counted(replicationFactor ?? 1, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
+      environment.note(`warning: ${lack}; it is unhealthy until more brokers run\n`);
+    }
     if (options.wait === true) await waitUntilServed(session, key, shards);
   });
 }

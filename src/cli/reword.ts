@@ -18,6 +18,13 @@ export async function reworded(
   if (code === 'unreachable' && message.includes('ECONNREFUSED')) {
     return new EvenkeelError(code, `${message}; check that the cluster runs, and check --endpoints`, data);
   }
+  if (code === 'unreachable' && message.includes('no such path: /rpc')) {
+    return new EvenkeelError(
+      code,
+      `${message}; --endpoints takes the --listen address of a node, not its peer address`,
+      data,
+    );
+  }
   const missing = parseNoneNamed(message);
   if (missing === null) return new EvenkeelError(code, withFlags(message, command), data);
   // The message lists the few members itself.

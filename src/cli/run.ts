@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander';
 import { ERRORS, EvenkeelError } from '../errors.ts';
 import { withoutSecrets } from '../platform/secrets.ts';
-import { findCommand, formatOf } from './command-line.ts';
+import { commandsWithVerb, findCommand, formatOf } from './command-line.ts';
 import type { CliCommand } from './command.ts';
 import { errorEnvelope } from './envelope.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -30,6 +30,9 @@ export async function runProgram(
   const args = argv.slice(2);
   const { command, rest } = await findCommand(program, args);
   try {
+    const [word = '-'] = rest;
+    const meant = command === program && !word.startsWith('-') ? await commandsWithVerb(program, word) : [];
+    if (meant.length > 0) program.error(`error: '${word}' needs a noun before it: ${meant.join(', ')}`);
     await program.parseAsync([...command.path.split(' ').filter(Boolean), ...rest], { from: 'user' });
     return 0;
   } catch (thrown) {

@@ -13,7 +13,7 @@ export function defineVersion(command: CliCommand, environment: CliEnvironment):
       if (!(error instanceof EvenkeelError)) throw error;
       throw new EvenkeelError(
         error.code,
-        `the client is ${VERSION}, but the servers are unknown: ${error.message}`,
+        `the client is ${VERSION}, but the servers are unknown (--client asks none): ${error.message}`,
         error.data,
       );
     });

@@ -21,7 +21,7 @@ export function withWait(command: CliCommand, until: string): CliCommand {
   return command
     .option('--wait', `wait until ${until}`)
     .addOption(
-      new Option('--wait-timeout <duration>', '--wait with a time limit (no limit)')
+      new Option('--wait-timeout <duration>', '--wait with a time limit (--timeout if given, else no limit)')
         .argParser(parseDuration)
         .implies({ wait: true }),
     );
@@ -50,7 +50,7 @@ export interface Wait {
  * @throws EvenkeelError `deadline_exceeded` after `--wait-timeout`, `refused` after a signal
  */
 export async function waitUntil({ command, environment }: Session, wait: Wait): Promise<void> {
-  const { waitTimeout: limitMs } = command.opts<WaitOptions>();
+  const { timeout, waitTimeout: limitMs = timeout } = command.opts<WaitOptions & { timeout?: number }>();
   const line = new ProgressLine(environment);
   let last = '';
   let unchanged = 0;

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
@@ -54,8 +54,19 @@ describe('the tarball', () => {
   });
 
   it('runs as a command from any folder, through the link that npm makes', () => {
-    const link = join(directory, 'evenkeel');
-    symlinkSync(join(project, 'node_modules', 'evenkeel', 'dist', 'src', 'main.js'), link);
+    // npm installs the unpacked tarball, which has its dependencies already, without a registry.
+    const prefix = join(directory, 'global');
+    const flags = [
+      '--global',
+      '--prefix',
+      prefix,
+      '--offline',
+      '--ignore-scripts',
+      '--no-audit',
+      '--no-fund',
+    ];
+    execFileSync('npm', ['install', ...flags, join(project, 'node_modules', 'evenkeel')], { cwd: directory });
+    const link = join(prefix, 'bin', 'evenkeel');
     const file = join(project, 'node_modules', 'evenkeel', 'examples', 'lopsided.json');
     const output = execFileSync(link, ['plan', '-f', file], { cwd: tmpdir(), encoding: 'utf8' });
     expect(output).toContain('minimum leader moves: 13');

@@ -100,7 +100,7 @@ describe('tables', () => {
 placement not level  leader moves left 1  in flight 1
 state 1 % full
 
-ID  ADDRESS         ROLE    VOTER  READY  TERM  COMMIT  APPLIED  VERSION
+ID  PEER ADDRESS    ROLE    VOTER  READY  TERM  COMMIT  APPLIED  VERSION
 n1  127.0.0.1:7501  leader  yes    yes       3       2        2  ${VERSION}
 `,
     ],
@@ -169,7 +169,7 @@ perf-quorum       6     6        5           0      1  perf-quorum:b1=2,b2=0,b3=
     ],
     [
       'member list',
-      `ID  ADDRESS         VOTER
+      `ID  PEER ADDRESS    VOTER
 n1  127.0.0.1:7501  yes
 `,
     ],

@@ -126,7 +126,7 @@ describe('simulate', () => {
     expect(out).toMatch(/^start\nlayout 1: 4 leader moves \(minimum 4\), 0 copies\nPASS +STEP/);
     expect(out).toMatch(/leader moves: 4 \(fewest possible: 4\), copy moves: 0/);
     expect(out).toMatch(/event \{"down":"b1"\}/);
-    expect(out).toMatch(/converged after \d+ passes\n$/);
+    expect(out).toMatch(/converged after \d+ passes(, at .*)?\n$/);
   });
 });
 
@@ -208,7 +208,7 @@ describe('a plan and a simulation of a cluster', () => {
       'without any broker',
       { ...start, brokers: [], assignments: [] },
       'unplaceable',
-      /stream:s\/5: no_live_broker: no broker has registered/,
+      /stream:s\/0 and 5 more: no_live_broker: no broker has registered/,
     ],
     [
       'with all brokers down',
@@ -220,13 +220,13 @@ describe('a plan and a simulation of a cluster', () => {
       'with a replication factor above the number of live brokers',
       { ...start, resources: [{ name: 's', shards: 6, replicationFactor: 4 }] },
       'waiting',
-      /stream:s\/0: no_destination: it has 3 of 4 copies, but no live broker is outside its set/,
+      /stream:s\/0 and \d+ more: no_destination: it has 3 of 4 copies, but no live broker is outside its set/,
     ],
     [
       'with all brokers at their caps',
       { ...start, brokers: ['b1', 'b2', 'b3'].map((id) => ({ id, maxShards: 1 })) },
       'unplaceable',
-      /stream:s\/5: no_room: each of its copies needs a broker with free capacity .*: b1 has 1 of maxShards 1, b2 has 1 /,
+      /stream:s\/1 and 4 more: no_room: each of its copies needs a broker with free capacity .*: b1 has 1 of maxShards 1, b2 has 1 /,
     ],
   ])('%s name the reason, exit with 0 and remove no copy', async (_what, file, list, message) => {
     const planned = await cli(['plan', '-f', 'x.json'], { 'x.json': file });
