@@ -26,10 +26,6 @@ function pathOf({ XDG_CONFIG_HOME, HOME, USERPROFILE }: Env): string | null {
   return base ? join(base, 'evenkeel', 'config.json') : null;
 }
 
-export function hasProfiles(env: Env): boolean {
-  return existsSync(pathOf(env) ?? '');
-}
-
 /**
  * Reads `~/.config/evenkeel/config.json`, if it exists. Its paths may be relative to its directory. It decides where a
  * token is sent, so other users may have no access to it.

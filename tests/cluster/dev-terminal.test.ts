@@ -21,31 +21,35 @@ it('a second evenkeel dev shows its levelling in terminals of three sizes', asyn
   terminal.type('node dist/src/main.js dev --nodes 1', 'Enter');
   await terminal.shows(/^USUAL PORTS TAKEN: this is 127\.0\.0\.1:\d+\n[^]*starting n1/);
   await terminal.shows(/^LOPSIDED.*\nUSUAL[^]*LEADERS.*\nperf-quorum +1 → +1 +1 → +1 +10 → 10\n/);
+  const beforeHoldMs = terminal.missedAtMs;
+  await terminal.shows(/^LEVEL/);
+  expect(performance.now() - beforeHoldMs).toBeGreaterThan(2_990);
   await terminal.shows(/^LEVELLING: [1-9]\d? of 13/);
 
-  const small = await terminal.shows(/^LEVEL after 13 moves, the proven minimum\nUSUAL[^]*drain b2$/);
+  const small = await terminal.shows(/^LEVEL after 13 moves, the proven minimum\nUSUAL[^]*--shards 9$/);
   expect(small).toMatch(/LEADERS.*\nperf-quorum +1 → +4 +1 → +4 +10 → +4\n/);
   expect(small).toMatch(/^shards led, before → now; \d rows hidden$/m);
   expect(small).toMatch(/^\S+ b\d → b\d, balance: led \d+ against \d$/m);
 
   terminal.resize(200, 60);
-  const large = await terminal.shows(/^LEVEL after[^]*LAST MOVES\n(.+ → .+\n){13}[^]*drain b2$/);
+  const large = await terminal.shows(/^LEVEL after[^]*LAST MOVES\n(.+ → .+\n){13}[^]*--shards 9$/);
   const [readme] = blocksOf(readPage('README.md')).filter(({ language }) => language === 'text');
   expect(isAsShown(large, readme?.text ?? ''), large).toBe(true);
   terminal.resize(80, 24);
   await terminal.shows(
-    /^LEVEL after[^]*spread\n(.+ → .+\n){5}total[^]*LAST MOVES\n(.+ → .+\n){3,5}\nTRY[^]*drain b2$/,
+    /^LEVEL after[^]*spread\n(.+ → .+\n){5}total[^]*LAST MOVES\n(.+ → .+\n){3,5}\nTRY[^]*--shards 9$/,
   );
   terminal.resize(50, 12);
-  expect(await terminal.shows(/^LEVEL after[^]*rows hidden[^]*drain b2$/)).toBe(small);
+  expect(await terminal.shows(/^LEVEL after[^]*rows hidden[^]*--shards 9$/)).toBe(small);
 
-  execSync(small.split('\n').slice(-4).join(' && '), { stdio: 'pipe' });
+  const suggested = small.split('\n').slice(-4);
+  execSync([...suggested, 'node dist/src/main.js broker drain b2'].join(' && '), { stdio: 'pipe' });
   // Its leaderships leave, but its copies have nowhere to go.
-  await terminal.shows(/^WAITING[^]*\nb2 draining\n[^]*undrain b2$/);
+  await terminal.shows(/^WAITING.*one more broker[^]*\nb2 draining\n[^]*undrain b2$/);
 
   terminal.resize(200, 60);
   terminal.type('C-c');
-  await terminal.shows(/LEADERS[^]*\nstopping b1, b2, b3, n1\nremoved \S+\n/);
+  await terminal.shows(/\nperf-quorum.*\nads [^]*\nstopping b1, b2, b3, n1\nremoved \S+\n/);
   expect(terminal.isRestored).toBe(true);
   expect(existsSync(/logs in (.+)\/logs/.exec(large)?.[1] ?? '.')).toBe(false);
 });

@@ -69,10 +69,17 @@ describe('evenkeel dev', () => {
     expect(other.stderr).toContain('start it without --nodes');
   });
 
-  it('ends its processes when it is killed', async () => {
+  it('suggests commands that work without the first node, and ends its processes when it is killed', async () => {
     const one = dev('--port', '0');
     await one.line(/^raft leader n\d/);
     const pids = descendants(one.child.pid ?? 0);
+    const suggested = [await one.line(/ export /), await one.line(/ shard explain /)].join(' && ');
+    const first = execFileSync('pgrep', ['-P', String(one.child.pid), '-f', 'node-id n1'], {
+      encoding: 'utf8',
+    });
+    process.kill(Number(first), 'SIGKILL');
+    await one.line(/^n1 has ended$/);
+    expect(execFileSync('sh', ['-c', suggested], { encoding: 'utf8' })).toContain('LEADER');
     await one.kill('SIGKILL');
     await until('the end of its processes', async () => pids.every((pid) => !alive(pid)), 10_000);
     rmSync(dataDirectory(one), { recursive: true, force: true });

@@ -9,6 +9,9 @@ export class Tmux {
   readonly #directory = mkdtempSync(join(tmpdir(), 'evenkeel-tmux-'));
   readonly #server = ['-u', '-f', '/dev/null', '-S', join(this.#directory, 'socket')];
 
+  /** When `shows` last began to look in vain: the text that it found came later. From `performance.now`. */
+  missedAtMs = 0;
+
   constructor(columns: number, rows: number) {
     this.#run(
       'new-session',
@@ -36,9 +39,11 @@ export class Tmux {
   /** Waits until the visible text matches, and returns it. */
   shows(pattern: RegExp): Promise<string> {
     return until(String(pattern), async () => {
+      const nowMs = performance.now();
       const text = this.#run('capture-pane', '-p');
-      if (!pattern.test(text)) throw new Error(`the terminal shows:\n${text}`);
-      return text;
+      if (pattern.test(text)) return text;
+      this.missedAtMs = nowMs;
+      throw new Error(`the terminal shows:\n${text}`);
     });
   }
 

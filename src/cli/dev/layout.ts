@@ -63,7 +63,7 @@ export async function keptLayout(directory: string, options: LayoutOptions): Pro
     throw new EvenkeelError('invalid_argument', message);
   }
   const layout = readLayout(text, path);
-  await checkFree(layout.ports, `the cluster in ${directory} needs it, so stop the other program`);
+  await checkFree(layout.ports, `the cluster in ${directory} runs already, or another program has its ports`);
   return layout;
 }
 

@@ -13,7 +13,7 @@ interface Row {
 
 export interface LeaderTable {
   readonly head: string;
-  /** The resource with the widest spread, before or now, comes first. */
+  /** The widest spread, before or now, comes first. A resource that the user has just made follows it. */
   readonly resources: readonly string[];
   readonly total: string;
   /** Brokers whose column does not fit. */
@@ -29,9 +29,12 @@ export function clipped(text: string, width: number): string {
 export function leaderTable(frame: Frame, columns: number): LeaderTable {
   const keys = Object.keys(frame.now);
   const worst = ({ cells }: Row): number => Math.max(...(cells.at(-1) ?? []));
-  const resources = keys
+  const bySpread = keys
     .map((key) => rowOf(frame, resourceText(key), [key]))
     .sort((a, b) => worst(b) - worst(a) || compareStrings(a.name, b.name));
+  const known = new Set(Object.keys(frame.before).map(resourceText));
+  const rest = bySpread.slice(1).sort((a, b) => Number(known.has(a.name)) - Number(known.has(b.name)));
+  const resources = [...bySpread.slice(0, 1), ...rest];
   const total = rowOf(frame, 'total', keys);
   const digits = String(Math.max(...total.cells.flat())).length;
   const heads = [...frame.brokers.map(({ id }) => id), 'spread'];

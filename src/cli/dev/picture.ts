@@ -99,7 +99,7 @@ function fit({ columns, rows }: Size, lines: readonly Line[]): Line[] {
   return lines.filter((line) => kept.has(line));
 }
 
-function status({ state, finished: { length: done }, minimum }: Frame): [text: string, tone: Tone] {
+function status({ state, brokers, finished: { length: done }, minimum }: Frame): [text: string, tone: Tone] {
   switch (state) {
     case 'starting':
       return [
@@ -115,7 +115,9 @@ function status({ state, finished: { length: done }, minimum }: Frame): [text: s
         'good',
       ];
     case 'waiting':
-      return ['WAITING: `placement plan` says for what', 'warning'];
+      if (brokers.some(({ lifecycle }) => lifecycle === 'draining'))
+        return ['WAITING: the drain may need one more broker', 'warning'];
+      return ['WAITING: `placement status` says for what', 'warning'];
     case 'paused':
       return ['PAUSED: nothing moves until `placement resume`', 'warning'];
     case 'no quorum':

@@ -8,7 +8,6 @@ import { durationText } from '../../views/index.ts';
 import { connectionFrom } from '../connection.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { counted } from '../output.ts';
-import { hasProfiles } from '../profiles.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
 import type { Setting } from './frame.ts';
@@ -116,11 +115,8 @@ function settingOf(
       `endpoints ${group.endpoints.join(',')}`,
     ],
     warnings: wantsUsualPorts && !isUsual ? [`USUAL PORTS TAKEN: this is ${first}`] : [],
-    // The variable or a profile may name a real cluster, and the suggestions must not drain a broker there.
-    exports:
-      isUsual && !environment.env['EVENKEEL_ENDPOINTS'] && !hasProfiles(environment.env)
-        ? []
-        : [`export EVENKEEL_ENDPOINTS=${first}`],
+    // Always: the other shell may be set up for a real cluster, and the default endpoint is only one node.
+    exports: [`export EVENKEEL_ENDPOINTS=${group.endpoints.join(',')}`],
     program: programName(environment),
   };
 }

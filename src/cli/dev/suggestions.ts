@@ -28,7 +28,6 @@ function nextChange({ state, brokers, now }: Frame): string {
   if (state === 'no quorum') return 'cluster status';
   if (state === 'paused') return 'placement resume';
   if (draining !== undefined) return `broker undrain ${draining.id}`;
-  if (state === 'waiting') return 'placement plan';
-  if (Object.keys(now).length === 0) return 'stream create orders --shards 12';
-  return `broker drain ${(brokers[1] ?? brokers[0])?.id}`;
+  if (state === 'waiting') return 'placement status';
+  return 'stream:ads' in now ? 'placement levels' : 'stream create ads --shards 9';
 }

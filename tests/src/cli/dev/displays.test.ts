@@ -55,7 +55,7 @@ describe('the picture of dev', () => {
       TRY in another terminal (Ctrl-C here stops all)
       evenkeel cluster health
       evenkeel shard explain s/0
-      evenkeel broker drain b2"
+      evenkeel stream create ads --shards 9"
     `);
   });
 
@@ -73,8 +73,10 @@ describe('the picture of dev', () => {
         );
         const lines = drawn({ ...frame, brokers, now: many }, columns, rows).split('\n');
         expect(lines[0]).toMatch(/^LEVEL after 2 moves/);
-        expect(lines.length).toBeLessThanOrEqual(rows);
-        expect(lines.filter(({ length }) => length > columns)).toEqual([]);
+        const height = lines.reduce((sum, { length }) => sum + Math.max(1, Math.ceil(length / columns)), 0);
+        expect(height).toBeLessThanOrEqual(rows);
+        // Only commands may wrap.
+        expect(lines.filter((line) => line.length > columns && !line.startsWith('evenkeel '))).toEqual([]);
       }),
     );
   });
@@ -130,7 +132,7 @@ describe('dev without a terminal', () => {
       try in another terminal:
         evenkeel cluster health
         evenkeel shard explain s/0
-        evenkeel broker drain b2"
+        evenkeel stream create ads --shards 9"
     `);
     expect(printed(frame)).toMatch(/\ns:b1=2,b2=2\n[^]*leadership moves done 2, proven minimum 2\n$/);
     expect(printed(frame)).not.toContain('\u001B');
