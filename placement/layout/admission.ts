@@ -7,8 +7,10 @@ const SOON = 'heard again or declared down within seconds';
 /**
  * Decides which shards without a leader or a successor take part in the layout: ephemeral and new ones, as
  * far as they fit. Lists the others with what they wait for.
+ *
+ * @returns The new shards that lack only free capacity.
  */
-export function admit(cluster: Cluster): void {
+export function admit(cluster: Cluster): number[] {
   const { shards, state, brokers } = cluster;
   const heard = brokers.liveList.filter((b) => cluster.heard[b] === 1);
   const isTight = brokers.liveList.some((b) => cluster.free[b]! < shards.count);
@@ -20,6 +22,7 @@ export function admit(cluster: Cluster): void {
   });
   const capacity = new Capacity(brokers.liveList.map((b) => cluster.free[b]!));
   const mayLead = heard.some((b) => cluster.free[b]! > 0);
+  const refused: number[] = [];
   const refusal = refusalOf(cluster, mayLead);
   shards.resources.forEach(({ replicationFactor }, r) => {
     const settling = settlingOf(cluster, replicationFactor);
@@ -29,9 +32,26 @@ export function admit(cluster: Cluster): void {
         cluster.expireAt(settling.untilMs);
         cluster.list('waiting', s, 'settling', settling.detail);
       } else if (mayLead && (!isTight || capacity.admit(cluster.factor(r)))) state[s] = EMPTY;
-      else cluster.list(refusal.as, s, refusal.reason, refusal.detail);
+      else refused.push(s);
     }
   });
+  for (const s of refused) cluster.list(refusal.as, s, refusal.reason, refusal.detail);
+  return refusal.reason === 'no_room' && heard.length > 0 ? refused : [];
+}
+
+/** Lets the shards take part that would fit if all copies could be arranged freely. */
+export function reserve(cluster: Cluster, refused: readonly number[]): void {
+  if (refused.length === 0) return;
+  const { brokers, shards, state, copies } = cluster;
+  const idle = brokers.counts();
+  state.forEach((own, s) => own === IDLE && copies.tally(idle, s, s + 1));
+  const capacity = new Capacity(brokers.liveList.map((b) => brokers.cap[b]! - idle[b]!));
+  const fits = (s: number): boolean => capacity.admit(cluster.factor(shards.resourceOf[s]!));
+  if (!state.every((own, s) => own === IDLE || fits(s))) return;
+  for (const s of refused.filter(fits)) {
+    state[s] = EMPTY;
+    cluster.reserved.add(s);
+  }
 }
 
 /** Under caps an ephemeral shard takes a broker that has a copy, or else reserves free capacity. */

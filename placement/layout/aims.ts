@@ -42,7 +42,7 @@ export function aimsOf(cluster: Cluster, targets: Targets, outcome: Outcome): Sh
     const stays =
       cluster.isNew(s) ||
       (leader === first && copies.size(s) === today.size(s) && copies.beyond(s, today) === 0);
-    if (state[s] === IDLE || (state[s] === LED && stays)) return;
+    if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) return;
     const isPlaced = shards.rows[s] !== undefined;
     const replicas = named(leader, copies.of(s));
     aims.push({

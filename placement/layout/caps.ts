@@ -15,49 +15,59 @@ export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Pe
   /** By broker: the only shards that it may lead without having a copy today. */
   const rations = new Map<number, Set<number>>();
   const closed = new Set<number>();
+  const cap = targets.cap.slice();
   const rationed: Penalty = (s, b) =>
     rations.get(b)?.has(s) === false && !cluster.copies.has(s, b) && !cluster.isNew(s)
       ? Infinity
       : penalty(s, b);
   for (;;) {
-    const leader = chooseLeaders(cluster, targets, rations.size === 0 ? penalty : rationed);
+    const leader = chooseLeaders(cluster, { ...targets, cap }, rations.size === 0 ? penalty : rationed);
     const places = { leader, copies: chooseCopies(cluster, targets, { leader, closed }) };
     const total = places.copies.tally(brokers.counts());
     const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);
     if (over.length === 0 || !fitsToday(cluster, places)) return places;
     const arriving = arrivals(cluster, places);
-    if (over.every((b) => arriving[b]!.length === 0)) return places;
+    if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.wall[b]!)))
+      return places;
     for (const b of over) {
-      const newcomers = arriving[b]!.filter((s) => leader[s] === b && !cluster.isNew(s));
+      // A broker that must keep copies above its cap may as well lead them.
+      cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.wall[b]!));
+      const newcomers = arriving[b]!.filter((s) => leader[s] === b);
       rations.set(b, new Set(newcomers.slice(total[b]! - targets.cap[b]!)));
       if (newcomers.length === 0) closed.add(b);
     }
   }
 }
 
-/** By broker: the shards of which it gets a copy. */
+/** By broker: the placed shards of which it gets a copy. */
 function arrivals(cluster: Cluster, { leader, copies }: Places): number[][] {
   const lists = [...cluster.brokers.live].map((): number[] => []);
   leader.forEach((_, s) => {
-    for (const b of copies.of(s)) if (!cluster.copies.has(s, b)) lists[b]!.push(s);
+    for (const b of copies.of(s)) if (!cluster.isNew(s) && !cluster.copies.has(s, b)) lists[b]!.push(s);
   });
   return lists;
+}
+
+/** Whether every copy has a broker, and none is above its cap. */
+export function fitsInTheEnd({ brokers }: Cluster, { cap }: Targets, { copies }: Places): boolean {
+  const total = copies.tally(brokers.counts());
+  return total[brokers.nowhere] === 0 && total.every((count, b) => count <= cap[b]!);
 }
 
 /** Whether the new shards can be placed at once with all their copies, before any other copy leaves. */
 export function fitsToday(cluster: Cluster, { leader, copies }: Places): boolean {
   const counts = cluster.brokers.counts();
-  leader.forEach((_, s) => cluster.isNew(s) && copies.tally(counts, s, s + 1));
+  leader.forEach((_, s) => cluster.isPlacedNow(s) && copies.tally(counts, s, s + 1));
   return counts[cluster.brokers.nowhere] === 0 && counts.every((count, b) => count <= cluster.free[b]!);
 }
 
 /**
  * Places the new shards in today's free capacity, as near to `wanted` as it allows, and adds them to the
- * cluster. Their followers may move on from there.
+ * cluster. Those with several copies may move on from there.
  */
 export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): void {
   const { leader, copies: seats } = wanted;
-  const isLoose = (s: number): boolean => cluster.isNew(s);
+  const isLoose = (s: number): boolean => cluster.isPlacedNow(s);
   const pinned = new Uint8Array(seats.broker.length);
   const others = cluster.brokers.counts();
   leader.forEach((b, s) => {

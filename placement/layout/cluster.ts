@@ -41,6 +41,8 @@ export class Cluster {
   readonly moves = new Map<number, Move>();
   /** By LEADERLESS shard: the brokers that may take over at once. */
   readonly successors = new Map<number, readonly number[]>();
+  /** New shards that fit only after other copies have moved. The layout makes capacity free, and the next places them. */
+  readonly reserved = new Set<number>();
   /** By broker: 1 if it serves and was heard within its lease. */
   readonly heard: Uint8Array;
   /** By broker: 1 if it registered less than `moveStallMs` ago and still has copies out of sync. */
@@ -85,9 +87,13 @@ export class Cluster {
     return Math.min(this.shards.resources[r]!.replicationFactor, this.brokers.liveList.length);
   }
 
-  /** Whether the shard is being placed, and has no copy yet. */
+  /** Whether the shard takes part but has no copy yet. */
   isNew(s: number): boolean {
     return this.state[s] === EMPTY && this.copies.size(s) === 0;
+  }
+
+  isPlacedNow(s: number): boolean {
+    return this.isNew(s) && !this.reserved.has(s);
   }
 
   /** The rendezvous score of a shard on a broker, unsigned 32 bits. */

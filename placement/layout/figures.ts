@@ -53,16 +53,32 @@ function madeOf(cluster: Cluster, copies: Sets, s: number): number {
 function isMinimal(cluster: Cluster, targets: Targets, outcome: Outcome, moved: number): boolean {
   const { live, liveList, weight, cap } = cluster.brokers;
   const { leader, firstLeader, objective } = outcome;
-  if (objective[1] + objective[2] > 0 || leader.some((b) => b !== NONE && live[b] === 0)) return false;
+  if (
+    objective[1] + objective[2] + cluster.reserved.size > 0 ||
+    leader.some((b) => b !== NONE && live[b] === 0)
+  )
+    return false;
   const shards = leader.reduce((sum, b) => sum + Number(b !== NONE), 0);
   const weights = liveList.reduce((sum, b) => sum + weight[b]!, 0);
   if (liveList.some((b) => cap[b]! * weights < shards * weight[b]!)) return false;
+  const isTight = liveList.some((b) => cap[b]! < leader.length);
+  if (moved > 0 && isTight && waitsForCapacity(cluster, outcome)) return false;
   const hasObstacles =
     cluster.moves.size > 0 ||
     cluster.failures.untilMs < Infinity ||
-    liveList.some((b) => cap[b]! < leader.length) ||
+    isTight ||
     cluster.behind.some((behind, seat) => behind === 1 && live[cluster.copies.broker[seat]!] === 1);
   return moved === 0 || !hasObstacles || moved === fewestLeaderMoves(cluster, targets, firstLeader);
+}
+
+/** Whether some copy must leave a broker before another can come. The walk may then need a detour. */
+function waitsForCapacity(cluster: Cluster, { leader, copies }: Places): boolean {
+  const free = cluster.free.slice();
+  leader.forEach((_, s) => {
+    if (cluster.shards.rows[s] === undefined) for (const b of cluster.copies.of(s)) free[b]!--;
+    for (const b of copies.of(s)) if (!cluster.copies.has(s, b)) free[b]!--;
+  });
+  return free.some((left) => left < 0);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Snapshot } from '../model/index.ts';
-import { admit } from './admission.ts';
+import { admit, reserve } from './admission.ts';
 import { aimsOf, firstLeaders } from './aims.ts';
+import { fitsInTheEnd } from './caps.ts';
 import { Cluster, type LateReports } from './cluster.ts';
 import { conflictsOf } from './conflicts.ts';
 import { figuresOf } from './figures.ts';
@@ -22,11 +23,21 @@ import { listUnmet } from './unmet.ts';
  */
 export function layout(snapshot: Snapshot, reports?: LateReports): Layout {
   const cluster = new Cluster(snapshot, reports);
-  admit(cluster);
+  reserve(cluster, admit(cluster));
+  const made = layoutOf(cluster);
+  if (made !== null) return made;
+  const unreserved = new Cluster(snapshot, reports);
+  admit(unreserved);
+  return layoutOf(unreserved)!;
+}
+
+/** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
+function layoutOf(cluster: Cluster): Layout | null {
   const awaited = awaitedBrokers(cluster);
   const targets = targetsOf(cluster);
   const before = objectiveOf(cluster, targets, cluster);
   const planned = optimum(cluster, targets);
+  if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, planned)) return null;
   evenPairs(cluster, targets, planned);
   const whole = { leader: planned.leader, copies: wholeSets(cluster, targets, planned, awaited) };
   const reached = objectiveOf(cluster, targets, whole);

@@ -17,7 +17,7 @@ export type Penalty = (s: number, b: number) => number;
  * @returns By shard: its leader at the end; NONE if it is idle.
  */
 export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penalty): Int32Array {
-  const start = cluster.leader.slice();
+  const start = cluster.leader;
   // Promotions and placements start vacant, so that the solver deals them out.
   const problem = leaderProblem(
     cluster,
@@ -142,11 +142,12 @@ class LeaderCosts implements ShardCosts {
     return 0;
   }
 
-  /** A new shard is led from where it is placed. A broker that is catching up will soon need no copy to lead. */
+  /** The only copy of a new shard stays. A broker that is catching up will soon need no copy to lead. */
   #mayCopyTo(b: number): boolean {
     const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
     const canWait = catchingUp[b] === 1 && brokers.live[leader[this.#s]!] === 1;
-    return shards.rows[this.#s] !== undefined && !canWait && !failures.shuns(b);
+    const stays = shards.rows[this.#s] === undefined && this.#spread.live === 1;
+    return !stays && !canWait && !failures.shuns(b);
   }
 
   /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */

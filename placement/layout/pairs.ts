@@ -15,7 +15,7 @@ const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256 };
 export function evenPairs(cluster: Cluster, targets: Targets, { leader, copies }: Places): void {
   const { shards, brokers } = cluster;
   if (brokers.nowhere > MOST.brokers) return;
-  const fresh = [...leader.keys()].filter((s) => cluster.isNew(s) && copies.size(s) > 1);
+  const fresh = [...leader.keys()].filter((s) => cluster.isPlacedNow(s) && copies.size(s) > 1);
   if (fresh.length < 2) return;
   const pairs = new Pairs(copies, brokers.nowhere + 1);
   const spread = new Spread(brokers);
@@ -25,7 +25,7 @@ export function evenPairs(cluster: Cluster, targets: Targets, { leader, copies }
   for (let i = 0; i < Math.min(MOST.tries, MOST.triesPerShard * fresh.length); i++) {
     const s = fresh[i % fresh.length]!;
     const t = shards.first[shards.resourceOf[s]!]! + (scoreLane(3 * i, 0) % shards.resource(s).shards);
-    if (!cluster.isNew(t)) continue;
+    if (!cluster.isPlacedNow(t)) continue;
     const x = copies.first[s]! + 1 + (scoreLane(3 * i + 1, 0) % (copies.size(s) - 1));
     const y = copies.first[t]! + 1 + (scoreLane(3 * i + 2, 0) % (copies.size(t) - 1));
     const [a, b] = [copies.broker[x]!, copies.broker[y]!];

@@ -24,7 +24,7 @@ export function listUnmet(
   const short: number[] = [];
   let missing = 0;
   for (let s = 0; s < shards.count; s++) {
-    if (cluster.state[s] === IDLE) continue;
+    if (cluster.state[s] === IDLE || cluster.reserved.has(s)) continue;
     const rule = targets.zones[shards.resourceOf[s]!]!;
     const lacks = shards.resource(s).replicationFactor - spread.read(copies, s).live;
     if (lacks > 0 && lacks > copies.of(s).filter((b) => awaited[b] === 1).length) {

@@ -138,6 +138,25 @@ const CASES: readonly Case[] = [
     ],
   },
   {
+    title: 'a leadership goes where it can stay once a new shard fits',
+    brokers: [
+      broker('b0', { weight: 4, maxShards: 7, zone: 'z1' }),
+      broker('b1', { zone: 'z1' }),
+      broker('b2', draining),
+      broker('b3', { weight: 3 }),
+    ],
+    resources: [
+      ['r0', 5, 3],
+      ['r1', 2, 2],
+      ['r2', 1, 2],
+    ],
+    sets: [
+      ['r1/0', ['b0', 'b1']],
+      ['r1/1', ['b0', 'b1']],
+      ['r2/0', ['b2', 'b0']],
+    ],
+  },
+  {
     title: 'a drained leadership waits for a restore that frees capacity',
     brokers: [
       broker('b0', { weight: 3, maxShards: 3 }),

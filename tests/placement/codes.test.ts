@@ -22,6 +22,7 @@ function documented(): Map<string, Set<string>> {
 const UNMET: readonly string[] = [
   'reason operator',
   'rule draining_last_choice',
+  'rule frees_capacity',
   'rule destination_renewed',
   'rule copy_returned',
   'rule stall',
@@ -36,6 +37,8 @@ const UNMET: readonly string[] = [
   'waiting copies_unheard',
   'waiting brokers_unheard',
   'waiting destination_failed',
+  'waiting out_of_sync',
+  'waiting awaits_approval',
   'unplaceable no_live_broker',
 ];
 

@@ -6,6 +6,7 @@ import {
   type Phase,
   type SimStep,
 } from '../../../placement/index.ts';
+import { copiesOf, hasCaps } from './trials.ts';
 
 function fail(text: string): never {
   throw new Error(text);
@@ -20,7 +21,10 @@ export function judgeCalm(file: ClusterFile, phase: Phase): void {
   if (!phase.settled) fail(`not converged after ${phase.passes} passes`);
   judgeCaps(file, phase);
   judgeObjectives(phase);
-  judgeMoves(file, phase);
+  // Under caps a shard may move again in a second layout, or by a detour: one copy more than the layout has.
+  const isDirect =
+    phase.layouts.length <= 1 && copiesOf(file, phase).made <= (phase.layouts[0]?.copies ?? Infinity);
+  if (isDirect || !hasCaps(phase.cluster)) judgeMoves(file, phase);
   judgeSteps(phase);
   for (const row of phase.cluster.assignments) {
     if (row.move !== null) fail(`${row.shard} is still moving`);

@@ -106,7 +106,9 @@ export function copiesOf(start: ClusterFile, { steps, cluster }: Phase): { made:
     ({ assignments }) =>
       new Set(
         assignments.flatMap(({ shard, replicas, move }) =>
-          replicas.filter((id) => id !== move?.drops).map((id) => `${shard} ${id}`),
+          replicas
+            .filter((id) => id !== move?.drops && !(id === move?.to && move.copied))
+            .map((id) => `${shard} ${id}`),
         ),
       ),
   );
