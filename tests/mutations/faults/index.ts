@@ -5,6 +5,7 @@ import { BROKER } from './broker.ts';
 import { CLI } from './cli.ts';
 import { CLIENT } from './client.ts';
 import { CONTROL } from './control.ts';
+import { LAYOUT } from './layout.ts';
 import { LOG } from './log.ts';
 import { PLACEMENT } from './placement.ts';
 import { RAFT } from './raft.ts';
@@ -29,6 +30,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   access: ACCESS,
   tls: TLS,
   cli: CLI,
+  layout: LAYOUT,
   walk: WALK,
   raft: RAFT,
   placement: PLACEMENT,
