@@ -37,6 +37,8 @@ export class Cluster {
   readonly copies: Sets;
   /** By seat of `copies`: 1 if the copy is out of sync, and no move waits for it. */
   readonly behind: Uint8Array;
+  /** Seats of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
+  readonly stale = new Set<number>();
   /** By shard: its move in flight, if that can finish. */
   readonly moves = new Map<number, Move>();
   /** By LEADERLESS shard: the brokers that may take over at once. */
@@ -111,7 +113,7 @@ export class Cluster {
 
   #read(s: number, row: Assignment, served: string | undefined): void {
     const { brokers } = this;
-    const { durable } = this.shards.resource(s);
+    const { durable, replicationFactor } = this.shards.resource(s);
     const leader = brokers.indexOf(row.leader);
     const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
     // A leader that is late to confirm is replaced, unless this very process may still serve the shard.
@@ -128,6 +130,7 @@ export class Cluster {
       const seat = this.copies.add(s, b);
       if (durable && !row.inSync.includes(id) && id !== move?.to) this.#noteBehind(seat, b);
     }
+    if (this.copies.size(s) > replicationFactor) this.#noteStale(s, replicationFactor);
     if (move !== null) this.moves.set(s, move);
     if (row.failures !== undefined) this.failures.add(s, row.failures);
     if (isLed) {
@@ -137,6 +140,12 @@ export class Cluster {
       this.state[s] = LEADERLESS;
       this.successors.set(s, move === null ? able : this.#apartFrom(move, able));
     }
+  }
+
+  #noteStale(s: number, factor: number): void {
+    const live = this.copies.of(s).filter((b) => this.brokers.live[b] === 1);
+    const behind = live.map((b) => this.copies.seatOf(s, b)).filter((seat) => this.behind[seat] === 1);
+    for (const seat of behind.slice(0, Math.max(0, live.length - factor))) this.stale.add(seat);
   }
 
   #noteBehind(seat: number, b: number): void {

@@ -41,7 +41,9 @@ export function chooseCopies(cluster: Cluster, targets: Targets, terms: CopyTerm
     if (terms.isLoose?.(s) !== true) keep(leader, true);
     const move = moves.size > 0 ? moves.get(s) : undefined;
     if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
-    for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) keep(copies.broker[seat]!, false);
+    for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
+      if (cluster.behind[seat] === 0 || !cluster.stale.has(seat)) keep(copies.broker[seat]!, false);
+    }
     while (seats.size(s) < size) seats.add(s, brokers.nowhere);
   });
   balanceCopies(cluster, targets, { ...terms, seats, pinned });
@@ -131,9 +133,10 @@ class CopyCosts implements ShardCosts {
     if (this.#isNew) return -bonus * preference;
     const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
     const seat = cluster.copies.seatOf(s, b);
-    if (seat !== NONE) return cost + cluster.behind[seat]! * PREFER.inSync * preference;
-    if (cluster.failures.shuns(b) || cluster.failures.bars(s, b) || this.#terms.closed?.has(b))
-      return Infinity;
+    if (seat !== NONE && cluster.behind[seat] === 0) return cost;
+    if (seat !== NONE) return cluster.stale.has(seat) ? Infinity : cost + PREFER.inSync * preference;
+    if (cluster.failures.bars(s, b) || this.#terms.closed?.has(b)) return Infinity;
+    if (cluster.failures.shuns(b) && !this.#hasNoChoice()) return Infinity;
     return cost + copy + cluster.failures.times(s, b) * PREFER.neverFailed * preference;
   }
 
@@ -153,6 +156,13 @@ class CopyCosts implements ShardCosts {
 
   shiftMinor(from: number, to: number): number {
     return from === to ? 0 : this.#doubling(from, to) * PREFER.ownZone * this.#minor.preference;
+  }
+
+  /** Whether the shard lacks a copy that only shunned brokers can take. Their sources may have been at fault. */
+  #hasNoChoice(): boolean {
+    const { brokers, copies, failures } = this.#cluster;
+    const isShort = copies.of(this.#s).filter((b) => brokers.serving[b] === 1).length < this.#rule.factor;
+    return isShort && brokers.liveList.every((b) => copies.has(this.#s, b) || failures.shuns(b));
   }
 
   /** How a move between two groups changes the number of doubled copies. */

@@ -48,7 +48,7 @@ export function wholeSets(cluster: Cluster, targets: Targets, planned: Places, a
 }
 
 function wholeSet(
-  { brokers, copies, shards }: Cluster,
+  { brokers, copies, shards, stale }: Cluster,
   s: number,
   { planned, awaited, levels }: { planned: Places; awaited: Uint8Array; levels: boolean },
 ): number[] {
@@ -57,7 +57,7 @@ function wholeSet(
   const wanted = planned.copies.of(s).filter((b) => b !== brokers.nowhere);
   const inOrder = [
     wanted.filter((b) => today.includes(b)),
-    today.filter((b) => !levels && brokers.live[b] === 1),
+    today.filter((b) => !levels && brokers.live[b] === 1 && !stale.has(copies.seatOf(s, b))),
     today.filter((b) => awaited[b] === 1 && today.length <= factor),
     wanted,
     today.filter((b) => brokers.isDraining(b)),

@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { Cluster } from '../../placement/layout/cluster.ts';
 import { fewestMoves } from './oracle.ts';
 import { judgeCalm, judgeHandOvers, judgeMinimum, leadersAfterFirstPass } from './support/judge.ts';
 import { judgeCopies } from './support/least.ts';
 import { dice, randomCluster } from './support/random-cluster.ts';
+import { randomEvents } from './support/random-events.ts';
 import { NO_REPORTS, snapshot } from './support/rows.ts';
 import { RUNS, SEED } from './support/seed.ts';
 import {
@@ -40,6 +42,45 @@ function holds(name: string, clusters: number, judge: (start: ClusterFile, phase
   });
 }
 
+/** Such a copy is dropped for safety, even where a later layout will want one. */
+function hasStaleSurplus(file: ClusterFile): boolean {
+  return new Cluster(snapshot(file)).stale.size > 0;
+}
+
+it(
+  `one planner that meets events while others settle or a restore waits ends balanced (${200 * RUNS} clusters, seed ${SEED})`,
+  { timeout: TIMEOUT_MS * RUNS },
+  () => {
+    const shape = {
+      brokers: 10,
+      resources: 4,
+      shards: 12,
+      zones: true,
+      weights: true,
+      troubles: true,
+      skewed: true,
+      fresh: true,
+    };
+    const property = fc.property(randomCluster(shape), fc.nat(), (file, seed) => {
+      const roll = dice(seed);
+      const events = randomEvents(file, { seed, most: 4, caps: false }).map((event) => ({
+        ...event,
+        afterMs: [null, 1, 20_000][roll(3)] ?? null,
+      }));
+      const { settled, phases } = simulate(runToRest(file, 1 + roll(8)).cluster, {
+        events,
+        maxPasses: MAX_PASSES,
+      });
+      const last = phases.at(-1)!;
+      expect(settled).toBe(true);
+      judgeMinimum(last);
+      judgeCopies(last);
+      expect(runToRest(rowsAlone(last.cluster)).steps).toEqual([]);
+    });
+    fc.assert(property, { seed: SEED, numRuns: 200 * RUNS, endOnFailure: true });
+  },
+);
+
 describe('after any events a random cluster', () => {
   holds(
     'is balanced with the fewest leadership moves, and no copy is made in vain',
@@ -52,7 +93,7 @@ describe('after any events a random cluster', () => {
       // A move by hand stands against balance, and a ring of full brokers takes a detour or waits.
       if (isByHand(start)) return;
       judgeHandOvers(phase);
-      if (hasCaps(start)) return;
+      if (hasCaps(start) || hasStaleSurplus(start)) return;
       expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
       expect(runToRest(rowsAlone(phase.cluster)).steps, 'simulated again').toEqual([]);
       judgeCopies(phase);

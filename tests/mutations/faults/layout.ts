@@ -86,6 +86,13 @@ export const LAYOUT: readonly Fault[] = [
     tests: ['tests/placement/layout/layout.test.ts'],
   },
   {
+    what: 'a lower factor drops copies in sync and keeps stale ones',
+    file: 'placement/layout/cluster.ts',
+    find: 'this.stale.add(seat)',
+    replace: 'this.stale.delete(seat)',
+    tests: ['tests/placement/layout/layout.test.ts'],
+  },
+  {
     what: 'no capacity is made free for a new shard',
     file: 'placement/layout/layout.ts',
     find: 'reserve(cluster, admit(cluster));',

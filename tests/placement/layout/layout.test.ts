@@ -89,6 +89,14 @@ describe('a layout', () => {
     }
   });
 
+  it('keeps the copies in sync when the factor falls, although balance would keep others', () => {
+    const start = stream(brokers('a', 'b', 'c'), Array(6).fill('a b c'), {
+      factor: 2,
+      row: { inSync: ['a', 'b'] },
+    });
+    expect(copiesById(place(start).end)).toEqual({ a: 6, b: 6 });
+  });
+
   it('spreads promotions over draining brokers if no other has the records', () => {
     const rows = [broker('a', down), broker('b', draining), broker('c', draining), broker('d')];
     const { aims } = layout(stream(rows, Array(4).fill('a b c')));
@@ -180,6 +188,13 @@ describe('a destination', () => {
     expect(made).toMatchObject({ aims: [], expiresAtMs: HOUR_MS, minimumLeaderMoves: null });
     expect(made.waiting[0]?.reason).toBe('destination_failed');
     expect(layout({ ...failed(shards, times), nowMs: HOUR_MS }).aims).toHaveLength(shards);
+  });
+
+  it('where three shards failed gets a missing copy only if no other broker can', () => {
+    const short = { factor: 2, row: { failures: [{ to: 'b', times: 1, atMs: 0 }] } };
+    const copiesOnB = (...ids: string[]) =>
+      copiesById(place(stream(brokers(...ids), ['a', 'a', 'a'], short)).end)['b'];
+    expect([copiesOnB('a', 'b'), copiesOnB('a', 'b', 'c')]).toEqual([3, undefined]);
   });
 
   it('where two shards failed once is tried again', () => {

@@ -6,7 +6,7 @@ import {
   type Phase,
   type SimStep,
 } from '../../../placement/index.ts';
-import { copiesOf, hasCaps } from './trials.ts';
+import { copiesOf, hasCaps, objectiveAt } from './trials.ts';
 
 function fail(text: string): never {
   throw new Error(text);
@@ -59,15 +59,13 @@ function judgeCaps(file: ClusterFile, phase: Phase): void {
   }
 }
 
-/** No layout raises the objective. */
-function judgeObjectives({ layouts }: Phase): void {
-  for (const {
-    id,
-    objective: { before, after },
-  } of layouts) {
-    const at = before.findIndex((n, i) => n !== after[i]);
-    if (at >= 0 && after[at]! > before[at]!) fail(`layout ${id}: ${before.join()} rises to ${after.join()}`);
-  }
+/** Once every shard has arrived, the rows have the objective that the last layout promised. Part 6 needs its start. */
+function judgeObjectives({ layouts, cluster }: Phase): void {
+  if (layouts.length === 0 || cluster.assignments.some(({ aim }) => aim !== undefined)) return;
+  const [promised, reached] = [layouts.at(-1)!.objective.after, objectiveAt(cluster, cluster)].map((parts) =>
+    parts.toSpliced(5, 1).join(),
+  );
+  if (promised !== reached) fail(`the layout promised ${promised}, but the rows have ${reached}`);
 }
 
 /** Balancing moves fewer followers than there are copies. */
