@@ -51,7 +51,12 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
     const isOpen = standing.discarded || !cluster.queue.isEmpty;
     const needsMore = queue.left.needed > cluster.queue.left.needed;
-    if (isAsGood && !needsMore && (isOpen || (queue.isEmpty && isAsProven))) {
+    if (
+      isAsGood &&
+      !needsMore &&
+      !countsOnLaggard(cluster.queue) &&
+      (isOpen || (queue.isEmpty && isAsProven))
+    ) {
       return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
     }
   }
@@ -77,6 +82,16 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     aim === undefined || !cluster.assignments.has(shard) ? [] : [{ shard, ...aim }],
   );
   return { decided: { header, aims, answers }, queue };
+}
+
+/** Whether a copy that is out of sync is to lead, or is to stay in place of a surplus one that is in sync. */
+function countsOnLaggard({ lanes }: Queue): boolean {
+  const lags = ({ replicas, inSync, move }: Assignment, id: string | null): boolean =>
+    id !== null && id !== move?.to && replicas.includes(id) && !inSync.includes(id);
+  return (
+    lanes.handOvers.some(({ row, to }) => lags(row, to)) ||
+    lanes.drops.some(({ row, drops }) => !lags(row, drops) && row.aim?.replicas.some((id) => lags(row, id)))
+  );
 }
 
 /** The rows that are not where the layout wants them after the steps of this pass, each with its aim. */

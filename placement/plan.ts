@@ -25,7 +25,8 @@ export function plan(snapshot: Snapshot, reports: Reports): Plan {
   const { result, queue, preview } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   let explainer: Reasons | undefined;
-  const moves = (preview?.queue ?? queue).list().map((entry): PlannedMove => {
+  const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
+  const moves = entries.map((entry): PlannedMove => {
     const { row, role, from, to, drops, reason, copied } = entry;
     const move = { shard: row.shard, role, from, to, drops, reason, copies: copied };
     const waitsFor = (): PlannedMove['state'] =>

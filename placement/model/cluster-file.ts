@@ -52,8 +52,10 @@ export function clusterFile(rows: {
 /** The layout for a cluster's file: none if it is finished, or if an event is about to replace it. */
 export function layoutToExport(
   { layout, events }: Pick<Snapshot, 'layout' | 'events'>,
-  hasAims: boolean,
+  isUnderWay: boolean,
 ): LayoutHeader | undefined {
   if (layout === null || events.some(({ cause }) => EVENTS[cause.event].replaces)) return undefined;
-  return hasAims || layout.discarded ? layout : undefined;
+  // A new layout might undo what an operator has decided.
+  const isByHand = layout.discarded || layout.because.some(({ event }) => event === 'move_requested');
+  return isUnderWay || isByHand ? layout : undefined;
 }

@@ -70,10 +70,10 @@ export class Queue {
     return this.#entries.size === 0;
   }
 
-  /** All moves, those in flight first. */
+  /** The moves that have not started. */
   list(): Entry[] {
-    const { flying, drops, handOvers, copies } = this.lanes;
-    return [...flying, ...[...drops, ...handOvers, ...copies].sort(inTurn)];
+    const { drops, handOvers, copies } = this.lanes;
+    return [...drops, ...handOvers, ...copies].sort(inTurn);
   }
 
   /** Replaces the moves of a shard by those of its new row. */

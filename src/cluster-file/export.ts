@@ -26,7 +26,10 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     assignments: [],
     policy: state.policy,
   };
-  const layout = layoutToExport(standing, yield* some(taken, ({ aim }) => aim !== undefined));
+  const layout = layoutToExport(
+    standing,
+    yield* some(taken, ({ aim, move }) => aim !== undefined || move !== null),
+  );
   const timed = rows.brokers.some(isSilent) || (yield* some(taken, isTimed));
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
   const assignments: Assignment[] = [];

@@ -99,8 +99,15 @@ export class Passes {
 
   /** Resolves with a plan that has seen every change before the call, or with a first placement that is being written. */
   async current(): Promise<LastPlan> {
-    const { revision } = this.#options.state;
+    const { state, stats } = this.#options;
+    const [{ revision }, { failedPasses }] = [state, stats];
     while (!this.#closed) {
+      if (stats.failedPasses > failedPasses) {
+        throw new EvenkeelError(
+          'unavailable',
+          'a placement pass has failed; retry, or see the log of the Raft leader',
+        );
+      }
       const last = this.#last;
       if (last !== null && (last.revision >= revision || last.plan.steps > LONG_PASS_STEPS)) return last;
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
@@ -176,6 +183,7 @@ export class Passes {
       } catch (error) {
         this.#changed = true;
         stats.failedPasses++;
+        for (const resolve of this.#waiters.splice(0)) resolve();
         this.#notBeforeMs = clock.now() + state.policy.passIntervalMs;
         if (!this.#isClosed())
           log.warn({ error: String(error) }, 'a placement pass failed and will be retried');

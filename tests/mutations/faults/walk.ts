@@ -2,6 +2,13 @@ import type { Fault } from '../fault.ts';
 
 export const WALK: readonly Fault[] = [
   {
+    what: 'a layout stays although its next leader is out of sync',
+    file: 'placement/answer.ts',
+    find: '!countsOnLaggard(cluster.queue) &&',
+    replace: '',
+    tests: ['tests/src/control/planner/layouts.test.ts'],
+  },
+  {
     what: 'a layout is kept after an event',
     file: 'placement/answer.ts',
     find: ' && !because.some(({ event }) => EVENTS[event].replaces)',

@@ -108,6 +108,18 @@ describe('a layout', () => {
     expect(live.h.state.layout).toMatchObject({ id: 2, leaderMoves: 8 });
   });
 
+  it('is replaced if a copy that it counts on fell out of sync while it was made', async () => {
+    const live = lopsided({ paused: true });
+    const { shard } = (await live.plan()).moves.find(({ copies }) => !copies)!;
+    const entries = await live.decide();
+    live.h.report('b1', [{ shard, inSync: ['b1'] }]);
+    for (const entry of entries) live.h.ok(entry);
+    live.setPolicy({ paused: false });
+    live.h.timeMs += settleMs;
+    await live.walk();
+    expect([live.h.state.layout?.id, live.aimed]).toEqual([2, []]);
+  });
+
   it('is checked again after a refused row, and stays if it is as good as a new one', async () => {
     const live = await atRest({ approval: 'rebalance' });
     live.h.ok({ type: 'approveLayout', id: 1 });
