@@ -5,6 +5,7 @@ import {
   compareStrings,
   dueAtMs,
   EVENTS,
+  isOutdated,
   type Assignment,
   type Findings,
   type Hold,
@@ -77,11 +78,7 @@ export class Planner {
     const header = answer?.decided.header ?? cluster.facts.layout;
     const queue = answer?.queue ?? cluster.queue;
     const events = answer === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
-    const hold = holdOn(
-      pass,
-      header,
-      events.some(({ cause }) => EVENTS[cause.event].replaces),
-    );
+    const hold = holdOn(pass, header, isOutdated(events));
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     const atMs = dueAtMs(events, policy);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
@@ -115,7 +112,9 @@ export class Planner {
     const vacancyKey = vacancyKeyOf(pass, vacant);
     const known = this.#memo;
     if (known !== null && !isDue && nowMs < known.expiresAtMs) {
-      const isSeen = known.layoutId === standing?.id && known.settling === events[0]?.serial;
+      // Only in a cluster at rest can events be answered early.
+      const mayBeIdle = cluster.queue.isEmpty && known.settling !== events[0]?.serial;
+      const isSeen = known.layoutId === standing?.id && !mayBeIdle;
       if (isSeen && (known.vacancyKey ?? '') === vacancyKey)
         return { answer: null, preview: null, memo: known };
     }
@@ -196,8 +195,8 @@ function vacancyKeyOf({ cluster, reports, policy }: Pass, vacant: ReadonlyMap<st
   ]);
 }
 
-function holdOn({ policy }: Pass, header: LayoutHeader | null, isOutdated: boolean): Hold | null {
+function holdOn({ policy }: Pass, header: LayoutHeader | null, isSettling: boolean): Hold | null {
   if (policy.paused) return 'paused';
-  if (isOutdated) return 'settling';
+  if (isSettling) return 'settling';
   return policy.approval === 'rebalance' && header?.approved !== true ? 'awaits_approval' : null;
 }

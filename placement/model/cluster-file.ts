@@ -1,6 +1,6 @@
 import { assignmentRow, type Assignment } from './assignment.ts';
 import { brokerRow, type Broker } from './broker.ts';
-import { EVENTS } from './event.ts';
+import { isOutdated } from './event.ts';
 import { layoutRow, type LayoutHeader } from './layout.ts';
 import { resourceKey } from './names.ts';
 import { compareShards, compareStrings } from './order.ts';
@@ -54,7 +54,7 @@ export function layoutToExport(
   { layout, events }: Pick<Snapshot, 'layout' | 'events'>,
   isUnderWay: boolean,
 ): LayoutHeader | undefined {
-  if (layout === null || events.some(({ cause }) => EVENTS[cause.event].replaces)) return undefined;
+  if (layout === null || isOutdated(events)) return undefined;
   // A new layout might undo what an operator has decided.
   const isByHand = layout.discarded || layout.because.some(({ event }) => event === 'move_requested');
   return isUnderWay || isByHand ? layout : undefined;

@@ -68,6 +68,11 @@ export function withEvent(events: readonly PendingEvent[], next: PendingEvent): 
   return [...events.filter((event) => event !== replaced), next];
 }
 
+/** Whether these events end the layout that stands. */
+export function isOutdated(events: readonly PendingEvent[]): boolean {
+  return events.some(({ cause }) => EVENTS[cause.event].replaces);
+}
+
 /** When these events must be answered, cluster time in ms; `Infinity` if there are none. */
 export function dueAtMs(events: readonly PendingEvent[], { settleMs }: Policy): number {
   const [first, last] = [events[0], events.at(-1)];

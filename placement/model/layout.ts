@@ -1,4 +1,4 @@
-import { causeFields } from './event.ts';
+import { causeFields, isOutdated, type PendingEvent } from './event.ts';
 import type { Aim } from './assignment.ts';
 import type { FieldTable, RowOf } from './field.ts';
 import { inOrder } from './ordered.ts';
@@ -68,12 +68,16 @@ export interface DecidedLayout {
 }
 
 /** Returns why an operator cannot approve or discard the layout with this id, or `null`. */
-export function verdictRefusal(layout: LayoutHeader | null, id: number | null): string | null {
+export function verdictRefusal(
+  { layout, events }: { readonly layout: LayoutHeader | null; readonly events: readonly PendingEvent[] },
+  id: number | null,
+): string | null {
   const look = 'see `evenkeel placement plan`';
   if (layout === null) return 'the cluster has no layout yet';
   if (id !== null && id < layout.id) return `layout ${layout.id} has replaced layout ${id}: ${look}`;
   if (id !== null && id > layout.id)
     return `there is no layout ${id} yet, layout ${layout.id} stands: ${look}`;
+  if (isOutdated(events)) return `an event is about to replace layout ${layout.id}: ${look}`;
   if (!layout.discarded) return null;
   return `layout ${layout.id} was discarded: \`evenkeel placement rebalance\` makes a new one`;
 }

@@ -14,7 +14,7 @@ export const WAITS = {
   leased: 'the broker that left may still serve on its lease',
   unheard: 'a broker that the move needs was not heard within its lease',
   no_room: 'the destination is at maxShards',
-  out_of_sync: 'the copy that is to lead is not in sync',
+  out_of_sync: 'a copy that is to lead or to stay is not in sync',
 } as const;
 /** What one move waits for. */
 export type Wait = keyof typeof WAITS;

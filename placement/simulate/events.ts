@@ -119,8 +119,10 @@ function carryOut(cluster: SimCluster, answer: OperatorAnswer): Step {
 
 function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void {
   const { layout } = cluster.facts;
-  const refusal = verdictRefusal(layout, null);
+  const refusal = verdictRefusal(cluster.facts, null);
   if (layout === null || refusal !== null) throw new EventRefused(String(refusal));
+  if (verdict === 'discard' && cluster.queue.left.optional === 0)
+    throw new EventRefused(`layout ${layout.id} has no optional move left`);
   cluster.facts = {
     ...cluster.facts,
     layout: { ...layout, [verdict === 'approve' ? 'approved' : 'discarded']: true },

@@ -10,7 +10,7 @@ import type { Pass } from './pass.ts';
 
 /**
  * The replica to remove when `to` takes over; `null` if the shard stays within its replication factor. The choice
- * in `drops` stands unless it is fit and another copy is not, apart from one that the layout expects to catch up.
+ * in `drops` stands unless it is fit and another copy is lost, or is unfit and the shard has no aim.
  * A move by hand comes without a choice.
  */
 export function dropAtCutOver(
@@ -23,8 +23,9 @@ export function dropAtCutOver(
   const others = row.replicas.filter((id) => id !== to);
   if (others.length < resource.replicationFactor) return null;
   const isFit = (id: string): boolean => pass.isLive(id) && row.inSync.includes(id);
-  const mayStay = (id: string): boolean =>
-    isFit(id) || (pass.isLive(id) && row.aim?.replicas.includes(id) === true);
+  const { aim } = row;
+  // Dropping another copy than the route says might leave the shard in one zone.
+  const mayStay = (id: string): boolean => (aim === undefined ? isFit(id) : pass.serves(id));
   if (drops !== null && (!isFit(drops) || others.every(mayStay))) return drops;
   const rows = Array.from({ length: resource.shards }, (_, n) =>
     cluster.assignments.get(shardKey(resource, n)),

@@ -79,6 +79,11 @@ export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | 
   const { durable, replicationFactor } = pass.cluster.resourceOf(row.shard);
   if (to === null) {
     if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
+    const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
+    if (durable && behind !== undefined && pass.isLive(drops ?? '') && row.inSync.includes(drops ?? '')) {
+      pass.wait(row, 'out_of_sync', `the surplus copy on ${drops} stays while ${behind} is not in sync`);
+      return 'out_of_sync';
+    }
     return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
   }
   if (!pass.isLive(to)) return 'settling';

@@ -63,7 +63,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
 /** Lets the optional moves of the layout that stands start. */
 export function approveLayout(state: ClusterState, { id }: Of<'approveLayout'>): Outcome {
   const { layout } = state;
-  const refusal = verdictRefusal(layout, id);
+  const refusal = verdictRefusal(state, id);
   if (layout === null || refusal !== null) return refuse('refused', String(refusal));
   if (!layout.approved) state.setLayout({ ...layout, approved: true });
   return done({ id });
@@ -72,7 +72,7 @@ export function approveLayout(state: ClusterState, { id }: Of<'approveLayout'>):
 /** Gives up the optional moves that have not started. Drains, restores and moves in flight go on. */
 export function* discardLayout(state: ClusterState, { id }: Of<'discardLayout'>): Sliced<Outcome> {
   const { layout } = state;
-  const refusal = verdictRefusal(layout, id);
+  const refusal = verdictRefusal(state, id);
   if (layout === null || refusal !== null) return refuse('refused', String(refusal));
   let shards = 0;
   for (const row of yield* aimedRows(state)) {

@@ -8,7 +8,7 @@ import type { OpenPlan, PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects 
 import type { ControlLog } from './control-log.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
 import { Pace } from './pace.ts';
-import { entriesOf, layoutEntriesOf, type LayoutCommand, type PlacementCommand } from './placement-rows.ts';
+import { entriesOf, type LayoutCommand, type PlacementCommand } from './placement-rows.ts';
 
 /** How many entries of a pass may be proposed and not yet applied. */
 const ENTRIES_IN_FLIGHT = 4;
@@ -237,12 +237,6 @@ export class Passes {
     for (const resolve of this.#waiters.splice(0)) resolve();
   }
 
-  /** The layout comes first: if this leader is deposed after it, the next one still sees what needs a step. */
-  async *#entries({ summary, aims, slices }: OpenPlan): AsyncGenerator<PlacementCommand | LayoutCommand> {
-    if (summary.decided !== null) yield* layoutEntriesOf(summary.decided, aims);
-    yield* entriesOf(slices, this.#options.state);
-  }
-
   /** Proposes the steps in order, a few entries at a time, and waits until each is applied or refused. */
   async #write(open: OpenPlan): Promise<Totals> {
     const totals: Totals = { accepted: 0, refused: 0 };
@@ -262,7 +256,7 @@ export class Passes {
       await new Promise<void>((resolve) => this.#options.clock.defer(resolve));
     };
     try {
-      for await (const entry of this.#entries(open)) {
+      for await (const entry of entriesOf(open, this.#options.state)) {
         if (this.#closed || failures.length > 0) break;
         await send(entry);
       }

@@ -1,6 +1,7 @@
 import { splitShard, type AimRow, type DecidedLayout, type Step } from '../../placement/index.ts';
 import { MAX_PLACEMENT_ENTRY_BYTES, type Command, type PlacementRow } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
+import type { OpenPlan } from './planner/host.ts';
 
 export type PlacementCommand = Extract<Command, { type: 'placement' }>;
 export type LayoutCommand = Extract<Command, { type: 'layout' }>;
@@ -20,10 +21,27 @@ export function rowOf(step: Step, state: StateView): PlacementRow | null {
 export const ROWS_PER_ENTRY = 100;
 
 /**
+ * Yields the entries of a pass. Its layout comes first, so that a next leader never finds steps without it. But a
+ * failover does not wait for thousands of aims: its event stays in the state until the layout follows.
+ */
+export async function* entriesOf(
+  { summary: { decided }, aims, slices }: OpenPlan,
+  state: StateView,
+): AsyncGenerator<PlacementCommand | LayoutCommand, void> {
+  const steps = stepEntriesOf(slices, state);
+  if (decided === null) return yield* steps;
+  const isFailover = decided.header.because.some(({ event }) => event === 'broker_down');
+  // A later layout would take away the aims that come with new shards.
+  const shards = [...state.resources.values()].reduce((sum, resource) => sum + resource.shards, 0);
+  const parts = [layoutEntriesOf(decided, aims), steps];
+  for (const part of isFailover && shards === state.assignments.size ? parts.reverse() : parts) yield* part;
+}
+
+/**
  * Yields the entries that write a plan, in the order of its steps. Reads the next slice only when an entry needs
  * rows.
  */
-export async function* entriesOf(
+async function* stepEntriesOf(
   slices: AsyncIterable<readonly Step[]>,
   state: StateView,
 ): AsyncGenerator<PlacementCommand, void> {
@@ -41,7 +59,7 @@ export async function* entriesOf(
 }
 
 /** Yields the entries that write a layout. The last has the header. */
-export async function* layoutEntriesOf(
+async function* layoutEntriesOf(
   last: Omit<DecidedLayout, 'aims'>,
   slices: AsyncIterable<readonly AimRow[]>,
 ): AsyncGenerator<LayoutCommand, void> {

@@ -2,6 +2,13 @@ import type { Fault } from '../fault.ts';
 
 export const WALK: readonly Fault[] = [
   {
+    what: 'a cut-over drops a draining copy whose zone a later move fills',
+    file: 'placement/walk/replica-to-remove.ts',
+    find: 'pass.serves(id)',
+    replace: 'pass.isLive(id)',
+    tests: ['tests/placement/walk/start.test.ts'],
+  },
+  {
     what: 'a layout stays although its next leader is out of sync',
     file: 'placement/answer.ts',
     find: '!countsOnLaggard(cluster.queue) &&',

@@ -74,6 +74,22 @@ describe('the walk', () => {
     ]);
   });
 
+  it('keeps both zones when a drained leadership goes to the other zone, also without approval', () => {
+    const rows = Object.entries({ b: 'y', c: 'y', e: 'x' }).map(([id, zone]) => broker(id, { zone }));
+    const file = aimed([...rows, { ...draining, zone: 'x' }], [['db', 'ce', 'drain']], {
+      approval: 'rebalance',
+    });
+    expect(walked(file).steps.flatMap(({ to, drops }) => (drops === null ? [] : `${drops}>${to}`))).toEqual([
+      'b>c',
+      'd>e',
+    ]);
+  });
+
+  it('drops no surplus copy that is in sync while one that stays is not', () => {
+    const file = aimed(brokers('a', 'b', 'c'), [['abc', 'ac', 'surplus', { inSync: ['a', 'b'] }]]);
+    expect(planFile(file)).toMatchObject({ steps: [], waiting: [{ reason: 'out_of_sync' }] });
+  });
+
   it('empties a full broker before it fills it again', () => {
     const ways: Way[] = [
       ['ab', 'ac'],

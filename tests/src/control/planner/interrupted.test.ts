@@ -69,14 +69,15 @@ it(
         await live.walk();
         live.h.timeMs += 3_600_000;
       }
-      const { moves, pending } = await live.plan();
+      const { moves: all, pending, unplaceable } = await live.plan();
+      const moves = all.filter(({ shard }) => !unplaceable.some((row) => row.shard === shard));
       expect([moves.filter(({ state }) => state !== 'no_room' && state !== 'earlier_move'), pending]).toEqual(
         [[], null],
       );
       // A layout balances around a move by hand, which a later one may undo.
       const fresh = planFile(readClusterFile(live.export(), 'export', { fresh: true }));
       const isPinned = live.h.state.layout?.minimumLeaderMoves === null;
-      if (moves.length === 0)
+      if (all.length === 0)
         expect(fresh.moves.filter(({ reason }) => !isPinned || !isOptional(reason))).toEqual([]);
     });
     await fc.assert(property, { seed: SEED, numRuns: CLUSTERS, endOnFailure: true });

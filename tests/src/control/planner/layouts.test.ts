@@ -221,6 +221,8 @@ describe('with approval', () => {
   it('a loss is answered at once by a new layout, and the old one can no longer be approved', async () => {
     const live = await waiting();
     lose(live, 'b1');
+    expect(live.h.refused({ type: 'approveLayout', id: 1 }).message).toMatch(/^an event is about to replace/);
+    expect((await live.decide()).map(({ type }) => type)).toEqual(['placement', 'layout']);
     await live.pass();
     expect(live.steps.map(({ step }) => step)).toEqual(Array(12).fill('promote'));
     expect(live.h.state.layout).toMatchObject({

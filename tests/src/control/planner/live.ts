@@ -4,7 +4,7 @@ import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command, PlacementRow } from '../../../../src/command/index.ts';
 import { ReportBook } from '../../../../src/control/brokers/reports.ts';
 import { InlinePlanner, type PlanInput } from '../../../../src/control/index.ts';
-import { entriesOf, layoutEntriesOf } from '../../../../src/control/placement-rows.ts';
+import { entriesOf } from '../../../../src/control/placement-rows.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { drained } from '../../../support/drained.ts';
 import { Harness, importOf } from '../../apply/harness.ts';
@@ -56,11 +56,9 @@ export class Live {
 
   /** Returns the entries of the next pass without writing them. */
   async decide(): Promise<Command[]> {
-    const { summary, aims, slices } = await this.#planner.plan(this.#input);
+    const open = await this.#planner.plan(this.#input);
     const entries: Command[] = [];
-    if (summary.decided !== null)
-      for await (const entry of layoutEntriesOf(summary.decided, aims)) entries.push(entry);
-    for await (const entry of entriesOf(slices, this.h.state)) entries.push(entry);
+    for await (const entry of entriesOf(open, this.h.state)) entries.push(entry);
     return entries;
   }
 

@@ -23,7 +23,7 @@ beforeAll(async () => {
   const aims = [
     { shard: 'stream:orders/0', leader: 'b2', replicas: ['b2', 'b1'], reason: 'balance' },
   ] as const;
-  admin.node.harness.ok({ type: 'layout', part: 0, aims, last: { header: HALF_WAY.layout, answers: 0 } });
+  admin.node.harness.ok({ type: 'layout', part: 0, aims, last: { header: HALF_WAY.layout, answers: 99 } });
   const empty = { version: 1, brokers: [], resources: [], assignments: [], policy: DEFAULT_POLICY } as const;
   admin.node.serve('placement.plan', async () => planFile(empty));
   admin.node.serve('raft.transfer', async () => ({ from: 'n2', to: 'n1', term: 3 }));
@@ -71,6 +71,8 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'cluster.status': {},
   'cluster.health': { consistency: 'local' },
   'raft.status': {},
+  'placement.approve': { layout: 1 },
+  'placement.discard': { layout: 1 },
   'member.list': {},
   'member.add': { id: 'n4', address: '10.0.0.4:7501', promote: true },
   'member.promote': { id: 'n4' },
@@ -100,8 +102,6 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'placement.replication': {},
   'placement.plan': {},
   'placement.status': {},
-  'placement.approve': { layout: 1 },
-  'placement.discard': { layout: 1 },
   'placement.rebalance': {},
   'placement.pause': {},
   'placement.resume': {},
