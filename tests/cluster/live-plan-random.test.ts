@@ -63,7 +63,7 @@ class Seen {
   judge({ revision, plan: live, file }: Moment): void {
     // An export has no events, so it cannot show that the leader is answering one, such as a change of `inSync`.
     if (file.layout !== undefined && !isDeepStrictEqual(live.layout, file.layout)) return;
-    const [online, offline] = [comparable(live, file), comparable(planOf(file), file)];
+    const [online, offline] = [comparable(live, file), comparable(planOf(file), file, live)];
     // Comparing by text first, because a structural comparison of equal plans is slow.
     if (!isDeepStrictEqual(online, offline)) expect(online, `revision ${revision}`).toEqual(offline);
     const isMoving = file.assignments.some(({ move }) => move !== null);

@@ -2,9 +2,9 @@ import type { ClusterFile, Plan } from '../../placement/index.ts';
 
 /**
  * The parts of a plan that a cluster and its export agree on: all but the time of its steps. An export without a
- * layout gets one with a history of its own.
+ * layout gets one with a history of its own, and lacks the time at which the `live` one expires.
  */
-export function comparable(plan: Plan, file: ClusterFile): unknown {
+export function comparable(plan: Plan, file: ClusterFile, live = plan): unknown {
   const ignored = [
     'startedAtMs',
     'progressAtMs',
@@ -12,7 +12,8 @@ export function comparable(plan: Plan, file: ClusterFile): unknown {
     'paused',
     ...(file.layout === undefined ? ['layout'] : []),
   ];
-  return JSON.parse(JSON.stringify(plan), (key, value: unknown) =>
+  const nextDeadlineMs = Math.min(plan.nextDeadlineMs ?? Infinity, live.layout?.expiresAtMs ?? Infinity);
+  return JSON.parse(JSON.stringify({ ...plan, nextDeadlineMs }), (key, value: unknown) =>
     ignored.includes(key) ? undefined : value,
   );
 }

@@ -37,7 +37,7 @@ describe('the plan of a running cluster', () => {
             for (let pass = 0; pass < MAX_PASSES; pass++) {
               const planned = await live.plan();
               const file = parseClusterFile(JSON.stringify(live.export()));
-              expect(comparable(planFile(file), file)).toEqual(comparable(planned, file));
+              expect(comparable(planFile(file), file, planned)).toEqual(comparable(planned, file));
               steps += planned.steps.length;
               await live.pass();
               live.h.timeMs += 40_000;
