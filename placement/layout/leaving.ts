@@ -17,6 +17,18 @@ export function awaitedBrokers(cluster: Cluster): Uint8Array {
   return awaited;
 }
 
+/** Whether a broker is awaited, and no shard must gain or lose a copy until it is back or lost. */
+export function onlyWaits(cluster: Cluster, leader: Int32Array): boolean {
+  const { brokers, copies, shards, state } = cluster;
+  const awaited = awaitedBrokers(cluster);
+  if (!awaited.includes(1)) return false;
+  const stays = (count: number, b: number): boolean =>
+    count === 0 || brokers.live[b] === 1 || awaited[b] === 1;
+  const isWhole = (b: number, s: number): boolean =>
+    state[s] === IDLE || (copies.has(s, b) && copies.size(s) === shards.resource(s).replicationFactor);
+  return copies.tally(brokers.counts()).every(stays) && leader.every(isWhole);
+}
+
 /**
  * Turns the seats of the flow, which knows live brokers only, into whole sets. A copy on another broker stays
  * if nothing replaces it.

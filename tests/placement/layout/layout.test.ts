@@ -116,6 +116,17 @@ describe('a lost copy', () => {
     expect(setsOf(layout({ ...start, nowMs: 300_000 }))).toEqual(['a1 c1 b2']);
   });
 
+  it('delays no drain in a large cluster, and is replaced when it is due', () => {
+    const { end } = place(cluster(racks('-----'), [{ name: 't', shards: 1_100, factor: 3 }]));
+    const withFirst = (...changes: Partial<Broker>[]): Snapshot => ({
+      ...end,
+      brokers: end.brokers.map((row, i) => ({ ...row, ...changes[i] })),
+    });
+    expect(layout(withFirst(down))).toMatchObject({ copies: 0, leaderMoves: 0, waiting: [] });
+    expect(copiesById(place(withFirst(down, draining)).end)['b2']).toBeUndefined();
+    expect(layout({ ...withFirst(down), nowMs: HOUR_MS }).minimumCopies).toBe(660);
+  });
+
   it('is not sent to a full broker', () => {
     const made = layout({
       ...stream([broker('a'), broker('b', down), broker('c', { maxShards: 0 })], ['a b']),
