@@ -9,7 +9,7 @@ import { emptyCluster, scenesOf } from './planner-scenes.ts';
 import type { PassRow, PlacerRow } from './planner-table.ts';
 import { timed } from './planner-timing.ts';
 
-export async function measurePasses(layout: Layout): Promise<void> {
+export async function measurePasses(layout: Layout, match: RegExp): Promise<void> {
   const { Planner } = await built<typeof Placement>('placement/index.js');
   const { SimCluster } = await built<typeof Simulated>('placement/simulate/index.js');
   const base = emptyCluster(layout);
@@ -33,6 +33,7 @@ export async function measurePasses(layout: Layout): Promise<void> {
   };
   const rows = placedBy(measure('first placement', passesOver(base)));
   for (const { name, snapshot } of scenesOf(layout, base, rows)) {
+    if (!match.test(name)) continue;
     const pass = passesOver(snapshot);
     if (measure(name, pass).steps.length === 0) measure('a pass with nothing to start', pass);
   }

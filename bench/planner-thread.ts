@@ -22,7 +22,7 @@ const ROWS_PER_ENTRY = 500;
 /** Time for the garbage of the row before to be freed, which an allocation would otherwise wait for. */
 const SWEEPING_MS = 1_000;
 
-export async function measureStops(layout: Layout): Promise<void> {
+export async function measureStops(layout: Layout, match: RegExp): Promise<void> {
   const { WorkerPlanner } = await built<typeof Control>('src/control/index.js');
   const { createSystemClock } = await built<typeof ClockModule>('src/platform/clock.js');
   const { ShardMap } = await built<typeof StateModule>('src/state/index.js');
@@ -61,7 +61,9 @@ export async function measureStops(layout: Layout): Promise<void> {
   planner.start();
   await measure('first placement', base, (steps) => state.write(placedBy({ steps })));
   const rows = state.rows;
-  for (const { name, snapshot } of scenesOf(layout, base, rows)) await measure(name, snapshot, () => {});
+  for (const { name, snapshot } of scenesOf(layout, base, rows)) {
+    if (match.test(name)) await measure(name, snapshot, () => {});
+  }
   await planner.close();
 }
 

@@ -1,7 +1,7 @@
 /**
  * The planner at three sizes, beside a striped round robin and a greedy placer. Each layout runs in two processes: one calls the
  * planner itself, the other uses the planner's thread as a node does. Linux only.
- *   npm run bench:planner -- [--layouts 0,1,2]
+ *   npm run bench:planner -- [--layouts 0,1,2] [--match 'joins|dies']
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,13 +20,16 @@ const HEAP_MIB = 8_192;
 const { values } = parseArgs({
   options: {
     layouts: { type: 'string', default: '0,1,2' },
+    match: { type: 'string', default: '' },
     passes: { type: 'string' },
     stops: { type: 'string' },
   },
 });
 
-if (values.passes !== undefined) await measurePasses(layoutOf(Number(values.passes)));
-else if (values.stops !== undefined) await measureStops(layoutOf(Number(values.stops)));
+if (values.passes !== undefined)
+  await measurePasses(layoutOf(Number(values.passes)), new RegExp(values.match));
+else if (values.stops !== undefined)
+  await measureStops(layoutOf(Number(values.stops)), new RegExp(values.match));
 else {
   let before: Measured | null = null;
   for (const n of numbers(values.layouts)) {
@@ -41,7 +44,7 @@ else {
 
 /** Returns the rows that a separate process prints. If it fails, returns the rows before the failure. */
 async function rowsOf(args: readonly string[]): Promise<Measured['rows']> {
-  const all = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, ...args];
+  const all = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, ...args, `--match=${values.match}`];
   const child = spawn(process.execPath, all, { stdio: ['ignore', 'pipe', 'inherit'] });
   let text = '';
   const ended = once(child, 'close');
