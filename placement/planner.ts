@@ -178,21 +178,16 @@ function afterSteps({ cluster, nowMs, written }: Pass): Snapshot {
 }
 
 /** A text that changes whenever a shard without a leader may have got a chance of one. Empty if all have one. */
-function vacancyKeyOf({ cluster, reports, policy }: Pass, vacant: ReadonlyMap<string, Assignment>): string {
+function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): string {
+  const { cluster, reports, policy } = pass;
   if (vacant.size === 0 && cluster.unplaced === 0) return '';
   let generations = 0;
   for (const { generation } of vacant.values()) generations = (generations + generation) % 2 ** 32;
   const unheard = [...reports.unheard].sort(compareStrings);
   const { unplaced, version, queue } = cluster;
-  return JSON.stringify([
-    vacant.size,
-    generations,
-    unplaced,
-    version,
-    queue.isEmpty,
-    unheard,
-    policy.settleMs,
-  ]);
+  const free = unplaced === 0 ? [] : [...cluster.brokers.keys()].map((id) => pass.freeCapacity(id));
+  const rows = [vacant.size, generations, unplaced, version, queue.isEmpty];
+  return JSON.stringify([rows, free, unheard, policy.settleMs]);
 }
 
 function holdOn({ policy }: Pass, header: LayoutHeader | null, isSettling: boolean): Hold | null {

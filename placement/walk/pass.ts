@@ -68,8 +68,12 @@ export class Pass {
 
   /** Whether the broker's cap allows one more copy after the steps so far. */
   hasCapacity(id: string): boolean {
+    return this.freeCapacity(id) > 0;
+  }
+
+  freeCapacity(id: string): number {
     const cap = this.cluster.brokers.get(id)?.maxShards ?? Infinity;
-    return this.cluster.copiesOn(id) + (this.#added.get(id) ?? 0) < cap;
+    return cap - this.cluster.copiesOn(id) - (this.#added.get(id) ?? 0);
   }
 
   /** Whether a copy may be dropped: another in-sync copy is on a broker that was heard. */
