@@ -82,9 +82,6 @@ export class Planner {
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     const atMs = dueAtMs(events, policy);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
-    const isProven =
-      header !== null && header.minimumLeaderMoves !== null && !header.discarded && events.length === 0;
-    const minimum = queue === cluster.queue ? queue.left.leaderMoves : (header?.minimumLeaderMoves ?? null);
     const result = {
       decided: answer?.decided ?? null,
       steps: pass.steps,
@@ -93,7 +90,7 @@ export class Planner {
       left: { ...queue.left },
       hold,
       pending: events.length === 0 ? null : { because: causesOf(pass), atMs },
-      minimumLeaderMoves: header === null ? 0 : isProven ? minimum : null,
+      minimumLeaderMoves: events.length === 0 ? minimumLeft(pass, header, queue) : null,
       nextDeadlineMs: pass.nextDeadlineMs,
     };
     return { result, queue, preview };
@@ -188,6 +185,18 @@ function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): stri
   const free = unplaced === 0 ? [] : [...cluster.brokers.keys()].map((id) => pass.freeCapacity(id));
   const rows = [vacant.size, generations, unplaced, version, queue.isEmpty];
   return JSON.stringify([rows, free, unheard, policy.settleMs]);
+}
+
+/** The proven minimum of the leadership moves that are left. With level leaders and no move left it needs no proof. */
+function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: Queue): number | null {
+  if (header === null) return 0;
+  if (header.discarded) return null;
+  const left =
+    queue === cluster.queue ? queue.left.leaderMoves : (header.minimumLeaderMoves ?? header.leaderMoves);
+  const [, perResource, inTotal] = header.objective.after;
+  return header.minimumLeaderMoves !== null || (left === 0 && perResource === 0 && inTotal === 0)
+    ? left
+    : null;
 }
 
 function holdOn({ policy }: Pass, header: LayoutHeader | null, isSettling: boolean): Hold | null {
