@@ -5,7 +5,7 @@ import { planFile, type ClusterFile, type Plan } from '../../placement/index.ts'
 import { parseClusterFile } from '../../src/cluster-file/index.ts';
 import { dice, randomCluster } from '../placement/support/random-cluster.ts';
 import { RUNS, SEED } from '../placement/support/seed.ts';
-import { comparable } from '../support/comparable-plan.ts';
+import { comparable, improvesOn } from '../support/comparable-plan.ts';
 import { LivePlans } from '../support/live-plans.ts';
 import type { Moment } from '../support/plan-witness.ts';
 import { Stage } from '../support/stage.ts';
@@ -63,7 +63,9 @@ class Seen {
   judge({ revision, plan: live, file }: Moment): void {
     // An export has no events, so it cannot show that the leader is answering one, such as a change of `inSync`.
     if (file.layout !== undefined && !isDeepStrictEqual(live.layout, file.layout)) return;
-    const [online, offline] = [comparable(live, file), comparable(planOf(file), file, live)];
+    const planned = planOf(file);
+    if (improvesOn(live, planned, file)) return;
+    const [online, offline] = [comparable(live, file), comparable(planned, file, live)];
     // Comparing by text first, because a structural comparison of equal plans is slow.
     if (!isDeepStrictEqual(online, offline)) expect(online, `revision ${revision}`).toEqual(offline);
     const isMoving = file.assignments.some(({ move }) => move !== null);

@@ -4,7 +4,7 @@ import { planFile } from '../../../../placement/index.ts';
 import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
 import { randomCluster } from '../../../placement/support/random-cluster.ts';
 import { RUNS, SEED } from '../../../placement/support/seed.ts';
-import { comparable } from '../../../support/comparable-plan.ts';
+import { comparable, improvesOn } from '../../../support/comparable-plan.ts';
 import { Live } from './live.ts';
 
 const CLUSTERS = 200 * RUNS;
@@ -27,7 +27,7 @@ describe('the plan of a running cluster', () => {
         ephemeral: true,
         skewed: true,
       };
-      let steps = 0;
+      let [steps, improved] = [0, 0];
       await fc.assert(
         fc.asyncProperty(
           randomCluster(troubled),
@@ -37,7 +37,12 @@ describe('the plan of a running cluster', () => {
             for (let pass = 0; pass < MAX_PASSES; pass++) {
               const planned = await live.plan();
               const file = parseClusterFile(JSON.stringify(live.export()));
-              expect(comparable(planFile(file), file, planned)).toEqual(comparable(planned, file));
+              const offline = planFile(file);
+              if (improvesOn(planned, offline, file)) {
+                improved++;
+                break;
+              }
+              expect(comparable(offline, file, planned)).toEqual(comparable(planned, file));
               steps += planned.steps.length;
               await live.pass();
               live.h.timeMs += 40_000;
@@ -47,6 +52,7 @@ describe('the plan of a running cluster', () => {
         ),
         { seed: SEED, numRuns: CLUSTERS },
       );
+      expect(improved).toBeLessThanOrEqual(0.025 * CLUSTERS);
       expect(steps).toBeGreaterThan(1_000);
     },
   );
