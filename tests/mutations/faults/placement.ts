@@ -21,7 +21,7 @@ export const PLACEMENT: readonly Fault[] = [
       'tests/placement/plan.test.ts',
       'tests/placement/walk/moves.test.ts',
       'tests/placement/in-flight.test.ts',
-      'tests/placement/event-properties.test.ts',
+      'tests/src/control/planner/interrupted.test.ts',
     ],
   },
   {
