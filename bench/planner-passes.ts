@@ -35,7 +35,10 @@ export async function measurePasses(layout: Layout, match: RegExp): Promise<void
   for (const { name, snapshot } of scenesOf(layout, base, rows)) {
     if (!match.test(name)) continue;
     const pass = passesOver(snapshot);
-    if (measure(name, pass).steps.length === 0) measure('a pass with nothing to start', pass);
+    if (measure(name, pass).steps.length > 0) continue;
+    // The first pass after a layout reads its aims.
+    pass();
+    measure('a pass with nothing to start', pass);
   }
   const moves = {
     join: least.get('one broker joins') ?? null,

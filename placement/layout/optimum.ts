@@ -8,6 +8,8 @@ import { minorFor } from './weights.ts';
 
 /** How often a small cluster tries other leaders for the sake of its copies. */
 const MOST_TRIES = 4;
+/** The most shards of all tries together: a lost leader waits for them. */
+const MOST_SHARDS = 600;
 
 /**
  * Finds the leaders and the copies on live brokers. Each flow is exact, but many choices of leaders are
@@ -25,9 +27,10 @@ export function optimum(cluster: Cluster, targets: Targets): Places {
     ...objectiveOf(cluster, targets, places).toSpliced(3, 0, leadersMoved(cluster, places)),
     copiesMade(cluster, places),
   ];
+  const mostTries = Math.min(MOST_TRIES, Math.floor(MOST_SHARDS / cluster.shards.count));
   const width = cluster.brokers.nowhere;
   const penalties = new Uint8Array(cluster.shards.count * width);
-  for (let tries = 0, { leader } = best; tries < MOST_TRIES; tries++) {
+  for (let tries = 0, { leader } = best; tries < mostTries; tries++) {
     const isLoose = (s: number): boolean => leader[s] !== cluster.leader[s];
     if (leader.every((b, s) => b === cluster.leader[s])) break;
     const copies = chooseCopies(cluster, targets, { leader, isLoose });
