@@ -191,7 +191,7 @@ export const ROUND_5: readonly Fault[] = [
     file: 'placement/walk/replica-to-remove.ts',
     find: 'a.condition - b.condition ||',
     replace: '',
-    tests: ['tests/placement/factor.test.ts'],
+    tests: ['tests/placement/walk/moves.test.ts'],
   },
   {
     what: 'nothing wakes the planner when the lease of a dead leader ends',

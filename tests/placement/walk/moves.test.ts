@@ -153,6 +153,14 @@ describe('a leader move', () => {
     expect(done.steps[0]?.drops).toBe('b2');
   });
 
+  it('drops the copy of a leader that has begun to drain, in place of a live one', () => {
+    const rows = [broker('b1', { lifecycle: 'draining', drain: true }), broker('b2'), broker('b3')];
+    const move = { ...FENCED, drops: 'b2' };
+    expect(pass({ move, rows, inSync: ['b1', 'b2', 'b3'], report: { drained: true } }).steps[0]?.drops).toBe(
+      'b1',
+    );
+  });
+
   it('keeps every copy if the replication factor was raised meanwhile', () => {
     const raised = plan(
       snapshot({
@@ -313,6 +321,13 @@ describe('a copy move', () => {
     const restore: Move = { ...JOIN, reason: 'restore' };
     expect(shown(pass({ move: restore, inSync: ['b1', 'b2'] }))).toEqual([
       ['abandon', 'b3', 'b3', false, 'copy_returned'],
+    ]);
+  });
+
+  it('ends if the copy that it replaces is promoted', () => {
+    const rows = [broker('b1', { lifecycle: 'down', downSinceMs: 0 }), broker('b2'), broker('b3')];
+    expect(pass({ move: JOIN, rows }).steps).toMatchObject([
+      { step: 'promote', to: 'b2', next: { move: null } },
     ]);
   });
 
