@@ -18,6 +18,7 @@ import {
   IMPORT_EXPIRY_MS,
   MAX_SESSION_BYTES,
 } from '../../../src/state/index.ts';
+import { HEADER_BYTES } from '../../../src/state/header.ts';
 import { Harness, importOf } from './harness.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { assignment, decided, importedBroker, replicated } from '../../support/rows.ts';
@@ -45,6 +46,9 @@ function full(): Harness {
   return h;
 }
 
+/** A header with the few short events of these scripts. */
+const SMALL_HEADER_BYTES = 4_096;
+
 describe('the size of the state', () => {
   it('is that of its snapshot or slightly more, after any commands', () => {
     fc.assert(
@@ -53,8 +57,10 @@ describe('the size of the state', () => {
         prepare(h);
         runScript(h, script);
         const { byteLength } = h.machine.snapshot();
-        expect(h.state.bytes).toBeGreaterThanOrEqual(byteLength);
-        expect(h.state.bytes).toBeLessThan(2_100 + byteLength * 1.4);
+        // The state counts the largest header there can be. That slack would hide rows that it does not count.
+        const counted = h.state.bytes - HEADER_BYTES + SMALL_HEADER_BYTES;
+        expect(counted).toBeGreaterThanOrEqual(byteLength);
+        expect(counted).toBeLessThan(SMALL_HEADER_BYTES + byteLength * 1.4);
         const again = new Harness();
         again.machine.restore(h.machine.snapshot(), h.state.appliedIndex);
         expect(again.state.bytes).toBe(h.state.bytes);
