@@ -117,8 +117,12 @@ export class CopyChecks {
   #keepsOneThatLives(before: AssignmentRow, { shard, replicas, inSync, generation }: AssignmentRow): void {
     const dropped = before.inSync.find((id) => !replicas.includes(id));
     if (dropped === undefined || this.#nowMs - this.#ledSinceMs < UNHEARD_MS) return;
-    const lives = inSync.some((id) => this.#nowMs - (this.#ranAtMs.get(id) ?? 0) < UNHEARD_MS);
-    if (lives || !this.#brokers().has(dropped)) return;
+    // A broker may have started since the last look.
+    const running = this.#brokers();
+    const lives = inSync.some(
+      (id) => running.has(id) || this.#nowMs - (this.#ranAtMs.get(id) ?? 0) < UNHEARD_MS,
+    );
+    if (lives || !running.has(dropped)) return;
     throw new Error(
       `unsafe: ${shard} loses its copy in sync on ${dropped} at generation ${generation}, and none of [${inSync.join(', ')}] lives`,
     );
