@@ -48,6 +48,7 @@ describe('an invalid call of a method', () => {
     cluster = await Cluster.start({ flags: ['--expiry-ms', '3600000', '--lease-ms', '3000000'] });
     const stream = skewed({ name: 's', brokers: ['b1', 'b2'], leaders: [2, 0], replicationFactor: 2 });
     await cluster.import(clusterFile(['b1', 'b2'], [stream], { paused: true }));
+    await until('the first layout', async () => 'layout' in ((await exported()) as object));
     before = await exported();
   });
   afterAll(() => cluster.stop());

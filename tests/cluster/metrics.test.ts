@@ -140,8 +140,8 @@ describe('/metrics of a real quorum', () => {
     const old = await leader();
     const { to } = await rpc<{ to: string }>(stage.cluster.address(0), 'raft.transfer');
     const next = Number(to.slice(1)) - 1;
-    // While a cap is in the way, the minimum number of moves cannot be proven.
-    await shown(next, { 'waiting{reason="no_room"}': 2, minimum_known: 0 });
+    // Only copies wait for capacity. The leaders are level, so no leadership has to move.
+    await shown(next, { 'waiting{reason="no_room"}': 2, minimum_known: 1, minimum_leader_moves: 0 });
     await shown(old, { 'waiting{reason="no_room"}': 0 });
 
     await rpc(stage.cluster.address(0), 'broker.undrain', { id: 'b2' });
