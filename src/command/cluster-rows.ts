@@ -85,7 +85,7 @@ function assignmentProblem(
   if (name === null) return invalid(`assignment ${notAShard(shard)}`);
   const key = resourceKey(name);
   const resource = resources.get(key);
-  if (resource === undefined) return invalid(`assignment ${shard}: there is no resource ${key}`);
+  if (resource === undefined) return invalid(`assignment ${shard}: no resource named ${key}`);
   if (name.number >= resource.shards) {
     return invalid(
       `assignment ${shard}: ${key} has ${resource.shards} shards, the last is ${resource.shards - 1}`,

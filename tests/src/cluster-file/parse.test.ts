@@ -189,7 +189,7 @@ describe('a cluster file is refused for', () => {
       assignment({ shard: 'stream:s/2' }),
       /has 2 shards, the last is 1/,
     ],
-    ['a shard of no resource', assignment({ shard: 'cache:s/0' }), /there is no resource cache:s/],
+    ['a shard of no resource', assignment({ shard: 'cache:s/0' }), /no resource named cache:s/],
     ['a leader without a copy', assignment({ leader: 'b2', replicas: ['b1'] }), /leader b2 holds no copy/],
     ['a copy on an unknown broker', assignment({ replicas: ['b1', 'b9'] }), /names "b9"/],
     ['two copies on a broker', assignment({ replicas: ['b1', 'b1'] }), /two copies/],
