@@ -24,7 +24,12 @@ export default defineConfig({
           name: 'unit',
           sequence: { groupOrder: 0 },
           include: ['tests/**/*.test.ts'],
-          exclude: ['tests/cluster/**', 'tests/docs/commands.test.ts', 'tests/sim/**', ...ISOLATED],
+          exclude: [
+            'tests/cluster/**',
+            'tests/docs/{commands,operating}.test.ts',
+            'tests/sim/**',
+            ...ISOLATED,
+          ],
           testTimeout: 60_000,
           isolate: false,
           maxWorkers: '100%',
@@ -35,7 +40,7 @@ export default defineConfig({
         test: {
           name: 'cluster',
           sequence: { groupOrder: 2 },
-          include: ['tests/cluster/**/*.test.ts', 'tests/docs/commands.test.ts'],
+          include: ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'],
           testTimeout: 120_000,
           hookTimeout: 60_000,
           maxWorkers: 2,
