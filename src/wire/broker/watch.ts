@@ -3,7 +3,7 @@ import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
 import type { AssignmentRow, BrokerRow, Change, ChangeSet } from '../../state/index.ts';
-import { filterChanges, matchesFilter, type WatchFilter } from '../../watch/index.ts';
+import { filterChanges, matchesFilter, Replay, type WatchFilter } from '../../watch/index.ts';
 import { watchedAssignment, watchedBroker, watchedChange } from './rows.ts';
 
 /** The most changes in one message. */
@@ -51,6 +51,7 @@ export class BrokerWatch implements OpenWatch {
   readonly #host: WatchHost;
   readonly #id: number;
   readonly #filter: WatchFilter;
+  readonly #replay: Replay;
   /** Every change up to this revision was sent. */
   #revision = 0;
   #unsubscribe: (() => void) | null = null;
@@ -64,6 +65,7 @@ export class BrokerWatch implements OpenWatch {
   constructor(host: WatchHost, id: number, broker: string | null) {
     this.#host = host;
     this.#id = id;
+    this.#replay = new Replay(host.node.feed);
     this.#filter = broker === null ? {} : { broker };
   }
 
@@ -103,6 +105,7 @@ export class BrokerWatch implements OpenWatch {
   }
 
   #follow(): void {
+    this.#replay.beginTurn();
     let lost = false;
     const unsubscribe = this.#host.node.feed.subscribe(
       this.#revision,
@@ -125,7 +128,7 @@ export class BrokerWatch implements OpenWatch {
   #take(set: ChangeSet): void {
     // Paused within the same turn: the watch reads this set again from the ring later.
     if (this.#ended || this.#isWaiting) return;
-    if (this.#isFull()) {
+    if (this.#isFull() || !this.#replay.admits(set)) {
       this.#pause();
       this.#whenRead(() => this.#follow());
     } else if (set.changes.length > CHANGES_AT_ONCE) {

@@ -3,6 +3,7 @@ import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/ind
 import type { ControlNode, OpenWatch } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { AssignmentRow, Change, ChangeSet } from '../../../state/index.ts';
+import { Replay } from '../../../watch/index.ts';
 import { counterSchema } from '../schemas.ts';
 import { defineRead, type Subscriber } from '../method.ts';
 
@@ -83,8 +84,9 @@ class Watch implements OpenWatch {
   readonly #clock: Clock;
   readonly #subscriber: Subscriber;
   readonly #watchId: number;
+  readonly #replay: Replay;
   #ended = false;
-  /** A long revision or a snapshot is being sent. Until its last part the watch takes nothing from the ring. */
+  /** A backlog, a long revision or a snapshot is being sent. Until its last part the watch takes nothing from the ring. */
   #isSending = false;
   #unsubscribe: (() => void) | null = null;
   #progress: Timer | null = null;
@@ -96,6 +98,7 @@ class Watch implements OpenWatch {
     this.#clock = clock;
     this.#subscriber = subscriber;
     this.#watchId = watchId;
+    this.#replay = new Replay(node.feed);
   }
 
   get sentRevision(): number {
@@ -120,6 +123,7 @@ class Watch implements OpenWatch {
   }
 
   #follow(): void {
+    this.#replay.beginTurn();
     let lost = false;
     const unsubscribe = this.#node.feed.subscribe(
       this.#sent,
@@ -140,7 +144,7 @@ class Watch implements OpenWatch {
 
   #push(set: ChangeSet): void {
     if (set.revision <= this.#sent || this.#isSending) return;
-    if (set.changes.length <= ROWS_PER_NOTIFICATION) {
+    if (set.changes.length <= ROWS_PER_NOTIFICATION && this.#replay.admits(set)) {
       this.#pushPart(set, 0);
       return;
     }

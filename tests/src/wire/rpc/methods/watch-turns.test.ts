@@ -3,6 +3,7 @@ import type { Timer } from '../../../../../raft/index.ts';
 import { Activity, type ControlNode } from '../../../../../src/node/index.ts';
 import { ShardMap, type Change } from '../../../../../src/state/index.ts';
 import { ChangeRing } from '../../../../../src/watch/index.ts';
+import { REPLAY_PER_TURN } from '../../../../../src/watch/replay.ts';
 import { noQuota } from '../../../../../src/access/quota.ts';
 import { Semaphore } from '../../../../../src/platform/semaphore.ts';
 import { BrokerWatch, CHANGES_AT_ONCE } from '../../../../../src/wire/broker/watch.ts';
@@ -212,4 +213,40 @@ it('an admin watch that has ended leaves no timer behind', async () => {
   expect(clock.pending).toBe(1);
   for (const end of subscriber.watches.values()) end();
   expect(clock.pending).toBe(0);
+});
+
+describe.each(['admin', 'broker'])('a backlog of short revisions at a %s watch', (surface) => {
+  it.each([0, 3 * REPLAY_PER_TURN])(
+    'is sent a part each turn, and ends though %i more come in each',
+    async (news) => {
+      const clock = new StepClock();
+      const ring = new ChangeRing();
+      const write = (count: number): void => {
+        for (let n = 0; n < count; n++)
+          ring.push({ revision: ring.revision + 1, changes: new Looked().changes(1) });
+      };
+      write(10 * REPLAY_PER_TURN);
+      const sent: Pushed[] = [];
+      const push = (message: object): void => void sent.push(message);
+      const node = nodeOf(ring);
+      if (surface === 'broker') {
+        const host = { gate: new Semaphore(1), node, clock, push, unreadBytes: () => 0, tooSlow() {} };
+        new BrokerWatch(host, 1, null).start(0);
+      } else {
+        const notify = (_method: string, params: object): void => push(params);
+        const subscriber = { watches: new Map(), notify, bufferedBytes: () => 0, nextWatchId: () => 1 };
+        const context = { node, clock, subscriber, pass: { quota: noQuota() } } as never;
+        await WATCH_METHODS[0]?.run({ consistency: 'local', fromRevision: 0 }, () => context);
+      }
+      for (let turn = 0; turn < 12; turn++) {
+        const before = sent.length;
+        await clock.turn();
+        expect(sent.length - before).toBeLessThanOrEqual(REPLAY_PER_TURN + news + 2);
+        write(news);
+      }
+      expect(sent.map(({ revision }) => revision)).toEqual(
+        Array.from({ length: ring.revision }, (_, n) => n + 1),
+      );
+    },
+  );
 });
