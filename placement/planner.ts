@@ -5,6 +5,7 @@ import {
   compareStrings,
   dueAtMs,
   EVENTS,
+  isLive,
   isOutdated,
   type Assignment,
   type Findings,
@@ -191,12 +192,20 @@ function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): stri
 function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: Queue): number | null {
   if (header === null) return 0;
   if (header.discarded) return null;
-  const left =
-    queue === cluster.queue ? queue.left.leaderMoves : (header.minimumLeaderMoves ?? header.leaderMoves);
+  // A layout of this pass has judged the same rows itself.
+  if (queue !== cluster.queue) return header.minimumLeaderMoves;
+  const left = queue.left.leaderMoves;
   const [, perResource, inTotal] = header.objective.after;
-  return header.minimumLeaderMoves !== null || (left === 0 && perResource === 0 && inTotal === 0)
-    ? left
-    : null;
+  if (header.minimumLeaderMoves !== null) return left;
+  return left === 0 && perResource === 0 && inTotal === 0 && !capCutsShare(cluster) ? 0 : null;
+}
+
+/** The objective counts a broker as level at its cap, but a minimum is claimed only for balance by weight. */
+function capCutsShare({ brokers, assignments, unserved }: Cluster): boolean {
+  const live = [...brokers.values()].filter(isLive);
+  const weights = live.reduce((sum, { weight }) => sum + weight, 0);
+  const led = assignments.size - unserved.size;
+  return live.some(({ maxShards, weight }) => maxShards !== null && maxShards * weights < led * weight);
 }
 
 function holdOn({ policy }: Pass, header: LayoutHeader | null, isSettling: boolean): Hold | null {
