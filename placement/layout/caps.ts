@@ -1,10 +1,12 @@
 import { LEADERLESS, type Cluster } from './cluster.ts';
 import { balanceCopies, chooseCopies } from './copies.ts';
 import { chooseLeaders, type Penalty } from './leaders.ts';
+import { onlyWaits } from './leaving.ts';
 import type { Places } from './objective.ts';
 import { NONE } from './sets.ts';
 import { NO_CAP } from './shares.ts';
 import type { Targets } from './targets.ts';
+import { minorFor } from './weights.ts';
 
 /**
  * Chooses leaders, then copies. A leader needs a copy, and only the second flow knows whether a full broker
@@ -22,7 +24,9 @@ export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Pe
       : penalty(s, b);
   for (;;) {
     const leader = chooseLeaders(cluster, { ...targets, cap }, rations.size === 0 ? penalty : rationed);
-    const places = { leader, copies: chooseCopies(cluster, targets, { leader, closed }) };
+    // A large failover must not wait for a flow whose moves would all be deferred.
+    const keepsSeats = !minorFor(cluster, cluster.shards.count).scored && onlyWaits(cluster, leader);
+    const places = { leader, copies: chooseCopies(cluster, targets, { leader, closed, keepsSeats }) };
     const total = places.copies.tally(brokers.counts());
     const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);
     if (over.length === 0 || !fitsToday(cluster, places)) return places;

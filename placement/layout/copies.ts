@@ -2,7 +2,6 @@ import { VACANT } from './brokers.ts';
 import { IDLE, type Cluster } from './cluster.ts';
 import type { ShardCosts } from './flow/problem.ts';
 import { solve } from './flow/solve.ts';
-import { onlyWaits } from './leaving.ts';
 import { NONE, Sets } from './sets.ts';
 import { squaredStep, type Shares } from './shares.ts';
 import type { Targets } from './targets.ts';
@@ -17,6 +16,8 @@ export interface CopyTerms {
   readonly isLoose?: (s: number) => boolean;
   /** Brokers that take no new copies. */
   readonly closed?: ReadonlySet<number>;
+  /** Whether to leave every copy where it is, without a flow. */
+  readonly keepsSeats?: boolean;
 }
 
 /**
@@ -47,9 +48,7 @@ export function chooseCopies(cluster: Cluster, targets: Targets, terms: CopyTerm
     }
     while (seats.size(s) < size) seats.add(s, brokers.nowhere);
   });
-  // A large failover must not wait for a flow whose moves would all be deferred.
-  const isInVain = !minorFor(cluster, shards.count).scored && onlyWaits(cluster, terms.leader);
-  if (!isInVain) balanceCopies(cluster, targets, { ...terms, seats, pinned });
+  if (terms.keepsSeats !== true) balanceCopies(cluster, targets, { ...terms, seats, pinned });
   return seats;
 }
 
