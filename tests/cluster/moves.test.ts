@@ -89,7 +89,10 @@ describe('a move by an operator', () => {
 
   it('is refused with the reason and writes nothing if it is unsafe', async () => {
     await setUp();
-    const before = JSON.stringify([...stage.watcher.rows]);
+    // A layout may give the rows their aims meanwhile. Every other write raises a generation.
+    const written = (): string =>
+      JSON.stringify([...stage.watcher.rows], (key, value: unknown) => (key === 'aim' ? undefined : value));
+    const before = written();
     const cases: readonly [Record<string, unknown>, RegExp][] = [
       [{ shard: 'stream:none/0', to: 'b1' }, /^(not_found|refused): .*stream:none\/0/],
       [{ shard: 'stream:s/8', to: 'b1' }, /^(not_found|refused): .*stream:s\/8/],
@@ -123,7 +126,7 @@ describe('a move by an operator', () => {
     }
     expect(await refusal(cancel('stream:s/0'))).toMatch(/^refused: .*nothing to cancel/);
     expect(await refusal(cancel('stream:s/99'))).toMatch(/^(not_found|refused): .*stream:s\/99/);
-    expect(JSON.stringify([...stage.watcher.rows])).toBe(before);
+    expect(written()).toBe(before);
 
     // One move is in flight already, and no slot is free for a third copy; a hand-over needs no such slot.
     await start({ shard: 'stream:s/0', to: 'b3' });
