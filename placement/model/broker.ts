@@ -48,6 +48,17 @@ export const settingsOf: (options: Partial<BrokerSettings>) => Partial<BrokerSet
   patchOf(brokerSettings),
 );
 
+/** The states that limit for a time what a broker is given. */
+export const MODES = ['maintenance', 'cordon', 'damping'] as const;
+
+/** A mode of a broker. It holds while the row has it: the Raft leader removes it once its time is over. */
+export const modeFields = {
+  untilMs: { type: 'counter', meaning: 'when it ends' },
+  reason: { type: 'text', default: '', meaning: 'why it was switched on, for people' },
+} as const satisfies FieldTable;
+
+const mode = { type: 'record', of: modeFields, optional: true } as const;
+
 /** A broker as the cluster file describes it and the planner reads it. */
 export const brokerFields = {
   id,
@@ -79,6 +90,13 @@ export const brokerFields = {
     default: null,
     meaning: 'when it was last heard, if it is silent; else `null`',
   },
+  labels: { type: 'map', optional: true, meaning: 'what the constraints of resources select it by' },
+  maintenance: {
+    ...mode,
+    meaning: '`untilMs`, `reason`: it hands its leaderships over, keeps its copies and gets nothing new',
+  },
+  cordon: { ...mode, meaning: '`untilMs`, `reason`: it keeps what it has and gets nothing new' },
+  damping: { ...mode, meaning: '`untilMs`, `reason`: it went down too often, and gets no leaderships back' },
 } as const satisfies FieldTable;
 
 export interface Broker extends RowOf<typeof brokerFields> {}
@@ -119,7 +137,7 @@ export const registrationFields = {
   addresses: { type: 'map', meaning: 'by listener name: `host:port`' },
   maxShards: brokerSettings.maxShards,
   weight: brokerSettings.weight,
-  labels: { type: 'map', default: {}, meaning: 'for people and clients' },
+  labels: { type: 'map', default: {}, meaning: brokerFields.labels.meaning },
   storeId: {
     type: 'text',
     nullable: true,
@@ -136,5 +154,10 @@ export const registrationFields = {
 
 export interface BrokerRegistration extends RowOf<typeof registrationFields> {}
 
-/** Returns the broker's fields for the cluster file, without other properties of the row. */
-export const brokerRow: (row: Broker) => Broker = inOrder(brokerFields);
+const ordered = inOrder(brokerFields);
+
+/** Returns the broker's fields for the cluster file, without empty labels and other properties of the row. */
+export function brokerRow(row: Broker): Broker {
+  const { labels = {}, ...unlabelled } = row;
+  return ordered(Object.keys(labels).length === 0 ? unlabelled : row);
+}

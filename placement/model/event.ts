@@ -1,5 +1,5 @@
 import type { Assignment } from './assignment.ts';
-import { isServing, type Broker } from './broker.ts';
+import { isServing, MODES, type Broker } from './broker.ts';
 import { MOST_TRIES } from './failures.ts';
 import type { FieldTable, RowOf } from './field.ts';
 import { resourceKey } from './names.ts';
@@ -18,6 +18,12 @@ export const EVENTS = {
   broker_drained: { settles: true, replaces: true },
   broker_undrained: { settles: true, replaces: true },
   broker_removed: { settles: true, replaces: true },
+  maintenance_began: { settles: false, replaces: true },
+  maintenance_ended: { settles: false, replaces: true },
+  cordon_began: { settles: false, replaces: true },
+  cordon_ended: { settles: true, replaces: true },
+  damping_began: { settles: true, replaces: true },
+  damping_ended: { settles: true, replaces: true },
   broker_down: { settles: false, replaces: true },
   broker_left: { settles: false, replaces: true },
   broker_lost: { settles: false, replaces: true },
@@ -90,7 +96,11 @@ export function brokerEvent(before: Broker | undefined, after: Broker): Cause | 
   }
   if (before.drain !== after.drain)
     return { event: after.drain ? 'broker_drained' : 'broker_undrained', broker };
-  if (differs(before, after, ['zone', 'weight', 'maxShards'])) return { event: 'broker_changed', broker };
+  const mode = MODES.find((name) => (before[name] === undefined) !== (after[name] === undefined));
+  if (mode !== undefined)
+    return { event: `${mode}_${after[mode] === undefined ? 'ended' : 'began'}`, broker };
+  if (differs(before, after, ['zone', 'weight', 'maxShards']) || !hasSameLabels(before, after))
+    return { event: 'broker_changed', broker };
   return differs(before, after, ['incarnation', 'lifecycle']) ? { event: 'broker_registered', broker } : null;
 }
 
@@ -142,6 +152,10 @@ export function stepEvent(
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;
   const dropsKept = isOther && dropped !== null && (before.aim?.replicas.includes(dropped) ?? true);
   return step === 'abandon' || hasFailed || dropsKept ? { event: 'aim_missed', shard } : null;
+}
+
+function hasSameLabels({ labels: a = {} }: Broker, { labels: b = {} }: Broker): boolean {
+  return !differs(a, b, Object.keys({ ...a, ...b }));
 }
 
 function differs<Row>(before: Row, after: Row, keys: readonly (keyof Row)[]): boolean {

@@ -2,6 +2,7 @@ export * from './field.ts';
 export * from './ordered.ts';
 export * from './limits.ts';
 export * from './broker.ts';
+export * from './eligibility.ts';
 export * from './resource.ts';
 export * from './assignment.ts';
 export * from './policy.ts';

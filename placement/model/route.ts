@@ -1,5 +1,6 @@
 import type { Aim, Assignment, MoveRole, Reason } from './assignment.ts';
 import { isLive, isServing, zoneOf, type Broker } from './broker.ts';
+import { whyLeadsNothing } from './eligibility.ts';
 
 /** One of the moves that lie between a row and its aim. */
 export interface Leg {
@@ -60,7 +61,8 @@ export function routeOf(row: Assignment, brokers: Brokers): Leg[] {
     return { role: 'follower', from, to, drops: from, reason, adds: to !== null };
   });
   if (leader === aim.leader) return legs;
-  const reason = isLive(brokers.get(leader)) ? 'balance' : 'drain';
+  const mayStay = isLive(brokers.get(leader)) && whyLeadsNothing(brokers.get(leader)) === null;
+  const reason = mayStay ? 'balance' : 'drain';
   const handOver: Leg = { role: 'leader', from: leader, to: aim.leader, drops: null, reason, adds: false };
   const copy = legs.find(({ to }) => to === aim.leader);
   // A copy that is needed anyway must not wait for the approval of the hand-over.

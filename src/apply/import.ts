@@ -94,7 +94,7 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
       downSinceMs: broker.downSinceMs === null ? null : times.at(broker.downSinceMs),
       incarnation: incarnations(broker.incarnation),
       addresses: {},
-      labels: {},
+      labels: broker.labels ?? {},
       storeId: null,
       starts: null,
       imported: true,

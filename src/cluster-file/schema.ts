@@ -32,9 +32,11 @@ export const FILE_VALUES: ValueSchemas = {
 
 /** The schema of each field. Fields that the file may leave out are optional or have a default. */
 type FileFields<T> = {
-  readonly [K in keyof T]: T[K] extends { optional: true } | { derived: string }
-    ? z.ZodOptional<z.ZodType<ValueOf<T[K]>>>
-    : z.ZodType<ValueOf<T[K]>>;
+  readonly [K in keyof T]: T[K] extends { optional: true }
+    ? z.ZodExactOptional<z.ZodType<ValueOf<T[K]>>>
+    : T[K] extends { derived: string }
+      ? z.ZodOptional<z.ZodType<ValueOf<T[K]>>>
+      : z.ZodType<ValueOf<T[K]>>;
 };
 
 function fileFields<T extends FieldTable>(table: T): FileFields<T> {

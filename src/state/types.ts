@@ -19,6 +19,8 @@ import type { TokenRow } from './tokens.ts';
 
 const revision = { type: 'counter', meaning: 'log index of its last change' } as const;
 const { addresses, labels, storeId, starts } = registrationFields;
+// A stored row always has labels, after its addresses. The order of fields is part of the state hash.
+const { labels: _optional, ...plannerFields } = brokerFields;
 
 /**
  * The fields of a broker's row in the replicated state: the planner's fields, and those that only clients and
@@ -26,7 +28,7 @@ const { addresses, labels, storeId, starts } = registrationFields;
  * came from an older copy of the store.
  */
 export const brokerRowFields = {
-  ...brokerFields,
+  ...plannerFields,
   addresses,
   labels,
   storeId,
