@@ -4,7 +4,7 @@ import { MOST_TRIES } from './failures.ts';
 import type { FieldTable, RowOf } from './field.ts';
 import { resourceKey } from './names.ts';
 import type { Policy } from './policy.ts';
-import type { Resource } from './resource.ts';
+import { resourceRow, type Resource } from './resource.ts';
 import type { StepName } from './step.ts';
 
 /**
@@ -108,13 +108,25 @@ export function brokerEvent(before: Broker | undefined, after: Broker): Cause | 
 export function resourceEvent(before: Resource | undefined, after: Resource): Cause | null {
   const resource = resourceKey(after);
   if (before === undefined) return { event: 'resource_created', resource };
-  const counts = differs(before, after, ['shards', 'replicationFactor', 'zonePolicy']);
+  const counts = differs(resourceRow(before), resourceRow(after), [
+    'shards',
+    'replicationFactor',
+    'zonePolicy',
+    'constraints',
+    'leaderZones',
+  ]);
   return counts ? { event: 'resource_changed', resource } : null;
 }
 
 /** The event in a change of the policy. Slots, time-outs and a pause concern only the walk, and keep an approval. */
 export function policyEvent(before: Policy, after: Policy): Cause | null {
-  const counts = differs(before, after, ['zonePolicy', 'copyTolerance', 'restoreAfterMs', 'approval']);
+  const counts = differs(before, after, [
+    'zonePolicy',
+    'copyTolerance',
+    'restoreAfterMs',
+    'approval',
+    'leaderZones',
+  ]);
   return counts ? { event: 'policy_changed' } : null;
 }
 
@@ -159,5 +171,5 @@ function hasSameLabels({ labels: a = {} }: Broker, { labels: b = {} }: Broker): 
 }
 
 function differs<Row>(before: Row, after: Row, keys: readonly (keyof Row)[]): boolean {
-  return keys.some((key) => before[key] !== after[key]);
+  return keys.some((key) => JSON.stringify(before[key] ?? null) !== JSON.stringify(after[key] ?? null));
 }

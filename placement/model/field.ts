@@ -71,9 +71,10 @@ export function patchOf<T extends FieldTable>(table: T): PatchTable<T> {
   return Object.fromEntries(fields) as PatchTable<T>;
 }
 
-/** Returns a row with the default of every field. */
-export function defaultsOf<T extends Readonly<Record<string, Field & { readonly default: unknown }>>>(
-  table: T,
-): RowOf<T> {
-  return Object.fromEntries(Object.entries(table).map(([key, field]) => [key, field.default])) as RowOf<T>;
+/** Returns a row with the default of every field that has one. */
+export function defaultsOf<
+  T extends Readonly<Record<string, Field & ({ readonly default: unknown } | { readonly optional: true })>>,
+>(table: T): RowOf<T> {
+  const fields = Object.entries(table).filter(([, field]) => field.default !== undefined);
+  return Object.fromEntries(fields.map(([key, field]) => [key, field.default])) as RowOf<T>;
 }

@@ -3,6 +3,7 @@ export * from './ordered.ts';
 export * from './limits.ts';
 export * from './broker.ts';
 export * from './eligibility.ts';
+export * from './constraints.ts';
 export * from './resource.ts';
 export * from './assignment.ts';
 export * from './policy.ts';

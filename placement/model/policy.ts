@@ -1,3 +1,4 @@
+import { zoneList } from './constraints.ts';
 import { defaultsOf, type FieldTable, type RowOf } from './field.ts';
 import { inOrder } from './ordered.ts';
 
@@ -96,6 +97,11 @@ export const policyFields = {
     default: 'manual',
     meaning:
       'who takes back a node that lost its data directory: an operator, or the Raft leader after the node has waited for a minute',
+  },
+  leaderZones: {
+    ...zoneList,
+    nullable: true,
+    meaning: 'the zones for leaders, the first choice first, for resources without a list of their own',
   },
 } as const satisfies FieldTable;
 

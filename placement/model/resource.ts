@@ -1,3 +1,4 @@
+import { constraintFields, zoneList } from './constraints.ts';
 import type { FieldTable, RowOf } from './field.ts';
 import { inOrder } from './ordered.ts';
 import { ZONE_POLICIES } from './policy.ts';
@@ -25,6 +26,20 @@ export const resourceSettings = {
     meaning: "how its copies spread over zones; `null`: as the cluster's policy says",
   },
   labels: { type: 'map', default: {}, meaning: 'a string map, at most 4 KiB' },
+  constraints: {
+    type: 'record',
+    of: constraintFields,
+    nullable: true,
+    optional: true,
+    meaning:
+      'the brokers that may have its copies: `brokers` and `notBrokers` by label, `zones` and `notZones`',
+  },
+  leaderZones: {
+    ...zoneList,
+    nullable: true,
+    meaning:
+      "the zones for its leaders, the first choice first; `[]`: any; `null`: as the cluster's policy says",
+  },
 } as const satisfies FieldTable;
 
 /** A stream or a cache, as the cluster file describes it and the planner reads it. */
@@ -40,6 +55,8 @@ export const resourceFields = {
   },
   zonePolicy: resourceSettings.zonePolicy,
   labels: resourceSettings.labels,
+  constraints: resourceSettings.constraints,
+  leaderZones: resourceSettings.leaderZones,
 } as const satisfies FieldTable;
 
 export interface ResourceSettings extends RowOf<typeof resourceSettings> {}

@@ -1,6 +1,7 @@
 import {
   compareShards,
   confirmed,
+  patched,
   policyEvent,
   reopened,
   resourceEvent,
@@ -101,7 +102,7 @@ function applyChange(
     case 'setResource':
       return setResource(cluster, action.resource, action.patch);
     case 'setPolicy':
-      return setPolicy(cluster, { ...cluster.facts.policy, ...action.patch });
+      return setPolicy(cluster, patched(cluster.facts.policy, action.patch));
     case 'placement':
       return action.verb === 'rebalance'
         ? cluster.note({ event: 'rebalance' })
@@ -213,7 +214,7 @@ function setResource(cluster: SimCluster, key: string, patch: Partial<Resource>)
   if (patch.shards !== undefined && patch.shards < resource.shards) {
     throw new EventRefused(`resource ${key} has ${resource.shards} shards, and the number can only grow`);
   }
-  putResource(cluster, key, { ...resource, ...patch });
+  putResource(cluster, key, patched(resource, patch));
 }
 
 function setInSync(cluster: SimCluster, row: Assignment, named: readonly string[]): void {
