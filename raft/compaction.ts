@@ -20,7 +20,9 @@ export function compact(core: CoreState, snapshot: Snapshot): void {
   const needed = pinnedSnapshots(core)
     .map(({ meta }) => meta.index)
     .filter((from) => from < index && log.bytesBetween(from, index) <= limits.pinnedBytes);
-  const trailing = { maxEntries: limits.trailingEntries, maxBytes: limits.trailingBytes };
+  // Past the size of the snapshot, entries take a follower longer than the snapshot does.
+  const maxBytes = Math.min(limits.trailingBytes, Math.max(snapshot.bytes, limits.trailingBytes / 4));
+  const trailing = { maxEntries: limits.trailingEntries, maxBytes };
   log.compact(snapshot, trailing, Math.min(index, ...needed));
   core.snapshotToWrite = snapshot;
 }

@@ -51,7 +51,7 @@ export interface RaftLimits {
   readonly snapshotAtRestBytes: number;
   /** Entries kept in memory behind a snapshot, so that a follower slightly behind needs no snapshot. */
   readonly trailingEntries: number;
-  /** Entry data in those entries. */
+  /** …and their data at most. Behind a smaller snapshot only as much as its size is kept, or a quarter of this. */
   readonly trailingBytes: number;
   /** Entry data kept in memory behind a snapshot that a follower fetches, so that it needs no second one. */
   readonly pinnedBytes: number;

@@ -1,0 +1,33 @@
+import { describe, expect, test } from 'vitest';
+import { CoreCluster } from './support/core-cluster.ts';
+
+/** Whether a follower that has missed `missed` entries of 10 bytes is offered a snapshot of about `size` bytes. */
+function getsSnapshot({ missed, size }: { missed: number; size: number }): boolean {
+  const cluster = new CoreCluster(['a', 'b', 'c'], { limits: { trailingBytes: 400 } });
+  const write = (count: number): void => {
+    cluster.propose('a', ...Array.from({ length: count }, () => 'x'.repeat(10)));
+    cluster.run(300);
+  };
+  cluster.elect('a');
+  // This cluster's snapshots have one byte for each entry.
+  write(size - missed);
+  cluster.crash('c');
+  write(missed);
+  cluster.compact('a');
+  cluster.restart('c');
+  cluster.act('a', (core) => core.peerUp('c', 'boot2'));
+  cluster.run(500);
+  expect(cluster.core('c').log.lastIndex).toBe(cluster.core('a').log.lastIndex);
+  return cluster.sent.some(({ type }) => type === 'snapshot');
+}
+
+describe('a follower behind a snapshot', () => {
+  test.each([
+    ['gets a few entries, however small the snapshot is', 9, 30, false],
+    ['gets the snapshot if that is smaller than the entries', 20, 30, true],
+    ['gets the entries if they are smaller than the snapshot', 20, 300, false],
+    ['gets the snapshot if the entries exceed `trailingBytes`', 50, 900, true],
+  ])('%s', (_, missed, size, expected) => {
+    expect(getsSnapshot({ missed, size })).toBe(expected);
+  });
+});
