@@ -1,27 +1,31 @@
 /**
  * How long a member with 100,000 shards takes to restart after kill -9, and a new one with an empty directory to copy
  * them as a learner; and the same for etcd with as many keys. Both end when the member has applied what the others have.
- *   npm run bench:members -- [--shards 100000] [--rounds 5]
+ *   npm run bench:members -- [--shards 100000] [--rounds 5] [--alone]
  */
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster, until } from '../tests/support/cluster.ts';
+import { Cluster, rpc, until } from '../tests/support/cluster.ts';
 import { clusterFile, skewed } from '../tests/support/layouts.ts';
 import { raftStatus } from '../tests/support/leaders.ts';
 import { etcdIsInstalled, EtcdGroup, put } from './etcd-group.ts';
 import { median } from './support.ts';
 
 const { values } = parseArgs({
-  options: { shards: { type: 'string', default: '100000' }, rounds: { type: 'string', default: '5' } },
+  options: {
+    shards: { type: 'string', default: '100000' },
+    rounds: { type: 'string', default: '5' },
+    alone: { type: 'boolean', default: false },
+  },
 });
 const count = Number(values.shards);
 const rounds = Number(values.rounds);
 const PER_STREAM = 100;
 const BROKERS = ['b1', 'b2', 'b3', 'b4'];
-/** About the bytes that a shard has in a snapshot. */
+/** About the bytes that a shard counts for in the state. */
 const VALUE = Buffer.alloc(350, 'x');
 const IN_FLIGHT = 200;
 /** Both systems rest between the last write and the first kill. */
@@ -75,18 +79,17 @@ async function ours(): Promise<Times> {
         }),
       );
     }
-    const joined = async (change: readonly string[]): Promise<void> => {
+    const joined = async (method: string): Promise<void> => {
       const ready = cluster.startNode(3);
-      const { code, stderr } = await cluster.cli('member', ...change, '--wait', '--timeout', '60s');
-      if (code !== 0) throw new Error(stderr);
+      await until('the group to take it', () => rpc(cluster.address(0), method, { id: 'n4' }));
       await ready;
       await caughtUp(3);
     };
-    times.join.push(await took(() => joined(['add', 'n4'])));
+    times.join.push(await took(() => joined('member.add')));
     for (let round = 1; round < rounds; round++) {
       await cluster.killNode(3);
       rmSync(join(cluster.directory, 'n4'), { recursive: true });
-      times.join.push(await took(() => joined(['replace', 'n4'])));
+      times.join.push(await took(() => joined('member.replace')));
     }
     return times;
   } finally {
@@ -136,7 +139,7 @@ async function etcd(): Promise<Times> {
   return times;
 }
 
-if (!etcdIsInstalled()) process.exit(0);
+if (!values.alone && !etcdIsInstalled()) process.exit(0);
 console.log('| | restart after kill -9 | an empty member joins |\n| --- | ---: | ---: |');
 report(`evenkeel, ${count} shards`, await ours());
-report(`etcd, ${count} keys`, await etcd());
+if (!values.alone) report(`etcd, ${count} keys`, await etcd());
