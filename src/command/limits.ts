@@ -36,7 +36,7 @@ export const MAX_TOKENS_PER_ENTRY = 500;
 export const EXPIRED_TOKEN_KEPT_MS = 7 * 24 * 3_600_000;
 
 /**
- * The size of a snapshot above which commands that enlarge the state are refused. Every member has the state in memory,
+ * The size of the state above which commands that enlarge the state are refused. Every member has the state in memory,
  * where it takes up to four times as much, and twice that while the member restores a snapshot of a peer.
  */
 export const MAX_STATE_BYTES = 400 * 1024 * 1024;

@@ -128,7 +128,7 @@ export class ClusterState implements StateView {
     return this.#header.hashAt;
   }
 
-  /** The size of a snapshot of the state, or slightly more. */
+  /** The size of all rows in MessagePack. A snapshot has at most this size. */
   get bytes(): number {
     const tables = this.#brokers.bytes + this.#resources.bytes + this.#assignments.bytes;
     const staged = this.imports.bytes + this.layoutParts.bytes;

@@ -6,6 +6,7 @@ import {
   policyFields,
   resourceFields,
 } from '../../placement/index.ts';
+import { columnReaderOf } from './columns.ts';
 import { readerOf } from './read-table.ts';
 import { tokenRowFields } from './tokens.ts';
 import { assignmentRowFields, brokerRowFields, layoutPartFields, resourceRowFields } from './types.ts';
@@ -24,4 +25,5 @@ export const readAssignment = readerOf(assignmentFields);
 export const readBrokerRow = readerOf(brokerRowFields);
 export const readResourceRow = readerOf(resourceRowFields);
 export const readTokenRow = readerOf(tokenRowFields);
+export const readAssignmentBlock = columnReaderOf(assignmentRowFields);
 export const readAssignmentRow = readerOf(assignmentRowFields);

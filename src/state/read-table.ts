@@ -8,7 +8,11 @@ type Read = (value: unknown, path: string) => unknown;
  * not limits, and throws `Malformed` for an unknown key.
  */
 export function readerOf<T extends FieldTable>(table: T): (value: unknown, path: string) => RowOf<T> {
-  const fields = Object.entries<Field>(table).map(([key, field]) => ({ key, field, read: readOf(field) }));
+  const fields = Object.entries<Field>(table).map(([key, field]) => ({
+    key,
+    field,
+    read: fieldReaderOf(field),
+  }));
   return (value, path) => {
     const from = asMap(value, path);
     const row: Record<string, unknown> = {};
@@ -20,7 +24,7 @@ export function readerOf<T extends FieldTable>(table: T): (value: unknown, path:
         throw new Malformed(`${path}.${key}`, 'is missing');
       }
       found += 1;
-      row[key] = item === null && field.nullable === true ? null : read(item, `${path}.${key}`);
+      row[key] = read(item, `${path}.${key}`);
     }
     if (found < Object.keys(from).length) {
       const unknown = Object.keys(from).find((key) => !Object.hasOwn(table, key));
@@ -28,6 +32,12 @@ export function readerOf<T extends FieldTable>(table: T): (value: unknown, path:
     }
     return row as RowOf<T>;
   };
+}
+
+/** Returns a function that reads and checks the values of one field. */
+export function fieldReaderOf(field: Field): Read {
+  const read = readOf(field);
+  return field.nullable === true ? (value, path) => (value === null ? null : read(value, path)) : read;
 }
 
 function readOf(shape: Shape): Read {

@@ -1,19 +1,14 @@
 import { Packr } from 'msgpackr';
 import { compareStrings, resourceKey } from '../../placement/index.ts';
 import type { ClusterState } from './cluster-state.ts';
+import { columnWriterOf } from './columns.ts';
 import type { Plain } from './hash.ts';
-import {
-  canonicalAssignment,
-  canonicalBroker,
-  canonicalHeader,
-  canonicalResource,
-  canonicalValue,
-} from './rows.ts';
+import { canonicalBroker, canonicalHeader, canonicalResource, canonicalValue } from './rows.ts';
 import { inShardOrder } from './shard-order.ts';
-import type { AssignmentRow, LayoutPart } from './types.ts';
+import { assignmentRowFields, type AssignmentRow, type LayoutPart } from './types.ts';
 
-/** Raise this with every change of the format. A member refuses a snapshot of another version. */
-export const SNAPSHOT_VERSION = 2;
+/** Raise this with every change of the format. A member refuses a snapshot of a later version. */
+export const SNAPSHOT_VERSION = 3;
 /** The keys of every snapshot. `tokens` follows them if the cluster has any. */
 export const SNAPSHOT_KEYS = 9;
 
@@ -22,6 +17,7 @@ const ROWS_PER_PART = 500;
 const NOTHING = new Uint8Array(0);
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true });
+const assignmentColumns = columnWriterOf(assignmentRowFields);
 
 /**
  * Encodes the whole state as one MessagePack map, in parts. Members that have applied the same log get the same
@@ -64,7 +60,7 @@ function* encode(rows: Captured): Generator<Uint8Array, void> {
   const keyed = resources.map((row) => ({ key: resourceKey(row), row }));
   keyed.sort((x, y) => compareStrings(x.key, y.key));
   yield* list('resources', keyed, ({ row }) => canonicalResource(row));
-  yield* list('assignments', yield* byShard(rows.assignments), canonicalAssignment);
+  yield* list('assignments', inBlocks(yield* byShard(rows.assignments)), assignmentColumns, 1);
   rows.layoutParts.sort((x, y) => x.part - y.part);
   yield* list('layoutParts', rows.layoutParts, canonicalValue, 1);
   // `Sessions.load` needs them in the order of last use.
@@ -87,6 +83,11 @@ function* byShard(rows: readonly AssignmentRow[]): Generator<Uint8Array, Assignm
     if (step.done === true) return step.value;
     yield NOTHING;
   }
+}
+
+function inBlocks<Row>(rows: readonly Row[]): Row[][] {
+  const length = Math.ceil(rows.length / ROWS_PER_PART);
+  return Array.from({ length }, (_, n) => rows.slice(n * ROWS_PER_PART, (n + 1) * ROWS_PER_PART));
 }
 
 function* list<Row>(

@@ -4,6 +4,7 @@ import { asInteger, Fields } from './fields.ts';
 import type { Header } from './header.ts';
 import {
   readAssignment,
+  readAssignmentBlock,
   readAssignmentRow,
   readBroker,
   readBrokerRow,
@@ -20,10 +21,12 @@ import { atOnce, SequenceReader, type Steps } from './sequence-reader.ts';
 import type { AnswerRow, SessionRow } from './sessions.ts';
 import { SNAPSHOT_KEYS, SNAPSHOT_VERSION, snapshotParts } from './snapshot-parts.ts';
 import type { StagedPart } from './staged-imports.ts';
-import type { LayoutPart } from './types.ts';
+import type { AssignmentRow, LayoutPart } from './types.ts';
 
 /** Rows that one step of `decodeInSteps` loads: about 4 ms. */
 export const ROWS_PER_STEP = 200;
+/** The oldest format that is still read. It has one map for each assignment instead of blocks of columns. */
+const OLDEST_VERSION = 2;
 
 /** Encodes the whole state at once (`snapshotParts`). */
 export function encodeSnapshot(state: ClusterState): Uint8Array {
@@ -63,14 +66,14 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   if (keys !== SNAPSHOT_KEYS && !hasTokens) throw new Error(`it is not a map of ${SNAPSHOT_KEYS} keys`);
   yield* key(reader, 'version');
   const version = asInteger(yield* reader.value(), 'snapshot.version');
-  if (version !== SNAPSHOT_VERSION) {
+  if (version < OLDEST_VERSION || version > SNAPSHOT_VERSION) {
     const advice =
       version > SNAPSHOT_VERSION
         ? 'upgrade this member'
         : 'export the cluster with the old version, and import it';
     throw new EvenkeelError(
       'corrupt',
-      `the snapshot has format version ${version}, this version reads ${SNAPSHOT_VERSION}: ${advice}`,
+      `the snapshot has format version ${version}, this version reads ${OLDEST_VERSION} to ${SNAPSHOT_VERSION}: ${advice}`,
     );
   }
   const state = new ClusterState();
@@ -78,7 +81,7 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   const header = readHeader(new Fields(yield* reader.value(), 'snapshot.header'));
   yield* list(reader, 'brokers', (item, at) => state.loadBroker(readBrokerRow(item, at)));
   yield* list(reader, 'resources', (item, at) => state.loadResource(readResourceRow(item, at)));
-  yield* list(reader, 'assignments', (item, at) => state.loadAssignment(readAssignmentRow(item, at)));
+  yield* assignments(reader, version, (row) => state.loadAssignment(row));
   const loadPart = (part: LayoutPart): unknown => state.layoutParts.put(part.part, part);
   yield* list(reader, 'layoutParts', (item, at) => loadPart(readLayoutPart(item, at)), 1);
   yield* list(reader, 'sessions', (item, at) => state.sessions.load(readSession(item, at)));
@@ -94,6 +97,16 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   yield* reader.end();
   state.loadHeader(header);
   return state;
+}
+
+function assignments(
+  reader: SequenceReader,
+  version: number,
+  load: (row: AssignmentRow) => void,
+): Steps<void> {
+  return version === OLDEST_VERSION
+    ? list(reader, 'assignments', (item, at) => load(readAssignmentRow(item, at)))
+    : list(reader, 'assignments', (item, at) => readAssignmentBlock(item, at).forEach(load), 1);
 }
 
 function* list(

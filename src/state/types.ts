@@ -132,7 +132,7 @@ export interface StateView {
   readonly layout: LayoutHeader | null;
   /** The events that no layout has answered yet, the oldest first. */
   readonly events: readonly PendingEvent[];
-  /** The size of a snapshot of the state, or slightly more. Equal on all members at equal `appliedIndex`. */
+  /** The size of all rows in MessagePack. A snapshot has at most this size. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */
   readonly stagedImports: readonly StagedImport[];

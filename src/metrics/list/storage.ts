@@ -38,7 +38,11 @@ export const STORAGE_METRICS = [
     'Index of the last entry that changed the state',
     ({ node }) => node.state.revision,
   ),
-  gauge('state_bytes', 'Size of a snapshot of the state', ({ node }) => node.state.bytes),
+  gauge(
+    'state_bytes',
+    'Size of the rows of the state. A snapshot has at most this size',
+    ({ node }) => node.state.bytes,
+  ),
   gauge(
     'state_max_bytes',
     'Size at which commands that enlarge the state are refused',

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../placement/index.ts';
 import { exportCluster } from '../../../src/cluster-file/index.ts';
 import { encodeCommand, type Command } from '../../../src/command/index.ts';
+import { decodeSnapshot } from '../../../src/state/snapshot.ts';
 import { Harness, importOf } from './harness.ts';
 import { assignment, decided, importedBroker, layoutHeader, replicated, staged } from '../../support/rows.ts';
 
@@ -81,9 +83,14 @@ describe('bytes that other versions read do not change', () => {
       clusterFile: digest(JSON.stringify(step.value)),
     }).toEqual({
       stateHash: '03de69019f430c56',
-      snapshot: 'c724e1589ba8af1f',
+      snapshot: '78c1624b508145f1',
       clusterFile: '15601b9800ab98aa',
     });
+  });
+
+  it('in a snapshot of format 2, which still loads', () => {
+    const old = decodeSnapshot(readFileSync(new URL('snapshot-format-2.msgpack', import.meta.url)));
+    expect(old.stateHash).toBe('03de69019f430c56');
   });
 
   it('in log entries', () => {

@@ -50,7 +50,7 @@ function full(): Harness {
 const SMALL_HEADER_BYTES = 4_096;
 
 describe('the size of the state', () => {
-  it('is that of its snapshot or slightly more, after any commands', () => {
+  it('is at least that of its snapshot, and little more but for the assignments, after any commands', () => {
     fc.assert(
       fc.property(scriptArbitrary, (script) => {
         const h = new Harness();
@@ -60,7 +60,8 @@ describe('the size of the state', () => {
         // The state counts the largest header there can be. That slack would hide rows that it does not count.
         const counted = h.state.bytes - HEADER_BYTES + SMALL_HEADER_BYTES;
         expect(counted).toBeGreaterThanOrEqual(byteLength);
-        expect(counted).toBeLessThan(SMALL_HEADER_BYTES + byteLength * 1.4);
+        const assignments = JSON.stringify(h.state.assignments.list()).length;
+        expect(counted - assignments).toBeLessThan(SMALL_HEADER_BYTES + byteLength * 1.4);
         const again = new Harness();
         again.machine.restore(h.machine.snapshot(), h.state.appliedIndex);
         expect(again.state.bytes).toBe(h.state.bytes);

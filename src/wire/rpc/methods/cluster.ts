@@ -104,7 +104,7 @@ const status = defineRead({
     placement: placementStatus.describe('the progress of placement'),
     state: z
       .object({
-        bytes: counterSchema.describe('the size of a snapshot'),
+        bytes: counterSchema.describe('the size of its rows'),
         maxBytes: counterSchema.describe('the size at which writes that add something are refused'),
       })
       .describe('the size of the replicated state'),
