@@ -84,3 +84,9 @@ export function parseNoneNamed(message: string): { thing: NamedThing; name: stri
   const thing = NAMED_THINGS.find((each) => each === word);
   return thing === undefined ? null : { thing, name };
 }
+
+/** Returns `not_found` for the key of a resource, such as `cache:kv`. */
+export function noResource(key: string): EvenkeelError {
+  const kind = key.startsWith('cache:') ? 'cache' : 'stream';
+  return new EvenkeelError('not_found', noneNamed(kind, key.slice(kind.length + 1)));
+}

@@ -15,12 +15,13 @@ export function bytesOf(row: unknown): number {
  * @returns the refusal, or `null` if there is enough space
  */
 export function growthProblem(
-  state: Pick<ClusterState, 'bytes' | 'unplacedShards'> & { readonly maxBytes?: number | undefined },
+  state: Pick<ClusterState, 'bytes' | 'unplacedShards'> & Partial<Pick<ClusterState, 'maxBytes' | 'history'>>,
   what: string,
   bytes: number,
 ): Outcome | null {
   const maxBytes = Math.min(state.maxBytes ?? Infinity, MAX_STATE_BYTES);
-  const planned = state.bytes + state.unplacedShards * SHARD_BYTES;
+  // The history has its own limit, and an operator cannot shrink it.
+  const planned = state.bytes - (state.history?.bytes ?? 0) + state.unplacedShards * SHARD_BYTES;
   if (bytes <= 0 || planned + bytes <= maxBytes) return null;
   return refuse(
     'limit_exceeded',

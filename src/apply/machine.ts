@@ -13,6 +13,7 @@ import {
   type StateView,
 } from '../state/index.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
+import { record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import type { Outcome, Sliced } from './outcome.ts';
@@ -122,7 +123,8 @@ export class Machine implements StateMachine {
       state.end();
       return null;
     }
-    const { timeMs, request, inTerm, maxStateBytes, command } = decodeCommand(entry.data);
+    const envelope = decodeCommand(entry.data);
+    const { timeMs, request, inTerm, maxStateBytes, command } = envelope;
     if (rowsOf(state, command) > ROWS_PER_SLICE) state.freeze();
     state.begin(entry.index, timeMs);
     state.maxBytes = maxStateBytes;
@@ -131,8 +133,9 @@ export class Machine implements StateMachine {
       inTerm === null || inTerm === entry.term
         ? yield* once(state, request, () => run(state, command))
         : ofAnotherTerm(state, inTerm);
+    const history = result.ok ? yield* record(state, envelope, result.value) : [];
     const changes = state.end();
-    if (changes !== null) this.#sink.push(changes);
+    if (changes !== null) this.#sink.push(history.length === 0 ? changes : { ...changes, history });
     return result;
   }
 }

@@ -9,6 +9,7 @@ import {
   type RowResult,
 } from '../command/index.ts';
 import type { AssignmentRow, ClusterState, Decision, Served } from '../state/index.ts';
+import { cut } from './cut.ts';
 import { done, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
@@ -92,14 +93,7 @@ function decisionOf(
     step: row.step,
     reason: row.reason,
     rule: row.rule,
-    detail: cut(row.detail),
+    detail: cut(row.detail, MAX_DETAIL_CHARS),
     revision: state.appliedIndex,
   };
-}
-
-/** Shortens a text to its limit, but never splits a surrogate pair: half a pair cannot be encoded. */
-function cut(detail: string): string {
-  if (detail.length <= MAX_DETAIL_CHARS) return detail;
-  const last = detail.charCodeAt(MAX_DETAIL_CHARS - 1);
-  return detail.slice(0, last >= 0xd800 && last <= 0xdbff ? MAX_DETAIL_CHARS - 1 : MAX_DETAIL_CHARS);
 }

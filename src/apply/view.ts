@@ -57,6 +57,9 @@ export function liveView(current: () => StateView): StateView {
     get tokens() {
       return current().tokens;
     },
+    get history() {
+      return current().history;
+    },
     get stateHash() {
       return current().stateHash;
     },

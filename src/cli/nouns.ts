@@ -63,6 +63,11 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./placement.ts')).definePlacement,
   },
   {
+    name: 'history',
+    summary: 'show what happened, why, and who asked',
+    load: async () => (await import('./history.ts')).defineHistory,
+  },
+  {
     name: 'watch',
     summary: 'print changes as JSON lines until interrupted',
     load: async () => (await import('./watch.ts')).defineWatch,

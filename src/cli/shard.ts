@@ -8,6 +8,7 @@ import type { CliEnvironment } from './environment.ts';
 import { counted, table, type Column } from './output.ts';
 import { clusterCommand, viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
+import { historyTable } from './history-table.ts';
 import { knownResources } from './known-names.ts';
 
 const COLUMNS: readonly Column<Assignment>[] = [
@@ -176,7 +177,7 @@ function decidedLines(
 }
 
 function explainedText(explained: AdminResult<'shard.explain'>): string {
-  const { shard, assignment, decision, place, moves, next, waiting } = explained;
+  const { shard, assignment, decision, place, moves, next, waiting, history } = explained;
   const now = assignment === null ? `${shard} is not placed` : shownText({ assignment, decision });
   const aim = assignment?.aim;
   const steps = [
@@ -198,5 +199,6 @@ function explainedText(explained: AdminResult<'shard.explain'>): string {
     ...place,
     ...progressText(explained),
     ...(rest.length === 0 ? ['next pass: nothing'] : rest),
+    ...(history.length === 0 ? [] : ['', historyTable(history)]),
   ].join('\n');
 }

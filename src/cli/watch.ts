@@ -9,11 +9,13 @@ export function defineWatch(command: CliCommand, environment: CliEnvironment): v
   addConnectionOptions(command)
     .example('watch', 'watch --from-revision 120')
     .option('--from-revision <n>', 'start after this revision (now)', parseCount)
+    .option('--history', 'also print new events of the history')
     .action(async () => {
-      const { fromRevision } = command.opts<{ fromRevision?: number }>();
+      const { fromRevision, history } = command.opts<{ fromRevision?: number; history?: true }>();
       const watch = new AdminWatch({
         ...(await connectionOf(command, environment)),
         ...(fromRevision !== undefined && { fromRevision }),
+        ...(history && { history }),
         onNotification(notification) {
           for (const line of lines(notification)) environment.out(`${JSON.stringify(line)}\n`);
         },

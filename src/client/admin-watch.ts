@@ -17,6 +17,8 @@ export interface AdminWatchOptions {
   readonly token?: TokenSource | undefined;
   /** The last revision that the caller has seen. Without it the watch starts with the next change. */
   readonly fromRevision?: number;
+  /** Whether the changes include new events of the history. */
+  readonly history?: boolean;
   /** Called with each notification, in order: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
   onNotification(notification: Notification): void;
 }
@@ -77,7 +79,8 @@ export class AdminWatch {
     link.onNotification = (notification) => this.#take(notification);
     const fromRevision = this.#fromRevision;
     try {
-      const params = fromRevision === undefined ? {} : { fromRevision };
+      const { history } = this.#options;
+      const params = { ...(fromRevision !== undefined && { fromRevision }), ...(history && { history }) };
       const answer = await link.request('watch', params, ANSWER_TIMEOUT_MS);
       this.#fromRevision ??= answer.revision;
       this.#begun = true;

@@ -34,9 +34,11 @@ export function decodeCommand(data: Uint8Array): CommandEnvelope {
   });
   const inTerm = f.nullable('inTerm', (key) => f.integer(key));
   const limit = f.has('maxStateBytes') && { maxStateBytes: f.integer('maxStateBytes') };
+  const wall = f.has('wallMs') && { wallMs: f.integer('wallMs') };
+  const asker = f.has('by') && { by: f.string('by') };
   const command = f.read('command', readCommand);
   f.end();
-  return { version, timeMs, request, inTerm, command, ...limit };
+  return { version, timeMs, request, inTerm, command, ...limit, ...wall, ...asker };
 }
 
 /** Returns the largest size in bytes of an entry with this command. */

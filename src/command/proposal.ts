@@ -10,6 +10,8 @@ export interface ProposeOptions {
   /** Relative to the call. */
   readonly deadlineMs: number;
   readonly request?: RequestRef;
+  /** Who asks, for the history. Absent: the cluster itself. */
+  readonly by?: string;
   /**
    * Propose only if this node is the leader in this term; otherwise fail with `no_leader`. The command is
    * never forwarded, because a deposed leader's decision must not reach a new one.

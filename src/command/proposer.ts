@@ -95,7 +95,12 @@ export class Proposer {
     checkCommand(envelope.command);
     this.#checkSpace(envelope.command);
     // Use the leader's time, because a follower's cluster time stands still.
-    const entry = encodeCommand({ ...envelope, ...this.#limit, timeMs: this.#timeMs() });
+    const entry = encodeCommand({
+      ...envelope,
+      ...this.#limit,
+      timeMs: this.#timeMs(),
+      wallMs: this.#wallMs(),
+    });
     return packr.pack(await this.#proposeHere(entry, deadlineMs));
   }
 
@@ -110,10 +115,12 @@ export class Proposer {
     const data = encodeCommand({
       version: COMMAND_VERSION,
       timeMs: this.#timeMs(),
+      wallMs: this.#wallMs(),
       request: options.request ?? null,
       inTerm: options.inTerm ?? null,
       command,
       ...this.#limit,
+      ...(options.by !== undefined && { by: options.by }),
     });
     checkSize(command, data);
     if (containsToken(data)) {
@@ -132,6 +139,10 @@ export class Proposer {
 
   #timeMs(): number {
     return Math.max(0, Math.floor(this.#path.clusterTimeMs()));
+  }
+
+  #wallMs(): number {
+    return Math.max(0, Math.floor(this.#path.clock.wallNow()));
   }
 
   async #proposeHere(entry: Uint8Array, deadlineMs: number): Promise<CommandResult> {

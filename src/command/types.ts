@@ -23,6 +23,10 @@ export interface CommandEnvelope {
   readonly version: number;
   /** Cluster time at the proposer, in ms. Applying the entry advances the state's time to it, never back. */
   readonly timeMs: number;
+  /** Ms since 1970 by the leader's clock. Only the history uses it. */
+  readonly wallMs?: number;
+  /** Who asked for the command. Absent: the cluster decided it. */
+  readonly by?: string;
   /**
    * Identifies a client's request, so that a retry has no second effect: it gets the stored result of
    * (session, n).

@@ -94,11 +94,16 @@ export class LeaderTerm {
   }
 
   /** Proposes a command in this term only: a later leader of the quorum never writes it. */
-  propose(command: Command, request?: { readonly session: number; readonly n: number }): Promise<Proposed> {
+  propose(
+    command: Command,
+    request?: { readonly session: number; readonly n: number },
+    by?: string,
+  ): Promise<Proposed> {
     return this.#options.node.propose(command, {
       deadlineMs: WRITE_DEADLINE_MS,
       inTerm: this.term,
       ...(request === undefined ? {} : { request }),
+      ...(by === undefined ? {} : { by }),
     });
   }
 

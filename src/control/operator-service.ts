@@ -119,7 +119,7 @@ async function cancelMove(
 async function carryOut(
   leaderTerm: LeaderTerm,
   state: StateView,
-  { shard, expectedGeneration, request }: ShardParams,
+  { shard, expectedGeneration, request, by }: ShardParams,
   answer: OperatorAnswer,
   dryRun: boolean,
 ): Promise<MoveAnswer> {
@@ -138,6 +138,7 @@ async function carryOut(
   const { revision, value } = await leaderTerm.propose(
     { type: 'placement', rows: [row] },
     request ?? undefined,
+    by,
   );
   const [result] = value as readonly RowResult[];
   if (result?.result !== 'accepted') throw refusal(result);
@@ -171,7 +172,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
 async function abandon(
   leaderTerm: LeaderTerm,
   state: StateView,
-  { shard, expectedGeneration, request }: ShardParams,
+  { shard, expectedGeneration, request, by }: ShardParams,
 ): Promise<{ revision: number; shard: string }> {
   findShard(state, shard);
   // The planner judges the shard as it is now. If it changes before the write, the write fails and the caller asks
@@ -180,6 +181,6 @@ async function abandon(
   const refused = await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);
   const command = { type: 'abandonShard', shard, expectedGeneration: generation } as const;
-  const { revision } = await leaderTerm.propose(command, request ?? undefined);
+  const { revision } = await leaderTerm.propose(command, request ?? undefined, by);
   return { revision, shard };
 }

@@ -27,7 +27,7 @@ interface Read extends Described {
 /** Counts events. `follow` is called once, at the start. */
 interface Counted extends Described {
   readonly type: 'counter';
-  follow(sources: Sources, count: (labels?: Labels) => void): void;
+  follow(sources: Sources, count: (labels?: Labels, times?: number) => void): void;
 }
 
 /** Sorts durations into buckets. `follow` is called once, at the start. */

@@ -43,7 +43,7 @@ function start(metric: Metric, registry: Registry, sources: Sources): (figures: 
   const values = metric.type === 'gauge' ? new Gauge(options) : new Counter(options);
   const addZeros = (): void => knownSeries(metric).forEach((series) => values.inc(series, 0));
   if ('follow' in metric) {
-    metric.follow(sources, (series = {}) => values.inc(series, 1));
+    metric.follow(sources, (series = {}, times = 1) => values.inc(series, times));
     return addZeros;
   }
   return (figures) => {

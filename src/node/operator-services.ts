@@ -19,6 +19,8 @@ export interface ShardParams {
   readonly expectedGeneration: number | null;
   /** Under it a retry of the same request has one effect. */
   readonly request: RequestRef | null;
+  /** Who asks, for the history. */
+  readonly by?: string;
 }
 
 export interface MoveParams extends ShardParams, MoveRequest {

@@ -12,6 +12,7 @@ import {
 } from '../../placement/index.ts';
 import { hashRow, StateHash } from './hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, type Header } from './header.ts';
+import { History } from './history.ts';
 import {
   canonicalAssignment,
   canonicalBroker,
@@ -58,6 +59,7 @@ export class ClusterState implements StateView {
   readonly #resources = new Table<string, ResourceRow>(this.#hash, 'resource', canonicalResource);
   readonly #assignments = new ShardTable<AssignmentRow>(this.#hash, 'assignment', canonicalAssignment);
   readonly sessions = new Sessions(this.#hash);
+  readonly history = new History(this.#hash);
   readonly imports = new StagedImports(this.#hash);
   readonly tokenTable = new Table<string, TokenRow>(this.#hash, 'token', canonicalValue);
   /** The limit on `bytes` that the entry being applied carries, if it has one. It ends with the entry. */
@@ -132,7 +134,7 @@ export class ClusterState implements StateView {
   get bytes(): number {
     const tables = this.#brokers.bytes + this.#resources.bytes + this.#assignments.bytes;
     const staged = this.imports.bytes + this.layoutParts.bytes;
-    return HEADER_BYTES + tables + this.sessions.bytes + staged + this.tokenTable.bytes;
+    return HEADER_BYTES + tables + this.sessions.bytes + staged + this.tokenTable.bytes + this.history.bytes;
   }
 
   /** Number of shards that are not placed yet. */
@@ -179,6 +181,7 @@ export class ClusterState implements StateView {
       bytes: this.bytes,
       stagedImports: this.stagedImports,
       tokens: this.tokens,
+      history: this.history,
       brokers: this.#brokers.freeze(),
       resources: this.#resources.freeze(),
       assignments: this.#assignments.freeze(),
@@ -198,6 +201,11 @@ export class ClusterState implements StateView {
     this.imports.expire(this.timeMs);
   }
 
+  /** What the entry being applied has changed so far. */
+  get changes(): readonly Change[] {
+    return this.#changes;
+  }
+
   /** Ends the entry. Returns its changes, or `null` if readers see none. */
   end(): ChangeSet | null {
     const changes = this.#changes;
@@ -215,7 +223,7 @@ export class ClusterState implements StateView {
     // The layout of an import already counts on its brokers.
     const isExpected = previous?.imported === true && previous.lifecycle === row.lifecycle;
     if (!isExpected || cause?.event !== 'broker_registered') this.noteEvent(cause);
-    this.#changed({ kind: 'broker', broker: row });
+    this.#changed({ kind: 'broker', broker: row, previous });
   }
 
   deleteBroker(id: string): void {
@@ -231,7 +239,7 @@ export class ClusterState implements StateView {
     const previous = this.#resources.put(resourceKey(row), row);
     this.#shardCount += row.shards - (previous?.shards ?? 0);
     this.noteEvent(resourceEvent(previous, row));
-    this.#changed({ kind: 'resource', resource: row });
+    this.#changed({ kind: 'resource', resource: row, previous });
   }
 
   deleteResource(key: string): void {
@@ -259,9 +267,9 @@ export class ClusterState implements StateView {
 
   setPolicy(policy: Policy): void {
     this.noteEvent(policyEvent(this.policy, policy));
+    this.#changed({ kind: 'policy', policy, previous: this.policy });
     this.#header.policy = policy;
     this.#header.policyRevision = this.appliedIndex;
-    this.#changed({ kind: 'policy', policy });
   }
 
   setLayout(layout: LayoutHeader): void {

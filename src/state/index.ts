@@ -2,6 +2,7 @@ export { ClusterState } from './cluster-state.ts';
 export { asMap, asString, Fields, Malformed } from './fields.ts';
 export { readerOf } from './read-table.ts';
 export { hashRow } from './hash.ts';
+export { HISTORY_EVENTS, historyFields, type HistoryRow } from './history-row.ts';
 export { atOnce } from './sequence-reader.ts';
 export { errorOf, readResult } from './result.ts';
 export { canonicalValue } from './rows.ts';

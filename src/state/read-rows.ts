@@ -7,6 +7,7 @@ import {
   resourceFields,
 } from '../../placement/index.ts';
 import { columnReaderOf } from './columns.ts';
+import { historyFields } from './history-row.ts';
 import { readerOf } from './read-table.ts';
 import { tokenRowFields } from './tokens.ts';
 import { assignmentRowFields, brokerRowFields, layoutPartFields, resourceRowFields } from './types.ts';
@@ -27,3 +28,4 @@ export const readResourceRow = readerOf(resourceRowFields);
 export const readTokenRow = readerOf(tokenRowFields);
 export const readAssignmentBlock = columnReaderOf(assignmentRowFields);
 export const readAssignmentRow = readerOf(assignmentRowFields);
+export const readHistoryRow = readerOf(historyFields);

@@ -3,13 +3,15 @@ import { compareStrings, resourceKey } from '../../placement/index.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { columnWriterOf } from './columns.ts';
 import type { Plain } from './hash.ts';
+import { canonicalHistory } from './history.ts';
+import type { HistoryRow } from './history-row.ts';
 import { canonicalBroker, canonicalHeader, canonicalResource, canonicalValue } from './rows.ts';
 import { inShardOrder } from './shard-order.ts';
 import { assignmentRowFields, type AssignmentRow, type LayoutPart } from './types.ts';
 
 /** Raise this with every change of the format. A member refuses a snapshot of a later version. */
 export const SNAPSHOT_VERSION = 3;
-/** The keys of every snapshot. `tokens` follows them if the cluster has any. */
+/** The keys of every snapshot. `tokens` and `history` follow them, up to the last that has rows. */
 export const SNAPSHOT_KEYS = 9;
 
 /** Rows in one part. It takes about 2 ms to encode. */
@@ -26,6 +28,7 @@ const assignmentColumns = columnWriterOf(assignmentRowFields);
 export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
   return encode({
     header: canonicalHeader(state.header),
+    history: state.history.list(),
     tokens: [...state.tokens.values()],
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
@@ -39,6 +42,7 @@ export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
 
 interface Captured {
   readonly header: Plain;
+  readonly history: HistoryRow[];
   readonly tokens: Row<ClusterState['tokens']>[];
   readonly brokers: Row<ClusterState['brokers']>[];
   readonly resources: Row<ClusterState['resources']>[];
@@ -52,8 +56,8 @@ interface Captured {
 type Row<Table> = Table extends ReadonlyMap<unknown, infer R> ? R : never;
 
 function* encode(rows: Captured): Generator<Uint8Array, void> {
-  const { brokers, resources, sessions, answers, imports, tokens } = rows;
-  const keys = tokens.length === 0 ? SNAPSHOT_KEYS : SNAPSHOT_KEYS + 1;
+  const { brokers, resources, sessions, answers, imports, tokens, history } = rows;
+  const keys = SNAPSHOT_KEYS + 1 + [tokens, history].findLastIndex(({ length }) => length > 0);
   yield joined([mapHeader(keys), ...['version', SNAPSHOT_VERSION, 'header', rows.header].map(packed)]);
   brokers.sort((x, y) => compareStrings(x.id, y.id));
   yield* list('brokers', brokers, canonicalBroker);
@@ -72,7 +76,8 @@ function* encode(rows: Captured): Generator<Uint8Array, void> {
   // Each has about a thousand rows.
   yield* list('imports', imports, canonicalValue, 1);
   tokens.sort((x, y) => compareStrings(x.id, y.id));
-  if (tokens.length > 0) yield* list('tokens', tokens, canonicalValue);
+  if (keys > SNAPSHOT_KEYS) yield* list('tokens', tokens, canonicalValue);
+  if (history.length > 0) yield* list('history', history, canonicalHistory);
 }
 
 /** Sorts the rows, and yields empty parts meanwhile. */

@@ -9,6 +9,7 @@ import {
   readBroker,
   readBrokerRow,
   readEvent,
+  readHistoryRow,
   readLayout,
   readLayoutPart,
   readPolicy,
@@ -62,7 +63,8 @@ export function* decodeInSteps(): Steps<ClusterState> {
 
 function* decode(reader: SequenceReader): Steps<ClusterState> {
   const keys = yield* reader.mapHeader();
-  const hasTokens = keys === SNAPSHOT_KEYS + 1;
+  const hasHistory = keys === SNAPSHOT_KEYS + 2;
+  const hasTokens = hasHistory || keys === SNAPSHOT_KEYS + 1;
   if (keys !== SNAPSHOT_KEYS && !hasTokens) throw new Error(`it is not a map of ${SNAPSHOT_KEYS} keys`);
   yield* key(reader, 'version');
   const version = asInteger(yield* reader.value(), 'snapshot.version');
@@ -94,6 +96,7 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
       state.tokenTable.put(row.id, row);
     });
   }
+  if (hasHistory) yield* list(reader, 'history', (item, at) => state.history.add(readHistoryRow(item, at)));
   yield* reader.end();
   state.loadHeader(header);
   return state;

@@ -13,6 +13,8 @@ import {
   type RowOf,
 } from '../../placement/index.ts';
 import type { ErrorCode } from '../errors.ts';
+import type { HistoryView } from './history.ts';
+import type { HistoryRow } from './history-row.ts';
 import type { ShardRows } from './shard-map.ts';
 import type { StagedImport } from './staged-imports.ts';
 import type { TokenRow } from './tokens.ts';
@@ -138,6 +140,7 @@ export interface StateView {
   readonly stagedImports: readonly StagedImport[];
   /** By id. Watchers and exports never see them, and their changes make no revision. */
   readonly tokens: ReadonlyMap<string, TokenRow>;
+  readonly history: HistoryView;
   /** 16 hex digits. Equal on all members at equal `appliedIndex`. */
   readonly stateHash: string;
   /** The state hash at the last applied index that is a multiple of 1,000. */
@@ -153,17 +156,19 @@ export type Change =
       readonly previous: AssignmentRow | null;
     }
   | { readonly kind: 'removed'; readonly shard: string; readonly previous: AssignmentRow }
-  | { readonly kind: 'broker'; readonly broker: BrokerRow }
+  | { readonly kind: 'broker'; readonly broker: BrokerRow; readonly previous?: BrokerRow | undefined }
   | { readonly kind: 'brokerRemoved'; readonly id: string }
-  | { readonly kind: 'resource'; readonly resource: ResourceRow }
+  | { readonly kind: 'resource'; readonly resource: ResourceRow; readonly previous?: ResourceRow | undefined }
   | { readonly kind: 'resourceRemoved'; readonly resource: string }
   | { readonly kind: 'layout'; readonly layout: LayoutHeader }
-  | { readonly kind: 'policy'; readonly policy: Policy };
+  | { readonly kind: 'policy'; readonly policy: Policy; readonly previous?: Policy };
 
 /** Everything that one entry changed, in order. */
 export interface ChangeSet {
   readonly revision: number;
   readonly changes: readonly Change[];
+  /** The events that the entry added to the history, if any. */
+  readonly history?: readonly HistoryRow[];
 }
 
 /** Receives the changes of each applied entry, synchronously and in order. Its methods must not throw. */

@@ -2,6 +2,7 @@ import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS } from './clients.ts';
+import { HISTORY_METRICS } from './history.ts';
 import { LISTENER_METRICS } from './listeners.ts';
 import { MOVE_METRICS } from './moves.ts';
 import { PLACEMENT_METRICS } from './placement.ts';
@@ -20,4 +21,5 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Placement: PLACEMENT_METRICS,
   Moves: MOVE_METRICS,
   Planner: PLANNER_METRICS,
+  History: HISTORY_METRICS,
 };

@@ -2,24 +2,19 @@ import { MOVE_ROLES, moveFields, REASONS, type Move } from '../../../placement/i
 import type { ControlNode } from '../../node/index.ts';
 import { MOVE_RESULTS, moveResult, type MoveResult } from '../../views/index.ts';
 import { counter, gauge, histogram } from '../metric.ts';
+import { onLeaderChanges } from './leader-feed.ts';
 
 /** From a hand-over between copies in sync to a copy of hours. Seconds. */
 const MOVE_BUCKETS = [0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];
 
-/** Only the leader reports, so that a move counts once in the cluster, and not again when a log is replayed. */
 function onMoveEnded(node: ControlNode, listener: (move: Move, result: MoveResult) => void): void {
-  node.feed.subscribe(
-    node.feed.revision,
-    ({ changes }) => {
-      if (!node.leadership().established) return;
-      for (const change of changes) {
-        if (change.kind !== 'assignment' || !change.previous?.move) continue;
-        const result = moveResult(change.previous, change.assignment);
-        if (result !== null) listener(change.previous.move, result);
-      }
-    },
-    () => onMoveEnded(node, listener),
-  );
+  onLeaderChanges(node, ({ changes }) => {
+    for (const change of changes) {
+      if (change.kind !== 'assignment' || !change.previous?.move) continue;
+      const result = moveResult(change.previous, change.assignment);
+      if (result !== null) listener(change.previous.move, result);
+    }
+  });
 }
 
 export const MOVE_METRICS = [

@@ -156,6 +156,7 @@ export class Caller {
     const { node, clock, guard } = this.#options;
     const principal = pass.principal === ANONYMOUS ? null : (pass.principal?.name ?? null);
     const request = given === null || principal === null ? given : { ...given, principal };
+    const by = principal ?? ANONYMOUS.name;
     const startedAt = clock.now();
     const remainingMs = (): number =>
       Math.max(1, Math.floor(startedAt + deadlineMs - ANSWER_MS - clock.now()));
@@ -164,6 +165,7 @@ export class Caller {
       clock,
       pass,
       principal,
+      by,
       mintToken: () => guard.mintToken(),
       request,
       subscriber,
@@ -183,6 +185,7 @@ export class Caller {
           if (lapse !== null) throw lapse;
           return await node.propose(command, {
             deadlineMs: remainingMs(),
+            by,
             ...(request !== null && { request }),
           });
         } finally {

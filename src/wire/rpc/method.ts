@@ -33,6 +33,8 @@ export interface RpcContext {
   readonly pass: Pass;
   /** The name of the caller; `null` without access control. */
   readonly principal: string | null;
+  /** The caller as the history names it: the principal, or `anonymous`. */
+  readonly by: string;
   readonly mintToken: Guard['mintToken'];
   readonly request: RequestRef | null;
   /** `null` if the surface cannot push notifications (HTTP). */

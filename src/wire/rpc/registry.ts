@@ -3,6 +3,7 @@ import { BROKER_METHODS } from './methods/broker.ts';
 import { CLUSTER_METHODS } from './methods/cluster.ts';
 import { describing } from './methods/describe.ts';
 import { HEALTH_METHODS } from './methods/health.ts';
+import { HISTORY_METHODS } from './methods/history.ts';
 import { IMPORT_METHODS } from './methods/import.ts';
 import { MEMBER_METHODS } from './methods/member.ts';
 import { MOVE_METHODS } from './methods/move.ts';
@@ -26,6 +27,7 @@ const ADMIN_METHODS = [
   ...SHARD_METHODS,
   ...MOVE_METHODS,
   ...PLACEMENT_METHODS,
+  ...HISTORY_METHODS,
   ...SESSION_METHODS,
   ...IMPORT_METHODS,
   ...SECURITY_METHODS,

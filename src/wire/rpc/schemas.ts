@@ -13,7 +13,15 @@ import {
   ZONE_POLICIES,
 } from '../../../placement/index.ts';
 import { rowSchema, type ValueSchemas } from '../../cluster-file/index.ts';
-import { idProblem, MAX_LABELS_BYTES, parseShard, quote, resourceNameProblem } from '../../command/index.ts';
+import {
+  idProblem,
+  MAX_LABELS_BYTES,
+  parseResource,
+  parseShard,
+  quote,
+  resourceNameProblem,
+} from '../../command/index.ts';
+import { historyFields } from '../../state/index.ts';
 
 /** A string for which `problem` returns `null`. */
 function checked(problem: (text: string) => string | null): z.ZodString {
@@ -28,15 +36,21 @@ export const idSchema = checked((id) => idProblem('id', id));
 export const kindSchema = z.enum(KINDS);
 export const nameSchema = checked(resourceNameProblem);
 
-const wholeShard = (shard: string): string => (shard.includes(':') ? shard : `stream:${shard}`);
+const withKind = (name: string): string => (name.includes(':') ? name : `stream:${name}`);
 /** A shard such as `stream:orders/3`. Without a kind it belongs to a stream; the output always has the kind. */
 export const shardSchema = checked((shard) =>
-  parseShard(wholeShard(shard)) === null
+  parseShard(withKind(shard)) === null
     ? `${quote(shard)} is not a shard: write its resource and its number, as in orders/3 or cache:kv/0`
     : null,
 )
-  .overwrite(wholeShard)
+  .overwrite(withKind)
   .describe('the shard, as in `stream:orders/3`');
+/** The key of a resource, such as `cache:kv`. Without a kind it is a stream. */
+export const resourceKeySchema = checked((key) =>
+  parseResource(key) === null
+    ? `${quote(key)} is not a resource: write its name, as in orders or cache:kv`
+    : null,
+).overwrite(withKind);
 export const zonePolicySchema = z.enum(ZONE_POLICIES);
 const withinLimits = ({ min, max }: { min: number; max: number }): z.ZodInt => z.int().min(min).max(max);
 export const shardCountSchema = withinLimits(resourceSettings.shards);
@@ -76,3 +90,4 @@ export const causesSchema = z
   .readonly()
   .describe('the events, at most three of a kind');
 export const stepRowSchema = rowSchema(stepFields, VALUES);
+export const historyRowSchema = rowSchema(historyFields, VALUES).meta({ id: 'HistoryEvent' });

@@ -21,6 +21,8 @@ export class Harness {
   readonly machine: Machine;
   readonly log: Entry[] = [];
   timeMs = 0;
+  /** Entries get into the history only with a wall time. */
+  stamp: { wallMs?: number; by?: string } = {};
 
   constructor(ring = new ChangeRing()) {
     this.ring = ring;
@@ -33,7 +35,7 @@ export class Harness {
 
   do(command: Command, request: { session: number; n: number } | null = null): CommandResult {
     const envelope = { version: COMMAND_VERSION, timeMs: this.timeMs, request, inTerm: null, command };
-    return this.append('command', encodeCommand(envelope)) as CommandResult;
+    return this.append('command', encodeCommand({ ...envelope, ...this.stamp })) as CommandResult;
   }
 
   append(kind: Entry['kind'], data: Uint8Array): CommandResult | null {

@@ -171,7 +171,7 @@ describe('the state machine', () => {
     const extra = Buffer.from(data);
     extra[0] = 0x8a;
     expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/cannot be read/);
-    extra[0] = 0x8b;
+    extra[0] = 0x8c;
     expect(() => g.machine.restore(extra, h.state.appliedIndex)).toThrow(/not a map of 9 keys/);
     const renamed = Buffer.from(data);
     renamed.write('imqorts', renamed.indexOf('imports'));

@@ -20,6 +20,7 @@ const paused = z.boolean().describe('whether placement is paused');
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
+  history: [answerOf('history.list')],
   'broker append': [z.object({ offset: count.describe('the offset of the first new record'), epoch: count })],
   'broker read': [
     z.object({

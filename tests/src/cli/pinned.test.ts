@@ -27,7 +27,7 @@ const SUCCEED_ELSEWHERE = ['serve', 'dev', 'broker run', 'doctor'];
 
 /** Fields that change with the timing or the encoding of the log, which are not the subject here. */
 const UNSTABLE =
-  /^(revision|index|hash|stateHash|directory|next|requestId|bytes|(now|time|heardAgo|waiting|downSince)Ms)$|(Index|Revision|AtMs)$/;
+  /^(revision|index|hash|stateHash|directory|next|requestId|bytes|(now|time|wall|heardAgo|waiting|downSince)Ms)$|(Index|Revision|AtMs)$/;
 
 function masked(text: string): string {
   return text

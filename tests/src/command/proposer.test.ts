@@ -122,6 +122,7 @@ describe('a proposer on the leader', () => {
     expect(decodeCommand(entry?.data ?? new Uint8Array())).toEqual({
       version: 1,
       timeMs: 1_234,
+      wallMs: 0,
       request,
       inTerm: null,
       command: OPEN,

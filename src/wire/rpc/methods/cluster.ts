@@ -119,7 +119,7 @@ const status = defineRead({
       members,
       applicants,
       placement,
-      state: { bytes: state.bytes, maxBytes: context.node.maxStateBytes },
+      state: { bytes: state.bytes - state.history.bytes, maxBytes: context.node.maxStateBytes },
     };
   },
 });

@@ -142,7 +142,7 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>): HealthCheck {
 
 /** A full state takes nothing new, so an operator has to make it smaller before that. */
 function sizeCheck({ state, maxStateBytes }: ControlNode): HealthCheck {
-  const percent = Math.ceil((100 * state.bytes) / maxStateBytes);
+  const percent = Math.ceil((100 * (state.bytes - state.history.bytes)) / maxStateBytes);
   const ok = percent <= MAX_STATE_PERCENT;
   const advice = ok ? '' : '; delete resources, shorten labels or abort imports before it is full';
   return {

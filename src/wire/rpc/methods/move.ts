@@ -92,6 +92,7 @@ const start = defineWrite({
       dryRun,
       expectedGeneration: expectedGeneration ?? null,
       request: context.request,
+      by: context.by,
     });
     return { ...started };
   },
@@ -110,9 +111,11 @@ const cancel = defineWrite({
   answer: { ...moveAnswer, detail: z.string().describe('what was done, for people') },
   http: { verb: 'DELETE', path: '/shard-moves/{shard}' },
   async handler(context, { shard, expectedGeneration }) {
-    const request = context.request;
+    const { request, by } = context;
     const expected = expectedGeneration ?? null;
-    return { ...(await context.askLeader('move.cancel', { shard, expectedGeneration: expected, request })) };
+    return {
+      ...(await context.askLeader('move.cancel', { shard, expectedGeneration: expected, request, by })),
+    };
   },
 });
 

@@ -11,11 +11,19 @@ import {
 } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
-import { inSlices, inTurns, SHARD_PROBLEMS, shardProblem, type ShardProblem } from '../../../views/index.ts';
+import {
+  filterHistory,
+  inSlices,
+  inTurns,
+  SHARD_PROBLEMS,
+  shardProblem,
+  type ShardProblem,
+} from '../../../views/index.ts';
 import {
   assignmentRowSchema,
   counterSchema,
   generationSchema,
+  historyRowSchema,
   idSchema,
   kindSchema,
   nameSchema,
@@ -186,6 +194,8 @@ const show = defineRead({
   },
 });
 
+const EXPLAINED_EVENTS = 10;
+
 const explain = defineRead({
   role: 'view',
   name: 'shard.explain',
@@ -202,10 +212,13 @@ const explain = defineRead({
       .array(stepSchema.pick({ step: true, role: true, from: true, to: true, reason: true, why: true }))
       .describe('the steps that the next pass would write for it'),
     waiting: z.array(waitSchema).describe('what it waits for'),
+    history: z.array(historyRowSchema).describe(`its last ${EXPLAINED_EVENTS} events, the oldest first`),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },
   async handler(context, { shard }) {
-    return { ...(await context.askLeader('shard.explain', { shard })) };
+    const explained = await context.askLeader('shard.explain', { shard });
+    const history = filterHistory(context.node.state.history.list(), { shard }).slice(-EXPLAINED_EVENTS);
+    return { ...explained, history };
   },
 });
 
@@ -222,9 +235,9 @@ const abandon = defineWrite({
   answer: { shard: shardSchema },
   http: { verb: 'POST', path: '/shard-assignments/{shard}/abandon' },
   async handler(context, { shard, expectedGeneration }) {
-    const request = context.request;
+    const { request, by } = context;
     const expected = expectedGeneration ?? null;
-    return context.askLeader('shard.abandon', { shard, expectedGeneration: expected, request });
+    return context.askLeader('shard.abandon', { shard, expectedGeneration: expected, request, by });
   },
 });
 

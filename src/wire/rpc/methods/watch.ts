@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import type { Clock, Timer } from '../../../../raft/index.ts';
 import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/index.ts';
 import type { ControlNode, OpenWatch } from '../../../node/index.ts';
@@ -23,10 +24,14 @@ const watch = defineRead({
     fromRevision: counterSchema
       .optional()
       .describe('continue after this revision; without it the watch begins now'),
+    history: z
+      .boolean()
+      .default(false)
+      .describe('also send new events of the history, as changes of the kind `history`'),
   },
   answer: { watchId: counterSchema.describe('each notification of this watch has it') },
   http: null,
-  handler({ node, clock, subscriber, pass }, { fromRevision }) {
+  handler({ node, clock, subscriber, pass }, { fromRevision, history }) {
     if (subscriber === null) {
       throw new EvenkeelError(
         'refused',
@@ -45,7 +50,7 @@ const watch = defineRead({
     const watchId = subscriber.nextWatchId();
     const release = pass.quota.take('watches');
     pass.quota.throttle?.chargeReplay(revision - (fromRevision ?? revision));
-    const running = new Watch(node, clock, subscriber, watchId);
+    const running = new Watch(node, clock, subscriber, { watchId, history });
     subscriber.watches.set(watchId, () => {
       release();
       running.end();
@@ -84,6 +89,7 @@ class Watch implements OpenWatch {
   readonly #clock: Clock;
   readonly #subscriber: Subscriber;
   readonly #watchId: number;
+  readonly #wantsHistory: boolean;
   readonly #replay: Replay;
   #ended = false;
   /** A backlog, a long revision or a snapshot is being sent. Until its last part the watch takes nothing from the ring. */
@@ -93,11 +99,17 @@ class Watch implements OpenWatch {
   /** The watcher has every change up to this revision. */
   #sent = 0;
 
-  constructor(node: ControlNode, clock: Clock, subscriber: Subscriber, watchId: number) {
+  constructor(
+    node: ControlNode,
+    clock: Clock,
+    subscriber: Subscriber,
+    { watchId, history }: { watchId: number; history: boolean },
+  ) {
     this.#node = node;
     this.#clock = clock;
     this.#subscriber = subscriber;
     this.#watchId = watchId;
+    this.#wantsHistory = history;
     this.#replay = new Replay(node.feed);
   }
 
@@ -159,10 +171,12 @@ class Watch implements OpenWatch {
       this.#startOver();
       return;
     }
-    const { revision, changes } = set;
+    const { revision, changes, history = [] } = set;
     const next = from + ROWS_PER_NOTIFICATION;
     const more = next < changes.length ? { more: true } : {};
     const part = changes.slice(from, next).map(changeFields);
+    if (this.#wantsHistory && next >= changes.length)
+      part.push(...history.map((row) => ({ kind: 'history', history: row })));
     this.#notify('watch.changes', { revision, changes: part, ...more });
     if (next < changes.length) {
       this.#clock.defer(() => this.#pushPart(set, next));
@@ -251,10 +265,11 @@ function changeFields(change: Change): object {
       return { kind: change.kind, resource: resourceRow(change.resource) };
     case 'removed':
       return { kind: change.kind, shard: change.shard };
+    case 'policy':
+      return { kind: change.kind, policy: change.policy };
     case 'brokerRemoved':
     case 'resourceRemoved':
     case 'layout':
-    case 'policy':
       return change;
   }
 }

@@ -111,6 +111,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'security.token.create': { name: 'ci', role: 'operate' },
   'security.token.list': {},
   'security.token.revoke': { name: 'ci' },
+  'history.list': { limit: 5 },
   'audit.tail': { limit: 5 },
   export: {},
   'import.begin': {},

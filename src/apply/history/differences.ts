@@ -1,0 +1,48 @@
+import { compareStrings, type Field, type FieldTable } from '../../../placement/index.ts';
+
+type Values = Readonly<Record<string, unknown>>;
+
+/**
+ * Returns a function that words how two rows of a table differ: `weight 1 -> 2, labels +disk`. Without an earlier row
+ * it names the fields that are not at their default. Of a map it names only keys: somebody may paste a secret into a
+ * label, and nobody can take it out of the history.
+ */
+export function differences(table: FieldTable): (before: object | undefined, after: object) => string {
+  const fields = Object.entries<Field>(table);
+  return (before, after) => {
+    const parts: string[] = [];
+    for (const [key, field] of fields) {
+      const was = before === undefined ? field.default : (before as Values)[key];
+      const is = (after as Values)[key];
+      if (was === is) continue;
+      const text = changeOf(field, was, is, before === undefined);
+      if (text !== '') parts.push(`${key} ${text}`);
+    }
+    return parts.join(', ');
+  };
+}
+
+function changeOf(field: Field, was: unknown, is: unknown, isNew: boolean): string {
+  if (field.type === 'map') return changedKeys((was ?? {}) as Values, (is ?? {}) as Values);
+  const [from, to] = [textOf(was), textOf(is)];
+  if (from === to) return '';
+  return isNew ? to : `${from} -> ${to}`;
+}
+
+function changedKeys(was: Values, is: Values): string {
+  const added = Object.keys(is).filter((key) => !Object.hasOwn(was, key));
+  const others = Object.keys(was).filter((key) => was[key] !== is[key]);
+  const keys = [
+    ...added.map((key) => `+${key}`),
+    ...others.map((key) => (Object.hasOwn(is, key) ? key : `-${key}`)),
+  ];
+  return keys.sort(compareStrings).join(' ');
+}
+
+function textOf(value: unknown): string {
+  if (value === undefined || value === null) return 'none';
+  if (Array.isArray(value)) return `[${value.map(textOf).join(' ')}]`;
+  if (typeof value !== 'object') return typeof value === 'string' ? value : JSON.stringify(value);
+  const pairs = Object.entries(value).map(([key, item]) => `${key}=${textOf(item)}`);
+  return `{${pairs.sort(compareStrings).join(' ')}}`;
+}

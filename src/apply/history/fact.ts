@@ -1,0 +1,23 @@
+import type { Command } from '../../command/index.ts';
+import type { Change, HistoryRow, StateView } from '../../state/index.ts';
+
+/** A command that has changed something, right after it was applied. */
+export interface Applied<T extends Command['type']> {
+  readonly command: Extract<Command, { type: T }>;
+  /** The value of its result. */
+  readonly value: unknown;
+  readonly changes: readonly Change[];
+  readonly state: StateView;
+}
+
+/** An event before it gets its id, times and principal. Facts that differ only in the shard become one event. */
+export interface Fact extends Pick<HistoryRow, 'event' | 'detail'> {
+  readonly brokers?: readonly string[];
+  readonly resource?: string;
+  /** The key of a shard. It implies the resource. */
+  readonly shard?: string;
+  readonly because?: string;
+}
+
+/** Tells what a command did. One that may have much to tell is a generator, so that it runs in slices. */
+export type Recorder<T extends Command['type']> = (applied: Applied<T>) => Iterable<Fact>;

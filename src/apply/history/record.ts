@@ -1,0 +1,77 @@
+import { splitShard } from '../../../placement/index.ts';
+import type { Command, CommandEnvelope } from '../../command/index.ts';
+import type { ClusterState, HistoryRow } from '../../state/index.ts';
+import { cut } from '../cut.ts';
+import type { Sliced } from '../outcome.ts';
+import { FINDS_PER_WRITE } from '../row.ts';
+import type { Fact, Recorder } from './fact.ts';
+import { RECORDERS } from './recorders.ts';
+
+/** One more event, `omitted`, counts what an entry did beyond this. */
+export const MAX_EVENTS_PER_ENTRY = 500;
+/** The most shards, and the most brokers, that one event names. */
+export const MAX_NAMED = 100;
+/** A longer `detail`, `because` or `by` is cut. */
+export const MAX_TEXT_CHARS = 400;
+
+interface Group {
+  readonly fact: Fact;
+  readonly resource: string | null;
+  readonly shards: number[];
+}
+
+/**
+ * Adds the events of the entry being applied to the history, and returns them. They are all added in the last slice,
+ * so readers never see a part of them.
+ */
+export function* record(
+  state: ClusterState,
+  { command, wallMs, by }: CommandEnvelope,
+  value: unknown,
+): Sliced<HistoryRow[]> {
+  const { changes, history, revision, timeMs } = state;
+  const recorder = RECORDERS[command.type] as Recorder<Command['type']> | null;
+  // An entry without wall time is older than the history. Some members have it in a snapshot, so none may record it.
+  if (wallMs === undefined || recorder === null || changes.length === 0) return [];
+  const groups = yield* grouped(recorder({ command, value, changes, state }));
+  const rows = groups.map(({ fact, resource, shards }, i) => ({
+    id: history.lastId + 1 + i,
+    revision,
+    timeMs,
+    wallMs,
+    event: fact.event,
+    by: by === undefined ? null : cut(by, MAX_TEXT_CHARS),
+    brokers: fact.brokers?.slice(0, MAX_NAMED) ?? [],
+    resource,
+    shards,
+    detail: cut(fact.detail, MAX_TEXT_CHARS),
+    because: fact.because === undefined ? null : cut(fact.because, MAX_TEXT_CHARS),
+  }));
+  for (const row of rows) history.add(row);
+  return rows;
+}
+
+function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {
+  const groups: Group[] = [];
+  const open = new Map<string, Group>();
+  let [seen, omitted] = [0, 0];
+  for (const fact of facts) {
+    if (++seen % FINDS_PER_WRITE === 0) yield;
+    const shard = fact.shard === undefined ? null : splitShard(fact.shard);
+    const key = shard && `${shard.resource} ${fact.event} ${fact.detail} ${fact.because}`;
+    let group = key === null ? undefined : open.get(key);
+    if (group === undefined || group.shards.length === MAX_NAMED) {
+      if (groups.length === MAX_EVENTS_PER_ENTRY) {
+        omitted++;
+        continue;
+      }
+      group = { fact, resource: shard?.resource ?? fact.resource ?? null, shards: [] };
+      groups.push(group);
+      if (key !== null) open.set(key, group);
+    }
+    if (shard !== null) group.shards.push(shard.number);
+  }
+  if (omitted === 0) return groups;
+  const detail = `${omitted} more changes of this revision are not listed`;
+  return [...groups, { fact: { event: 'omitted', detail }, resource: null, shards: [] }];
+}

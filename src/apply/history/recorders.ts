@@ -1,0 +1,43 @@
+import type { Command } from '../../command/index.ts';
+import type { Recorder } from './fact.ts';
+import { rowChanges } from './rows.ts';
+import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
+
+/**
+ * How each command appears in the history; `null`: it does not. The texts are part of the state and its hash, so
+ * the members of a cluster must agree on them.
+ */
+export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } = {
+  registerBroker: rowChanges,
+  setLifecycle: rowChanges,
+  setDrain: rowChanges,
+  removeBroker: rowChanges,
+  createResource: rowChanges,
+  alterResource: rowChanges,
+  deleteResource: rowChanges,
+  setPolicy: rowChanges,
+  placement: stepsTaken,
+  report: syncChanges,
+  layout: layoutMade,
+  approveLayout: ({ command }) => [{ event: 'layout_approved', detail: `layout ${command.id}` }],
+  discardLayout: ({ state }) => [{ event: 'layout_discarded', detail: `layout ${state.layout?.id}` }],
+  rebalance: () => [{ event: 'rebalance', detail: 'a new layout is requested' }],
+  abandonShard: ({ command: { shard } }) => [
+    { event: 'shard_abandoned', shard, detail: 'it starts again, empty' },
+  ],
+  importCommit: ({ state: { brokers, resources, assignments } }) => [
+    {
+      event: 'imported',
+      detail: `brokers ${brokers.size}, resources ${resources.size}, shards ${assignments.size}`,
+    },
+  ],
+  // These only prepare or follow something that is recorded.
+  confirm: null,
+  importPart: null,
+  abortImport: null,
+  openSession: null,
+  // Every viewer reads the history. Tokens are for admins, who have the audit log.
+  createToken: null,
+  revokeToken: null,
+  useTokens: null,
+};

@@ -1,0 +1,70 @@
+import { BY_HAND } from '../../../placement/index.ts';
+import type { PlacementRow, RowResult } from '../../command/index.ts';
+import type { Applied, Fact } from './fact.ts';
+
+/** Records the steps that were accepted. A fence is left out: a cut-over or an abandonment follows it. */
+export function* stepsTaken({ command, value, state }: Applied<'placement'>): Iterable<Fact> {
+  const results = value as readonly RowResult[];
+  for (const [i, row] of command.rows.entries()) {
+    const { shard, step, from, to, drops } = row;
+    if (results[i]?.result !== 'accepted' || step === 'fence') continue;
+    // Without their brokers, the new shards of an entry become one event for each resource.
+    if (step === 'place') yield { event: 'shards_placed', shard, detail: '' };
+    else {
+      const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
+      yield { shard, brokers, detail: wayOf(row), ...decisionOf(row, state.layout?.id) };
+    }
+  }
+}
+
+function wayOf({ role, from, to, drops, copies }: PlacementRow): string {
+  const dropped = `${drops} drops its copy`;
+  if (to === null) return dropped;
+  const way = from === null ? `new copy on ${to}` : `${role} ${from} -> ${to}`;
+  if (drops !== null) return `${way}, ${dropped}`;
+  return copies && role === 'leader' ? `${way}, with a new copy` : way;
+}
+
+function decisionOf(
+  { step, reason, rule, detail }: PlacementRow,
+  layout = 0,
+): Pick<Fact, 'event' | 'because'> {
+  if (rule === BY_HAND) return { event: step === 'abandon' ? 'move_cancelled' : 'move_started' };
+  if (step === 'cutOver' || step === 'seat') return { event: 'move_finished' };
+  if (step === 'abandon') return { event: 'move_abandoned', because: detail };
+  if (step === 'promote') return { event: 'leader_promoted', because: detail };
+  return {
+    event: step === 'drop' ? 'copy_dropped' : 'move_started',
+    because: `${reason}, layout ${layout}: ${detail}`,
+  };
+}
+
+/** Records the copies that a leader reported in or out of sync. The destination of a move is expected to change. */
+export function* syncChanges({ changes }: Applied<'report'>): Iterable<Fact> {
+  for (const change of changes) {
+    if (change.kind !== 'assignment') continue;
+    const { shard, leader, replicas, inSync, move } = change.assignment;
+    for (const id of replicas) {
+      const isIn = inSync.includes(id);
+      if (id === move?.to || isIn === change.previous?.inSync.includes(id)) continue;
+      const detail = `the copy on ${id}, as ${leader} reports`;
+      yield { event: isIn ? 'in_sync' : 'out_of_sync', shard, brokers: [id], detail };
+    }
+  }
+}
+
+/** Records a new layout with the events that it answers. */
+export function layoutMade({ state: { layout, revision } }: Applied<'layout'>): Fact[] {
+  if (layout?.revision !== revision) return [];
+  const causes = layout.because.map(({ event, broker, resource, shard }) =>
+    `${event} ${broker ?? resource ?? shard ?? ''}`.trim(),
+  );
+  return [
+    {
+      event: 'layout_made',
+      brokers: [...new Set(layout.because.flatMap(({ broker }) => broker ?? []))],
+      detail: `layout ${layout.id}: leader moves ${layout.leaderMoves}, copies ${layout.copies}`,
+      ...(causes.length > 0 && { because: causes.join(', ') }),
+    },
+  ];
+}

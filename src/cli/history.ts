@@ -1,0 +1,87 @@
+import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
+import { parseCount, parseDuration, parsePositive } from './arguments.ts';
+import { clusterCommand, type Session } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
+import { historyTable, wallText } from './history-table.ts';
+import { printableLines } from './output.ts';
+import { poll } from './poll.ts';
+
+type Filter = Omit<AdminParams<'history.list'>, 'limit'>;
+type Page = AdminResult<'history.list'>;
+
+const DEFAULT_ROWS = 50;
+/** The most events that one call returns. */
+const PAGE_ROWS = 1_000;
+const FOLLOW_MS = 500;
+
+interface Options extends Filter {
+  readonly since?: number;
+  readonly limit?: number;
+  readonly follow?: true;
+}
+
+export function defineHistory(command: CliCommand, environment: CliEnvironment): void {
+  clusterCommand(
+    command
+      .example('history --since 1h', 'history --shard orders/3', 'history --broker b2 --follow')
+      .option('--shard <shard>', 'only of this shard')
+      .option('--broker <broker>', 'only of this broker')
+      .option('--resource <resource>', 'only of this resource, such as orders or cache:kv')
+      .option('--event <name>', 'only this event, such as broker_down')
+      .option('--by <principal>', 'only what this principal asked for, such as token:alice')
+      .option('--since <duration>', 'only of this last stretch of time, such as 1h', parseDuration)
+      .option('--before <id>', 'only events before this one', parseCount)
+      .option('-n, --limit <n>', `how many of the newest (${DEFAULT_ROWS}; all with --since)`, parsePositive)
+      .addOption(
+        command
+          .createOption('-f, --follow', 'print them as JSON lines, and new ones until interrupted')
+          .conflicts('before'),
+      ),
+    environment,
+    async (session, { shard, broker, resource, event, by, since, before, limit, follow }: Options) => {
+      const filter = { shard, broker, resource, event, by };
+      const most = limit ?? (since === undefined ? DEFAULT_ROWS : Infinity);
+      const data = await newest(session.client, { ...filter, withinMs: since, before }, most);
+      if (follow === true) return followFrom(session, filter, data);
+      session.show({ data, text: (wide) => historyTable(data.items, wide) });
+      if (data.next !== null) environment.note(`there are older events: add --before ${data.next}\n`);
+      noteGaps(environment, data);
+    },
+  );
+}
+
+/** Reads pages backwards until it has enough events. */
+async function newest(client: AdminClient, filter: Filter, most: number): Promise<Page> {
+  const page = await client.call('history.list', { ...filter, limit: Math.min(most, PAGE_ROWS) });
+  if (page.next === null || most <= PAGE_ROWS) return page;
+  const { items, next, completeFrom } = await newest(
+    client,
+    { ...filter, before: page.next },
+    most - PAGE_ROWS,
+  );
+  return { ...page, items: [...items, ...page.items], next, completeFrom };
+}
+
+async function followFrom({ client, environment }: Session, filter: Filter, first: Page): Promise<void> {
+  const print = (page: Page): void => {
+    noteGaps(environment, page);
+    environment.out(printableLines(page.items.map((row) => `${JSON.stringify(row)}\n`).join('')));
+  };
+  print(first);
+  let after = first.lastId;
+  await poll(environment, { everyMs: FOLLOW_MS }, async (signal) => {
+    for (;;) {
+      const page = await client.call('history.list', { ...filter, after, limit: PAGE_ROWS });
+      if (signal.aborted) return true;
+      print(page);
+      after = page.next ?? page.lastId;
+      if (page.next === null) return false;
+    }
+  });
+}
+
+function noteGaps({ note }: CliEnvironment, { completeFrom }: Page): void {
+  if (completeFrom !== null)
+    note(`the history is full: some events before ${wallText(completeFrom.wallMs)} were dropped\n`);
+}

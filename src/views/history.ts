@@ -1,0 +1,34 @@
+import { splitShard } from '../../placement/index.ts';
+import type { HistoryRow } from '../state/index.ts';
+
+/** Which events are wanted. An event must pass every filter that is given. */
+export interface HistoryFilter {
+  /** Also passes the events of the shard's whole resource. */
+  readonly shard?: string | undefined;
+  readonly resource?: string | undefined;
+  readonly broker?: string | undefined;
+  readonly event?: string | undefined;
+  readonly by?: string | undefined;
+}
+
+/** Returns the events that pass a filter, in their order. */
+export function filterHistory(rows: readonly HistoryRow[], filter: HistoryFilter): HistoryRow[] {
+  const { resource, broker, event, by } = filter;
+  const shard = filter.shard === undefined ? undefined : splitShard(filter.shard);
+  return ofResource(ofResource(rows, resource), shard?.resource).filter(
+    (row) =>
+      (shard === undefined || row.shards.length === 0 || row.shards.includes(shard.number)) &&
+      (broker === undefined || row.brokers.includes(broker)) &&
+      (event === undefined || row.event === event) &&
+      (by === undefined || row.by === by),
+  );
+}
+
+function ofResource(rows: readonly HistoryRow[], key: string | undefined): readonly HistoryRow[] {
+  return key === undefined ? rows : rows.filter(({ resource }) => resource === key);
+}
+
+/** Returns the event from which on none was dropped, or `null` if none ever was. */
+export function completeFrom(rows: readonly HistoryRow[]): HistoryRow | null {
+  return rows.findLast(({ id }, i) => id !== (rows[i - 1]?.id ?? 0) + 1) ?? null;
+}

@@ -1,0 +1,83 @@
+import { z } from 'zod';
+import { splitShard } from '../../../../placement/index.ts';
+import { EvenkeelError, noneNamed, noResource } from '../../../errors.ts';
+import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
+import { completeFrom, filterHistory, type HistoryFilter } from '../../../views/index.ts';
+import { defineRead } from '../method.ts';
+import { counterSchema, historyRowSchema, idSchema, resourceKeySchema, shardSchema } from '../schemas.ts';
+
+const MAX_PAGE_ROWS = 1_000;
+
+const list = defineRead({
+  role: 'view',
+  name: 'history.list',
+  summary: 'Returns the latest events and decisions: what happened, why, and who asked',
+  params: {
+    shard: shardSchema.optional().describe('only events of this shard, or of its whole resource'),
+    resource: resourceKeySchema
+      .optional()
+      .describe('only events of this resource, such as `orders` or `cache:kv`'),
+    broker: idSchema.optional().describe('only events that concern this broker'),
+    event: z.enum(HISTORY_EVENTS).optional().describe('only events with this name'),
+    by: z.string().min(1).optional().describe('only what this principal asked for'),
+    withinMs: z.int().min(1).optional().describe("only events at most this old, by this node's wall clock"),
+    before: counterSchema.optional().describe('only events with a lower id'),
+    after: counterSchema
+      .optional()
+      .describe('only events with a higher id; returns the oldest of them, not the newest'),
+    limit: z.int().min(1).max(MAX_PAGE_ROWS).default(100).describe('the most events to return'),
+  },
+  answer: {
+    items: z.array(historyRowSchema).describe('the oldest first'),
+    next: counterSchema
+      .nullable()
+      .describe('pass it as `before` to get more, or as `after` if you gave that; `null`: there are no more'),
+    lastId: counterSchema.describe('the id of the newest event of the cluster; 0 if it has none'),
+    completeFrom: historyRowSchema
+      .pick({ id: true, wallMs: true })
+      .nullable()
+      .describe('some events before this one were dropped; `null`: none in the range that this page covers'),
+  },
+  http: { verb: 'GET', path: '/history' },
+  async handler({ node: { state }, clock, admitLarge }, params) {
+    const { withinMs = Infinity, before = Infinity, after, limit } = params;
+    await admitLarge();
+    const rows = state.history.list();
+    checkNames(state, rows, params);
+    const fromMs = clock.wallNow() - withinMs;
+    const found = filterHistory(rows, params).filter(
+      ({ id, wallMs }) => id < before && id > (after ?? 0) && wallMs >= fromMs,
+    );
+    const items = after === undefined ? found.slice(-limit) : found.slice(0, limit);
+    const next = found.length > limit ? (items.at(after === undefined ? 0 : -1)?.id ?? null) : null;
+    const whole = completeFrom(rows);
+    const hasGaps = whole !== null && whole.id > (after ?? next ?? 0) + 1 && whole.wallMs >= fromMs;
+    return {
+      revision: state.revision,
+      items,
+      next,
+      lastId: state.history.lastId,
+      completeFrom: hasGaps ? { id: whole.id, wallMs: whole.wallMs } : null,
+    };
+  },
+});
+
+/** Throws `not_found` for a name that neither the state nor the history has: an empty list would look like an answer. */
+function checkNames(
+  state: StateView,
+  rows: readonly HistoryRow[],
+  { broker, resource, shard }: HistoryFilter,
+): void {
+  const isUnseen = (filter: HistoryFilter): boolean => filterHistory(rows, filter).length === 0;
+  if (broker !== undefined && !state.brokers.has(broker) && isUnseen({ broker }))
+    throw new EvenkeelError('not_found', noneNamed('broker', broker));
+  if (resource !== undefined && !state.resources.has(resource) && isUnseen({ resource }))
+    throw noResource(resource);
+  if (shard === undefined) return;
+  const { resource: key, number } = splitShard(shard);
+  const exists = number < (state.resources.get(key)?.shards ?? 0);
+  if (!exists && filterHistory(rows, { shard }).every(({ shards }) => shards.length === 0))
+    throw new EvenkeelError('not_found', noneNamed('shard', shard));
+}
+
+export const HISTORY_METHODS = [list];
