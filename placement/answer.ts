@@ -1,4 +1,4 @@
-import type { Layout } from './layout/index.ts';
+import { layout, type Layout } from './layout/index.ts';
 import {
   afterMove,
   compareStrings,
@@ -7,6 +7,8 @@ import {
   type Assignment,
   type Cause,
   type DecidedLayout,
+  type LayoutHeader,
+  type Snapshot,
 } from './model/index.ts';
 import { Queue, type Pass } from './walk/index.ts';
 
@@ -21,9 +23,9 @@ const ZONES_LOST = 5;
 
 /** The events that the state has noted, and those that the passing of time has brought. */
 export function causesOf({ cluster, nowMs, policy }: Pass): Cause[] {
-  const { layout, events } = cluster.facts;
+  const { layout: standing, events } = cluster.facts;
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
-  const expiresAtMs = layout?.expiresAtMs ?? Infinity;
+  const expiresAtMs = standing?.expiresAtMs ?? Infinity;
   if (nowMs < expiresAtMs) return noted;
   const lost = [...cluster.brokers.values()].flatMap(({ id, lifecycle, downSinceMs }) => {
     const lostAtMs = (downSinceMs ?? 0) + policy.restoreAfterMs;
@@ -45,14 +47,11 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
   const rows = aimedRows(pass, made);
   const queue = new Queue(cluster, rows);
   if (standing !== null && !because.some(({ event }) => EVENTS[event].replaces)) {
-    const isAsGood = made.objective.after.every(
-      (n, i) => i === ZONES_LOST || n === standing.objective.after[i],
-    );
     const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
     const isOpen = standing.discarded || !cluster.queue.isEmpty;
     const needsMore = queue.left.needed > cluster.queue.left.needed;
     if (
-      isAsGood &&
+      isAsGood(made, standing) &&
       !needsMore &&
       !countsOnLaggard(cluster.queue) &&
       (isOpen || (queue.isEmpty && isAsProven))
@@ -84,10 +83,42 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
   return { decided: { header, aims, answers }, queue };
 }
 
+function isAsGood({ objective }: Layout, standing: LayoutHeader): boolean {
+  return objective.after.every((n, i) => i === ZONES_LOST || n === standing.objective.after[i]);
+}
+
+/**
+ * Places new resources as if every shard had reached its aim, so that the layout can stay and keep its approval.
+ *
+ * @returns `null` if more has happened, or if the new shards need other moves or capacity that is not free yet.
+ */
+export function besideStanding(pass: Pass, snapshot: Snapshot): Layout | null {
+  const { layout: standing, policy } = snapshot;
+  const { queue } = pass.cluster;
+  const replacing = causesOf(pass).filter(({ event }) => EVENTS[event].replaces);
+  if (standing === null || policy.approval === 'none' || queue.left.optional === 0) return null;
+  if (replacing.length === 0 || replacing.some(({ event }) => event !== 'resource_created')) return null;
+  if (pass.cluster.unserved.size > 0 || countsOnLaggard(queue)) return null;
+  const made = layout({ ...snapshot, assignments: snapshot.assignments.map(arrived) }, pass.reports);
+  const added = new Map<string, number>();
+  for (const { replicas } of made.aims) for (const id of replicas) added.set(id, (added.get(id) ?? 0) + 1);
+  const fits = [...added].every(([id, count]) => count <= pass.freeCapacity(id));
+  return fits && isAsGood(made, standing) && made.aims.every(({ reason }) => reason === 'new') ? made : null;
+}
+
+function arrived(row: Assignment): Assignment {
+  if (row.aim === undefined) return row;
+  const { leader, replicas } = row.aim;
+  const inSync = replicas.filter((id) => !lags(row, id));
+  return { ...row, leader, replicas, inSync, state: 'active', move: null };
+}
+
+function lags({ replicas, inSync, move }: Assignment, id: string | null): boolean {
+  return id !== null && id !== move?.to && replicas.includes(id) && !inSync.includes(id);
+}
+
 /** Whether a copy that is out of sync is to lead, or is to stay in place of a surplus one that is in sync. */
 function countsOnLaggard({ lanes }: Queue): boolean {
-  const lags = ({ replicas, inSync, move }: Assignment, id: string | null): boolean =>
-    id !== null && id !== move?.to && replicas.includes(id) && !inSync.includes(id);
   return (
     lanes.handOvers.some(({ row, to }) => lags(row, to)) ||
     lanes.drops.some(({ row, drops }) => !lags(row, drops) && row.aim?.replicas.some((id) => lags(row, id)))
@@ -104,11 +135,11 @@ function aimedRows({ cluster, written }: Pass, made: Layout): Assignment[] {
     // With an aim, a move that fails is tried again. An operator's move is not.
     rows.set(row.shard, withAim(row, reason === 'operator' ? undefined : { ...afterMove(row), reason }));
   }
-  for (const { shard, leader, replicas, reason } of made.aims) {
+  for (const { shard, leader, replicas, reason, forTotals } of made.aims) {
     const row = written.get(shard) ?? cluster.assignments.get(shard);
     // A shard that waits for a lease gets its aim with its promotion.
     if (row !== undefined && cluster.leaderServes(row))
-      rows.set(shard, withAim(row, { leader, replicas, reason }));
+      rows.set(shard, withAim(row, { leader, replicas, reason, ...(forTotals && { forTotals }) }));
   }
   return [...rows.values()];
 }

@@ -3,6 +3,7 @@ export {
   aimFields,
   assignmentFields,
   assignmentRow,
+  blame,
   brokerEvent,
   brokerFields,
   brokerRow,
@@ -126,7 +127,7 @@ export {
   type WriteRefusal,
   type ZonePolicy,
 } from './model/index.ts';
-export { NO_CAP, shares, SHUNNED_AFTER, type Shares } from './layout/index.ts';
+export { NO_CAP, shares, type Shares } from './layout/index.ts';
 export {
   abandonRefusal,
   Cluster,

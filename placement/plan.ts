@@ -2,14 +2,19 @@ import { levelsOf, reasons, type Reasons } from './layout/index.ts';
 import {
   compareShards,
   WAITS,
+  writeStep,
   type Levels,
   type Plan,
   type PlannedMove,
   type Reports,
   type Snapshot,
+  type Step,
 } from './model/index.ts';
 import { Planner } from './planner.ts';
 import { Cluster, obstacleTo, Pass, type Entry } from './walk/index.ts';
+
+/** A plan with more steps gives new shards their rule only. */
+const MOST_EXPLAINED = 5_000;
 
 /**
  * Returns the layout, every move that lies between it and the rows, and the steps of the next pass.
@@ -44,7 +49,7 @@ export function plan(snapshot: Snapshot, reports: Reports): Plan {
     layout: (preview?.decided ?? decided)?.header ?? snapshot.layout,
     pending,
     moves,
-    steps,
+    steps: steps.length > MOST_EXPLAINED ? steps : withCounts(snapshot, steps),
     ...findings,
     waiting: waiting.sort((a, b) => compareShards(a.shard, b.shard)),
     minimumLeaderMoves:
@@ -55,6 +60,15 @@ export function plan(snapshot: Snapshot, reports: Reports): Plan {
       return (levels ??= levelsOf(snapshot));
     },
   };
+}
+
+/** Explains each placement with the counts that all of them lead to. */
+function withCounts(snapshot: Snapshot, steps: readonly Step[]): Step[] {
+  const placed = steps.flatMap((step) =>
+    step.step === 'place' ? writeStep(undefined, step, { maxGeneration: 0 }) : [],
+  );
+  const explainer = reasons({ ...snapshot, assignments: snapshot.assignments.concat(placed) });
+  return steps.map((step) => (step.step === 'place' ? { ...step, why: explainer.why(step) } : step));
 }
 
 function starts({ written }: Pass, { row, role, to, drops }: Entry): boolean {

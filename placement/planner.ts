@@ -1,5 +1,5 @@
-import { answerWith, causesOf, type Answer } from './answer.ts';
-import { layout, reasons, type Layout, type Reasons } from './layout/index.ts';
+import { answerWith, besideStanding, causesOf, type Answer } from './answer.ts';
+import { layout, PLACED, reasons, type Layout, type Reasons } from './layout/index.ts';
 import {
   compareShards,
   compareStrings,
@@ -117,15 +117,14 @@ export class Planner {
         return { answer: null, preview: null, memo: known };
     }
     this.#reasons = null;
-    const made = layout(afterSteps(pass), pass.reports);
+    const snapshot = afterSteps(pass);
+    const beside = besideStanding(pass, snapshot);
+    const made = beside ?? layout(snapshot, pass.reports);
     const hasFilled = this.#fill(pass, made, vacant);
     const because = causesOf(pass);
     const isAsked = standing === null || because.some(({ event }) => EVENTS[event].replaces);
-    const next = answerWith(
-      pass,
-      made,
-      hasFilled && !isAsked ? [...because, { event: 'leader_needed' }] : because,
-    );
+    if (hasFilled && !isAsked) because.push({ event: 'leader_needed' });
+    const next = answerWith(pass, made, beside === null ? because : []);
     // Events that move nothing need not wait for others.
     const isIdle = hasRows && events.length > 0 && next.queue.isEmpty && cluster.queue.isEmpty;
     const answer = isDue || hasFilled || isIdle ? next : null;
@@ -154,8 +153,7 @@ export class Planner {
       const { shard, promote: to } = aim;
       const row = vacant.get(shard);
       if (aim.place !== null) {
-        const move = { shard, role: 'leader', from: null, to: aim.place[0] ?? null, reason: 'new' } as const;
-        place(pass, aim, aim.place, this.#explainer(pass).why(move));
+        place(pass, aim, aim.place, PLACED);
       } else if (row !== undefined && to !== null && !pass.written.has(shard) && mayLead(pass, row, to)) {
         const move = { shard, role: 'leader', from: row.leader, to, reason: 'failover' } as const;
         promote(pass, row, { to, keeps: aim.replicas }, this.#explainer(pass).why(move));

@@ -37,6 +37,7 @@ export function aimsOf(cluster: Cluster, targets: Targets, outcome: Outcome): Sh
     return set.map((b) => brokers.id(b));
   };
   const aims: ShardAim[] = [];
+  const forTotals = movedForTotals(cluster, targets, outcome);
   outcome.leader.forEach((leader, s) => {
     const first = firstLeader[s]!;
     const stays =
@@ -52,9 +53,31 @@ export function aimsOf(cluster: Cluster, targets: Targets, outcome: Outcome): Sh
       leader: brokers.id(leader),
       replicas,
       reason: stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s),
+      ...(forTotals.has(s) && { forTotals: true }),
     });
   });
   return aims;
+}
+
+/** The shards whose leadership neither leaves a broker above its ceiling of the resource nor fills one below its floor. */
+function movedForTotals({ brokers, shards }: Cluster, targets: Targets, outcome: Outcome): Set<number> {
+  const { leader, firstLeader } = outcome;
+  const found = new Set<number>();
+  const led = brokers.counts();
+  targets.leaders.shares.forEach(({ floor, ceiling }, r) => {
+    const moved = [];
+    led.fill(0);
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      if (leader[s] !== NONE) led[firstLeader[s]!]!++;
+      if (leader[s] !== firstLeader[s]) moved.push(s);
+    }
+    for (const s of moved) {
+      const [from, to] = [firstLeader[s]!, leader[s]!];
+      if (led[from]! <= ceiling[from]! && led[to]! >= floor[to]!) found.add(s);
+      else [led[from], led[to]] = [led[from]! - 1, led[to]! + 1];
+    }
+  });
+  return found;
 }
 
 function reasonOf(

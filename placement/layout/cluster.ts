@@ -132,7 +132,7 @@ export class Cluster {
     }
     if (this.copies.size(s) > replicationFactor) this.#noteStale(s, replicationFactor);
     if (move !== null) this.moves.set(s, move);
-    if (row.failures !== undefined) this.failures.add(s, row.failures);
+    if (row.failures !== undefined) this.failures.add(s, row);
     if (isLed) {
       this.state[s] = LED;
       this.leader[s] = move?.role === 'leader' ? brokers.indexOf(move.to) : leader;

@@ -1,8 +1,12 @@
-import { COUNTS_FOR_MS, failureCounts, MOST_TRIES, type Failure } from '../model/index.ts';
+import {
+  blame,
+  COUNTS_FOR_MS,
+  failureCounts,
+  MOST_TRIES,
+  type Assignment,
+  type FailedMove,
+} from '../model/index.ts';
 import type { Brokers } from './brokers.ts';
-
-/** A broker at which moves of this many shards failed is given no copies. */
-export const SHUNNED_AFTER = 3;
 
 /** The failed moves that still count. */
 export class Failures {
@@ -12,21 +16,20 @@ export class Failures {
   readonly #nowMs: number;
   /** By shard, then by broker. */
   readonly #times = new Map<number, Map<number, number>>();
-  readonly #failedShards: Int32Array;
+  readonly #failed: FailedMove[] = [];
+  #shunned: ReadonlySet<string> | undefined;
 
   constructor(brokers: Brokers, nowMs: number) {
     this.#brokers = brokers;
     this.#nowMs = nowMs;
-    this.#failedShards = brokers.counts();
   }
 
-  add(s: number, failures: readonly Failure[]): void {
+  add(s: number, { leader, failures = [] }: Assignment): void {
     for (const { to, times, atMs } of failures) {
       const b = this.#brokers.find(to);
       if (b === undefined || !failureCounts(atMs, this.#brokers.rows[b], this.#nowMs)) continue;
       this.#times.set(s, (this.#times.get(s) ?? new Map<number, number>()).set(b, times));
-
-      this.#failedShards[b]!++;
+      this.#failed.push({ from: leader, to });
       this.untilMs = Math.min(this.untilMs, atMs + COUNTS_FOR_MS);
     }
   }
@@ -41,8 +44,10 @@ export class Failures {
     return this.times(s, b) >= MOST_TRIES;
   }
 
-  /** Whether no data is copied to the broker for now. */
+  /** Whether no data is copied to the broker for now. Ask only after the last `add`. */
   shuns(b: number): boolean {
-    return this.#failedShards[b]! >= SHUNNED_AFTER;
+    return (
+      this.#failed.length > 0 && (this.#shunned ??= blame(this.#failed).shunned).has(this.#brokers.id(b))
+    );
   }
 }

@@ -1,6 +1,5 @@
-export { SHUNNED_AFTER } from './failures.ts';
 export { layout } from './layout.ts';
 export { levelsOf } from './levels.ts';
-export { reasons, type Reasons } from './reasons.ts';
+export { PLACED, reasons, type Reasons } from './reasons.ts';
 export { NO_CAP, shares, type Shares } from './shares.ts';
 export type { Layout, ShardAim } from './types.ts';

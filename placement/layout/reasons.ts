@@ -8,7 +8,8 @@ import { targetsOf, type Targets } from './targets.ts';
 /** A reason lists this many other brokers, the nearest rivals first. */
 const MOST_REJECTED = 5;
 
-const NEW: Why = {
+/** The reason for a placement without its counts. A pass may place a million shards, and nobody reads their reasons. */
+export const PLACED: Why = {
   rule: 'resource_share',
   detail: 'new shards fill each broker up to its share of the resource, then to its share of all shards',
   rejected: [],
@@ -17,6 +18,7 @@ const NEW: Why = {
 
 /** By rule: what it says. */
 const RULES = {
+  resource_share: PLACED.detail,
   in_sync_copy: 'it has no leader (objective 1)',
   draining_last_choice: 'it has no leader, and only draining brokers have all its records (objective 1)',
   drain: 'a draining broker gives everything up (objective 1)',
@@ -59,7 +61,7 @@ export interface Reasons {
 export function reasons(snapshot: Snapshot): Reasons {
   let explainer: Explainer | undefined;
   return {
-    why: (move) => (move.reason === 'new' ? NEW : (explainer ??= new Explainer(snapshot)).why(move)),
+    why: (move) => (explainer ??= new Explainer(snapshot)).why(move),
     place: (shard) => (explainer ??= new Explainer(snapshot)).place(shard),
   };
 }
@@ -81,15 +83,16 @@ class Explainer implements Reasons {
     const { brokers, shards, copies } = this.#cluster;
     const s = shards.indexOf(shard);
     const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
-    if (s === NONE || reason === 'new') return NEW;
+    if (s === NONE) return PLACED;
     const { counts, shares, totals, text } = this.#standing(s, role);
     const ends = [from, to].filter((b) => b !== NONE);
     const isUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
     const uneven =
       role === 'leader' ? (isUneven ? 'resource' : 'cluster') : isUneven ? 'copies' : 'copies_total';
     const promoted = brokers.isDraining(to) ? 'draining_last_choice' : 'in_sync_copy';
-    const rule =
-      reason === 'failover' ? promoted : reason === 'balance' || reason === 'level' ? uneven : reason;
+    const rules = { new: 'resource_share', failover: promoted, balance: uneven, level: uneven } as const;
+    const isOwnRule = reason !== 'new' && reason !== 'failover' && reason !== 'balance' && reason !== 'level';
+    const rule = isOwnRule ? reason : rules[reason];
     const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
     const pool = reason === 'failover' || to === NONE ? copies.of(s) : brokers.liveList;
     const rivals = pool

@@ -1,11 +1,13 @@
-import type { ConflictRow, Reason, UnspreadRow, WaitingRow } from '../model/index.ts';
+import type { AimRow, Findings } from '../model/index.ts';
 
 /** Parts 1 to 7 of the objective (`placement/README.md`). Lower is better, and earlier parts count first. */
 export type Objective = readonly [number, number, number, number, number, number, number];
 
-/** Where one shard should be, if that differs from its row after the move in flight. */
-export interface ShardAim {
-  readonly shard: string;
+/**
+ * Where one shard should be, if that differs from its row after the move in flight. The leader is the first of
+ * `replicas`. Without any move, the reason is `failover` or `new`.
+ */
+export interface ShardAim extends AimRow {
   /**
    * The broker that takes over from a lost leader, once that leader's lease is over; else `null`. It differs
    * from `leader` if the shard moves on afterwards.
@@ -16,15 +18,10 @@ export interface ShardAim {
    * broker that should have a copy is still full.
    */
   readonly place: readonly string[] | null;
-  readonly leader: string;
-  /** Every copy at the end, the leader first. Includes copies that should leave but have nowhere to go. */
-  readonly replicas: readonly string[];
-  /** The most urgent reason among the shard's moves; `failover` or `new` if it has none. */
-  readonly reason: Reason;
 }
 
 /** Where every shard should be. */
-export interface Layout {
+export interface Layout extends Findings {
   /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
   readonly aims: readonly ShardAim[];
   /** Leaderships that move, including those in flight. Promotions and placements are not moves. */
@@ -38,12 +35,6 @@ export interface Layout {
   /** `copies` if it reaches the lower bound, else `null`. */
   readonly minimumCopies: number | null;
   readonly objective: { readonly before: Objective; readonly after: Objective };
-  /** Shards for which the layout has no answer yet, such as a drain without a destination. */
-  readonly waiting: readonly WaitingRow[];
-  readonly unplaceable: readonly WaitingRow[];
-  /** Shards that break a zone rule even at the end. */
-  readonly unspread: readonly UnspreadRow[];
-  readonly conflicts: readonly ConflictRow[];
   /**
    * The cluster time (ms) at which time alone asks for a new layout: a restore is due, a failure stops
    * counting, or a new cluster stops waiting for brokers. `null`: never.

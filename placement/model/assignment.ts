@@ -89,6 +89,11 @@ export const aimFields = {
     meaning: 'the brokers that are to have a copy, including the leader',
   },
   reason: { type: 'oneOf', of: REASONS, meaning: 'the most urgent reason among the moves that lead there' },
+  forTotals: {
+    type: 'boolean',
+    optional: true,
+    meaning: 'the leadership moves only for the totals, so it goes after those that balance a resource',
+  },
 } as const satisfies FieldTable;
 
 export interface Aim extends RowOf<typeof aimFields> {}

@@ -161,6 +161,8 @@ export function stepEvent(
     if (times < MOST_TRIES && canRepeat) return { event: 'move_failed', shard };
   }
   const dropped = after.move?.drops ?? before.replicas.find((id) => !after.replicas.includes(id)) ?? null;
+  // A stale surplus copy goes whatever zones and balance say. Its broker may be the best place for a new one.
+  if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;
   const dropsKept = isOther && dropped !== null && (before.aim?.replicas.includes(dropped) ?? true);
   return step === 'abandon' || hasFailed || dropsKept ? { event: 'aim_missed', shard } : null;

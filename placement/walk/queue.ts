@@ -36,9 +36,14 @@ const RANKS: Readonly<Partial<Record<Reason, number>>> = {
   level: 5,
 };
 
+function isForTotals({ reason, row }: Entry): boolean {
+  return reason === 'balance' && row.aim?.forTotals === true;
+}
+
 function inTurn(a: Entry, b: Entry): number {
   return (
     (RANKS[a.reason] ?? 0) - (RANKS[b.reason] ?? 0) ||
+    Number(isForTotals(a)) - Number(isForTotals(b)) ||
     a.row.failedMoves - b.row.failedMoves ||
     Number(b.role === 'leader') - Number(a.role === 'leader') ||
     compareStrings(a.resource, b.resource) ||

@@ -45,6 +45,11 @@ describe('placing', () => {
   it('names the rule that decided', () => {
     const made = plan(snapshot({ brokers: brokers('b1', 'b2'), resources: [resource('s', 3)] }), NO_REPORTS);
     expect(made.steps.map((step) => step.why.rule)).toEqual(Array(3).fill('resource_share'));
+    for (const { to, why } of made.steps) {
+      const led = made.steps.filter((step) => step.to === to).length;
+      expect(why.detail).toContain(`${to} leads ${led} of stream:s (floor 1, ceiling 2)`);
+      expect(why.runnerUp).toBe(to === 'b1' ? 'b2' : 'b1');
+    }
   });
 
   it('never exceeds a cap, and says what is missing', () => {

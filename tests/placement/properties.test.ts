@@ -3,7 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
 import { Cluster } from '../../placement/layout/cluster.ts';
 import { fewestMoves } from './oracle.ts';
-import { judgeCalm, judgeHandOvers, judgeMinimum, leadersAfterFirstPass } from './support/judge.ts';
+import {
+  changesOfPart2,
+  judgeCalm,
+  judgeHandOvers,
+  judgeMinimum,
+  leadersAfterFirstPass,
+} from './support/judge.ts';
 import { judgeCopies } from './support/least.ts';
 import { dice, randomCluster } from './support/random-cluster.ts';
 import { randomEvents } from './support/random-events.ts';
@@ -104,6 +110,7 @@ describe('after any events a random cluster', () => {
       );
       if (isSound) expect(phase.minimumLeaderMoves, 'the minimum').not.toBeNull();
       if (phase.minimumLeaderMoves === null || leaderMovesOf(phase) === 0) return;
+      expect(Math.max(...changesOfPart2(start, phase)), 'part 2 on the way').toBeLessThanOrEqual(0);
       expect(phase.minimumLeaderMoves).toBe(fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)));
     },
   );

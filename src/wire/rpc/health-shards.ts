@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Clock } from '../../../raft/index.ts';
-import { compareStrings, failureCounts, MOST_TRIES, SHUNNED_AFTER } from '../../../placement/index.ts';
+import { blame, compareStrings, failureCounts, MOST_TRIES, type Failure } from '../../../placement/index.ts';
 import type { Concerns } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
 import {
@@ -136,37 +136,26 @@ interface Failing {
   /** Shards that still have a move to make and whose moves have failed several times in a row. */
   readonly count: number;
   readonly worst: AssignmentRow | null;
-  /** By broker: the shards that avoid it, and all whose moves there failed. */
-  readonly destinations: ReadonlyMap<
-    string,
-    { readonly shards: number; readonly failed: number; readonly lastAtMs: number }
-  >;
+  readonly failures: (Failure & { readonly from: string })[];
 }
 
 const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> => {
   let count = 0;
   let worst: AssignmentRow | null = null;
-  const destinations = new Map<string, { shards: number; failed: number; lastAtMs: number }>();
+  const failures: Failing['failures'] = [];
   const isLeaving = (id: string): boolean => state.brokers.get(id)?.lifecycle !== 'live';
   await inSlices(state.assignments.list(), clock, (row) => {
-    for (const { to, times, atMs } of row.failures ?? []) {
-      const { shards = 0, failed = 0, lastAtMs = 0 } = destinations.get(to) ?? {};
-      destinations.set(to, {
-        shards: shards + Number(times >= MOST_TRIES),
-        failed: failed + 1,
-        lastAtMs: Math.max(lastAtMs, atMs),
-      });
-    }
+    for (const failure of row.failures ?? []) failures.push({ ...failure, from: row.leader });
     if (row.failedMoves < FAILING_MOVES) return;
     if (row.move === null && !row.replicas.some(isLeaving) && row.inSync.length === row.replicas.length)
       return;
     count++;
     if (worst === null || row.failedMoves > worst.failedMoves) worst = row;
   });
-  return { count, worst, destinations };
+  return { count, worst, failures };
 });
 
-function movesCheck({ count, worst, destinations }: Failing, state: StateView, nowMs: number): Check {
+function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs: number): Check {
   const lines: string[] = [];
   if (worst !== null) {
     const to = worst.move === null ? '' : `, now to ${worst.move.to}`;
@@ -175,13 +164,16 @@ function movesCheck({ count, worst, destinations }: Failing, state: StateView, n
         `run evenkeel shard explain ${worst.shard}`,
     );
   }
-  for (const [id, { shards, failed, lastAtMs }] of destinations) {
-    if (!failureCounts(lastAtMs, state.brokers.get(id), nowMs)) continue;
-    if (shards === 0 && failed < SHUNNED_AFTER) continue;
-    const avoid =
-      failed < SHUNNED_AFTER
-        ? `${shardsText(shards)} ${shards === 1 ? 'avoids' : 'avoid'}`
-        : 'no copies go to';
+  const counting = failures.filter(({ to, atMs }) => failureCounts(atMs, state.brokers.get(to), nowMs));
+  const { sources, shunned } = blame(counting);
+  for (const id of sources)
+    lines.push(`moves from ${id} failed at several brokers: check its log and its disk`);
+  const barred = counting.filter(({ from, times }) => times >= MOST_TRIES && !sources.has(from));
+  for (const id of new Set([...shunned, ...barred.map(({ to }) => to)])) {
+    const shards = barred.filter(({ to }) => to === id).length;
+    const avoid = shunned.has(id)
+      ? 'no copies go to'
+      : `${shardsText(shards)} ${shards === 1 ? 'avoids' : 'avoid'}`;
     lines.push(`${avoid} ${id}, where moves failed: check its log, then restart it to try again`);
   }
   const ok = lines.length === 0;

@@ -6,6 +6,10 @@ import {
   type Phase,
   type SimStep,
 } from '../../../placement/index.ts';
+import { Cluster } from '../../../placement/layout/cluster.ts';
+import { outside } from '../../../placement/layout/shares.ts';
+import { targetsOf } from '../../../placement/layout/targets.ts';
+import { snapshot } from './rows.ts';
 import { copiesOf, hasCaps, objectiveAt } from './trials.ts';
 
 function fail(text: string): never {
@@ -182,4 +186,27 @@ export function leadersAfterFirstPass(file: ClusterFile, phase: Phase): Map<stri
       leaders.set(step.shard, step.to);
   }
   return leaders;
+}
+
+/** By move that balances leaders, in the order of their starts: how it changes part 2 of the objective. */
+export function changesOfPart2(file: ClusterFile, phase: Phase): number[] {
+  const cluster = new Cluster(snapshot(phase.cluster));
+  const { brokers, shards } = cluster;
+  const { leaders: wanted } = targetsOf(cluster);
+  const leaders = leadersAfterFirstPass(file, phase);
+  const part2 = (): number => {
+    const counts = wanted.shares.map(() => brokers.counts());
+    for (const [shard, id] of leaders)
+      counts[shards.resourceOf[shards.indexOf(shard)]!]![brokers.indexOf(id)]!++;
+    const all = counts.flatMap((led, r) =>
+      brokers.liveList.map((b) => outside(wanted.shares[r]!, b, led[b]!)),
+    );
+    return all.reduce((sum, n) => sum + n, 0);
+  };
+  return phase.steps.flatMap(({ step, shard, to, reason }) => {
+    if (step !== 'stage') return [];
+    const before = part2();
+    leaders.set(shard, to!);
+    return reason === 'balance' ? part2() - before : [];
+  });
 }

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_FAILURES, Planner, type ClusterFile, type PassResult } from '../../../placement/index.ts';
+import {
+  MAX_FAILURES,
+  planFile,
+  Planner,
+  type ClusterFile,
+  type PassResult,
+} from '../../../placement/index.ts';
 import { withFailure } from '../../../placement/model/index.ts';
 import { SimCluster } from '../../../placement/simulate/index.ts';
 import { assignment, broker, clusterOf, resource } from '../support/rows.ts';
@@ -138,6 +144,30 @@ describe('a shard whose move to one broker failed', () => {
     w.run(HOUR_MS / 2);
     expect(w.cluster.assignments.get('stream:s/0')).toMatchObject({ leader: 'b3', failedMoves: 0 });
     expect(w.cluster.assignments.get('stream:s/0')).not.toHaveProperty('failures');
+  });
+});
+
+describe('a broker at which three shards failed', () => {
+  /** The brokers that get copies while d drains, after moves of three shards of a have failed at these. */
+  function takers(...failedAt: string[]): Set<string | null> {
+    const failures = failedAt.map((to) => ({ to, times: 2, atMs: 0 }));
+    const file = clusterOf({
+      brokers: [
+        ...['a', 'b', 'c'].map((id) => broker(id)),
+        broker('d', { lifecycle: 'draining', drain: true }),
+      ],
+      resources: [resource('s', 9)],
+      assignments: shards(9, ['d']).map((row, n) =>
+        n < 3 ? assignment(row.shard, ['a'], { failures }) : row,
+      ),
+    });
+    return new Set(planFile(file).moves.map(({ to }) => to));
+  }
+
+  it('gets no copies', () => expect(takers('b')).not.toContain('b'));
+
+  it('still gets copies if their leader fails elsewhere too', () => {
+    expect(takers('b', 'c')).toEqual(new Set(['b', 'c']));
   });
 });
 

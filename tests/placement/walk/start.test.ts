@@ -51,6 +51,24 @@ describe('the walk', () => {
     expect(moves.map(({ shard }) => shard)).toEqual([5, 4, 3, 2, 1, 0].map((n) => `stream:${n}/0`));
   });
 
+  it('balances the leaders of each resource before the totals', () => {
+    const file = clusterOf({
+      brokers: brokers('a', 'b'),
+      resources: [resource('x', 1), resource('y', 1), resource('z', 2)],
+      assignments: ['x/0', 'y/0', 'z/0', 'z/1'].map((name) => assignment(`stream:${name}`, ['a'])),
+    });
+    expect(walked(file).moves.map(({ shard }) => shard.startsWith('stream:z'))).toEqual([true, false]);
+  });
+
+  it('spreads a shard over its zones again after it has dropped a stale surplus copy', () => {
+    const file = clusterOf({
+      brokers: Object.entries({ a: 'x', b: 'x', c: 'y' }).map(([id, zone]) => broker(id, { zone })),
+      resources: [resource('s', 1, { replicationFactor: 2 })],
+      assignments: [assignment('stream:s/0', ['a', 'b', 'c'], { inSync: ['a', 'b'] })],
+    });
+    expect(walked(file).cluster.assignments).toMatchObject([{ inSync: ['a', 'c'] }]);
+  });
+
   it('lets no hand-over wait behind a copy, and sends a failed move to the back', () => {
     const ways: Way[] = [
       ['ab', 'ac', 'level', { failedMoves: 1 }],

@@ -295,6 +295,14 @@ n1  127.0.0.1:7501  yes
     admin.node.serve('cluster.concerns', async () => concerns({ nowMs: atMs + 3_599_999 }));
     const { out } = await run('cluster health');
     expect(out).toContain('[-] moves: 1 shard avoids b3, where moves failed: check its log, then restart it');
+    harness.place({
+      step: 'abandon',
+      shard,
+      next: { ...next, failures: [...failures, { to: 'b2', times: 1, atMs }] },
+    });
+    expect((await run('cluster health')).out).toContain(
+      `[-] moves: moves from ${leader} failed at several brokers: check its log and its disk\n`,
+    );
     admin.node.serve('cluster.concerns', async () => concerns({ nowMs: atMs + 3_600_000 }));
     expect((await run('cluster health')).out).toContain('[+] moves: no move keeps failing');
   });

@@ -98,3 +98,18 @@ describe('--wait', () => {
     expect(line).toBe('████░░░░░░░░░░░░ about 1 m 30 s to go; 6 left');
   });
 });
+
+describe('placement status', () => {
+  it('shows a bar on a terminal only, which fills as the moves finish', async () => {
+    const progress = async (terminal: boolean): Promise<string | undefined> =>
+      (await world.cli('placement status', { environment: { terminal } })).out.split('\n')[1];
+    for (const line of ['placement pause', 'placement policy settle=0s', 'broker drain b1'])
+      await world.cli(line);
+    await world.cli('broker drain b1 --wait --timeout 1s');
+    expect(await progress(false)).toMatch(/^leaderships 0 of [1-9]/);
+    expect(await progress(true)).toMatch(/^░{16} leaderships 0 of [1-9]/);
+    await world.cli('placement resume');
+    await world.cli('broker drain b1 --wait');
+    expect(await progress(true)).toMatch(/^█{16} leaderships (\d) of \1, copies (\d) of \2$/);
+  });
+});

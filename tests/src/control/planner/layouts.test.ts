@@ -218,6 +218,29 @@ describe('with approval', () => {
     expect((await live.plan()).levels).toMatchObject({ leaderSpreadTotal: 0, copySpreadTotal: 0 });
   });
 
+  it.each([12, 400])('a new resource beside %i shards changes no approved move', async (shards) => {
+    const live = lopsided({ approval: 'rebalance' }, shards);
+    await live.walk();
+    live.h.ok({ type: 'approveLayout', id: 1 });
+    await live.pass();
+    const aims = (): unknown => live.aimed.map((shard) => live.h.assignment(shard).aim);
+    const approved = aims();
+    live.h.create('t', { shards: 7, replicationFactor: 2 });
+    await live.pass();
+    expect(live.h.state.assignments.size).toBe(shards + 7);
+    expect(live.h.state).toMatchObject({ events: [], layout: { id: 1, approved: true } });
+    expect(aims()).toEqual(approved);
+  });
+
+  it('a new resource does not hide another event', async () => {
+    const live = await waiting();
+    live.h.ok({ type: 'approveLayout', id: 1 });
+    live.h.register('b5');
+    live.h.create('t', { shards: 7 });
+    await live.pass();
+    expect(live.h.state.layout).toMatchObject({ id: 2, approved: false });
+  });
+
   it('a loss is answered at once by a new layout, and the old one can no longer be approved', async () => {
     const live = await waiting();
     lose(live, 'b1');
