@@ -75,6 +75,7 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     copiesLowerBound: made.copiesLowerBound + inFlight,
     minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
     objective: made.objective,
+    ...(made.sparesCopies && { sparesCopies: made.sparesCopies }),
   };
   // A new shard gets its aim with its row.
   const aims = rows.flatMap(({ shard, aim }) =>

@@ -15,6 +15,7 @@ export {
   compareShards,
   compareStrings,
   confirmed,
+  CONFLICT_RULES,
   decidedFields,
   DEFAULT_POLICY,
   defaultsOf,
@@ -113,6 +114,7 @@ export {
   type RowChange,
   type RowOf,
   type Shape,
+  type RuleConflict,
   type ShardReport,
   type SlotUse,
   type Snapshot,
@@ -125,9 +127,10 @@ export {
   type Why,
   type WriteContext,
   type WriteRefusal,
+  type ZoneConflict,
   type ZonePolicy,
 } from './model/index.ts';
-export { NO_CAP, shares, type Shares } from './layout/index.ts';
+export { Balance, NO_CAP, shares, type Shares } from './layout/index.ts';
 export {
   abandonRefusal,
   Cluster,

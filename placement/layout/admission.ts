@@ -1,4 +1,7 @@
+import type { Snapshot } from '../model/index.ts';
+import type { Brokers } from './brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, type Cluster } from './cluster.ts';
+import { memoized } from './targets.ts';
 
 /** The part of `settleMs` without a new registration after which a starting cluster counts as complete. */
 const CALM_PART = 0.2;
@@ -11,63 +14,102 @@ const SOON = 'heard again or declared down within seconds';
  * @returns The new shards that lack only free capacity.
  */
 export function admit(cluster: Cluster): number[] {
-  const { shards, state, brokers } = cluster;
-  const heard = brokers.liveList.filter((b) => cluster.heard[b] === 1);
-  const isTight = brokers.liveList.some((b) => cluster.free[b]! < shards.count);
+  const { shards, state, brokers, pools, free } = cluster;
+  const heardOf = memoized((pool: Brokers) => pool.open.filter((b) => cluster.heard[b] === 1));
+  const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
   shards.rows.forEach((row, s) => {
     if (row === undefined || state[s] !== IDLE) return;
     if (shards.resource(s).durable) listUnavailable(cluster, s);
-    else if (heard.length > 0 && !isTight) state[s] = EMPTY;
-    else admitEphemeral(cluster, s, heard);
+    else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
+    else admitEphemeral(cluster, s, heardOf(cluster.pool(s)));
   });
-  const capacity = new Capacity(brokers.liveList.map((b) => cluster.free[b]!));
-  const mayLead = heard.some((b) => cluster.free[b]! > 0);
-  const refused: number[] = [];
-  const refusal = refusalOf(cluster, mayLead);
+  const mayLead = memoized((pool: Brokers) => heardOf(pool).some((b) => free[b]! > 0));
+  const waiting: number[] = [];
   shards.resources.forEach(({ replicationFactor }, r) => {
-    const settling = settlingOf(cluster, replicationFactor);
+    const settling = settlingOf(cluster.snapshot, pools[r]!, replicationFactor);
+    const fits = !isTight && mayLead(pools[r]!);
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
       if (shards.rows[s] !== undefined) continue;
       if (settling !== null) {
         cluster.expireAt(settling.untilMs);
         cluster.list('waiting', s, 'settling', settling.detail);
-      } else if (mayLead && (!isTight || capacity.admit(cluster.factor(r)))) state[s] = EMPTY;
-      else refused.push(s);
+      } else if (fits) state[s] = EMPTY;
+      else waiting.push(s);
     }
   });
-  for (const s of refused) cluster.list(refusal.as, s, refusal.reason, refusal.detail);
-  return refusal.reason === 'no_room' && heard.length > 0 ? refused : [];
+  for (const s of fitting(
+    cluster,
+    free,
+    waiting.filter((each) => mayLead(cluster.pool(each))),
+  ))
+    state[s] = EMPTY;
+  const refusal = memoized((pool: Brokers) => refusalOf(cluster, pool, mayLead(pool)));
+  return waiting.filter((s) => {
+    if (state[s] === EMPTY) return false;
+    const { as, reason, detail } = refusal(cluster.pool(s));
+    cluster.list(as, s, reason, detail);
+    return reason === 'no_room' && heardOf(cluster.pool(s)).length > 0;
+  });
 }
 
 /** Lets the shards take part that would fit if all copies could be arranged freely. */
 export function reserve(cluster: Cluster, refused: readonly number[]): void {
   if (refused.length === 0) return;
-  const { brokers, shards, state, copies } = cluster;
+  const { brokers, state, copies } = cluster;
   const idle = brokers.counts();
   state.forEach((own, s) => own === IDLE && copies.tally(idle, s, s + 1));
-  const capacity = new Capacity(brokers.liveList.map((b) => brokers.cap[b]! - idle[b]!));
-  const fits = (s: number): boolean => capacity.admit(cluster.factor(shards.resourceOf[s]!));
-  if (!state.every((own, s) => own === IDLE || fits(s))) return;
-  for (const s of refused.filter(fits)) {
+  const active = [...state.keys()].filter((s) => state[s] !== IDLE);
+  const fit = fitting(
+    cluster,
+    brokers.cap.map((most, b) => most - idle[b]!),
+    [...active, ...refused],
+  );
+  if (!active.every((s) => fit.has(s))) return;
+  for (const s of refused.filter((each) => fit.has(each))) {
     state[s] = EMPTY;
     cluster.reserved.add(s);
   }
 }
 
+/** Those of the shards that fit into a capacity by broker. The smallest pool chooses first. */
+function fitting(cluster: Cluster, capacity: Int32Array, shards: readonly number[]): Set<number> {
+  const [free, fit] = [capacity.slice(), new Set<number>()];
+  const byPool = new Map(cluster.pools.map((pool) => [pool, [] as number[]]));
+  for (const s of shards) byPool.get(cluster.pool(s))!.push(s);
+  const turns = [...byPool]
+    .filter(([, own]) => own.length > 0)
+    .sort(([a], [b]) => a.open.length - b.open.length);
+  turns.forEach(([pool, own], turn) => {
+    const open = [...pool.open];
+    const room = new Capacity(open.map((b) => free[b]!));
+    for (const s of own) {
+      const copies = Math.min(
+        cluster.shards.resource(s).replicationFactor - cluster.closedCopies(s).length,
+        open.length,
+      );
+      if (copies > 0 && !room.admit(copies)) continue;
+      fit.add(s);
+      if (copies <= 0 || turn === turns.length - 1) continue;
+      // Shards that fit at all fit on the emptiest brokers (Ryser, 1957). Later pools get what that leaves.
+      for (const b of open.sort((x, y) => free[y]! - free[x]!).slice(0, copies)) free[b]!--;
+    }
+  });
+  return fit;
+}
+
 /** Under caps an ephemeral shard takes a broker that has a copy, or else reserves free capacity. */
 function admitEphemeral(cluster: Cluster, s: number, heard: readonly number[]): void {
-  const { copies, free, brokers, shards } = cluster;
-  const able = heard.filter((b) => copies.has(s, b) || free[b]! >= shards.count);
+  const { copies, free, shards } = cluster;
+  const brokers = cluster.pool(s);
+  const able = brokers.best([
+    ...heard.filter((b) => copies.has(s, b) || free[b]! >= shards.count),
+    ...[...brokers.closed, ...brokers.excluded].filter((b) => copies.has(s, b) && cluster.heard[b] === 1),
+  ]);
   if (able.length === 0) {
     const [roomiest] = heard.filter((b) => free[b]! > 0).sort((a, b) => free[b]! - free[a]!);
     if (roomiest === undefined) {
       const detail = `${shards.rows[s]?.leader} led it and does not serve; no live broker has free capacity`;
-      return cluster.list(
-        'unplaceable',
-        s,
-        brokers.liveList.length > 0 ? 'no_room' : 'no_live_broker',
-        detail,
-      );
+      return cluster.list('unplaceable', s, brokers.open.length > 0 ? 'no_room' : 'no_live_broker', detail);
     }
     free[roomiest]!--;
     able.push(roomiest);
@@ -98,20 +140,24 @@ function listUnavailable(cluster: Cluster, s: number): void {
 
 /** Why a new shard is not placed, if it is not. */
 function refusalOf(
-  { brokers, free }: Cluster,
+  { brokers: all, free }: Cluster,
+  brokers: Brokers,
   mayLead: boolean,
 ): { as: 'waiting' | 'unplaceable'; reason: string; detail: string } {
-  const { liveList, rows, cap } = brokers;
-  if (liveList.length === 0) {
-    const all = rows.map(({ id }, b) => `${id} ${brokers.lifecycle(b)}`).join(', ');
-    const detail = all === '' ? 'no broker has registered' : `no broker is live: ${all}`;
+  const { open, rows, cap } = brokers;
+  if (open.length === 0) {
+    const each = rows.map(({ id }, b) => `${id} ${brokers.standing(b)}`).join(', ');
+    const detail =
+      each === ''
+        ? 'no broker has registered'
+        : `no broker ${all.liveList.length === 0 ? 'is live' : 'may take it'}: ${each}`;
     return { as: 'unplaceable', reason: 'no_live_broker', detail };
   }
-  if (!mayLead && liveList.some((b) => free[b]! > 0)) {
+  if (!mayLead && open.some((b) => free[b]! > 0)) {
     const detail = `no broker with free capacity was heard within its lease; each is ${SOON}`;
     return { as: 'waiting', reason: 'brokers_unheard', detail };
   }
-  const capped = liveList.filter((b) => rows[b]!.maxShards !== null);
+  const capped = open.filter((b) => rows[b]!.maxShards !== null);
   const used = capped.map((b) => `${brokers.id(b)} has ${cap[b]! - free[b]!} of maxShards ${cap[b]}`);
   const detail = `each of its copies needs a broker with free capacity after the shards before it: ${used.join(', ')}`;
   return { as: 'unplaceable', reason: 'no_room', detail };
@@ -122,7 +168,8 @@ function refusalOf(
  * registering. Placed earlier, it would have to move again. It waits no longer than `settleMs`.
  */
 function settlingOf(
-  { snapshot, brokers }: Cluster,
+  snapshot: Snapshot,
+  brokers: Brokers,
   factor: number,
 ): { untilMs: number; detail: string } | null {
   const { firstRegisteredAtMs, policy, nowMs } = snapshot;

@@ -1,4 +1,5 @@
 import type { Reason } from '../model/index.ts';
+import { RANK } from './brokers.ts';
 import { EMPTY, IDLE, LED, type Cluster } from './cluster.ts';
 import type { Outcome } from './figures.ts';
 import type { Places } from './objective.ts';
@@ -86,14 +87,19 @@ function reasonOf(
   { leader, firstLeader, copies }: Outcome,
   s: number,
 ): Reason {
-  const { brokers, copies: today } = cluster;
+  const [brokers, today] = [cluster.pool(s), cluster.copies];
   const leaving = today.of(s).filter((b) => !copies.has(s, b));
   const handsOver = leader[s] !== firstLeader[s];
-  if (leaving.some((b) => brokers.isDraining(b)) || (handsOver && brokers.isDraining(firstLeader[s]!)))
+  const givers = handsOver ? [...leaving, firstLeader[s]!] : leaving;
+  if (
+    givers.some((b) => cluster.brokers.isDraining(b)) ||
+    (handsOver && brokers.rank[firstLeader[s]!] === RANK.barred)
+  )
     return 'drain';
+  if (givers.some((b) => brokers.isDraining(b))) return 'constraint';
   if (copies.size(s) < today.size(s)) return 'surplus';
   if (copies.size(s) > today.size(s) || leaving.some((b) => brokers.serving[b] === 0)) return 'restore';
   if (handsOver) return 'balance';
   const rule = targets.zones[cluster.shards.resourceOf[s]!]!;
-  return new Spread(brokers).read(today, s).violations(rule) > 0 ? 'zone' : 'level';
+  return new Spread(cluster).read(today, s).violations(rule) > 0 ? 'zone' : 'level';
 }

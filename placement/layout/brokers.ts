@@ -1,12 +1,33 @@
-import { compareStrings, hashHigh, isServing, type Broker, type Lifecycle } from '../model/index.ts';
-import { NO_CAP } from './shares.ts';
+import {
+  brokenConstraint,
+  compareStrings,
+  constraintsRow,
+  hashHigh,
+  isLive,
+  isServing,
+  mayHold,
+  whyLeadsNothing,
+  whyNoNewCopies,
+  whyNoNewLeaders,
+  type Broker,
+  type Lifecycle,
+  type Policy,
+  type Ruled,
+} from '../model/index.ts';
+import { NO_CAP, shares, type Shares } from './shares.ts';
 
 /** The group of all brokers that do not share their zone with another live broker. */
 export const SOLO = 0;
 /** The group of `Brokers.nowhere`. */
 export const VACANT = 1;
 
-/** The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. */
+/** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
+export const RANK = { damped: 17, cordoned: 18, leaving: 19, barred: 20 } as const;
+
+/**
+ * The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. A *pool* is the same brokers as one
+ * resource sees them: to it, a broker that breaks its constraints is draining.
+ */
 export class Brokers {
   readonly rows: readonly Broker[];
   /** The index after the last broker. It has the seats that no broker takes, and an entry in every array. */
@@ -14,7 +35,7 @@ export class Brokers {
   readonly weight: Int32Array;
   readonly cap: Int32Array;
   readonly hash: Int32Array;
-  /** 1 if the broker may lead shards and have copies: it is live and not asked to drain. */
+  /** 1 if the broker may lead shards and have copies: it is live, not asked to drain, and meets the constraints. */
   readonly live: Uint8Array;
   /** 1 if the broker is live or draining. */
   readonly serving: Uint8Array;
@@ -23,12 +44,25 @@ export class Brokers {
   readonly liveList: readonly number[];
   /** The live brokers of each zone that has some. */
   readonly zones: readonly (readonly number[])[];
-  /** SOLO, VACANT, then each zone with several live brokers. Zone rules treat the brokers of a group alike. */
+  /** SOLO, VACANT, then each zone with several live brokers. Zone rules treat the brokers of a group alike. All pools have the same groups. */
   readonly groups: readonly (readonly number[])[];
   readonly groupOf: Int32Array;
+  /** The brokers that are live, but not in this pool. */
+  readonly excluded: readonly number[];
+  /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
+  readonly takes: Uint8Array;
+  readonly open: readonly number[];
+  readonly closed: readonly number[];
+  readonly leaderZones: readonly string[];
+  /** A shard is led by a broker of the lowest rank that it can reach. */
+  readonly rank: Int32Array;
+  /** The open brokers of the lowest rank. They share the leaderships. */
+  readonly leading: readonly number[];
+  readonly #rules: Ruled;
+  readonly #pools = new Map<string, Brokers>();
   readonly #index: ReadonlyMap<string, number>;
 
-  constructor(brokers: readonly Broker[]) {
+  constructor(brokers: readonly Broker[], rules: Ruled = {}) {
     const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
     const column = (of: (row: Broker, b: number) => number, nowhere: number): Int32Array =>
       new Int32Array([...rows.map(of), nowhere]);
@@ -38,18 +72,71 @@ export class Brokers {
     this.weight = column((row) => row.weight, 1);
     this.cap = column((row) => row.maxShards ?? NO_CAP, NO_CAP);
     this.hash = column((row) => hashHigh(row.id), 0);
-    this.live = new Uint8Array(column((row) => Number(row.lifecycle === 'live' && !row.drain), 0));
+    this.live = new Uint8Array(column((row) => Number(isLive(row) && mayHold(row, rules)), 0));
     this.serving = new Uint8Array(column((row) => Number(isServing(row)), 0));
     const names = rows.map((row) => row.zone);
     this.zone = column(({ zone }, b) => (zone === null ? b : names.indexOf(zone)), this.nowhere);
     this.liveList = [...rows.keys()].filter((b) => this.live[b] === 1);
     const members = rows.map((): number[] => []);
-    for (const b of this.liveList) members[this.zone[b]!]!.push(b);
-    this.zones = members.filter((zone) => zone.length > 0);
+    rows.forEach((row, b) => isLive(row) && members[this.zone[b]!]!.push(b));
+    this.zones = members
+      .map((zone) => zone.filter((b) => this.live[b] === 1))
+      .filter((zone) => zone.length > 0);
     const solo = members.filter((zone) => zone.length === 1).flat();
     this.groups = [solo, [this.nowhere], ...members.filter((zone) => zone.length > 1)];
     this.groupOf = this.counts();
     this.groups.forEach((group, i) => group.forEach((b) => (this.groupOf[b] = i)));
+    this.excluded = members.flat().filter((b) => this.live[b] === 0);
+    for (const b of this.excluded) this.groupOf[b] = SOLO;
+    this.takes = this.live.map((live, b) => live & Number(whyNoNewCopies(rows[b]) === null));
+    this.open = this.liveList.filter((b) => this.takes[b] === 1);
+    this.closed = this.liveList.filter((b) => this.takes[b] === 0);
+    this.#rules = rules;
+    this.leaderZones = rules.leaderZones ?? [];
+    this.rank = column((row, b) => {
+      if (whyLeadsNothing(row) !== null) return RANK.barred;
+      if (this.takes[b] === 0) return this.live[b] === 1 ? RANK.cordoned : RANK.leaving;
+      return whyNoNewLeaders(row) === null ? this.zoneRank(b) : RANK.damped;
+    }, RANK.leaving);
+    this.leading = this.best(this.open);
+  }
+
+  /** The pool of a resource. Resources with the same rules share one, and those without any get this object. */
+  poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): Brokers {
+    const leaderZones = own ?? policy.leaderZones ?? [];
+    if (constraints === null && leaderZones.length === 0) return this;
+    const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
+    if (!this.#pools.has(key)) this.#pools.set(key, new Brokers(this.rows, { constraints, leaderZones }));
+    return this.#pools.get(key)!;
+  }
+
+  /** The position of a broker's zone in `leaderZones`; their number if it is not among them. */
+  zoneRank(b: number): number {
+    const at = this.leaderZones.indexOf(this.rows[b]!.zone ?? '');
+    return at < 0 ? this.leaderZones.length : at;
+  }
+
+  /** Those of the brokers that have the lowest rank. */
+  best(among: readonly number[]): number[] {
+    const lowest = among.reduce((low, b) => Math.min(low, this.rank[b]!), Infinity);
+    return among.filter((b) => this.rank[b] === lowest);
+  }
+
+  /** Whether a leadership may move. A cordoned broker keeps its own, and a damped one only relieves a worse rank. */
+  mayHandOver(from: number, to: number): boolean {
+    const { rank, takes } = this;
+    return (
+      takes[to] === 1 &&
+      rank[from] !== RANK.cordoned &&
+      (rank[to]! < RANK.damped || rank[from]! > RANK.damped)
+    );
+  }
+
+  /** Divides leaderships among some brokers, by weight and within caps. */
+  sharesAmong(among: readonly number[], count: number): Shares {
+    const live = new Uint8Array(this.live.length);
+    for (const b of among) live[b] = 1;
+    return shares(count, { live, weight: this.weight, cap: this.cap });
   }
 
   /** Returns a zero for every broker. */
@@ -82,6 +169,14 @@ export class Brokers {
 
   /** The lifecycle to show people: a live broker that is asked to drain is draining. */
   lifecycle(b: number): Lifecycle {
-    return this.isDraining(b) ? 'draining' : this.rows[b]!.lifecycle;
+    return this.serving[b] === 1 && !isLive(this.rows[b]) ? 'draining' : this.rows[b]!.lifecycle;
+  }
+
+  /** For people: the lifecycle, or for a live broker the constraint or mode that limits it. */
+  standing(b: number): string {
+    const row = this.rows[b]!;
+    return isLive(row)
+      ? (brokenConstraint(row, this.#rules) ?? whyNoNewLeaders(row) ?? 'live')
+      : this.lifecycle(b);
   }
 }

@@ -86,6 +86,6 @@ export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): 
     const heard = set.filter((b) => cluster.heard[b] === 1);
     cluster.copies.set(s, set);
     cluster.state[s] = LEADERLESS;
-    cluster.successors.set(s, heard.length > 0 ? heard : set);
+    cluster.successors.set(s, cluster.pool(s).best(heard.length > 0 ? heard : set));
   }
 }

@@ -1,13 +1,15 @@
 import {
   hashHigh,
+  lostAtMs,
   scoreLane,
   type Assignment,
+  type LayoutHeader,
   type Move,
   type Reports,
   type Snapshot,
   type WaitingRow,
 } from '../model/index.ts';
-import { Brokers } from './brokers.ts';
+import { Brokers, RANK } from './brokers.ts';
 import { Failures } from './failures.ts';
 import { NONE, Sets } from './sets.ts';
 import { Shards } from './shards.ts';
@@ -29,6 +31,8 @@ export class Cluster {
   readonly snapshot: Snapshot;
   readonly brokers: Brokers;
   readonly shards: Shards;
+  /** By resource. */
+  readonly pools: readonly Brokers[];
   readonly failures: Failures;
   /** By shard: IDLE, LED, LEADERLESS or EMPTY. */
   readonly state: Uint8Array;
@@ -49,11 +53,14 @@ export class Cluster {
   readonly heard: Uint8Array;
   /** By broker: 1 if it registered less than `moveStallMs` ago and still has copies out of sync. */
   readonly catchingUp: Uint8Array;
+  /** By broker: 1 if it is away with copies that are not replaced yet, because it may come back. */
+  readonly awaited: Uint8Array;
   /** By broker: the copies that its cap allows right now, before any leaves. */
   readonly free: Int32Array;
   readonly waiting: WaitingRow[] = [];
   readonly unplaceable: WaitingRow[] = [];
   expiresAtMs = Infinity;
+  sparesCopies: LayoutHeader['sparesCopies'];
   readonly #hash: Int32Array;
 
   constructor(
@@ -63,6 +70,7 @@ export class Cluster {
     this.snapshot = snapshot;
     const brokers = (this.brokers = new Brokers(snapshot.brokers));
     const shards = (this.shards = new Shards(snapshot));
+    this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
     const first = new Int32Array(shards.count + 1);
     shards.rows.forEach((row, s) => {
       first[s + 1] = first[s]! + Math.max(row?.replicas.length ?? 0, shards.resource(s).replicationFactor);
@@ -82,11 +90,34 @@ export class Cluster {
     });
     this.free = this.free.map((free) => Math.max(0, free));
     this.expireAt(this.failures.untilMs);
+    this.awaited = Uint8Array.from(this.copies.tally(brokers.counts()), (count, b) => {
+      const dueMs =
+        count > 0 && brokers.serving[b] === 0 ? lostAtMs(brokers.rows[b]!, snapshot.policy) : -Infinity;
+      if (dueMs > snapshot.nowMs) this.expireAt(dueMs);
+      return Number(dueMs > snapshot.nowMs);
+    });
+  }
+
+  pool(s: number): Brokers {
+    return this.pools[this.shards.resourceOf[s]!]!;
+  }
+
+  /** The leader of a shard, or a successor, all of which have one rank; else NONE. */
+  incumbent(s: number): number {
+    return this.state[s] === LEADERLESS ? this.successors.get(s)![0]! : this.leader[s]!;
+  }
+
+  /** The closed brokers that keep a copy of the shard. */
+  closedCopies(s: number): readonly number[] {
+    const { closed } = this.pool(s);
+    return closed.length === 0
+      ? closed
+      : closed.filter((b) => this.copies.has(s, b) && !this.stale.has(this.copies.seatOf(s, b)));
   }
 
   /** The copies that a shard can have: its replication factor, or fewer if there are fewer live brokers. */
   factor(r: number): number {
-    return Math.min(this.shards.resources[r]!.replicationFactor, this.brokers.liveList.length);
+    return Math.min(this.shards.resources[r]!.replicationFactor, this.pools[r]!.liveList.length);
   }
 
   /** Whether the shard takes part but has no copy yet. */
@@ -118,9 +149,9 @@ export class Cluster {
     const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
     // A leader that is late to confirm is replaced, unless this very process may still serve the shard.
     const replaced = !serves || (served !== undefined && served !== 'leader');
-    const able = replaced && durable ? this.#ableToLead(row) : null;
+    const able = replaced && durable ? this.#ableToLead(s, row) : null;
     const isLed = serves && !able?.length;
-    const move = row.move !== null && this.#finishes(row.move, isLed, able ?? []) ? row.move : null;
+    const move = row.move !== null && this.#finishes(s, row.move, isLed, able ?? []) ? row.move : null;
     const incomplete = row.move?.copied === true && !row.inSync.includes(row.move.to) ? row.move.to : null;
     const leaves = move === null ? incomplete : move.drops;
     for (const id of row.replicas) {
@@ -143,7 +174,7 @@ export class Cluster {
   }
 
   #noteStale(s: number, factor: number): void {
-    const live = this.copies.of(s).filter((b) => this.brokers.live[b] === 1);
+    const live = this.copies.of(s).filter((b) => this.pool(s).live[b] === 1);
     const behind = live.map((b) => this.copies.seatOf(s, b)).filter((seat) => this.behind[seat] === 1);
     for (const seat of behind.slice(0, Math.max(0, live.length - factor))) this.stale.add(seat);
   }
@@ -158,20 +189,21 @@ export class Cluster {
     this.expireAt(untilMs);
   }
 
-  /** The in-sync copies that may be promoted. A draining broker is the last choice. */
-  #ableToLead({ inSync, leader, move }: Assignment): number[] {
+  /** The in-sync copies that may be promoted: those of the lowest rank. */
+  #ableToLead(s: number, { inSync, leader, move }: Assignment): number[] {
     const others = inSync.filter((id) => id !== leader).map((id) => this.brokers.indexOf(id));
     const heard = others.filter((b) => this.heard[b] === 1);
     const live = heard.filter((b) => this.brokers.live[b] === 1);
     // The lost leader may have drained already. Then the walk cuts over, and the layout must agree.
     const fenced = live.filter((b) => move?.step === 'fenced' && this.brokers.id(b) === move.to);
-    return [fenced, live].find((list) => list.length > 0) ?? heard;
+    return fenced.length > 0 ? fenced : this.pool(s).best(heard);
   }
 
-  #finishes(move: Move, isLed: boolean, able: readonly number[]): boolean {
-    const { brokers } = this;
-    if (brokers.live[brokers.indexOf(move.to)] === 0) return false;
-    if (move.role === 'leader') return isLed;
+  #finishes(s: number, move: Move, isLed: boolean, able: readonly number[]): boolean {
+    const brokers = this.pool(s);
+    const to = brokers.indexOf(move.to);
+    if (brokers.live[to] === 0) return false;
+    if (move.role === 'leader') return isLed && (move.step === 'fenced' || brokers.rank[to] !== RANK.barred);
     const isBack = move.reason === 'restore' && brokers.live[brokers.find(move.from ?? '') ?? NONE] === 1;
     return !isBack && (isLed || this.#apartFrom(move, able).length > 0);
   }

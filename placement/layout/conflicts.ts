@@ -1,4 +1,4 @@
-import { compareStrings, type ConflictRow } from '../model/index.ts';
+import { compareStrings, type ZoneConflict } from '../model/index.ts';
 import type { Brokers } from './brokers.ts';
 import type { Cluster } from './cluster.ts';
 import { EPSILON } from './shares.ts';
@@ -9,20 +9,22 @@ const floor = (x: number): number => Math.floor(x + EPSILON);
 const ceiling = (x: number): number => Math.ceil(x - EPSILON);
 
 /**
- * Reports each zone in which balanced brokers and spread zones exclude each other, once for each policy and
+ * Reports each zone in which balanced brokers and spread zones exclude each other, once for each pool, policy and
  * number of copies. Ignores caps, and whether the shards are placed yet.
  */
-export function conflictsOf({ brokers, shards }: Cluster, { zones }: Targets): ConflictRow[] {
+export function conflictsOf({ pools, shards }: Cluster, { zones }: Targets): ZoneConflict[] {
   const rules = [...new Set(zones)].filter(({ factor }) => factor > 1);
   rules.sort((a, b) => a.factor - b.factor || compareStrings(a.policy, b.policy));
   return rules.flatMap((rule) => {
     const sizes = shards.resources.filter((_, r) => zones[r] === rule).map((resource) => resource.shards);
-    return conflictsOfRule(brokers, rule, sizes).sort((a, b) => compareStrings(a.zone, b.zone));
+    return conflictsOfRule(pools[zones.indexOf(rule)]!, rule, sizes).sort((a, b) =>
+      compareStrings(a.zone, b.zone),
+    );
   });
 }
 
 /** @param sizes The number of shards of each resource. */
-function conflictsOfRule(brokers: Brokers, rule: ZoneRule, sizes: readonly number[]): ConflictRow[] {
+function conflictsOfRule(brokers: Brokers, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
   const { factor, policy, most, wanted } = rule;
   const shared = brokers.zones.filter((zone) => zone.length > 1);
   if (shared.length === 0) return [];

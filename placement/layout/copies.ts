@@ -1,4 +1,4 @@
-import { VACANT } from './brokers.ts';
+import { VACANT, type Brokers } from './brokers.ts';
 import { IDLE, type Cluster } from './cluster.ts';
 import type { ShardCosts } from './flow/problem.ts';
 import { solve } from './flow/solve.ts';
@@ -26,15 +26,16 @@ export interface CopyTerms {
  * @returns By shard: its seats. A copy that no broker can take is on `brokers.nowhere`.
  */
 export function chooseCopies(cluster: Cluster, targets: Targets, terms: CopyTerms): Sets {
-  const { brokers, shards, copies, moves } = cluster;
+  const { shards, copies, moves } = cluster;
   const seats = new Sets(copies.first);
   const pinned = new Uint8Array(seats.broker.length);
   terms.leader.forEach((leader, s) => {
     if (cluster.state[s] === IDLE) return;
+    const [brokers, staying] = [cluster.pool(s), cluster.closedCopies(s)];
     // A leader that cannot leave its draining broker keeps one of the shard's copies there.
     const size = Math.min(
       shards.resource(s).replicationFactor - 1 + brokers.live[leader]!,
-      brokers.liveList.length,
+      brokers.open.length + staying.length,
     );
     const keep = (b: number, pin: boolean): void => {
       if (brokers.live[b] === 1 && seats.size(s) < size && !seats.has(s, b))
@@ -43,6 +44,7 @@ export function chooseCopies(cluster: Cluster, targets: Targets, terms: CopyTerm
     if (terms.isLoose?.(s) !== true) keep(leader, true);
     const move = moves.size > 0 ? moves.get(s) : undefined;
     if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
+    for (const b of staying) keep(b, true);
     for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
       if (cluster.behind[seat] === 0 || !cluster.stale.has(seat)) keep(copies.broker[seat]!, false);
     }
@@ -91,6 +93,7 @@ class CopyCosts implements ShardCosts {
   /** By shard: its vacant seats at the start. No shard gives a copy up for another's sake. */
   readonly #mostVacant: Uint8Array;
   #s = NONE;
+  #pool!: Brokers;
   #rule!: ZoneLimits;
   #isNew = false;
   #arriving = NONE;
@@ -102,7 +105,7 @@ class CopyCosts implements ShardCosts {
     this.#terms = terms;
     this.#seats = terms.seats;
     this.#minor = terms.minor;
-    this.#spread = new Spread(cluster.brokers);
+    this.#spread = new Spread(cluster);
     this.#mostVacant = cluster.state.map((_, s) => this.#spread.read(terms.seats, s).inGroup[VACANT]!);
   }
 
@@ -110,6 +113,7 @@ class CopyCosts implements ShardCosts {
     const { shards, moves, brokers } = this.#cluster;
     const move = moves.size > 0 ? moves.get(s) : undefined;
     this.#s = s;
+    this.#pool = this.#cluster.pool(s);
     this.#spread.read(this.#seats, s);
     this.#rule = this.#targets.zones[shards.resourceOf[s]!]!;
     this.#isNew = this.#cluster.isNew(s);
@@ -129,7 +133,7 @@ class CopyCosts implements ShardCosts {
   at(b: number): number {
     const cluster = this.#cluster;
     const s = this.#s;
-    if (cluster.brokers.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
+    if (this.#pool.takes[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
     const { scored, copy, preference } = this.#minor;
     const bonus = b === this.#preferred ? PREFER.leader : b === this.#arriving ? PREFER.arriving : 0;
     if (this.#isNew) return -bonus * preference;
@@ -164,7 +168,7 @@ class CopyCosts implements ShardCosts {
   #hasNoChoice(): boolean {
     const { brokers, copies, failures } = this.#cluster;
     const isShort = copies.of(this.#s).filter((b) => brokers.serving[b] === 1).length < this.#rule.factor;
-    return isShort && brokers.liveList.every((b) => copies.has(this.#s, b) || failures.shuns(b));
+    return isShort && this.#pool.open.every((b) => copies.has(this.#s, b) || failures.shuns(b));
   }
 
   /** How a move between two groups changes the number of doubled copies. */

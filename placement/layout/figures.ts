@@ -55,15 +55,18 @@ function isMinimal(cluster: Cluster, targets: Targets, outcome: Outcome, moved: 
   const { leader, firstLeader, objective } = outcome;
   if (
     objective[1] + objective[2] + cluster.reserved.size > 0 ||
-    leader.some((b) => b !== NONE && live[b] === 0)
+    leader.some((b, s) => b !== NONE && cluster.pool(s).live[b] === 0)
   )
     return false;
   const shards = leader.reduce((sum, b) => sum + Number(b !== NONE), 0);
   const weights = liveList.reduce((sum, b) => sum + weight[b]!, 0);
   if (liveList.some((b) => cap[b]! * weights < shards * weight[b]!)) return false;
+  const isRuled = cluster.pools.some(({ leading }) => leading.length < liveList.length);
+  if (isRuled && liveList.some((b) => cap[b]! <= targets.leaders.totals.exact[b]!)) return false;
   const isTight = liveList.some((b) => cap[b]! < leader.length);
   if (moved > 0 && isTight && waitsForCapacity(cluster, outcome)) return false;
   const hasObstacles =
+    cluster.sparesCopies !== undefined ||
     cluster.moves.size > 0 ||
     cluster.failures.untilMs < Infinity ||
     isTight ||
@@ -96,6 +99,10 @@ function fewestCopies(cluster: Cluster, targets: Targets, { copies, objective }:
       else {
         cluster.copies.tally(before, s, s + 1);
         copies.tally(after, s, s + 1);
+        for (const b of cluster.pool(s).excluded) {
+          before[b]! -= Number(cluster.copies.has(s, b));
+          after[b]! -= Number(copies.has(s, b));
+        }
       }
     }
     // A layout that is as balanced leaves no broker further out than this.

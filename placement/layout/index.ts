@@ -1,5 +1,5 @@
 export { layout } from './layout.ts';
-export { levelsOf } from './levels.ts';
+export { Balance, levelsOf } from './levels.ts';
 export { PLACED, reasons, type Reasons } from './reasons.ts';
 export { NO_CAP, shares, type Shares } from './shares.ts';
 export type { Layout, ShardAim } from './types.ts';

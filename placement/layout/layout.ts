@@ -2,20 +2,22 @@ import type { Snapshot } from '../model/index.ts';
 import { admit, reserve } from './admission.ts';
 import { aimsOf, firstLeaders } from './aims.ts';
 import { fitsInTheEnd } from './caps.ts';
-import { Cluster, type LateReports } from './cluster.ts';
+import { Cluster, IDLE, type LateReports } from './cluster.ts';
 import { conflictsOf } from './conflicts.ts';
 import { figuresOf } from './figures.ts';
-import { awaitedBrokers, wholeSets } from './leaving.ts';
-import { compareObjectives, objectiveOf } from './objective.ts';
+import { wholeSets } from './leaving.ts';
+import { compareObjectives, objectiveOf, type Places } from './objective.ts';
 import { optimum } from './optimum.ts';
 import { evenPairs } from './pairs.ts';
-import { targetsOf } from './targets.ts';
+import { spareCopies } from './rest.ts';
+import { ruleConflictsOf } from './rule-conflicts.ts';
+import { targetsOf, type Targets } from './targets.ts';
 import type { Layout } from './types.ts';
 import { listUnmet } from './unmet.ts';
 
 /**
  * Decides where every shard should be. The function is pure: the same rows give the same layout on every
- * machine, in whatever order they come. It reads no earlier layout.
+ * machine, in whatever order they come. Of the layout that stands it reads only whether that spares copies.
  *
  * @param snapshot The cluster's rows and the cluster time.
  * @param reports Brokers and leaders that are late; none by default. They are not made leaders at once.
@@ -33,13 +35,13 @@ export function layout(snapshot: Snapshot, reports?: LateReports): Layout {
 
 /** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
 function layoutOf(cluster: Cluster): Layout | null {
-  const awaited = awaitedBrokers(cluster);
   const targets = targetsOf(cluster);
   const before = objectiveOf(cluster, targets, cluster);
-  const planned = optimum(cluster, targets);
+  spareCopies(cluster, targets);
+  const planned = besideMisplaced(cluster, targets);
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, planned)) return null;
   evenPairs(cluster, targets, planned);
-  const whole = { leader: planned.leader, copies: wholeSets(cluster, targets, planned, awaited) };
+  const whole = { leader: planned.leader, copies: wholeSets(cluster, targets, planned) };
   const reached = objectiveOf(cluster, targets, whole);
   // Nothing moves for the sake of parts 8 to 11 alone.
   const [{ leader, copies }, after] =
@@ -54,10 +56,32 @@ function layoutOf(cluster: Cluster): Layout | null {
     aims: aimsOf(cluster, targets, outcome),
     ...figuresOf(cluster, targets, outcome),
     objective: { before, after },
-    unspread: listUnmet(cluster, targets, outcome, awaited),
+    unspread: listUnmet(cluster, targets, outcome),
     waiting: cluster.waiting,
     unplaceable: cluster.unplaceable,
-    conflicts: conflictsOf(cluster, targets),
+    conflicts: [...conflictsOf(cluster, targets), ...ruleConflictsOf(cluster, targets, outcome)],
+    sparesCopies: cluster.sparesCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };
+}
+
+/** A copy that breaks a constraint and has nowhere to go takes capacity, but no seat of the flow. Its broker gets fewer. */
+function besideMisplaced(cluster: Cluster, targets: Targets, taken = cluster.brokers.counts()): Places {
+  const less = (most: Int32Array): Int32Array => most.map((count, b) => Math.max(0, count - taken[b]!));
+  const planned = optimum(cluster, { ...targets, cap: less(targets.cap), wall: less(targets.wall) });
+  if (cluster.pools.every(({ excluded }) => excluded.length === 0)) return planned;
+  const { brokers, state } = cluster;
+  const [sets, stuck] = [wholeSets(cluster, targets, planned), brokers.counts()];
+  const total = sets.tally(brokers.counts());
+  state.forEach((own, s) => {
+    for (const b of sets.of(s))
+      if (own !== IDLE && total[b]! > brokers.cap[b]!)
+        stuck[b]! += brokers.live[b]! - cluster.pool(s).live[b]!;
+  });
+  if (stuck.every((count, b) => count <= taken[b]!)) return planned;
+  return besideMisplaced(
+    cluster,
+    targets,
+    stuck.map((count, b) => Math.max(count, taken[b]!)),
+  );
 }

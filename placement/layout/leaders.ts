@@ -1,4 +1,4 @@
-import { VACANT } from './brokers.ts';
+import { VACANT, type Brokers } from './brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, type Cluster } from './cluster.ts';
 import type { Problem, ShardCosts } from './flow/problem.ts';
 import { solve } from './flow/solve.ts';
@@ -35,19 +35,23 @@ export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penal
   });
 }
 
-/** The fewest moves from these leaders to balanced ones, if every live broker could lead every shard. */
+/** The fewest moves from these leaders to balanced ones, if only the rules of the pools were in the way. */
 export function fewestLeaderMoves(cluster: Cluster, targets: Targets, start: Int32Array): number {
   let shard = NONE;
   const problem = leaderProblem(cluster, targets, start, () => ({
     select: (s) => (shard = s),
-    isCheapest: () => cluster.brokers.live[start[shard]!] === 1,
-    at: (b) => Number(b !== start[shard]),
+    isCheapest: () => cluster.pool(shard).live[start[shard]!] === 1,
+    at: (b) => {
+      const pool = cluster.pool(shard);
+      if (b === start[shard] && pool.live[b] === 1) return 0;
+      return b === pool.nowhere || pool.mayHandOver(start[shard]!, b) ? 1 : Infinity;
+    },
     stranger: () => 1,
     shift: (from, to) => (to === VACANT ? Infinity : from === VACANT ? -MAJOR.vacant : 0),
     shiftMinor: () => 0,
   }));
   const known = new Sets(problem.seats.first);
-  start.forEach((b, s) => b !== NONE && cluster.brokers.live[b] === 1 && known.add(s, b));
+  start.forEach((b, s) => b !== NONE && cluster.pool(s).live[b] === 1 && known.add(s, b));
   solve({ ...problem, known, capStep: () => 0 });
   return start.reduce((sum, _, s) => sum + problem.seats.beyond(s, known), 0);
 }
@@ -61,7 +65,8 @@ function leaderProblem(
   const { shards, brokers } = cluster;
   const seats = new Sets(new Int32Array(shards.count + 1).map((_, s) => s));
   start.forEach((b, s) => {
-    if (cluster.state[s] !== IDLE) seats.add(s, b !== NONE && brokers.live[b] === 1 ? b : brokers.nowhere);
+    if (cluster.state[s] !== IDLE)
+      seats.add(s, b !== NONE && cluster.pool(s).live[b] === 1 ? b : brokers.nowhere);
   });
   const minor = minorFor(cluster, shards.count);
   const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
@@ -69,7 +74,9 @@ function leaderProblem(
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
-  return MAJOR.resourceShare * Math.sign(squaredStep(shares, b, count));
+  const step = squaredStep(shares, b, count);
+  if (shares.toll === undefined) return MAJOR.resourceShare * Math.sign(step);
+  return MAJOR.resourceShare * (step > 0 ? step + shares.toll[b]! : step);
 }
 
 /** Says which brokers may lead a shard, and at what cost. A vacant seat stays with its draining broker. */
@@ -81,6 +88,10 @@ class LeaderCosts implements ShardCosts {
   readonly #penalty: Penalty;
   readonly #spread: Spread;
   #s = NONE;
+  #pool!: Brokers;
+  #incumbent = NONE;
+  /** Whether only a copy that the shard lacks anyway may be made for its leader. */
+  #spares = false;
   #successors: readonly number[] | undefined;
   /** The cost of moving the leadership. */
   #move = 0;
@@ -91,12 +102,15 @@ class LeaderCosts implements ShardCosts {
     this.#seats = own.seats;
     this.#minor = own.minor;
     this.#penalty = own.penalty;
-    this.#spread = new Spread(cluster.brokers);
+    this.#spread = new Spread(cluster);
   }
 
   select(s: number): void {
-    const { state, successors, moves, copies } = this.#cluster;
+    const { state, successors, moves, copies, shards, sparesCopies } = this.#cluster;
     this.#s = s;
+    this.#pool = this.#cluster.pool(s);
+    this.#incumbent = this.#cluster.incumbent(s);
+    this.#spares = sparesCopies === 'resting' || (sparesCopies === 'returning' && shards.resource(s).durable);
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
     // A leadership that is on its way is the last to move on.
@@ -112,13 +126,15 @@ class LeaderCosts implements ShardCosts {
   at(b: number): number {
     const cluster = this.#cluster;
     const s = this.#s;
-    if (cluster.brokers.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
+    if (this.#pool.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
     const { scored, copy, preference } = this.#minor;
     const seat = cluster.copies.seatOf(s, b);
     const copying = seat === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
     const cost = copying + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
     if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
-    if (cluster.state[s] === EMPTY) return cluster.heard[b] === 1 ? cost : Infinity;
+    if (cluster.state[s] === EMPTY)
+      return cluster.heard[b] === 1 && this.#pool.takes[b] === 1 ? cost : Infinity;
+    if (!this.#pool.mayHandOver(this.#incumbent, b)) return Infinity;
     const blocked = seat === NONE ? !this.#mayCopyTo(b) : cluster.behind[seat] === 1;
     if (blocked || cluster.failures.bars(s, b)) return Infinity;
     return cost + this.#move + 4 * preference * cluster.failures.times(s, b);
@@ -127,15 +143,14 @@ class LeaderCosts implements ShardCosts {
   stranger(group: number): number {
     if (group === VACANT) return 0;
     const isFree = this.#successors !== undefined && !this.#cluster.shards.resource(this.#s).durable;
+    if (!isFree && this.#incumbent !== NONE && this.#isSpared(group)) return Infinity;
     return (isFree ? 0 : this.#move) + this.#copying(group);
   }
 
   shift(from: number, to: number): number {
     if (to !== VACANT) return from === VACANT ? -MAJOR.vacant : 0;
-    const today = this.#successors?.[0] ?? this.#cluster.leader[this.#s]!;
-    return from !== VACANT && today !== NONE && this.#cluster.brokers.live[today] === 0
-      ? MAJOR.vacant
-      : Infinity;
+    const today = this.#incumbent;
+    return from !== VACANT && today !== NONE && this.#pool.live[today] === 0 ? MAJOR.vacant : Infinity;
   }
 
   shiftMinor(): number {
@@ -145,9 +160,21 @@ class LeaderCosts implements ShardCosts {
   /** The only copy of a new shard stays. A broker that is catching up will soon need no copy to lead. */
   #mayCopyTo(b: number): boolean {
     const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
-    const canWait = catchingUp[b] === 1 && brokers.live[leader[this.#s]!] === 1;
+    const canWait = catchingUp[b] === 1 && this.#pool.live[leader[this.#s]!] === 1;
     const stays = shards.rows[this.#s] === undefined && this.#spread.live === 1;
-    return !stays && !canWait && !failures.shuns(b);
+    return !stays && !canWait && !failures.shuns(b) && !this.#isSpared(brokers.groupOf[b]!);
+  }
+
+  #isSpared(group: number): boolean {
+    if (!this.#spares) return false;
+    const { copies, shards, awaited } = this.#cluster;
+    const { limit } = this.#targets.zones[shards.resourceOf[this.#s]!]!;
+    let kept = this.#spread.live;
+    for (let seat = copies.first[this.#s]!; seat < copies.end[this.#s]!; seat++)
+      kept += awaited[copies.broker[seat]!]!;
+    return (
+      kept >= shards.resource(this.#s).replicationFactor || this.#spread.inGroup[group]! >= limit[group]!
+    );
   }
 
   /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */

@@ -3,29 +3,21 @@ import type { Places } from './objective.ts';
 import { Sets } from './sets.ts';
 import type { Targets } from './targets.ts';
 
-/** By broker: 1 if it is down with copies that are not replaced yet, because it may come back. */
-export function awaitedBrokers(cluster: Cluster): Uint8Array {
-  const { brokers, snapshot } = cluster;
-  const awaited = new Uint8Array(brokers.nowhere + 1);
-  const counts = cluster.copies.tally(brokers.counts());
-  brokers.rows.forEach(({ lifecycle, downSinceMs }, b) => {
-    const dueMs = (downSinceMs ?? 0) + snapshot.policy.restoreAfterMs;
-    if (lifecycle !== 'down' || counts[b] === 0 || dueMs <= snapshot.nowMs) return;
-    awaited[b] = 1;
-    cluster.expireAt(dueMs);
-  });
-  return awaited;
+function defersBalance({ awaited, sparesCopies }: Cluster): boolean {
+  return awaited.includes(1) || sparesCopies === 'resting';
 }
 
-/** Whether a broker is awaited, and no shard must gain or lose a copy until it is back or lost. */
+/** Whether a broker is awaited or rests, and no shard must gain or lose a copy until it is back or lost. */
 export function onlyWaits(cluster: Cluster, leader: Int32Array): boolean {
-  const { brokers, copies, shards, state } = cluster;
-  const awaited = awaitedBrokers(cluster);
-  if (!awaited.includes(1)) return false;
+  const { brokers, copies, shards, state, awaited } = cluster;
+  if (!defersBalance(cluster)) return false;
   const stays = (count: number, b: number): boolean =>
     count === 0 || brokers.live[b] === 1 || awaited[b] === 1;
   const isWhole = (b: number, s: number): boolean =>
-    state[s] === IDLE || (copies.has(s, b) && copies.size(s) === shards.resource(s).replicationFactor);
+    state[s] === IDLE ||
+    (copies.has(s, b) &&
+      copies.size(s) === shards.resource(s).replicationFactor &&
+      !cluster.pool(s).excluded.some((other) => copies.has(s, other)));
   return copies.tally(brokers.counts()).every(stays) && leader.every(isWhole);
 }
 
@@ -36,7 +28,7 @@ export function onlyWaits(cluster: Cluster, leader: Int32Array): boolean {
  * The flow plans as if an awaited broker were lost. Until it is, only the copies that leaders, drains and
  * short sets need are made: they are part of the layout to come, and the rest is in vain if the broker returns.
  */
-export function wholeSets(cluster: Cluster, targets: Targets, planned: Places, awaited: Uint8Array): Sets {
+export function wholeSets(cluster: Cluster, targets: Targets, planned: Places): Sets {
   const build = (levels: boolean): Sets => {
     const sets = new Sets(planned.copies.first);
     sets.broker.set(planned.copies.broker);
@@ -46,24 +38,26 @@ export function wholeSets(cluster: Cluster, targets: Targets, planned: Places, a
       if (isSame) continue;
       sets.set(
         s,
-        cluster.state[s] === IDLE ? cluster.copies.of(s) : wholeSet(cluster, s, { planned, awaited, levels }),
+        cluster.state[s] === IDLE ? cluster.copies.of(s) : wholeSet(cluster, s, { planned, levels }),
       );
     }
     return sets;
   };
-  if (!awaited.includes(1)) return build(true);
+  if (!defersBalance(cluster)) return build(true);
   const sets = build(false);
   const total = cluster.brokers.counts();
   cluster.state.forEach((state, s) => state !== IDLE && sets.tally(total, s, s + 1));
   // A full broker needs the optional moves too: they make its capacity free.
-  return cluster.brokers.liveList.every((b) => total[b]! <= targets.cap[b]!) ? sets : build(true);
+  return cluster.brokers.open.every((b) => total[b]! <= targets.cap[b]!) ? sets : build(true);
 }
 
 function wholeSet(
-  { brokers, copies, shards, stale }: Cluster,
+  cluster: Cluster,
   s: number,
-  { planned, awaited, levels }: { planned: Places; awaited: Uint8Array; levels: boolean },
+  { planned, levels }: { planned: Places; levels: boolean },
 ): number[] {
+  const { copies, shards, stale, awaited } = cluster;
+  const brokers = cluster.pool(s);
   const factor = shards.resource(s).replicationFactor;
   const today = copies.of(s);
   const wanted = planned.copies.of(s).filter((b) => b !== brokers.nowhere);

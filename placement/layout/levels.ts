@@ -1,18 +1,80 @@
-import type { Levels, Snapshot } from '../model/index.ts';
-import { Brokers } from './brokers.ts';
+import type { Broker, Levels, Policy, Resource, Snapshot } from '../model/index.ts';
+import { Brokers, RANK } from './brokers.ts';
 import { Shards } from './shards.ts';
+import { outside } from './shares.ts';
+import { leaderShares, memoized } from './targets.ts';
 
-/** Counts leaders and copies as the rows have them. Spreads compare live brokers only. */
+/** Judges counts within what the rules allow. All counts are by broker, in the order of their ids. */
+export class Balance {
+  /** The resources of which a broker leads more or less than its share. */
+  outOfLevel = 0;
+  readonly #brokers: Brokers;
+  readonly #policy: Policy;
+  readonly #pools = new Set<Brokers>();
+  readonly #sharesOf = memoized(leaderShares);
+  #leaderSpread = 0;
+  #copySpread = 0;
+
+  constructor(brokers: readonly Broker[], policy: Policy) {
+    this.#brokers = new Brokers(brokers);
+    this.#policy = policy;
+  }
+
+  /** Compares the brokers that should lead a resource, and those that take its copies. */
+  add(resource: Resource, led: Int32Array, copies: Int32Array): void {
+    const pool = this.#brokers.poolOf(resource, this.#policy);
+    const { serving, rank } = pool;
+    this.#pools.add(pool);
+    this.#leaderSpread = Math.max(this.#leaderSpread, spreadOf(led, pool.leading));
+    this.#copySpread = Math.max(this.#copySpread, spreadOf(copies, pool.open));
+    // Shards whose leader is gone count towards no share until they have a new one.
+    const count = led.reduce((sum, n, b) => sum + n * serving[b]!, 0);
+    const held = pool.closed.reduce((sum, b) => sum + (rank[b] === RANK.cordoned ? led[b]! : 0), 0);
+    const shares = this.#sharesOf(pool, count, held);
+    if (led.some((n, b) => serving[b] === 1 && outside(shares, b, n) > 0)) this.outOfLevel++;
+  }
+
+  /** The largest differences. Totals are compared between brokers that are there for the same resources. */
+  spreads(
+    led: Int32Array,
+    copies: Int32Array,
+  ): Pick<
+    Levels,
+    'maxLeaderSpreadPerResource' | 'leaderSpreadTotal' | 'copySpreadTotal' | 'maxCopySpreadPerResource'
+  > {
+    const amongPeers = (counts: Int32Array, role: 'leading' | 'open'): number => {
+      const poolsOf = this.#brokers.rows.map(() => '');
+      [...this.#pools].forEach((pool, i) => pool[role].forEach((b) => (poolsOf[b] += ` ${i}`)));
+      const peers = new Map(poolsOf.map((key) => [key, [] as number[]]));
+      poolsOf.forEach((key, b) => key !== '' && peers.get(key)!.push(b));
+      return Math.max(0, ...[...peers.values()].map((among) => spreadOf(counts, among)));
+    };
+    return {
+      maxLeaderSpreadPerResource: this.#leaderSpread,
+      leaderSpreadTotal: amongPeers(led, 'leading'),
+      copySpreadTotal: amongPeers(copies, 'open'),
+      maxCopySpreadPerResource: this.#copySpread,
+    };
+  }
+}
+
+function spreadOf(counts: Int32Array, among: readonly number[]): number {
+  let [least, most] = [Infinity, 0];
+  for (const b of among) {
+    least = Math.min(least, counts[b]!);
+    most = Math.max(most, counts[b]!);
+  }
+  return Math.max(0, most - least);
+}
+
+/** Counts leaders and copies as the rows have them. */
 export function levelsOf(snapshot: Snapshot): Levels {
   const [brokers, shards] = [new Brokers(snapshot.brokers), new Shards(snapshot)];
   const byId = (counts: Int32Array): Record<string, number> =>
     Object.fromEntries(brokers.rows.map(({ id }, b) => [id, counts[b]!]));
-  const spreadOf = (counts: Int32Array): number => {
-    const live = brokers.liveList.map((b) => counts[b]!);
-    return live.length === 0 ? 0 : Math.max(...live) - Math.min(...live);
-  };
+  const balance = new Balance(snapshot.brokers, snapshot.policy);
   const [allLed, allCopies] = [brokers.counts(), brokers.counts()];
-  let [leaderSpread, copySpread, zones] = [0, 0, Infinity];
+  let zones = Infinity;
   const leaders = shards.resourceKeys.map((key, r) => {
     const [led, copies] = [brokers.counts(), brokers.counts()];
     for (const row of shards.rows.slice(shards.first[r], shards.first[r + 1])) {
@@ -22,18 +84,14 @@ export function levelsOf(snapshot: Snapshot): Levels {
       for (const counts of [copies, allCopies]) for (const b of set) counts[b]!++;
       zones = Math.min(zones, new Set(set.map((b) => brokers.zone[b])).size);
     }
-    leaderSpread = Math.max(leaderSpread, spreadOf(led));
-    copySpread = Math.max(copySpread, spreadOf(copies));
+    balance.add(shards.resources[r]!, led, copies);
     return [key, byId(led)] as const;
   });
   return {
     leaders: Object.fromEntries(leaders),
     leadersTotal: byId(allLed),
     copiesTotal: byId(allCopies),
-    maxLeaderSpreadPerResource: leaderSpread,
-    leaderSpreadTotal: spreadOf(allLed),
-    copySpreadTotal: spreadOf(allCopies),
-    maxCopySpreadPerResource: copySpread,
+    ...balance.spreads(allLed, allCopies),
     minZonesPerShard: zones === Infinity ? 0 : zones,
   };
 }

@@ -14,31 +14,35 @@ export interface Places {
 /** Measures parts 1 to 7 of the objective (`placement/README.md`). */
 export function objectiveOf(cluster: Cluster, targets: Targets, { leader, copies }: Places): Objective {
   const { brokers, shards } = cluster;
-  const spread = new Spread(brokers);
+  const spread = new Spread(cluster);
   const [led, copied, allLed, allCopied] = [
     brokers.counts(),
     brokers.counts(),
     brokers.counts(),
     brokers.counts(),
   ];
+  const misplaced = brokers.counts();
   const sum = { unmet: 0, leaders: 0, zones: 0, copies: 0, narrowed: 0 };
   const distance = (shares: Shares, counts: Int32Array, squared: boolean): number => {
     let total = 0;
     for (const b of brokers.liveList) {
       const off = outside(shares, b, counts[b]!);
-      total += squared ? off * off : off;
+      if (off === 0) continue;
+      total += squared || shares.toll ? off * off : off;
+      if (shares.toll && counts[b]! > shares.ceiling[b]!) total += off * shares.toll[b]!;
     }
     return total;
   };
   targets.zones.forEach((rule, r) => {
     const { replicationFactor } = shards.resources[r]!;
+    const { live, excluded } = cluster.pools[r]!;
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
       const b = leader[s]!;
       spread.read(copies, s);
-      sum.unmet += b === NONE ? 2 : 1 - brokers.live[b]!;
+      sum.unmet += b === NONE ? 2 : 1 - live[b]!;
       sum.unmet += Math.max(0, rule.factor - spread.live) + Math.max(0, copies.size(s) - replicationFactor);
       if (cluster.state[s] === IDLE) continue;
-      if (b !== NONE) {
+      if (b !== NONE && live[b] === 1) {
         led[b]!++;
         allLed[b]!++;
       }
@@ -50,6 +54,10 @@ export function objectiveOf(cluster: Cluster, targets: Targets, { leader, copies
         Math.min(spread.live, rule.factor) - (spread.live - spread.doubled) - targets.mayDouble[s]!,
       );
     }
+    for (const b of excluded) {
+      misplaced[b]! += copied[b]!;
+      copied[b] = 0;
+    }
     sum.leaders += distance(targets.leaders.shares[r]!, led, false);
     sum.copies += distance(targets.copies.shares[r]!, copied, true);
     led.fill(0);
@@ -57,7 +65,11 @@ export function objectiveOf(cluster: Cluster, targets: Targets, { leader, copies
   });
   for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! - targets.cap[b]!);
   const leaderTotals = distance(targets.leaders.totals, allLed, true);
-  const copyTotals = distance(targets.copies.totals, allCopied, true);
+  const copyTotals = distance(
+    targets.copies.totals,
+    allCopied.map((count, b) => count - misplaced[b]!),
+    true,
+  );
   return [sum.unmet, sum.leaders, leaderTotals, sum.zones, sum.copies, sum.narrowed, copyTotals];
 }
 

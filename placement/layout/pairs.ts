@@ -18,7 +18,7 @@ export function evenPairs(cluster: Cluster, targets: Targets, { leader, copies }
   const fresh = [...leader.keys()].filter((s) => cluster.isPlacedNow(s) && copies.size(s) > 1);
   if (fresh.length < 2) return;
   const pairs = new Pairs(copies, brokers.nowhere + 1);
-  const spread = new Spread(brokers);
+  const spread = new Spread(cluster);
   const zoneCost = (s: number): number =>
     spread.read(copies, s).doubled +
     copies.size(s) * spread.violations(targets.zones[shards.resourceOf[s]!]!);

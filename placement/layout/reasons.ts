@@ -1,5 +1,6 @@
 import type { MoveRole, Reason, Snapshot, Why } from '../model/index.ts';
 import { admit } from './admission.ts';
+import { RANK } from './brokers.ts';
 import { Cluster } from './cluster.ts';
 import { NONE } from './sets.ts';
 import { outside, type Shares } from './shares.ts';
@@ -21,6 +22,11 @@ const RULES = {
   resource_share: PLACED.detail,
   in_sync_copy: 'it has no leader (objective 1)',
   draining_last_choice: 'it has no leader, and only draining brokers have all its records (objective 1)',
+  last_choice:
+    'it has no leader, and only brokers that should get no leadership have all its records (objective 1)',
+  constraint: "a broker that breaks the resource's constraints gives it up (objective 1)",
+  leads_nothing: 'its leader should lead nothing for now (objective 2)',
+  leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective 2)',
   drain: 'a draining broker gives everything up (objective 1)',
   restore: 'it lacks a copy (objective 1)',
   surplus: 'it has more copies than its replication factor (objective 1)',
@@ -80,21 +86,26 @@ class Explainer implements Reasons {
   }
 
   why({ shard, role, reason, ...ids }: Asked): Why {
-    const { brokers, shards, copies } = this.#cluster;
+    const { shards, copies } = this.#cluster;
     const s = shards.indexOf(shard);
-    const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
     if (s === NONE) return PLACED;
+    const brokers = this.#cluster.pool(s);
+    const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
     const { counts, shares, totals, text } = this.#standing(s, role);
     const ends = [from, to].filter((b) => b !== NONE);
     const isUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
     const uneven =
       role === 'leader' ? (isUneven ? 'resource' : 'cluster') : isUneven ? 'copies' : 'copies_total';
-    const promoted = brokers.isDraining(to) ? 'draining_last_choice' : 'in_sync_copy';
+    const { rank: ranks, live } = brokers;
+    const choice = ranks[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
+    const promoted = this.#cluster.brokers.isDraining(to) ? 'draining_last_choice' : choice;
     const rules = { new: 'resource_share', failover: promoted, balance: uneven, level: uneven } as const;
     const isOwnRule = reason !== 'new' && reason !== 'failover' && reason !== 'balance' && reason !== 'level';
-    const rule = isOwnRule ? reason : rules[reason];
+    const handsOver = role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
+    const byRank = ranks[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
+    const rule = handsOver && ranks[to]! < ranks[from]! ? byRank : isOwnRule ? reason : rules[reason];
     const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
-    const pool = reason === 'failover' || to === NONE ? copies.of(s) : brokers.liveList;
+    const pool = reason === 'failover' || to === NONE ? copies.of(s) : this.#cluster.brokers.liveList;
     const rivals = pool
       .filter((b) => !ends.includes(b))
       .map((b) => ({
@@ -114,10 +125,11 @@ class Explainer implements Reasons {
   }
 
   place(shard: string): readonly string[] | null {
-    const { brokers, shards } = this.#cluster;
+    const { shards } = this.#cluster;
     const s = shards.indexOf(shard);
     const row = shards.rows[s];
     if (row === undefined) return s === NONE ? null : ['it is not placed yet'];
+    const brokers = this.#cluster.pool(s);
     const leader = brokers.indexOf(row.leader);
     const serves = brokers.serving[leader] === 1;
     const fault = serves ? 'its copy is not in sync' : brokers.lifecycle(leader);
@@ -127,15 +139,20 @@ class Explainer implements Reasons {
       const b = brokers.indexOf(id);
       const sync = row.inSync.includes(id) ? 'in sync' : 'out of sync';
       const limit = brokers.rows[b]!.maxShards === null ? '' : ` of ${brokers.cap[b]}`;
-      return `${id} (${brokers.lifecycle(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all`;
+      return `${id} (${brokers.standing(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all`;
     });
     return [`${row.leader} leads and ${service}: it ${this.#standing(s, 'leader').text(leader)}`, ...lines];
   }
 
   /** What rules a broker out, if anything does. */
   #bar(s: number, b: number, { role, from }: { role: MoveRole; from: number }): string | null {
-    const { brokers, copies, behind, failures, free, shards } = this.#cluster;
-    if (brokers.live[b] === 0) return brokers.lifecycle(b);
+    const { copies, behind, failures, free, shards } = this.#cluster;
+    const brokers = this.#cluster.pool(s);
+    if (brokers.takes[b] === 0) return brokers.standing(b);
+    if (role === 'leader' && brokers.rank[b] !== brokers.rank[brokers.leading[0]!])
+      return brokers.rank[b] === RANK.damped
+        ? brokers.standing(b)
+        : `not in leader zone ${brokers.zoneName(brokers.leading[0]!)}`;
     if (copies.has(s, b) && role === 'follower') return 'has a copy';
     if (failures.bars(s, b) || failures.shuns(b)) return 'moves to it failed';
     if (copies.has(s, b)) return behind[copies.seatOf(s, b)] === 1 ? 'out_of_sync' : null;
@@ -158,9 +175,12 @@ class Explainer implements Reasons {
     const counts = this.#byResource.get(r)![role];
     const target = role === 'leader' ? this.#targets.leaders : this.#targets.copies;
     const [shares, totals] = [target.shares[r]!, target.totals];
-    const text = (b: number): string =>
-      `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]} (floor ${shares.floor[b]}, ceiling ${shares.ceiling[b]}) ` +
-      `and ${this.#totals[role][b]} in all (${totals.floor[b]} to ${totals.ceiling[b]})`;
+    const pool = this.#cluster.pool(s);
+    const text = (b: number): string => {
+      const has = `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]}`;
+      if (pool.standing(b) !== pool.lifecycle(b)) return `${has} (${pool.standing(b)})`;
+      return `${has} (floor ${shares.floor[b]}, ceiling ${shares.ceiling[b]}) and ${this.#totals[role][b]} in all (${totals.floor[b]} to ${totals.ceiling[b]})`;
+    };
     return { counts, shares, totals, text };
   }
 

@@ -9,6 +9,8 @@ export interface Shares {
   readonly ceiling: Int32Array;
   /** The share before rounding. */
   readonly exact: Float64Array;
+  /** Only for leaders of several ranks: what each leadership above the ceiling costs, on top of the squared distance. */
+  readonly toll?: Int32Array;
 }
 
 /** One broker in `waterFill`. */
@@ -66,6 +68,22 @@ export function shares(
   const { live, weight, cap } = brokers;
   const vessels = [...live].map((may, b) => ({ weight: weight[b] || 1, least: 0, most: may * cap[b]! }));
   return rounded(waterFill(total, vessels));
+}
+
+/**
+ * The shares beside closed brokers, which may have any number. The others keep their usual floors and ceilings while
+ * these can be met, so closing a broker of a balanced cluster moves nothing.
+ *
+ * @param rest The shares of what the closed brokers do not have.
+ */
+export function beside(closed: readonly number[], usual: Shares, rest: Shares): Shares {
+  const sum = (values: Int32Array | Float64Array): number =>
+    [...values].reduce((all, n) => all + n, 0) - closed.reduce((all, b) => all + values[b]!, 0);
+  const count = Math.round(sum(rest.exact));
+  const kept = sum(usual.floor) <= count && count <= sum(usual.ceiling) ? usual : rest;
+  const [floor, ceiling] = [kept.floor.slice(), kept.ceiling.slice()];
+  for (const b of closed) [floor[b], ceiling[b]] = [0, NO_CAP];
+  return { floor, ceiling, exact: rest.exact };
 }
 
 /** How far a broker's count is outside floor and ceiling. */

@@ -1,6 +1,6 @@
-import type { Brokers } from './brokers.ts';
+import { RANK, type Brokers } from './brokers.ts';
 import { IDLE, type Cluster } from './cluster.ts';
-import { EPSILON, NO_CAP, rounded, shares, type Shares } from './shares.ts';
+import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from './shares.ts';
 import { copyParts, spanOf, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
 
 /** The shares of leaderships, or of copies. */
@@ -24,57 +24,135 @@ export interface Targets {
   readonly wall: Int32Array;
 }
 
-/** Resources with the same zone policy and number of copies. */
+/** Resources with the same pool, zone policy and number of copies. */
 interface Kind {
+  readonly pool: Brokers;
   readonly rule: ZoneRule;
   shards: number;
   parts: Float64Array;
 }
 
-/** Computes the targets. Shares do not depend on where copies are, so a move never changes them. */
+/** The shards of a resource that take part, and their leaderships and copies that stay on closed brokers. */
+interface Counted {
+  shards: number;
+  leaders: number;
+  copies: number;
+}
+
+/** Computes the targets. Shares depend on no seat that may move, so a move never changes them. */
 export function targetsOf(cluster: Cluster): Targets {
-  const { brokers, shards, copies, snapshot } = cluster;
-  const counted = shards.resources.map(() => 0);
+  const { brokers, shards, copies, snapshot, pools } = cluster;
+  const counted = pools.map((): Counted => ({ shards: 0, leaders: 0, copies: 0 }));
   const [idle, active] = [brokers.counts(), brokers.counts()];
   const mayDouble = new Uint8Array(shards.count);
   shards.resourceOf.forEach((r, s) => {
+    const { zones, closed, rank } = pools[r]!;
     copies.tally(cluster.state[s] === IDLE ? idle : active, s, s + 1);
-    if (cluster.state[s] !== IDLE) counted[r]!++;
-    mayDouble[s] = Math.max(
-      0,
-      cluster.factor(r) - Math.min(spanOf(brokers, copies, s), brokers.zones.length),
-    );
+    mayDouble[s] = Math.max(0, cluster.factor(r) - Math.min(spanOf(brokers, copies, s), zones.length));
+    if (cluster.state[s] === IDLE) return;
+    counted[r]!.shards++;
+    if (closed.length === 0) return;
+    counted[r]!.leaders += Number(rank[cluster.incumbent(s)] === RANK.cordoned);
+    counted[r]!.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
   });
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
-  const kindOf = memoized((policy: ZoneRule['policy']) =>
-    memoized((factor: number): Kind => {
-      const rule = zoneRule(brokers, policy, factor);
-      return { rule, shards: 0, parts: copyParts(brokers, rule) };
-    }),
-  );
-  const kinds = shards.resources.map((row, r) =>
-    kindOf(row.zonePolicy ?? snapshot.policy.zonePolicy)(cluster.factor(r)),
-  );
-  kinds.forEach((kind, r) => (kind.shards += counted[r]!));
-  const totals = fitCaps(brokers, [...new Set(kinds)], cap);
-  // Vacant seats are paid for by their shards, not as an imbalance.
-  const open = (share: Shares): Shares => ({
-    ...share,
-    ceiling: share.ceiling.fill(NO_CAP, brokers.nowhere),
+  const kindOf = memoized((pool: Brokers, policy: ZoneRule['policy'], factor: number): Kind => {
+    const rule = zoneRule(pool, policy, factor);
+    return { pool, rule, shards: 0, parts: copyParts(pool, rule) };
   });
-  const leadersOf = memoized((count: number) => open(shares(count, brokers)));
-  const tolerant = (parts: Float64Array): Shares => open(rounded(parts, snapshot.policy.copyTolerance));
-  const copiesOf = memoized(({ parts }: Kind) =>
-    memoized((count: number) => tolerant(parts.map((part) => part * count))),
+  const kinds = shards.resources.map((row, r) =>
+    kindOf(pools[r]!, row.zonePolicy ?? snapshot.policy.zonePolicy, cluster.factor(r)),
   );
+  kinds.forEach((kind, r) => (kind.shards += counted[r]!.shards));
+  const totals = fitCaps(brokers, [...new Set(kinds)], cap);
+  const [leaders, copied] = [leaderTarget(cluster, counted), copyTarget(cluster, counted, kinds, totals)];
+  // Vacant seats are paid for by their shards, not as an imbalance.
+  for (const target of [leaders, copied])
+    for (const { ceiling } of [...target.shares, target.totals]) ceiling[brokers.nowhere] = NO_CAP;
+  const limitsOf = memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts));
   return {
-    leaders: { shares: counted.map(leadersOf), totals: leadersOf(counted.reduce((sum, n) => sum + n, 0)) },
-    copies: { shares: kinds.map((kind, r) => copiesOf(kind)(counted[r]!)), totals: tolerant(totals) },
-    zones: kinds.map(memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts))),
+    leaders,
+    copies: copied,
+    zones: kinds.map((kind) => limitsOf(kind)),
     mayDouble,
     cap,
     wall: cap.map((most, b) => Math.max(most, active[b]!)),
   };
+}
+
+/** The shares of a resource's `count` leaderships, of which cordoned brokers have `held`. */
+export function leaderShares(pool: Brokers, count: number, held: number): Shares {
+  const { rank, leading, liveList } = pool;
+  const shares = beside(cordoned(pool), usualLeaders(pool, count), pool.sharesAmong(leading, count - held));
+  if (leading.length === liveList.length) return shares;
+  // No step of a squared distance is as large as the toll of one rank.
+  const lowest = rank[leading[0] ?? pool.nowhere]!;
+  return { ...shares, toll: rank.map((own) => 2 * count * Math.max(0, own - lowest)) };
+}
+
+function cordoned({ closed, rank }: Brokers): number[] {
+  return closed.filter((b) => rank[b] === RANK.cordoned);
+}
+
+/** The shares as they would be without cordons. */
+function usualLeaders(pool: Brokers, count: number): Shares {
+  const { leading, rank } = pool;
+  const peers = cordoned(pool).filter((b) => pool.zoneRank(b) === rank[leading[0]!]);
+  return pool.sharesAmong([...leading, ...peers], count);
+}
+
+function leaderTarget({ brokers, pools }: Cluster, counted: readonly Counted[]): Target {
+  const sharesOf = memoized(leaderShares);
+  const byPool = new Map<Brokers, [all: number, open: number]>();
+  counted.forEach(({ shards, leaders }, r) => {
+    const [all, open] = byPool.get(pools[r]!) ?? [0, 0];
+    byPool.set(pools[r]!, [all + shards, open + shards - leaders]);
+  });
+  const usual = [...byPool].map(([pool, [all]]) => usualLeaders(pool, all));
+  const rest = [...byPool].map(([pool, [, open]]) => pool.sharesAmong(pool.leading, open));
+  return {
+    shares: counted.map(({ shards, leaders }, r) => sharesOf(pools[r]!, shards, leaders)),
+    totals: beside(cordoned(brokers), rounded(sumOf(brokers, usual)), rounded(sumOf(brokers, rest))),
+  };
+}
+
+function copyTarget(
+  { brokers, snapshot }: Cluster,
+  counted: readonly Counted[],
+  kinds: readonly Kind[],
+  totals: Float64Array,
+): Target {
+  const tolerant = (parts: Float64Array): Shares => rounded(parts, snapshot.policy.copyTolerance);
+  const sharesOf = memoized(({ pool, parts }: Kind, count: number, held: number) => {
+    const usual = tolerant(parts.map((part) => part * count));
+    if (pool.closed.length === 0) return usual;
+    const vessels = [...parts].map((part, b) => ({
+      weight: part || EPSILON,
+      least: 0,
+      most: pool.takes[b]! * count,
+    }));
+    return beside(
+      pool.closed,
+      usual,
+      tolerant(
+        waterFill(
+          usual.exact.reduce((sum, n) => sum + n, -held),
+          vessels,
+        ),
+      ),
+    );
+  });
+  const shares = counted.map(({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
+  const { closed } = brokers;
+  const usual = tolerant(totals);
+  return {
+    shares,
+    totals: closed.length === 0 ? usual : beside(closed, usual, tolerant(sumOf(brokers, shares))),
+  };
+}
+
+function sumOf({ live }: Brokers, all: readonly Shares[]): Float64Array {
+  return Float64Array.from(live, (_, b) => all.reduce((sum, { exact }) => sum + exact[b]!, 0));
 }
 
 /**
@@ -93,12 +171,20 @@ function fitCaps(brokers: Brokers, kinds: readonly Kind[], cap: Int32Array): Flo
     if (full.length === 0) return totals;
     kinds.forEach((kind, i) => {
       for (const b of full) capacities[i]![b] = (kind.parts[b]! * cap[b]!) / totals[b]!;
-      kind.parts = copyParts(brokers, kind.rule, capacities[i]);
+      kind.parts = copyParts(kind.pool, kind.rule, capacities[i]);
     });
   }
 }
 
-function memoized<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
-  const values = new Map<Key, Value>();
-  return (key) => values.get(key) ?? values.set(key, compute(key)).get(key)!;
+/** Remembers results by the identity of the first argument and the text of the others. */
+export function memoized<Args extends [object, ...(string | number)[]], Value>(
+  compute: (...args: Args) => Value,
+): (...args: Args) => Value {
+  const known = new Map<object, Map<string, Value>>();
+  return (...args) => {
+    const [owner, ...rest] = args;
+    const [values, key] = [known.get(owner) ?? new Map<string, Value>(), rest.join()];
+    if (!values.has(key)) known.set(owner, values.set(key, compute(...args)));
+    return values.get(key)!;
+  };
 }

@@ -1,4 +1,4 @@
-import type { AimRow, Findings } from '../model/index.ts';
+import type { AimRow, Findings, LayoutHeader } from '../model/index.ts';
 
 /** Parts 1 to 7 of the objective (`placement/README.md`). Lower is better, and earlier parts count first. */
 export type Objective = readonly [number, number, number, number, number, number, number];
@@ -35,6 +35,7 @@ export interface Layout extends Findings {
   /** `copies` if it reaches the lower bound, else `null`. */
   readonly minimumCopies: number | null;
   readonly objective: { readonly before: Objective; readonly after: Objective };
+  readonly sparesCopies: LayoutHeader['sparesCopies'];
   /**
    * The cluster time (ms) at which time alone asks for a new layout: a restore is due, a failure stops
    * counting, or a new cluster stops waiting for brokers. `null`: never.

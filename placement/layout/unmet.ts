@@ -1,4 +1,5 @@
 import type { UnspreadRow } from '../model/index.ts';
+import { RANK, type Brokers } from './brokers.ts';
 import { IDLE, type Cluster } from './cluster.ts';
 import type { Places } from './objective.ts';
 import type { Targets } from './targets.ts';
@@ -10,26 +11,30 @@ import { spanOf, Spread } from './zones.ts';
  *
  * @returns The shards that break a zone rule.
  */
-export function listUnmet(
-  cluster: Cluster,
-  targets: Targets,
-  places: Places,
-  awaited: Uint8Array,
-): UnspreadRow[] {
-  const { brokers, shards } = cluster;
+export function listUnmet(cluster: Cluster, targets: Targets, places: Places): UnspreadRow[] {
+  const { shards, awaited } = cluster;
   const { copies } = places;
-  const total = copies.tally(brokers.counts());
-  const spread = new Spread(brokers);
+  const total = copies.tally(cluster.brokers.counts());
+  const spread = new Spread(cluster);
   const unspread: UnspreadRow[] = [];
   const short: number[] = [];
   let missing = 0;
   for (let s = 0; s < shards.count; s++) {
     if (cluster.state[s] === IDLE || cluster.reserved.has(s)) continue;
+    const brokers = cluster.pool(s);
+    const leader = places.leader[s]!;
     const rule = targets.zones[shards.resourceOf[s]!]!;
     const lacks = shards.resource(s).replicationFactor - spread.read(copies, s).live;
     if (lacks > 0 && lacks > copies.of(s).filter((b) => awaited[b] === 1).length) {
       short.push(s);
       missing += rule.factor - spread.live;
+    } else if (brokers.rank[leader] === RANK.barred) {
+      cluster.list(
+        'waiting',
+        s,
+        'no_destination',
+        `${named(brokers, [leader])} should hand it over, but no broker that takes leaderships has a copy in sync`,
+      );
     }
     if (spread.violations(rule) === 0) continue;
     const excess = (b: number): number =>
@@ -38,12 +43,14 @@ export function listUnmet(
     const full = brokers.liveList.filter(
       (b) => excess(b) < 0 && total[b]! >= brokers.cap[b]! && !copies.has(s, b),
     );
+    const closed = brokers.closed.filter((b) => (copies.has(s, b) ? excess(b) > 0 : excess(b) < 0));
     const details = [
       ...over.map(
         (b) =>
           `zone ${brokers.zoneName(b)} has ${spread.inGroup[brokers.groupOf[b]!]} copies, and its limit is ${rule.limit[brokers.groupOf[b]!]}`,
       ),
       ...full.map((b) => `zone ${brokers.zoneName(b)}: ${atCap(cluster, b)}`),
+      ...closed.map((b) => `no copy moves to or from ${named(brokers, [b])}`),
     ];
     unspread.push({
       shard: shards.key(s),
@@ -63,15 +70,14 @@ function listShort(
   end: { set: number[]; leader: number; missing: number },
 ): void {
   const { set, leader, missing } = end;
-  const { brokers, failures } = cluster;
-  const stuck = set
-    .filter((b) => brokers.live[b] === 0)
-    .map((b) => `${brokers.id(b)} (${brokers.lifecycle(b)})`);
+  const [brokers, { failures }] = [cluster.pool(s), cluster];
+  const stuck = set.filter((b) => brokers.live[b] === 0);
   const need =
     stuck.length > 0
-      ? `its copy on ${stuck.join(', ')} must be replaced`
+      ? `its copy on ${named(brokers, stuck)} must be replaced`
       : `it has ${set.length} of ${cluster.shards.resource(s).replicationFactor} copies`;
-  const others = brokers.liveList.filter((b) => !set.includes(b));
+  const closed = brokers.closed.filter((b) => !set.includes(b));
+  const others = brokers.open.filter((b) => !set.includes(b));
   const failed = others.filter((b) => failures.bars(s, b) || failures.shuns(b)).map((b) => brokers.id(b));
   const wait = (reason: string, why: string): void =>
     cluster.list('waiting', s, reason, `${need}, but ${why}`);
@@ -83,7 +89,13 @@ function listShort(
       'no_destination',
       `no broker can lead it; live but out of sync: ${behind.map((b) => brokers.id(b)).join(', ')}`,
     );
-  else if (others.length === 0) wait('no_destination', 'no live broker is outside its set');
+  else if (others.length === 0 && closed.length > 0)
+    wait('no_destination', `nothing new is put on ${named(brokers, closed)}`);
+  else if (others.length === 0)
+    wait(
+      'no_destination',
+      `no live broker ${brokers.excluded.length > 0 ? 'that meets its constraints ' : ''}is outside its set`,
+    );
   else if (failed.length > 0)
     wait(
       'destination_failed',
@@ -94,6 +106,10 @@ function listShort(
       'no_room',
       `the brokers outside its set are full: ${others.map((b) => atCap(cluster, b)).join(', ')}; capacity for ${missing} ${missing === 1 ? 'copy' : 'copies'} is missing`,
     );
+}
+
+function named(brokers: Brokers, list: readonly number[]): string {
+  return list.map((b) => `${brokers.id(b)} (${brokers.standing(b)})`).join(', ');
 }
 
 function atCap({ brokers }: Cluster, b: number): string {

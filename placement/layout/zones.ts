@@ -1,5 +1,6 @@
 import type { ZonePolicy } from '../model/index.ts';
 import { SOLO, VACANT, type Brokers } from './brokers.ts';
+import type { Cluster } from './cluster.ts';
 import type { Sets } from './sets.ts';
 import { EPSILON, waterFill } from './shares.ts';
 
@@ -60,10 +61,15 @@ export function copyParts(brokers: Brokers, rule: ZoneRule, capacity?: Float64Ar
   const spaces = zones.map((zone) => zone.reduce((sum, b) => sum + vessels[b]!.most, 0));
   const most = raised(rule.most, rule.factor, spaces);
   const least = rule.policy === 'zone' && zones.length < rule.factor ? 1 : 0;
+  // The zone of the leaders needs a copy of every shard.
+  const home = Math.min(brokers.leaderZones.length - 1, ...zones.map(([b]) => brokers.zoneRank(b!)));
   // A zone's bounds become those of its brokers: what each has when the zone is at the bound.
   for (const zone of zones) {
     const members = zone.map((b) => vessels[b]!);
-    const [lower, upper] = [waterFill(least, members), waterFill(most, members)];
+    const [lower, upper] = [
+      waterFill(brokers.zoneRank(zone[0]!) === home ? 1 : least, members),
+      waterFill(most, members),
+    ];
     members.forEach((vessel, i) => Object.assign(vessel, { least: lower[i], most: upper[i] }));
   }
   return waterFill(rule.factor, vessels);
@@ -87,15 +93,15 @@ export class Spread {
   live = 0;
   /** Copies that are not the first in their zone. */
   doubled = 0;
-  readonly #brokers: Brokers;
+  readonly #cluster: Cluster;
 
-  constructor(brokers: Brokers) {
-    this.#brokers = brokers;
-    this.inGroup = new Int32Array(brokers.groups.length);
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.inGroup = new Int32Array(cluster.brokers.groups.length);
   }
 
   read(sets: Sets, s: number): this {
-    const { groupOf, live } = this.#brokers;
+    const { groupOf, live } = this.#cluster.pool(s);
     for (let group = 0; group < this.inGroup.length; group++) this.inGroup[group] = 0;
     this.live = this.doubled = 0;
     for (let seat = sets.first[s]!; seat < sets.end[s]!; seat++) {

@@ -28,6 +28,7 @@ export const REASONS = [
   'zone',
   'level',
   'operator',
+  'constraint',
 ] as const;
 /** Why a write was made. */
 export type Reason = (typeof REASONS)[number];

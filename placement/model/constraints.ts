@@ -1,5 +1,6 @@
 import type { FieldTable, RowOf } from './field.ts';
 import { compareStrings } from './order.ts';
+import { inOrder } from './ordered.ts';
 
 /** A list of zones in a resource or in the policy. */
 export const zoneList = { type: 'list', of: { type: 'id' }, max: 16, optional: true } as const;
@@ -14,12 +15,16 @@ export const constraintFields = {
 
 export interface Constraints extends RowOf<typeof constraintFields> {}
 
+/** Returns the constraints with their keys in one order. */
+export const constraintsRow: (row: Constraints) => Constraints = inOrder(constraintFields);
+
 interface Labelled {
   readonly zone: string | null;
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-interface Ruled {
+/** What a resource says about its brokers. */
+export interface Ruled {
   readonly constraints?: Constraints | null;
   readonly leaderZones?: readonly string[] | null;
 }

@@ -46,6 +46,13 @@ export const layoutFields = {
     },
     meaning: 'parts 1 to 7 of the objective, `before` and `after`; lower is better',
   },
+  sparesCopies: {
+    type: 'oneOf',
+    of: ['resting', 'returning'],
+    optional: true,
+    meaning:
+      "set if it makes no copy to balance leaders, because a broker's leaderships are away for a while or on their way home",
+  },
 } as const satisfies FieldTable;
 
 export interface LayoutHeader extends RowOf<typeof layoutFields> {}

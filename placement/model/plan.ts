@@ -43,8 +43,22 @@ export interface UnspreadRow extends WaitingRow {
   readonly possible: number;
 }
 
+/** Two goals that exclude each other, and the price. */
+export type ConflictRow = ZoneConflict | RuleConflict;
+
+/** The rules that can cost balance or copies. The codes are stable. */
+export const CONFLICT_RULES = ['constraints', 'leader_zones', 'max_shards', 'resting'] as const;
+
+/** What a rule of one resource or broker costs. */
+export interface RuleConflict {
+  readonly rule: (typeof CONFLICT_RULES)[number];
+  readonly resource?: string;
+  readonly broker?: string;
+  readonly detail: string;
+}
+
 /** A zone whose brokers should have more copies than the zone policy allows. */
-export interface ConflictRow {
+export interface ZoneConflict {
   readonly zone: string;
   readonly brokersShare: string;
   readonly limit: string;

@@ -1,5 +1,6 @@
 import type { Aim, Assignment, MoveRole, Reason } from './assignment.ts';
 import { isLive, isServing, zoneOf, type Broker } from './broker.ts';
+import { mayHold, type Ruled } from './constraints.ts';
 import { whyLeadsNothing } from './eligibility.ts';
 
 /** One of the moves that lie between a row and its aim. */
@@ -45,24 +46,25 @@ export function afterMove({ leader, replicas, move }: Assignment): Omit<Aim, 're
   };
 }
 
-/** The order in which a shard gives up copies: 0 lost, 1 on a draining broker, 2 out of sync, 3 fit. */
-export function conditionOf(row: Assignment, id: string, brokers: Brokers): number {
-  if (!isLive(brokers.get(id))) return isServing(brokers.get(id)) ? 1 : 0;
+/** The order in which a shard gives up copies: 0 lost, 1 on a broker that it must leave, 2 out of sync, 3 fit. */
+export function conditionOf(row: Assignment, id: string, brokers: Brokers, rules: Ruled): number {
+  if (whyLeaves(brokers.get(id), rules) !== null) return isServing(brokers.get(id)) ? 1 : 0;
   return row.inSync.includes(id) ? 3 : 2;
 }
 
 /** Returns the moves that take a row to its aim after the move in flight. Each new copy is made once. */
-export function routeOf(row: Assignment, brokers: Brokers): Leg[] {
+export function routeOf(row: Assignment, brokers: Brokers, rules: Ruled): Leg[] {
   const { aim } = row;
   if (aim === undefined) return [];
   const { leader } = afterMove(row);
-  const legs = exchanges(row, aim, brokers).map(([from, to]): Leg => {
-    const reason = to === null ? 'surplus' : copyReason(aim, from === null ? undefined : brokers.get(from));
+  const legs = exchanges(row, aim, brokers, rules).map(([from, to]): Leg => {
+    const reason =
+      to === null ? 'surplus' : copyReason(aim, from === null ? undefined : brokers.get(from), rules);
     return { role: 'follower', from, to, drops: from, reason, adds: to !== null };
   });
   if (leader === aim.leader) return legs;
   const mayStay = isLive(brokers.get(leader)) && whyLeadsNothing(brokers.get(leader)) === null;
-  const reason = mayStay ? 'balance' : 'drain';
+  const reason = mayStay ? (whyLeaves(brokers.get(leader), rules) ?? 'balance') : 'drain';
   const handOver: Leg = { role: 'leader', from: leader, to: aim.leader, drops: null, reason, adds: false };
   const copy = legs.find(({ to }) => to === aim.leader);
   // A copy that is needed anyway must not wait for the approval of the hand-over.
@@ -73,20 +75,28 @@ export function routeOf(row: Assignment, brokers: Brokers): Leg[] {
   return [first, ...legs.filter((leg) => leg !== joined)];
 }
 
-function copyReason(aim: Aim, from: Broker | undefined): Reason {
-  if (isOptional(aim.reason) || isLive(from)) return aim.reason === 'zone' ? 'zone' : 'level';
-  return isServing(from) ? 'drain' : 'restore';
+function copyReason(aim: Aim, from: Broker | undefined, rules: Ruled): Reason {
+  return (
+    (isOptional(aim.reason) ? null : whyLeaves(from, rules)) ?? (aim.reason === 'zone' ? 'zone' : 'level')
+  );
+}
+
+/** Why a copy cannot stay on a broker, or `null`. */
+function whyLeaves(broker: Broker | undefined, rules: Ruled): Reason | null {
+  if (broker === undefined || !isServing(broker)) return 'restore';
+  if (!isLive(broker)) return 'drain';
+  return mayHold(broker, rules) ? null : 'constraint';
 }
 
 type Exchange = readonly [from: string | null, to: string | null];
 
 /** Pairs leaving copies with new ones, first within a zone, so that the shard keeps its zones on the way. */
-function exchanges(row: Assignment, aim: Aim, brokers: Brokers): Exchange[] {
+function exchanges(row: Assignment, aim: Aim, brokers: Brokers, rules: Ruled): Exchange[] {
   const { leader, replicas } = afterMove(row);
   // The fittest come first: those left over are dropped without a successor.
   const leaving = replicas
     .filter((id) => !aim.replicas.includes(id))
-    .sort((a, b) => conditionOf(row, b, brokers) - conditionOf(row, a, brokers));
+    .sort((a, b) => conditionOf(row, b, brokers, rules) - conditionOf(row, a, brokers, rules));
   const joining = aim.replicas.filter((id) => !replicas.includes(id));
   const pairs: Exchange[] = [];
   const pair = (fits: (from: string, to: string) => boolean): void => {
@@ -107,8 +117,8 @@ function exchanges(row: Assignment, aim: Aim, brokers: Brokers): Exchange[] {
 }
 
 /** Returns the row without the optional moves of its aim. A move in flight still finishes. */
-export function withoutOptional<Row extends Assignment>(row: Row, brokers: Brokers): Row {
-  const route = routeOf(row, brokers);
+export function withoutOptional<Row extends Assignment>(row: Row, brokers: Brokers, rules: Ruled): Row {
+  const route = routeOf(row, brokers, rules);
   let { leader, replicas } = afterMove(row);
   const needed = route.filter(({ reason }) => !isOptional(reason));
   if (needed.length === route.length) return row;

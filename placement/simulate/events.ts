@@ -129,7 +129,8 @@ function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void 
     layout: { ...layout, [verdict === 'approve' ? 'approved' : 'discarded']: true },
   };
   if (verdict === 'approve') return;
-  for (const row of cluster.assignments.values()) cluster.put(withoutOptional(row, cluster.brokers));
+  for (const row of cluster.assignments.values())
+    cluster.put(withoutOptional(row, cluster.brokers, cluster.resourceOf(row.shard)));
 }
 
 function setPolicy(cluster: SimCluster, policy: Policy): void {

@@ -28,11 +28,13 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
   if (!pass.isLive(to)) {
     return { rule: 'destination_gone', detail: `destination ${to} is ${pass.lifecycle(to)}`, failedAt: null };
   }
+  const broken = pass.brokenConstraint(row, to);
+  if (broken !== null) return { rule: 'constraint', detail: `destination ${to} ${broken}`, failedAt: null };
   if (fenced && pass.report(row)?.destinationRenewed === true) {
     return { rule: 'destination_renewed', detail: `${to} registered again after the fence`, failedAt: null };
   }
   if (fenced) return fenceTimedOut(pass, row, move);
-  const isBack = drops !== null && pass.isLive(drops) && row.inSync.includes(drops);
+  const isBack = drops !== null && pass.mayHold(row, drops) && row.inSync.includes(drops);
   if (move.role === 'follower' && move.reason === 'restore' && isBack) {
     return { rule: 'copy_returned', detail: `${drops} is back and in sync`, failedAt: null };
   }
@@ -89,6 +91,6 @@ export function abandon(pass: Pass, row: Assignment, move: Move, { rule, detail,
 /** Whether the process that the fence was for is in sync, or lacks few enough records for a fence. */
 function isNearlyThere(pass: Pass, row: Assignment, { to }: Move): boolean {
   const report = pass.report(row);
-  if (!pass.isLive(to) || report?.destinationRenewed === true) return false;
+  if (!pass.mayHold(row, to) || report?.destinationRenewed === true) return false;
   return row.inSync.includes(to) || (report?.lagRecords ?? Infinity) <= pass.policy.fenceMaxLagRecords;
 }

@@ -69,6 +69,8 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
   if (!cluster.leaderServes(row)) return `its leader ${leader} (${pass.lifecycle(leader)}) does not serve it`;
   if (!pass.isLive(to)) return `${to} is ${pass.lifecycle(to)}, not live`;
   if (!hasCopy && !pass.hasCapacity(to)) return `${to} is at maxShards ${cluster.brokers.get(to)?.maxShards}`;
+  const broken = pass.brokenConstraint(row, to);
+  if (broken !== null) return `${to} ${broken}, against the resource's constraints`;
   if (role === 'leader') {
     if (leader === to) return `${to} already leads it`;
     return hasCopy && !row.inSync.includes(to) ? `${to} has a copy that is not in sync` : null;

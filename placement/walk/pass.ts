@@ -1,4 +1,5 @@
 import {
+  brokenConstraint,
   failureCounts,
   isLive,
   isServing,
@@ -50,6 +51,16 @@ export class Pass {
 
   isLive(id: string): boolean {
     return isLive(this.cluster.brokers.get(id));
+  }
+
+  /** Whether the broker is live and meets the constraints of the shard's resource. */
+  mayHold(row: Assignment, id: string): boolean {
+    return this.isLive(id) && this.brokenConstraint(row, id) === null;
+  }
+
+  brokenConstraint({ shard }: Assignment, id: string): string | null {
+    const broker = this.cluster.brokers.get(id);
+    return broker === undefined ? null : brokenConstraint(broker, this.cluster.resourceOf(shard));
   }
 
   serves(id: string): boolean {

@@ -55,7 +55,7 @@ export function isLeased(pass: Pass, row: Assignment, broker: string): boolean {
 export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
   if (!pass.isHeard(id)) return false;
   if (pass.cluster.resourceOf(row.shard).durable) return id !== row.leader && row.inSync.includes(id);
-  return row.replicas.includes(id) || pass.hasCapacity(id);
+  return row.replicas.includes(id) || (pass.hasCapacity(id) && pass.brokenConstraint(row, id) === null);
 }
 
 interface Promotion {
@@ -72,7 +72,7 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
   const { move, leader: from } = row;
   const isNew = !row.replicas.includes(to);
   const goesOn =
-    move?.role === 'follower' && pass.isLive(move.to) && ![move.to, move.from, move.drops].includes(to);
+    move?.role === 'follower' && pass.mayHold(row, move.to) && ![move.to, move.from, move.drops].includes(to);
   const isIncomplete = move !== null && move.copied && move.to !== to && !row.inSync.includes(move.to);
   const drops = isNew && !keeps.includes(from) ? from : isIncomplete && !goesOn ? move.to : null;
   // The new leader may acknowledge records without the copies on brokers that do not serve.

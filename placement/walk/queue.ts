@@ -26,14 +26,15 @@ interface Rows {
   readonly resources: ReadonlyMap<string, Resource>;
 }
 
-/** First what leaves, then what is missing, then leaders, zones and copies. */
+/** First what leaves, then what is missing or breaks a constraint, then leaders, zones and copies. */
 const RANKS: Readonly<Partial<Record<Reason, number>>> = {
   drain: 1,
   restore: 2,
   surplus: 2,
-  balance: 3,
-  zone: 4,
-  level: 5,
+  constraint: 3,
+  balance: 4,
+  zone: 5,
+  level: 6,
 };
 
 function isForTotals({ reason, row }: Entry): boolean {
@@ -98,12 +99,14 @@ export class Queue {
     const entryOf = ({ role, from, to, drops, reason, adds }: Leg, copied: boolean, index: number): Entry => {
       return { role, from, to, drops, reason, adds, row, copied, index, resource, number };
     };
-    const entries = routeOf(row, this.#rows.brokers).map((leg, index) => {
-      // A failed attempt may have left a copy that has not caught up.
-      const resumes =
-        row.move === null && leg.to !== null && leg.drops !== null && !row.inSync.includes(leg.to);
-      return entryOf(leg, isDurable && (leg.adds || resumes), index);
-    });
+    const entries = routeOf(row, this.#rows.brokers, this.#rows.resources.get(resource) ?? {}).map(
+      (leg, index) => {
+        // A failed attempt may have left a copy that has not caught up.
+        const resumes =
+          row.move === null && leg.to !== null && leg.drops !== null && !row.inSync.includes(leg.to);
+        return entryOf(leg, isDurable && (leg.adds || resumes), index);
+      },
+    );
     if (row.move !== null) entries.push(entryOf({ ...row.move, adds: false }, row.move.copied, -1));
     for (const entry of entries) this.#count(entry, 1);
     if (entries.length > 0) this.#entries.set(row.shard, entries);

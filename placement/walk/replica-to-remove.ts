@@ -22,7 +22,7 @@ export function dropAtCutOver(
   const resource = cluster.resourceOf(row.shard);
   const others = row.replicas.filter((id) => id !== to);
   if (others.length < resource.replicationFactor) return null;
-  const isFit = (id: string): boolean => pass.isLive(id) && row.inSync.includes(id);
+  const isFit = (id: string): boolean => pass.mayHold(row, id) && row.inSync.includes(id);
   const { aim } = row;
   // Dropping another copy than the route says might leave the shard in one zone.
   const mayStay = (id: string): boolean => (aim === undefined ? isFit(id) : pass.serves(id));
@@ -32,7 +32,7 @@ export function dropAtCutOver(
   );
   const candidates = others.map((id) => ({
     id,
-    condition: conditionOf(row, id, cluster.brokers),
+    condition: conditionOf(row, id, cluster.brokers, resource),
     isAimedAt: Number(row.aim?.replicas.includes(id) === true),
     zonesLeft: zonesOf([to, ...others.filter((other) => other !== id)], cluster.brokers),
     copies: rows.filter((other) => other?.replicas.includes(id)).length,

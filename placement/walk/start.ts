@@ -86,7 +86,7 @@ export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | 
     }
     return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
   }
-  if (!pass.isLive(to)) return 'settling';
+  if (!pass.mayHold(row, to)) return 'settling';
   if (!pass.isHeard(to)) return unheard(pass);
   if (adds) return pass.hasCapacity(to) ? null : 'no_room';
   if (copied || !durable || row.inSync.includes(to)) return null;

@@ -9,6 +9,7 @@ import {
 import type { Command } from '../command/index.ts';
 import { inShardOrder, ShardMap, type AssignmentRow, type ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { resourceOf } from './resource.ts';
 import { FINDS_PER_WRITE } from './row.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
@@ -76,7 +77,8 @@ export function* discardLayout(state: ClusterState, { id }: Of<'discardLayout'>)
   if (layout === null || refusal !== null) return refuse('refused', String(refusal));
   let shards = 0;
   for (const row of yield* aimedRows(state)) {
-    if (setAim(state, row, withoutOptional(row, state.brokers).aim)) shards++;
+    if (setAim(state, row, withoutOptional(row, state.brokers, resourceOf(state, row.shard) ?? {}).aim))
+      shards++;
     yield;
   }
   if (shards === 0) {

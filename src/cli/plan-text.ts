@@ -65,7 +65,10 @@ export function findingsLines(findings: Findings): string[] {
     ...(unapproved === 0
       ? []
       : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
-    ...findings.conflicts.map(({ zone, detail }) => `conflict: zone ${zone}: ${detail}`),
+    ...findings.conflicts.map(
+      (row) =>
+        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.resource ?? row.broker)}: ${row.detail}`,
+    ),
   ];
 }
 

@@ -1,11 +1,11 @@
 import type { Clock } from '../../raft/index.ts';
-import { compareStrings, NO_CAP, shares, type Levels, type Shares } from '../../placement/index.ts';
+import { Balance, compareStrings, resourceKey, type Levels, type Snapshot } from '../../placement/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 
 /**
  * Counts leaders and copies by resource and broker. A broker has a column if it is live or has a copy.
- * Spreads compare live brokers only, because no other is meant to have a share.
+ * Spreads compare only the brokers that are meant to have a share.
  */
 export const countLevels = perRevisionInSlices(async (state, clock): Promise<Levels> =>
   (await countAll(state, clock)).levels(clock),
@@ -46,11 +46,7 @@ class LevelCount {
   /** The number of each broker's zone. A broker without a zone counts as a zone of its own. */
   readonly #zones: readonly number[];
   readonly #live: readonly number[];
-  /** Live and draining brokers. */
-  readonly #serving: readonly number[];
-  /** By broker: the values that determine its share of a resource. */
-  readonly #field: Parameters<typeof shares>[1];
-  readonly #shares = new Map<number, Shares>();
+  readonly #rows: Pick<Snapshot, 'brokers' | 'resources' | 'policy'>;
   /** Where each resource's row begins in the two tables. The last row has the totals. */
   readonly #rowOf = new Map<string, number>();
   readonly #totals: number;
@@ -73,14 +69,10 @@ class LevelCount {
       state.brokers.get(id)?.lifecycle === 'live' ? [number] : [],
     );
     const brokers = this.#ids.length;
-    const rows = this.#ids.map((id) => state.brokers.get(id));
-    this.#serving = rows.flatMap((row, number) =>
-      row?.lifecycle === 'live' || row?.lifecycle === 'draining' ? [number] : [],
-    );
-    this.#field = {
-      live: Uint8Array.from(rows, (row) => (row?.lifecycle === 'live' && !row.drain ? 1 : 0)),
-      weight: Int32Array.from(rows, (row) => row?.weight ?? 0),
-      cap: Int32Array.from(rows, (row) => row?.maxShards ?? NO_CAP),
+    this.#rows = {
+      brokers: [...state.brokers.values()],
+      resources: [...state.resources.values()],
+      policy: state.policy,
     };
     for (const key of state.resources.keys()) this.#rowOf.set(key, this.#rowOf.size * brokers);
     this.#totals = this.#rowOf.size * brokers;
@@ -130,47 +122,23 @@ class LevelCount {
   }
 
   async spreads(clock: Clock): Promise<Spreads> {
-    let maxLeaderSpreadPerResource = 0;
-    let maxCopySpreadPerResource = 0;
-    let resourcesOutOfLevel = 0;
-    const look = (row: number): void => {
-      if (!this.#isLevel(row)) resourcesOutOfLevel += 1;
-      maxLeaderSpreadPerResource = Math.max(maxLeaderSpreadPerResource, this.#spread(this.#leaders, row));
-      maxCopySpreadPerResource = Math.max(maxCopySpreadPerResource, this.#spread(this.#copies, row));
-    };
-    await inSlices([...this.#rowOf.values()], clock, look, SPREADS_PER_SLICE);
+    const { brokers, resources, policy } = this.#rows;
+    const balance = new Balance(brokers, policy);
+    const countsAt = (row = 0): [Int32Array, Int32Array] => [
+      this.#leaders.subarray(row, row + brokers.length),
+      this.#copies.subarray(row, row + brokers.length),
+    ];
+    await inSlices(
+      resources,
+      clock,
+      (resource) => balance.add(resource, ...countsAt(this.#rowOf.get(resourceKey(resource)))),
+      SPREADS_PER_SLICE,
+    );
     return {
-      maxLeaderSpreadPerResource,
-      leaderSpreadTotal: this.#spread(this.#leaders, this.#totals),
-      copySpreadTotal: this.#spread(this.#copies, this.#totals),
-      maxCopySpreadPerResource,
+      ...balance.spreads(...countsAt(this.#totals)),
       minZonesPerShard: this.#minZones === Infinity ? 0 : this.#minZones,
-      resourcesOutOfLevel,
+      resourcesOutOfLevel: balance.outOfLevel,
     };
-  }
-
-  /** Shards whose leader is gone count towards no broker's share until they have a new one. */
-  #isLevel(row: number): boolean {
-    let total = 0;
-    for (const number of this.#serving) total += this.#leaders[row + number] ?? 0;
-    let share = this.#shares.get(total);
-    if (share === undefined) this.#shares.set(total, (share = shares(total, this.#field)));
-    const { floor, ceiling } = share;
-    return this.#serving.every((number) => {
-      const led = this.#leaders[row + number] ?? 0;
-      return led >= (floor[number] ?? 0) && led <= (ceiling[number] ?? 0);
-    });
-  }
-
-  #spread(counts: Int32Array, row: number): number {
-    let most = -Infinity;
-    let least = Infinity;
-    for (const number of this.#live) {
-      const count = counts[row + number] ?? 0;
-      if (count > most) most = count;
-      if (count < least) least = count;
-    }
-    return most === -Infinity ? 0 : most - least;
   }
 }
 

@@ -20,8 +20,13 @@ function documented(): Map<string, Set<string>> {
 
 /** Codes that none of these clusters produces. Other tests cover them. */
 const UNMET: readonly string[] = [
+  'reason constraint',
   'reason operator',
   'rule draining_last_choice',
+  'rule last_choice',
+  'rule constraint',
+  'rule leads_nothing',
+  'rule leader_zone',
   'rule frees_capacity',
   'rule destination_renewed',
   'rule copy_returned',

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { WAITS, type Wait } from '../../../placement/index.ts';
+import { CONFLICT_RULES, WAITS, type Wait } from '../../../placement/index.ts';
 import { counterSchema, idSchema, shardSchema, stepRowSchema } from './schemas.ts';
 
 const why = z
@@ -43,7 +43,7 @@ export const unspreadRowSchema = waitingRowSchema.extend({
   possible: counterSchema.describe('the zones that they could span'),
 });
 
-export const conflictRowSchema = z.object({
+const zoneConflictSchema = z.object({
   zone: z.string().describe('the zone'),
   brokersShare: z.string().describe("its part of the brokers' weight, as in `2/5`"),
   limit: z.string().describe('the part up to which both goals can be met'),
@@ -51,6 +51,18 @@ export const conflictRowSchema = z.object({
   shardsDoubled: counterSchema.describe('shards with two or more copies in the zone'),
   detail: z.string().describe('what each policy would do, for people'),
 });
+
+const ruleConflictSchema = z.object({
+  rule: z.enum(CONFLICT_RULES).describe('the rule that has a price'),
+  resource: z.string().exactOptional().describe('the resource that has the rule'),
+  broker: z.string().exactOptional().describe('the broker that has the rule'),
+  detail: z.string().describe('what cannot be met and what that costs, for people'),
+});
+
+export const conflictRowSchema = z.union([
+  zoneConflictSchema.meta({ id: 'ZoneConflict' }),
+  ruleConflictSchema.meta({ id: 'RuleConflict' }),
+]);
 
 const moved = z.object({
   leaderMoves: counterSchema.describe('leaderships that move'),

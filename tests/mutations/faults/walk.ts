@@ -74,7 +74,7 @@ export const WALK: readonly Fault[] = [
   {
     what: 'a discard also gives up a drain',
     file: 'src/apply/layout.ts',
-    find: 'withoutOptional(row, state.brokers).aim',
+    find: 'withoutOptional(row, state.brokers, resourceOf(state, row.shard) ?? {}).aim',
     replace: 'undefined',
     tests: ['tests/src/control/planner/layouts.test.ts'],
   },

@@ -237,7 +237,7 @@ describe('conflicts', () => {
 
   it('say that a majority cannot be kept, and how far the limit is raised', () => {
     const found = of('AAAAB', 'majority');
-    expect(found.map((c) => c.zone)).toEqual(['A']);
+    expect(found).toMatchObject([{ zone: 'A' }]);
     expect(found[0]?.detail).toContain('the limit of 1 a zone is raised to 2');
   });
 });

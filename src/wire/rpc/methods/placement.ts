@@ -20,12 +20,16 @@ const levelsAnswer = {
   leadersTotal: counts.describe('leaderships by broker'),
   copiesTotal: counts.describe('copies by broker'),
   maxLeaderSpreadPerResource: counterSchema.describe(
-    'most leaderships on a live broker minus fewest, for the worst resource',
+    'most leaderships minus fewest among the brokers that should lead a resource, for the worst one',
   ),
-  leaderSpreadTotal: counterSchema.describe('most leaderships on a live broker minus fewest'),
-  copySpreadTotal: counterSchema.describe('most copies on a live broker minus fewest'),
+  leaderSpreadTotal: counterSchema.describe(
+    'most leaderships minus fewest among brokers that should lead the same resources',
+  ),
+  copySpreadTotal: counterSchema.describe(
+    'most copies minus fewest among brokers that take the same resources',
+  ),
   maxCopySpreadPerResource: counterSchema.describe(
-    'most copies on a live broker minus fewest, for the worst resource',
+    'most copies minus fewest among the brokers that take a resource, for the worst one',
   ),
   minZonesPerShard: counterSchema.describe('the fewest zones that the copies of a shard span'),
 };
@@ -102,7 +106,7 @@ const plan = defineRead({
     unspread: z.array(unspreadRowSchema).describe('shards in fewer zones than wanted'),
     conflicts: z
       .array(conflictRowSchema)
-      .describe('zones whose brokers should have more copies than the zone policy allows'),
+      .describe('what uneven zones, constraints, leader zones, caps and resting brokers cost'),
     minimumLeaderMoves: counterSchema
       .nullable()
       .describe('the minimum of leadership moves still needed; `null` if it cannot be proven'),
