@@ -29,6 +29,7 @@ export const EVENTS = {
   broker_lost: { settles: false, replaces: true },
   resource_created: { settles: true, replaces: true },
   resource_changed: { settles: true, replaces: true },
+  resource_renamed: { settles: true, replaces: false },
   resource_deleted: { settles: true, replaces: true },
   policy_changed: { settles: true, replaces: true },
   move_requested: { settles: false, replaces: true },
@@ -108,6 +109,7 @@ export function brokerEvent(before: Broker | undefined, after: Broker): Cause | 
 export function resourceEvent(before: Resource | undefined, after: Resource): Cause | null {
   const resource = resourceKey(after);
   if (before === undefined) return { event: 'resource_created', resource };
+  if (before.name !== after.name) return { event: 'resource_renamed', resource };
   const counts = differs(resourceRow(before), resourceRow(after), [
     'shards',
     'replicationFactor',

@@ -5,6 +5,7 @@ export * from './broker.ts';
 export * from './eligibility.ts';
 export * from './constraints.ts';
 export * from './resource.ts';
+export * from './resource-id.ts';
 export * from './assignment.ts';
 export * from './policy.ts';
 export * from './names.ts';

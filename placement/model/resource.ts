@@ -46,6 +46,12 @@ export const resourceSettings = {
 export const resourceFields = {
   kind: { type: 'oneOf', of: KINDS, default: 'stream', meaning: 'part of its key, `stream:orders`' },
   name: { type: 'resourceName', meaning: '1 to 3 segments joined by `/`' },
+  id: {
+    type: 'text',
+    optional: true,
+    meaning:
+      'the key by which brokers know it, if a rename has made that differ from its own. It never changes',
+  },
   shards: resourceSettings.shards,
   replicationFactor: resourceSettings.replicationFactor,
   durable: {

@@ -113,6 +113,15 @@ export class SimCluster extends Cluster {
     this.#copying.delete(shard);
   }
 
+  /** Gives a shard another key. Its move goes on. */
+  rekey(from: string, to: string): void {
+    const [row, arrivals] = [this.assignments.get(from), this.#arrivals.get(from)];
+    if (arrivals !== undefined) this.#arrivals.set(to, arrivals);
+    if (this.#copying.has(from)) this.#copying.add(to);
+    this.forget(from);
+    if (row !== undefined) this.put({ ...row, shard: to });
+  }
+
   #freeSlot(shard: string): void {
     const move = this.assignments.get(shard)?.move;
     if (move) this.#slots.remove(move);

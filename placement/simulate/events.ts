@@ -3,14 +3,17 @@ import {
   confirmed,
   patched,
   policyEvent,
+  renamed,
   reopened,
   resourceEvent,
+  resourceId,
   resourceKey,
   shardKey,
   silenced,
   splitShard,
   verdictRefusal,
   withDrain,
+  withFreeId,
   withoutOptional,
   type Assignment,
   type Broker,
@@ -32,6 +35,7 @@ export type SimAction =
   | { readonly type: 'drain' | 'undrain' | 'down' | 'up' | 'remove'; readonly broker: string }
   | { readonly type: 'create'; readonly resource: Resource }
   | { readonly type: 'delete'; readonly resource: string }
+  | { readonly type: 'rename'; readonly resource: string; readonly to: string }
   | {
       readonly type: 'setBroker';
       readonly id: string;
@@ -95,6 +99,8 @@ function applyChange(
       return remove(cluster, action.broker);
     case 'create':
       return create(cluster, action.resource);
+    case 'rename':
+      return rename(cluster, action.resource, action.to);
     case 'delete':
       return deleteResource(cluster, action.resource);
     case 'setBroker':
@@ -200,7 +206,23 @@ function remove(cluster: SimCluster, id: string): void {
 function create(cluster: SimCluster, resource: Resource): void {
   const key = resourceKey(resource);
   if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
-  putResource(cluster, key, resource);
+  const ids = new Set([...cluster.resources.values()].map(resourceId));
+  putResource(
+    cluster,
+    key,
+    withFreeId(resource, (id) => ids.has(id)),
+  );
+}
+
+function rename(cluster: SimCluster, from: string, name: string): void {
+  const resource = renamed(resourceAt(cluster, from), name);
+  const key = resourceKey(resource);
+  if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
+  cluster.setResource(key, resource);
+  for (let number = 0; number < resource.shards; number++)
+    cluster.rekey(`${from}/${number}`, `${key}/${number}`);
+  cluster.setResource(from, undefined);
+  cluster.note({ event: 'resource_renamed', resource: key });
 }
 
 function deleteResource(cluster: SimCluster, key: string): void {

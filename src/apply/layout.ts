@@ -23,6 +23,9 @@ export function* layoutPart(state: ClusterState, { part, aims, last }: Of<'layou
   if (last === null) return done({ part });
   const outcome = yield* commit(state, last.header);
   if (outcome.ok) state.answerEvents(last.answers);
+  // After a rename that the layout has not seen, its aims may have reached the shards of another resource.
+  const isMisaimed = aims.length > 0 && state.events.some(({ cause }) => cause.event === 'resource_renamed');
+  if (outcome.ok && isMisaimed) state.noteEvent({ event: 'aim_missed' });
   state.dropLayoutParts();
   return outcome;
 }

@@ -19,6 +19,7 @@ import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts
 import type { Outcome, Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
 import { setPolicy } from './policy.ts';
+import { renameResource } from './rename.ts';
 import { confirm, report } from './report.ts';
 import { abandonShard, alterResource, createResource, deleteResource } from './resource.ts';
 import { once, openSession } from './session.ts';
@@ -148,6 +149,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'setLifecycle':
     case 'removeBroker':
       return state.copies.get(command.broker) ?? 0;
+    case 'renameResource':
     case 'deleteResource':
       return state.resources.get(resourceKey(command))?.shards ?? 0;
     case 'placement':
@@ -206,6 +208,7 @@ const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'placement',
   'report',
   'confirm',
+  'renameResource',
   'importCommit',
 ]);
 
@@ -229,6 +232,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return createResource(state, command);
     case 'alterResource':
       return alterResource(state, command);
+    case 'renameResource':
+      return yield* renameResource(state, command);
     case 'deleteResource':
       return yield* deleteResource(state, command);
     case 'placement':

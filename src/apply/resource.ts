@@ -1,4 +1,4 @@
-import { resourceKey, shardKey, splitShard } from '../../placement/index.ts';
+import { resourceKey, shardKey, splitShard, withFreeId } from '../../placement/index.ts';
 import {
   labelsProblem,
   MAX_RESOURCES,
@@ -26,7 +26,10 @@ export function createResource(state: ClusterState, { resource }: Of<'createReso
     return tooManyShards(state.shardCount + resource.shards);
   const full = growthProblem(state, key, bytesOf(resource) + resource.shards * SHARD_BYTES);
   if (full !== null) return full;
-  state.putResource({ ...resource, createdRevision: state.appliedIndex });
+  state.putResource({
+    ...withFreeId(resource, (id) => state.keysById.has(id)),
+    createdRevision: state.appliedIndex,
+  });
   return done({ resource: key });
 }
 
@@ -101,7 +104,7 @@ export function resourceOf(state: ClusterState, shard: string): ResourceRow | un
   return row !== undefined && number < row.shards ? row : undefined;
 }
 
-function revisionConflict(row: ResourceRow, expected: number | null): Outcome | null {
+export function revisionConflict(row: ResourceRow, expected: number | null): Outcome | null {
   return expected === null || expected === row.revision
     ? null
     : refuse(

@@ -21,6 +21,9 @@ export function liveView(current: () => StateView): StateView {
     get resources() {
       return current().resources;
     },
+    get keysById() {
+      return current().keysById;
+    },
     get assignments() {
       return current().assignments;
     },

@@ -263,8 +263,18 @@ export class Broker {
     return {
       subprotocols: [DATA_SUBPROTOCOL],
       maxPayloadBytes: MAX_DATA_FRAME_BYTES,
-      onConnection: (connection) => serveData({ serve: (shard) => this.#serve(shard) }, connection),
+      onConnection: (connection) =>
+        serveData({ idOf: (name) => this.#idOf(name), serve: (shard) => this.#serve(shard) }, connection),
     };
+  }
+
+  #idOf(name: string): string {
+    const row = this.#parts?.client.view.named(name);
+    if (row !== undefined) return row.shard;
+    throw new EvenkeelError(
+      'unavailable',
+      `broker ${this.#options.id} has no copy of ${name}; resolve its leader and retry`,
+    );
   }
 
   #serve(shard: string): LedShard {

@@ -13,7 +13,9 @@ export const MAX_DATA_FRAME_BYTES = 1024 * 1024;
 export const MAX_RECORDS_PER_READ = 1_000;
 
 export interface DataHost {
-  /** Returns the shard if this broker may serve it as leader right now; throws `unavailable` (retriable) if not. */
+  /** Returns the id of the shard with this name; throws `unavailable` if this broker has no copy of it. */
+  idOf(name: string): string;
+  /** Returns the shard with this id if this broker may serve it as leader right now; throws `unavailable` (retriable) if not. */
   serve(shard: string): LedShard;
 }
 
@@ -24,6 +26,8 @@ type Fields = Readonly<Record<string, unknown>>;
  *
  * - `append {shard, records: [text]}` returns `{offset, epoch}` once every in-sync copy has the records on disk.
  * - `read {shard, from, limit?}` returns `{records: [{offset, epoch, value}], end}`, acknowledged records only.
+ *
+ * `shard` is the present name. With `shardId` in its place, a request reaches the same records after any rename.
  */
 export function serveData(host: DataHost, connection: Connection): void {
   connection.onMessage = (frame) => {
@@ -52,16 +56,21 @@ export function serveData(host: DataHost, connection: Connection): void {
 async function respond(host: DataHost, message: Fields): Promise<object> {
   switch (message['type']) {
     case 'append':
-      return append(host, message);
+      return append(host, shardIn(host, message), message);
     case 'read':
-      return read(host, message);
+      return read(host, shardIn(host, message), message);
     default:
       throw new EvenkeelError('unknown_method', 'the request type must be append or read');
   }
 }
 
-async function append(host: DataHost, { shard, records }: Fields): Promise<object> {
-  if (typeof shard !== 'string') throw new EvenkeelError('invalid_argument', 'shard must be a string');
+function shardIn(host: DataHost, { shard, shardId }: Fields): string {
+  if (typeof shardId === 'string' && shard === undefined) return shardId;
+  if (typeof shard === 'string' && shardId === undefined) return host.idOf(shard);
+  throw new EvenkeelError('invalid_argument', 'shard must be a string, or shardId in its place');
+}
+
+async function append(host: DataHost, shard: string, { records }: Fields): Promise<object> {
   if (!Array.isArray(records) || records.length === 0 || !records.every((one) => typeof one === 'string')) {
     throw new EvenkeelError(
       'invalid_argument',
@@ -91,8 +100,7 @@ async function append(host: DataHost, { shard, records }: Fields): Promise<objec
   return { offset, epoch: led.epoch };
 }
 
-async function read(host: DataHost, { shard, from, limit }: Fields): Promise<object> {
-  if (typeof shard !== 'string') throw new EvenkeelError('invalid_argument', 'shard must be a string');
+async function read(host: DataHost, shard: string, { from, limit }: Fields): Promise<object> {
   const start = from ?? 0;
   const most = limit ?? MAX_RECORDS_PER_READ;
   if (!isCount(start) || !isCount(most)) {

@@ -43,6 +43,7 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'raft.snapshot': true,
   'raft.transfer': true,
   'resource.alter': true,
+  'resource.rename': true,
   'resource.create': true,
   'resource.delete': true,
   'security.token.create': true,

@@ -7,7 +7,7 @@ export type ViewUpdate =
 
 /** The cluster as one broker knows it from its watch. It never goes back to an older revision. */
 export class BrokerView {
-  /** Assignments that name this broker. */
+  /** Assignments that name this broker, by the id of the shard. */
   assignments: ReadonlyMap<string, WatchedAssignment> = new Map();
   brokers: ReadonlyMap<string, WatchedBroker> = new Map();
   /** The view includes every change up to this revision. 0 before the first snapshot. */
@@ -17,6 +17,8 @@ export class BrokerView {
     null;
   #shards = new Map<string, WatchedAssignment>();
   #byId = new Map<string, WatchedBroker>();
+  /** By name: the ids of the shards whose name is not their id. `null`: built at the next use. */
+  #ids: Map<string, string> | null = null;
 
   constructor(broker: string) {
     this.#broker = broker;
@@ -38,6 +40,16 @@ export class BrokerView {
     }
   }
 
+  /** Returns the row of the shard that clients call so now, such as `stream:orders/3`, if it names this broker. */
+  named(name: string): WatchedAssignment | undefined {
+    if (this.#ids === null) {
+      this.#ids = new Map();
+      for (const row of this.#shards.values()) if (row.name !== undefined) this.#ids.set(row.name, row.shard);
+    }
+    const row = this.#shards.get(this.#ids.get(name) ?? name);
+    return (row?.name ?? name) === name ? row : undefined;
+  }
+
   /** The connection ended: drops a snapshot that has arrived in part. */
   interrupt(): void {
     this.#gathering = null;
@@ -50,6 +62,7 @@ export class BrokerView {
     if (!push.done) return null;
     this.#shards = this.#gathering.assignments;
     this.#byId = this.#gathering.brokers;
+    this.#ids = null;
     this.#gathering = null;
     this.#publish(push.revision);
     return { kind: 'all' };
@@ -62,13 +75,12 @@ export class BrokerView {
       switch (change.kind) {
         case 'assignment': {
           const row = change.assignment;
-          if (namesBroker(row, this.#broker)) this.#shards.set(row.shard, row);
-          else this.#shards.delete(row.shard);
+          this.#put(row.shard, namesBroker(row, this.#broker) ? row : undefined);
           shards.push(row.shard);
           break;
         }
         case 'removed':
-          this.#shards.delete(change.shard);
+          this.#put(change.shard, undefined);
           shards.push(change.shard);
           break;
         case 'broker':
@@ -84,6 +96,12 @@ export class BrokerView {
     // The watch may continue after a revision only once its last part has arrived.
     this.#publish(push.more === true ? this.revision : push.revision);
     return { kind: 'some', shards, brokers };
+  }
+
+  #put(shard: string, row: WatchedAssignment | undefined): void {
+    if (this.#shards.get(shard)?.name !== row?.name) this.#ids = null;
+    if (row === undefined) this.#shards.delete(shard);
+    else this.#shards.set(shard, row);
   }
 
   #publish(revision: number): void {

@@ -22,6 +22,10 @@ export function checkEventLimits(file: ClusterFile, events: readonly SimEvent[],
     else if (action.type === 'delete') {
       setShards(action.resource, 0);
       resources.delete(action.resource);
+    } else if (action.type === 'rename') {
+      const count = resources.get(action.resource) ?? 0;
+      resources.delete(action.resource);
+      resources.set(action.resource.replace(/(?<=:).*/, action.to), count);
     } else if (action.type === 'setResource' && action.patch.shards !== undefined) {
       setShards(action.resource, action.patch.shards);
     }

@@ -22,6 +22,7 @@ import {
   parseShard,
   policyProblem,
   quote,
+  resourceNameProblem,
   resourceProblem,
   type Problem,
 } from '../command/index.ts';
@@ -53,6 +54,7 @@ const ACTIONS = {
   remove: id,
   create: resourceSchema,
   delete: z.string(),
+  rename: z.strictObject({ resource: z.string(), to: z.string() }),
   setBroker: rowSchema(brokerSettings, FILE_VALUES).partial().extend({ id }),
   setResource: rowSchema(resourceSettings, FILE_VALUES)
     .partial()
@@ -113,6 +115,12 @@ const READERS: Record<ActionName, Reader> = {
     type: 'delete',
     resource: resourceIn(checked(ACTIONS.delete, value, name), name),
   }),
+  rename: (value, name) => {
+    const { resource, to } = checked(ACTIONS.rename, value, name);
+    const problem = resourceNameProblem(to);
+    if (problem !== null) throw invalid(name, problem);
+    return { type: 'rename', resource: resourceIn(resource, name), to };
+  },
   setBroker: (value, name) => {
     const { id: broker, ...given } = checked(ACTIONS.setBroker, value, name);
     const patch = givenSettings(given, name);

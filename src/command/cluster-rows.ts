@@ -1,5 +1,6 @@
 import {
   malformed,
+  resourceId,
   resourceKey,
   type Assignment,
   type Broker,
@@ -7,7 +8,7 @@ import {
 } from '../../placement/index.ts';
 import { ShardMap } from '../state/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from './limits.ts';
-import { parseShard, quote } from './names.ts';
+import { parseResource, parseShard, quote } from './names.ts';
 import { invalid, over, type Problem } from './problem.ts';
 import { assignmentCountersProblem, brokerRowProblem, notAShard, resourceProblem } from './validate.ts';
 
@@ -38,12 +39,17 @@ export function* clusterProblems(rows: ClusterRows): Generator<void, Problem | n
     brokers.add(broker.id);
   }
   const resources = new Map<string, Resource>();
+  const ids = new Set<string>();
   let shards = 0;
   for (const resource of rows.resources) {
-    const problem = resourceProblem(resource);
+    const problem = resourceProblem(resource) ?? resourceIdProblem(resource);
     if (problem !== null) return problem;
     const key = resourceKey(resource);
     if (resources.has(key)) return invalid(`resource ${key} is listed twice: leave one of them out`);
+    const id = resourceId(resource);
+    if (ids.has(id))
+      return invalid(`two resources have the id ${id}: give the newer one another, such as ${id}@2`);
+    ids.add(id);
     resources.set(key, resource);
     shards += resource.shards;
     yield;
@@ -62,6 +68,14 @@ export function* clusterProblems(rows: ClusterRows): Generator<void, Problem | n
     tooMany('resources', resources.size, MAX_RESOURCES) ??
     tooMany('shards in all', shards, MAX_SHARDS)
   );
+}
+
+function resourceIdProblem({ kind, name, id }: Resource): Problem | null {
+  if (id === undefined) return null;
+  const isValid = id.startsWith(`${kind}:`) && parseResource(id.replace(/@\d{1,6}$/, '')) !== null;
+  return isValid
+    ? null
+    : invalid(`resource ${name}: id ${quote(id)} must be like ${kind}:orders or ${kind}:orders@2`);
 }
 
 function lifecycleProblem(broker: Broker): Problem | null {

@@ -93,6 +93,7 @@ export const COMMANDS = {
     ...patchOf({ ...resourceSettings, labels: { type: 'mapPatch' } }),
   },
   deleteResource: { kind, name, expectedRevision },
+  renameResource: { kind, name, expectedRevision, to: name },
   /** Decided assignments, at most 500 rows and 256 KiB per entry. Each row is written or refused on its own. */
   placement: { rows: { type: 'list', of: { type: 'record', of: placementFields } } },
   /** One part of a layout, within the limits of a placement entry. Only the last has `last` (`DecidedLayout`). */
@@ -157,6 +158,7 @@ export type Command = {
 export const CAN_WAIT: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'createResource',
   'alterResource',
+  'renameResource',
   'importPart',
   'importCommit',
 ]);

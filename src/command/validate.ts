@@ -27,6 +27,8 @@ export function commandProblem(command: Command): Problem | null {
       return resourceProblem(command.resource);
     case 'alterResource':
       return alterProblem(command);
+    case 'renameResource':
+      return wrap(resourceNameProblem(command.to));
     case 'placement':
       return (
         tooMany('rows of a placement entry', command.rows.length, limits.MAX_PLACEMENT_ROWS) ??

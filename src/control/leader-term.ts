@@ -217,7 +217,7 @@ export class LeaderTerm {
     } else if (change.kind === 'removed') {
       this.moving.delete(change.shard);
       this.inactive.forget(change.shard);
-      this.reports.forget(change.shard);
+      this.reports.forget(change.shard, change.renamedTo);
       this.confirmations.forget(change.shard);
     } else if (change.kind === 'brokerRemoved') {
       this.liveness.forget(change.id);

@@ -36,6 +36,10 @@ export interface WatchedBroker extends Broker {
  * belongs to.
  */
 export interface WatchedAssignment extends Assignment {
+  /** The id of the shard, which no rename changes. Store its records under it, and use it in reports. */
+  readonly shard: string;
+  /** What clients and operators call the shard, if a rename has made that differ from its id. */
+  readonly name?: string;
   /**
    * Changes if a resource is deleted and created again under the same name. Null: the resource was deleted
    * and this row is about to be.
@@ -104,6 +108,8 @@ export interface BrokerAnswers {
   readonly confirm: BrokerAnswers['report'];
   readonly resolve: {
     readonly shard: string;
+    /** The `shard` of its row in a watch. No rename changes it. */
+    readonly shardId: string;
     readonly leader: string;
     readonly addresses: Readonly<Record<string, string>>;
     readonly epoch: number;

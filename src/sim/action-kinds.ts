@@ -35,6 +35,7 @@ const BROKER_ACTIONS: ReadonlySet<string> = new Set<BrokerAction['type']>([
 
 const OPERATOR_ACTIONS: ReadonlySet<string> = new Set<OperatorAction['type']>([
   'reimport',
+  'rename',
   'cancelMoves',
   'handOver',
   'policy',

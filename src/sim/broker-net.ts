@@ -145,8 +145,12 @@ function watched(route: Route, onServed: OnServed): Route {
         onClose: () => {},
       };
       connection.onMessage = (data) => {
-        const { id, shard } = JSON.parse(String(data)) as { readonly id: number; readonly shard: string };
-        shards.set(id, shard);
+        const { id, shard, shardId } = JSON.parse(String(data)) as {
+          id: number;
+          shard: string;
+          shardId?: string;
+        };
+        shards.set(id, shardId ?? shard);
         wrapped.onMessage(data);
       };
       connection.onClose = (code, reason) => wrapped.onClose(code, reason);

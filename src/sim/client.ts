@@ -4,6 +4,7 @@ import type { Member, RegisterValue } from './kit.ts';
 import type { History } from './history.ts';
 import type { SimOperation } from './plan.ts';
 import type { SimWorld } from './world.ts';
+import { RENAMED } from './renames.ts';
 
 /** The time for one attempt at one member. */
 const ATTEMPT_MS = 1_000;
@@ -39,7 +40,7 @@ export class SimClient {
     this.#world = cluster.world;
     this.#history = history;
     this.#members = options.members;
-    this.#keys = options.keys;
+    this.#keys = [...options.keys, ...(cluster.plan.faults.includes('rename') ? RENAMED : [])];
     this.#patienceMs = options.patienceMs ?? OPERATION_MS;
   }
 

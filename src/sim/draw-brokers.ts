@@ -2,11 +2,14 @@ import type { SimAction, SimRecordOperation, SimSettings } from './plan.ts';
 import { drawActions, FAULTS_END_MS, KEYS, type BrokerMaker } from './draw-actions.ts';
 import { drawOneMore, LASTING, MORE_MAKERS } from './draw-more-brokers.ts';
 import { SimRandom } from './random.ts';
+import { drawRenames, RENAMED } from './renames.ts';
 
 const RECORDS = 240;
 const CLIENTS = 4;
 /** The part of broker faults that last until other brokers take over the shards. */
 const LONG_PART = 0.25;
+/** The part of runs in which resources are renamed. */
+const RENAME_PART = 0.1;
 /** In half of the runs all records go to this many shards. */
 const FEW_SHARDS = 4;
 /** The number of shards of each register's resource. */
@@ -48,7 +51,7 @@ export function drawBrokers(
   const faults =
     only === undefined
       ? [...drawn, ...drawOneMore(seed)]
-      : only.filter((kind) => BROKER_FAULTS.includes(kind));
+      : only.filter((kind) => Object.hasOwn(ALL_MAKERS, kind));
   const actions = faults.flatMap((kind) => {
     const make = ALL_MAKERS[kind] as BrokerMaker;
     const from = only === undefined && kind in MORE_MAKERS ? new SimRandom(seed, kind) : random;
@@ -60,12 +63,26 @@ export function drawBrokers(
   const copies = (KEYS.length + 1) * SHARDS * replicationFactor;
   const room = random.pick([null, 2, 6]);
   const maxShards = room === null ? null : Math.ceil(copies / brokers.length) + room;
-  return { brokers, maxShards, replicationFactor, faults, actions, records: drawRecords(random) };
+  const part = { brokers, maxShards, replicationFactor, faults, actions, records: drawRecords(random, KEYS) };
+  const renames = new SimRandom(seed, 'rename');
+  return (only?.includes('rename') ?? renames.chance(RENAME_PART)) ? withRenames(part, renames) : part;
 }
 
-function drawRecords(random: SimRandom): SimRecordOperation[] {
+/** All records go to the resources that are renamed. The caps have no space for those. */
+function withRenames(part: BrokerPart, random: SimRandom): BrokerPart {
+  const actions = [...part.actions, ...drawRenames(random)];
+  return {
+    ...part,
+    maxShards: null,
+    faults: [...part.faults, 'rename'],
+    actions,
+    records: drawRecords(random, RENAMED),
+  };
+}
+
+function drawRecords(random: SimRandom, names: readonly string[]): SimRecordOperation[] {
   const perClientMs = FAULTS_END_MS / (RECORDS / CLIENTS);
-  const all = KEYS.flatMap((key) => Array.from({ length: SHARDS }, (_, n) => `stream:${key}/${n}`));
+  const all = names.flatMap((key) => Array.from({ length: SHARDS }, (_, n) => `stream:${key}/${n}`));
   const shards = random.chance(0.5) ? all : random.shuffle(all).slice(0, FEW_SHARDS);
   return Array.from({ length: RECORDS }, (_, i) => ({
     client: `d${(i % CLIENTS) + 1}`,
@@ -180,4 +197,4 @@ const MAKERS: Readonly<Record<string, BrokerMaker>> = {
 const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS };
 
 /** Every kind of broker fault. */
-export const BROKER_FAULTS: readonly string[] = Object.keys(ALL_MAKERS);
+export const BROKER_FAULTS: readonly string[] = [...Object.keys(ALL_MAKERS), 'rename'];

@@ -4,7 +4,7 @@ import type { AssignmentRow } from '../state/index.ts';
 import type { Net } from '../platform/net.ts';
 import type { BrokerLine } from './broker-net.ts';
 import type { CopyChecks, RunningBroker } from './copy-checks.ts';
-import type { SimSettings } from './plan.ts';
+import type { OperatorAction, SimSettings } from './plan.ts';
 import type { Tap } from './taps.ts';
 import type { SimProcess } from './world.ts';
 
@@ -58,7 +58,7 @@ export interface Member {
   readonly placement: PlacementView | null;
 }
 
-/** Where the shards are, by the state that one node has applied. */
+/** Where the shards are, by the state that one node has applied. It knows shards by their ids. */
 export interface PlacementView {
   /** A node as the newest configuration has it. */
   memberOf(id: string): { readonly directory: string; readonly voter: boolean } | undefined;
@@ -81,7 +81,8 @@ export interface PlacementView {
   handOver(shard: string, to: string, deadlineMs: number): Promise<void>;
   /** Exports the cluster and imports it over itself, with all times shifted by `byMs`. */
   reimport(byMs: number, deadlineMs: number): Promise<void>;
-  /** Shards without a copy in sync although all brokers are live. */
+  rename(action: Extract<OperatorAction, { type: 'rename' }>, deadlineMs: number): Promise<void>;
+  /** The names of the shards without a copy in sync although all brokers are live. */
   lost(): string[];
   /** Abandons a lost shard, which starts again without records. */
   abandon(shard: string, deadlineMs: number): Promise<void>;

@@ -19,6 +19,9 @@ export function operate(action: OperatorAction, host: OperatorHost): void {
       host.forget();
       host.ask((placement) => placement.reimport(action.byMs, OPERATOR_MS));
       break;
+    case 'rename':
+      host.ask((placement) => placement.rename(action, OPERATOR_MS));
+      break;
     case 'cancelMoves':
       host.ask((placement) => placement.cancelMoves(OPERATOR_MS));
       break;

@@ -146,6 +146,8 @@ export type OperatorAction = { readonly atMs: number } &
   /** Exports the cluster and imports it over itself, with all times in the file shifted by `byMs`. */
   (
     | { readonly type: 'reimport'; readonly byMs: number }
+    /** Renames a resource, or swaps two names. With `creates`, a new resource takes the old name. */
+    | { readonly type: 'rename'; readonly name: string; readonly other: string; readonly creates: boolean }
     /** Cancels all moves in flight. */
     | { readonly type: 'cancelMoves' }
     /** Hands a shard to another leader. */

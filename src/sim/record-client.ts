@@ -77,7 +77,8 @@ export class RecordClient {
     const address = this.#leaderAddress(shard);
     if (address === null) return false;
     const leastEnd = this.#checks.acknowledgedEnd(shard);
-    const request = type === 'append' ? { type, shard, records: [value] } : { type, shard, from: 0 };
+    const target = this.#cluster.plan.faults.includes('rename') ? { shardId: shard } : { shard };
+    const request = { type, ...target, ...(type === 'append' ? { records: [value] } : { from: 0 }) };
     const answer = await this.#request(address, request);
     if (answer === 'unreachable') return false;
     if (answer === 'unanswered') return type === 'append';

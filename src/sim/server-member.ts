@@ -21,10 +21,11 @@ import type { CopyChecks, RunningBroker } from './copy-checks.ts';
 import { brokerNet } from './broker-net.ts';
 import { SHARDS } from './draw-brokers.ts';
 import { reimport } from './reimport.ts';
+import { byId, rename } from './renames.ts';
 import { RowChecks } from './row-checks.ts';
 import { unbalancedPart } from './unbalanced.ts';
 import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
-import type { AssignmentRow } from '../state/index.ts';
+import { assignmentWithId, shardIdOf, type AssignmentRow } from '../state/index.ts';
 import { guarded, type SimWorld } from './world.ts';
 
 const CLUSTER_ID = 'simulated';
@@ -119,7 +120,7 @@ function checkRows({ state, feed }: LocalNode, world: SimWorld, copies: CopyChec
   const checks = new RowChecks(state);
   const follow = (): void => {
     guarded(world, () => {
-      for (const row of state.assignments.list()) copies.applied(row);
+      for (const row of state.assignments.list()) copies.applied(byId(row));
     });
     feed.subscribe(
       state.revision,
@@ -127,7 +128,7 @@ function checkRows({ state, feed }: LocalNode, world: SimWorld, copies: CopyChec
         guarded(world, () => {
           checks.applied(set);
           for (const change of set.changes)
-            if (change.kind === 'assignment') copies.applied(change.assignment);
+            if (change.kind === 'assignment') copies.applied(byId(change.assignment));
         }),
       follow,
     );
@@ -197,8 +198,8 @@ class ServerMember implements Member, PlacementView {
   }
 
   addressOf(shard: string): string | null {
-    const { assignments, brokers } = this.#node.state;
-    const leader = assignments.get(shard)?.leader;
+    const { brokers } = this.#node.state;
+    const leader = assignmentWithId(this.#node.state, shard)?.leader;
     return leader === undefined ? null : (brokers.get(leader)?.addresses[DATA_ADDRESS] ?? null);
   }
 
@@ -234,7 +235,7 @@ class ServerMember implements Member, PlacementView {
   }
 
   get shards(): readonly AssignmentRow[] {
-    return this.#node.state.assignments.list();
+    return this.#node.state.assignments.list().map(byId);
   }
 
   get unserved(): string[] {
@@ -252,7 +253,7 @@ class ServerMember implements Member, PlacementView {
 
   ledBy(broker: string): string[] {
     const rows = this.#node.state.assignments.list();
-    return rows.filter(({ leader }) => leader === broker).map(({ shard }) => shard);
+    return rows.filter(({ leader }) => leader === broker).map(shardIdOf);
   }
 
   async setPolicy(changes: Readonly<Record<string, number>> | null, deadlineMs: number): Promise<void> {
@@ -268,7 +269,8 @@ class ServerMember implements Member, PlacementView {
     }
   }
 
-  async handOver(shard: string, to: string, deadlineMs: number): Promise<void> {
+  async handOver(id: string, to: string, deadlineMs: number): Promise<void> {
+    const shard = assignmentWithId(this.#node.state, id)?.shard ?? id;
     const move = { shard, role: 'leader', from: null, to, dryRun: false } as const;
     const params = { ...move, expectedGeneration: null, request: null };
     await this.#node.askLeader('move.start', params, deadlineMs);
@@ -277,6 +279,8 @@ class ServerMember implements Member, PlacementView {
   async reimport(byMs: number, deadlineMs: number): Promise<void> {
     await reimport(this.#node, byMs, deadlineMs);
   }
+
+  readonly rename: PlacementView['rename'] = (action, deadlineMs) => rename(this.#node, action, deadlineMs);
 
   unbalanced(): string | null {
     return unbalancedPart(this.#node.state);

@@ -4,6 +4,7 @@ import {
   policyEvent,
   resourceEvent,
   resourceKey,
+  splitShard,
   withEvent,
   type Cause,
   type LayoutHeader,
@@ -21,6 +22,7 @@ import {
   canonicalValue,
 } from './rows.ts';
 import { PreviousRows } from './previous-rows.ts';
+import { ResourceIds } from './resource-ids.ts';
 import { Sessions } from './sessions.ts';
 import { ShardMap, type ShardRows } from './shard-map.ts';
 import { ShardSet } from './shard-set.ts';
@@ -58,6 +60,7 @@ export class ClusterState implements StateView {
   readonly #brokers = new Table<string, BrokerRow>(this.#hash, 'broker', canonicalBroker);
   readonly #resources = new Table<string, ResourceRow>(this.#hash, 'resource', canonicalResource);
   readonly #assignments = new ShardTable<AssignmentRow>(this.#hash, 'assignment', canonicalAssignment);
+  readonly #ids = new ResourceIds();
   readonly sessions = new Sessions(this.#hash);
   readonly history = new History(this.#hash);
   readonly imports = new StagedImports(this.#hash);
@@ -95,6 +98,9 @@ export class ClusterState implements StateView {
   }
   get resources(): ReadonlyMap<string, ResourceRow> {
     return this.#resources.rows;
+  }
+  get keysById(): ReadonlyMap<string, string> {
+    return this.#ids.keys;
   }
   get assignments(): ShardRows<AssignmentRow> {
     return this.#assignments.rows;
@@ -184,6 +190,7 @@ export class ClusterState implements StateView {
       history: this.history,
       brokers: this.#brokers.freeze(),
       resources: this.#resources.freeze(),
+      keysById: this.#ids.freeze(),
       assignments: this.#assignments.freeze(),
       copies,
       moving,
@@ -234,35 +241,43 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'brokerRemoved', id });
   }
 
-  putResource(resource: Omit<ResourceRow, 'revision'>): void {
+  /** @param replaces its row under the old name, if this is a rename */
+  putResource(resource: Omit<ResourceRow, 'revision'>, replaces?: ResourceRow): void {
     const row = { ...resource, revision: this.appliedIndex };
+    if (replaces !== undefined) this.deleteResource(resourceKey(replaces), resourceKey(row));
     const previous = this.#resources.put(resourceKey(row), row);
+    this.#ids.add(row);
     this.#shardCount += row.shards - (previous?.shards ?? 0);
-    this.noteEvent(resourceEvent(previous, row));
-    this.#changed({ kind: 'resource', resource: row, previous });
+    this.noteEvent(resourceEvent(replaces ?? previous, row));
+    this.#changed({ kind: 'resource', resource: row, previous: replaces ?? previous });
   }
 
-  deleteResource(key: string): void {
+  deleteResource(key: string, renamedTo?: string): void {
     const row = this.#resources.delete(key);
     if (row === undefined) return;
     this.#shardCount -= row.shards;
-    this.noteEvent({ event: 'resource_deleted', resource: key });
-    this.#changed({ kind: 'resourceRemoved', resource: key });
+    this.#ids.delete(row);
+    if (renamedTo === undefined) this.noteEvent({ event: 'resource_deleted', resource: key });
+    this.#changed({ kind: 'resourceRemoved', resource: key, ...(renamedTo && { renamedTo }) });
   }
 
-  putAssignment(assignment: Omit<AssignmentRow, 'revision'>): void {
+  /** @param replaces its row under the old key, if this is a rename */
+  putAssignment(assignment: Omit<AssignmentRow, 'revision'>, replaces?: AssignmentRow): void {
     const row = { ...assignment, revision: this.appliedIndex };
+    const id = this.keysById.size > 0 ? this.resources.get(splitShard(row.shard).resource)?.id : undefined;
+    if (id !== undefined) row.resourceId = id;
+    if (replaces !== undefined) this.deleteAssignment(replaces.shard, row.shard);
     const previous = this.#assignments.put(row.shard, row) ?? null;
     this.#tally(row, previous);
     if (row.generation > this.maxGeneration) this.#header.maxGeneration = row.generation;
-    this.#changed({ kind: 'assignment', assignment: row, previous });
+    this.#changed({ kind: 'assignment', assignment: row, previous: replaces ?? previous });
   }
 
-  deleteAssignment(shard: string): void {
+  deleteAssignment(shard: string, renamedTo?: string): void {
     const previous = this.#assignments.delete(shard);
     if (previous === undefined) return;
     this.#tally(null, previous);
-    this.#changed({ kind: 'removed', shard, previous });
+    this.#changed({ kind: 'removed', shard, previous, ...(renamedTo && { renamedTo }) });
   }
 
   setPolicy(policy: Policy): void {
@@ -307,6 +322,7 @@ export class ClusterState implements StateView {
 
   loadResource(row: ResourceRow): void {
     this.#resources.put(resourceKey(row), row);
+    this.#ids.add(row);
     this.#shardCount += row.shards;
   }
 
@@ -319,6 +335,7 @@ export class ClusterState implements StateView {
     this.#frozen = null;
     this.#brokers.release();
     this.#resources.release();
+    this.#ids.release();
     this.#assignments.release();
   }
 

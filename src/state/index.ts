@@ -4,6 +4,7 @@ export { readerOf } from './read-table.ts';
 export { hashRow } from './hash.ts';
 export { HISTORY_EVENTS, historyFields, type HistoryRow } from './history-row.ts';
 export { atOnce } from './sequence-reader.ts';
+export { assignmentWithId, resourceWithId, shardIdOf } from './resource-ids.ts';
 export { errorOf, readResult } from './result.ts';
 export { canonicalValue } from './rows.ts';
 export { MAX_SESSION_BYTES, MAX_SESSIONS, SESSION_WINDOW } from './sessions.ts';

@@ -75,6 +75,12 @@ export interface Decision extends RowOf<typeof decisionFields> {}
 
 export const assignmentRowFields = {
   ...assignmentFields,
+  resourceId: {
+    type: 'text',
+    optional: true,
+    meaning:
+      'the `id` of its resource, if that has one. A watch may send this row long after the name has passed to another',
+  },
   drained: {
     type: 'boolean',
     meaning:
@@ -119,6 +125,8 @@ export interface StateView {
   readonly brokers: ReadonlyMap<string, BrokerRow>;
   /** By resource key. */
   readonly resources: ReadonlyMap<string, ResourceRow>;
+  /** By id: the keys of the resources whose id is not their key. */
+  readonly keysById: ReadonlyMap<string, string>;
   /** By shard key. */
   readonly assignments: ShardRows<AssignmentRow>;
   /** Number of copies by broker, including staged and joining ones. Brokers without a copy are missing. */
@@ -152,14 +160,20 @@ export type Change =
   | {
       readonly kind: 'assignment';
       readonly assignment: AssignmentRow;
-      /** The row that it replaces; `null` if the shard had none. */
+      /** The row that it replaces; `null` if the shard had none. After a rename it has the old key. */
       readonly previous: AssignmentRow | null;
     }
-  | { readonly kind: 'removed'; readonly shard: string; readonly previous: AssignmentRow }
+  | {
+      readonly kind: 'removed';
+      readonly shard: string;
+      readonly previous: AssignmentRow;
+      /** Only the key is gone: the next change has the row under this one. */
+      readonly renamedTo?: string;
+    }
   | { readonly kind: 'broker'; readonly broker: BrokerRow; readonly previous?: BrokerRow | undefined }
   | { readonly kind: 'brokerRemoved'; readonly id: string }
   | { readonly kind: 'resource'; readonly resource: ResourceRow; readonly previous?: ResourceRow | undefined }
-  | { readonly kind: 'resourceRemoved'; readonly resource: string }
+  | { readonly kind: 'resourceRemoved'; readonly resource: string; readonly renamedTo?: string }
   | { readonly kind: 'layout'; readonly layout: LayoutHeader }
   | { readonly kind: 'policy'; readonly policy: Policy; readonly previous?: Policy };
 

@@ -29,7 +29,8 @@ export function filterChanges(changes: readonly Change[], filter: WatchFilter): 
           (change.previous !== null && matchesFilter(change.previous, filter))
         );
       case 'removed':
-        return matchesFilter(change.previous, filter);
+        // Brokers know a shard by its id, which a rename keeps.
+        return change.renamedTo === undefined && matchesFilter(change.previous, filter);
       case 'broker':
       case 'brokerRemoved':
         return true;

@@ -1,6 +1,6 @@
 import type { ShardResult } from '../../protocol/index.ts';
 import type { Command, RowResult } from '../../command/index.ts';
-import type { AssignmentRow, StateView } from '../../state/index.ts';
+import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
 import { recordContact } from './session-service.ts';
 import { sameCopies } from './reports.ts';
 import type { ConfirmParams, ReportParams, ShardReportParams, ShardResults } from '../../node/index.ts';
@@ -26,12 +26,14 @@ export async function report(
   const results = new Map<number, ShardResult>();
   const changes: { at: number; shard: ShardReportParams }[] = [];
   let affectsPlan = false;
-  params.shards.forEach((shard, at) => {
-    const checked = check(state, broker, shard);
+  params.shards.forEach((reported, at) => {
+    const checked = check(state, broker, reported);
     if (typeof checked === 'string') {
       results.set(at, checked);
       return;
     }
+    // Brokers report by id, and the log knows shards by key.
+    const shard = { ...reported, shard: checked.shard };
     const options = {
       destination: checked.move === null ? undefined : state.brokers.get(checked.move.to),
       nowMs: leaderTerm.nowMs(),
@@ -70,17 +72,17 @@ export async function confirm(
   recordContact(leaderTerm, state, params);
   const { broker, incarnation } = params;
   const results = new Map<number, ShardResult>();
-  const waiting: number[] = [];
+  const waiting: { at: number; row: AssignmentRow }[] = [];
   params.shards.forEach((shard, at) => {
     const checked = check(state, broker, shard);
     if (typeof checked === 'string') results.set(at, checked);
-    else waiting.push(at);
+    else waiting.push({ at, row: checked });
   });
   for (let i = 0; i < waiting.length; i += SHARDS_PER_ENTRY) {
     const part = waiting.slice(i, i + SHARDS_PER_ENTRY);
-    const shards = part.flatMap((at) => params.shards[at] ?? []);
+    const shards = part.map(({ row: { shard, generation } }) => ({ shard, generation }));
     const rows = await write(leaderTerm, { type: 'confirm', broker, incarnation, shards });
-    part.forEach((at, n) => results.set(at, resultOf(rows[n])));
+    part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));
   }
   return inOrder(params.shards, results);
 }
@@ -91,7 +93,7 @@ function check(
   broker: string,
   shard: { readonly shard: string; readonly generation: number },
 ): AssignmentRow | ShardResult {
-  const row = state.assignments.get(shard.shard);
+  const row = assignmentWithId(state, shard.shard);
   if (row === undefined) return 'unknown_shard';
   if (row.leader !== broker) return 'not_leader';
   return row.generation === shard.generation ? row : 'stale';

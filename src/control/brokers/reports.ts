@@ -85,7 +85,10 @@ export class ReportBook {
     return to !== undefined && wasNear !== isNear(now, to, options.policy);
   }
 
-  forget(shard: string): void {
+  /** A renamed shard keeps its offsets: without them its move would count as stalled. */
+  forget(shard: string, renamedTo?: string): void {
+    const known = this.#shards.get(shard);
+    if (known !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, known);
     this.#shards.delete(shard);
   }
 

@@ -3,6 +3,7 @@ import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError, noneNamed } from '../../errors.ts';
+import { shardIdOf } from '../../state/index.ts';
 import type { BrokerRequest } from './requests.ts';
 
 /** How long a linearizable read may take, or a node that is behind may need to catch up, ms. */
@@ -33,6 +34,7 @@ export async function resolve(
   if (row === undefined) throw new EvenkeelError('unavailable', `${shard} has not been placed yet; retry`);
   return {
     shard,
+    shardId: shardIdOf(row),
     leader: row.leader,
     addresses: state.brokers.get(row.leader)?.addresses ?? {},
     epoch: row.epoch,

@@ -1,6 +1,12 @@
 import { assignmentRow, brokerRow, splitShard } from '../../../placement/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../protocol/index.ts';
-import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
+import {
+  resourceWithId,
+  shardIdOf,
+  type AssignmentRow,
+  type BrokerRow,
+  type StateView,
+} from '../../state/index.ts';
 import type { WatchedChange as WatchedRowChange } from '../../watch/index.ts';
 
 export function watchedBroker(row: BrokerRow): WatchedBroker {
@@ -9,8 +15,13 @@ export function watchedBroker(row: BrokerRow): WatchedBroker {
 }
 
 export function watchedAssignment(row: AssignmentRow, state: StateView): WatchedAssignment {
-  const resource = state.resources.get(splitShard(row.shard).resource);
-  return { ...assignmentRow(row), resourceRevision: resource?.createdRevision ?? null };
+  const shard = shardIdOf(row);
+  const resource = resourceWithId(state, splitShard(shard).resource);
+  return {
+    ...assignmentRow(row),
+    ...(shard !== row.shard && { shard, name: row.shard }),
+    resourceRevision: resource?.createdRevision ?? null,
+  };
 }
 
 /** Returns a change in the form in which brokers get it. */
@@ -21,7 +32,7 @@ export function watchedChange(change: WatchedRowChange, state: StateView): Watch
     case 'broker':
       return { kind: 'broker', broker: watchedBroker(change.broker) };
     case 'removed':
-      return { kind: 'removed', shard: change.shard };
+      return { kind: 'removed', shard: shardIdOf(change.previous) };
     case 'brokerRemoved':
       return { kind: 'brokerRemoved', id: change.id };
   }

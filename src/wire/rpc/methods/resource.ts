@@ -132,6 +132,25 @@ const alter = defineWrite({
   },
 });
 
+const rename = defineWrite({
+  role: 'admin',
+  name: 'resource.rename',
+  summary: 'Gives a stream or cache another name; its shards keep their records, leaders and copies',
+  params: { ...byName, to: nameSchema.describe('the new name'), expectedRevision },
+  answer: {},
+  http: { verb: 'POST', path: '/resources/{kind}/{name}/rename' },
+  async handler(context, { kind, name, to, expectedRevision: expected }) {
+    const { revision } = await context.propose({
+      type: 'renameResource',
+      kind,
+      name,
+      to,
+      expectedRevision: expected ?? null,
+    });
+    return { revision };
+  },
+});
+
 const remove = defineWrite({
   role: 'admin',
   name: 'resource.delete',
@@ -146,4 +165,4 @@ const remove = defineWrite({
   },
 });
 
-export const RESOURCE_METHODS = [list, show, create, alter, remove];
+export const RESOURCE_METHODS = [list, show, create, alter, rename, remove];

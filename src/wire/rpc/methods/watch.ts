@@ -264,7 +264,11 @@ function changeFields(change: Change): object {
     case 'resource':
       return { kind: change.kind, resource: resourceRow(change.resource) };
     case 'removed':
-      return { kind: change.kind, shard: change.shard };
+      return {
+        kind: change.kind,
+        shard: change.shard,
+        ...(change.renamedTo && { renamedTo: change.renamedTo }),
+      };
     case 'policy':
       return { kind: change.kind, policy: change.policy };
     case 'brokerRemoved':

@@ -1,0 +1,43 @@
+import { renamed, resourceKey, shardKey } from '../../placement/index.ts';
+import type { Command } from '../command/index.ts';
+import { noneNamed } from '../errors.ts';
+import type { ClusterState } from '../state/index.ts';
+import { bytesOf, growthProblem } from './growth.ts';
+import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { revisionConflict } from './resource.ts';
+
+/**
+ * Gives a resource and its shards another name. Leaders, copies, epochs, moves and aims stay as they are, and so does
+ * the id by which brokers know them.
+ */
+export function* renameResource(
+  state: ClusterState,
+  command: Extract<Command, { type: 'renameResource' }>,
+): Sliced<Outcome> {
+  const before = state.resources.get(resourceKey(command));
+  if (before === undefined) return refuse('not_found', noneNamed(command.kind, command.name));
+  const after = renamed(before, command.to);
+  const key = resourceKey(after);
+  if (state.resources.has(key)) return refuse('already_exists', `${key} already exists: choose another name`);
+  const longer = namesBytes(key, after.id) - namesBytes(resourceKey(before), before.id);
+  const refusal =
+    revisionConflict(before, command.expectedRevision) ??
+    growthProblem(state, key, longer * (before.shards + 1));
+  if (refusal !== null) return refusal;
+  // A step or a report for an earlier shard of this name may still be on its way. Its generation must not fit.
+  const generation = state.maxGeneration + 1;
+  state.putResource(after, before);
+  for (let number = 0; number < before.shards; number++) {
+    const row = state.assignments.get(shardKey(before, number));
+    if (row !== undefined) {
+      const { resourceId: _id, ...kept } = row;
+      state.putAssignment({ ...kept, shard: shardKey(after, number), generation }, row);
+    }
+    yield;
+  }
+  return done({ resource: key });
+}
+
+function namesBytes(key: string, resourceId: string | undefined): number {
+  return bytesOf({ key, ...(resourceId !== undefined && { resourceId }) });
+}
