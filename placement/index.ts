@@ -40,6 +40,7 @@ export {
   MOVE_ROLES,
   moveFields,
   MoveSlots,
+  newResourceFields,
   patched,
   patchOf,
   pendingFields,

@@ -40,6 +40,7 @@ export const resourceSettings = {
     meaning:
       "the zones for its leaders, the first choice first; `[]`: any; `null`: as the cluster's policy says",
   },
+  protected: { type: 'boolean', optional: true, meaning: '`true`: it cannot be deleted' },
 } as const satisfies FieldTable;
 
 /** A stream or a cache, as the cluster file describes it and the planner reads it. */
@@ -63,7 +64,12 @@ export const resourceFields = {
   labels: resourceSettings.labels,
   constraints: resourceSettings.constraints,
   leaderZones: resourceSettings.leaderZones,
+  protected: resourceSettings.protected,
 } as const satisfies FieldTable;
+
+const { id: _id, ...chosen } = resourceFields;
+/** The fields that a caller chooses for a new resource. */
+export const newResourceFields = chosen;
 
 export interface ResourceSettings extends RowOf<typeof resourceSettings> {}
 

@@ -2,10 +2,11 @@ import {
   clusterProblems,
   MAX_KEPT_COUNTER,
   MAX_STAGED_BYTES,
+  protectionRefusal,
   type ClusterRows,
   type Command,
 } from '../command/index.ts';
-import type { Assignment } from '../../placement/index.ts';
+import { compareStrings, type Assignment } from '../../placement/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { fileTime, ImportedTimes } from './import-times.ts';
 import { bytesOf, growthProblem } from './growth.ts';
@@ -50,6 +51,11 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
     const what = `${state.brokers.size} brokers and ${state.resources.size} resources`;
     return refuse('refused', `the cluster is in use (${what}): give "overwrite" to replace them`);
   }
+  // Brokers delete the records of every resource that an import replaces.
+  const [protection] = [...state.resources.values()]
+    .flatMap((row) => protectionRefusal(row)?.message ?? [])
+    .sort(compareStrings);
+  if (protection !== undefined) return refuse('refused', protection);
   const rows: ClusterRows = {
     brokers: parts.flatMap((part) => part.brokers),
     resources: parts.flatMap((part) => part.resources),

@@ -21,7 +21,7 @@ import { placement } from './placement.ts';
 import { setPolicy } from './policy.ts';
 import { renameResource } from './rename.ts';
 import { confirm, report } from './report.ts';
-import { abandonShard, alterResource, createResource, deleteResource } from './resource.ts';
+import { abandonShard, changeResources } from './resource.ts';
 import { once, openSession } from './session.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
 import { liveView } from './view.ts';
@@ -162,6 +162,9 @@ function rowsOf(state: ClusterState, command: Command): number {
       return command.part > 0 ? Infinity : command.aims.length + state.aimed.size;
     case 'discardLayout':
       return state.aimed.size;
+    case 'alterResources':
+    case 'deleteResources':
+    case 'applyResources':
     case 'importCommit':
       return Infinity;
     case 'approveLayout':
@@ -229,13 +232,14 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
     case 'removeBroker':
       return yield* removeBroker(state, command);
     case 'createResource':
-      return createResource(state, command);
     case 'alterResource':
-      return alterResource(state, command);
+    case 'deleteResource':
+    case 'alterResources':
+    case 'deleteResources':
+    case 'applyResources':
+      return yield* changeResources(state, command);
     case 'renameResource':
       return yield* renameResource(state, command);
-    case 'deleteResource':
-      return yield* deleteResource(state, command);
     case 'placement':
       return yield* placement(state, command);
     case 'layout':

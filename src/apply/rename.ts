@@ -1,10 +1,8 @@
 import { renamed, resourceKey, shardKey } from '../../placement/index.ts';
-import type { Command } from '../command/index.ts';
-import { noneNamed } from '../errors.ts';
+import { namedResource, type Command } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
-import { revisionConflict } from './resource.ts';
 
 /**
  * Gives a resource and its shards another name. Leaders, copies, epochs, moves and aims stay as they are, and so does
@@ -14,15 +12,13 @@ export function* renameResource(
   state: ClusterState,
   command: Extract<Command, { type: 'renameResource' }>,
 ): Sliced<Outcome> {
-  const before = state.resources.get(resourceKey(command));
-  if (before === undefined) return refuse('not_found', noneNamed(command.kind, command.name));
+  const before = namedResource(state, command);
+  if ('code' in before) return refuse(before.code, before.message);
   const after = renamed(before, command.to);
   const key = resourceKey(after);
   if (state.resources.has(key)) return refuse('already_exists', `${key} already exists: choose another name`);
   const longer = namesBytes(key, after.id) - namesBytes(resourceKey(before), before.id);
-  const refusal =
-    revisionConflict(before, command.expectedRevision) ??
-    growthProblem(state, key, longer * (before.shards + 1));
+  const refusal = growthProblem(state, key, longer * (before.shards + 1));
   if (refusal !== null) return refusal;
   // A step or a report for an earlier shard of this name may still be on its way. Its generation must not fit.
   const generation = state.maxGeneration + 1;

@@ -1,79 +1,66 @@
-import { resourceKey, shardKey, splitShard, withFreeId } from '../../placement/index.ts';
+import { resourceKey, resourceRow, shardKey, splitShard, withFreeId } from '../../placement/index.ts';
 import {
-  labelsProblem,
-  MAX_RESOURCES,
-  MAX_SHARDS,
+  countChanges,
+  keyOfChange,
   notAShard,
   parseShard,
+  resourceChanges,
   SHARD_BYTES,
   type Command,
+  type ResourceChange,
+  type ResourceCommand,
 } from '../command/index.ts';
 import type { ClusterState, ResourceRow } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
-import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
-import { noneNamed } from '../errors.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 
-export function createResource(state: ClusterState, { resource }: Of<'createResource'>): Outcome {
-  const key = resourceKey(resource);
-  if (state.resources.has(key)) return refuse('already_exists', `${key} already exists`);
-  if (state.resources.size >= MAX_RESOURCES) {
-    return refuse('limit_exceeded', `the cluster has ${MAX_RESOURCES} resources, its limit`);
+/** Creates, alters and deletes resources. All checks come before the first write, so it writes all or nothing. */
+export function* changeResources(state: ClusterState, command: ResourceCommand): Sliced<Outcome> {
+  const changes = yield* resourceChanges(state, command);
+  if ('code' in changes) return refuse(changes.code, changes.message);
+  let bytes = 0;
+  for (const [i, change] of changes.entries()) {
+    if (i > 0) yield;
+    bytes += growthOf(change);
   }
-  if (state.shardCount + resource.shards > MAX_SHARDS)
-    return tooManyShards(state.shardCount + resource.shards);
-  const full = growthProblem(state, key, bytesOf(resource) + resource.shards * SHARD_BYTES);
+  const keys = changes.map(keyOfChange);
+  const full = growthProblem(state, someOf(keys), bytes);
   if (full !== null) return full;
-  state.putResource({
-    ...withFreeId(resource, (id) => state.keysById.has(id)),
-    createdRevision: state.appliedIndex,
-  });
-  return done({ resource: key });
+  for (const [i, change] of changes.entries()) {
+    if (i > 0) yield;
+    yield* write(state, change);
+  }
+  if (command.type === 'deleteResource') return done({ shards: changes[0]?.before?.shards });
+  return done('unchangedSince' in command ? countChanges(changes) : { resource: keys[0] });
 }
 
-export function alterResource(state: ClusterState, command: Of<'alterResource'>): Outcome {
-  const key = resourceKey(command);
-  const row = state.resources.get(key);
-  if (row === undefined) return refuse('not_found', noneNamed(command.kind, command.name));
-  const conflict = revisionConflict(row, command.expectedRevision);
-  if (conflict !== null) return conflict;
-  const shards = command.shards ?? row.shards;
-  if (shards < row.shards) {
-    return refuse('invalid_argument', `${key} has ${row.shards} shards: the number can only grow`);
-  }
-  const total = state.shardCount + shards - row.shards;
-  if (total > MAX_SHARDS) return tooManyShards(total);
-  const labels = patchLabels(row.labels, command.labels ?? {});
-  const problem = labelsProblem(key, labels);
-  if (problem !== null) return refuse(problem.code, problem.message);
-  const longer = bytesOf(labels) - bytesOf(row.labels);
-  const full = growthProblem(state, key, Math.max(0, longer) + (shards - row.shards) * SHARD_BYTES);
-  if (full !== null) return full;
-  state.putResource({
-    ...row,
-    shards,
-    labels,
-    replicationFactor: command.replicationFactor ?? row.replicationFactor,
-    zonePolicy: command.zonePolicy === undefined ? row.zonePolicy : command.zonePolicy,
-  });
-  return done({ resource: key });
+function growthOf({ before, after }: ResourceChange): number {
+  if (after === null) return 0;
+  const longer = bytesOf(after) - (before === null ? 0 : bytesOf(resourceRow(before)));
+  return Math.max(0, longer) + (after.shards - (before?.shards ?? 0)) * SHARD_BYTES;
 }
 
-/** Deletes a resource and all its assignments in one entry. */
-export function* deleteResource(state: ClusterState, command: Of<'deleteResource'>): Sliced<Outcome> {
-  const key = resourceKey(command);
-  const row = state.resources.get(key);
-  if (row === undefined) return refuse('not_found', noneNamed(command.kind, command.name));
-  const conflict = revisionConflict(row, command.expectedRevision);
-  if (conflict !== null) return conflict;
-  for (let number = 0; number < row.shards; number++) {
-    state.deleteAssignment(shardKey(row, number));
-    yield;
+function* write(state: ClusterState, { action, before, after }: ResourceChange): Sliced<void> {
+  switch (action) {
+    case 'create':
+      state.putResource({
+        ...withFreeId(after, (id) => state.keysById.has(id)),
+        createdRevision: state.appliedIndex,
+      });
+      return;
+    case 'alter':
+      state.putResource({ ...after, createdRevision: before.createdRevision });
+      return;
+    case 'delete':
+      for (let number = 0; number < before.shards; number++) {
+        state.deleteAssignment(shardKey(before, number));
+        yield;
+      }
+      state.deleteResource(resourceKey(before));
   }
-  state.deleteResource(key);
-  return done({ shards: row.shards });
 }
 
 /** Abandons the records of a shard. It deletes the assignment, and the next pass places the shard empty. */
@@ -102,32 +89,4 @@ export function resourceOf(state: ClusterState, shard: string): ResourceRow | un
   const { resource, number } = splitShard(shard);
   const row = state.resources.get(resource);
   return row !== undefined && number < row.shards ? row : undefined;
-}
-
-export function revisionConflict(row: ResourceRow, expected: number | null): Outcome | null {
-  return expected === null || expected === row.revision
-    ? null
-    : refuse(
-        'conflict',
-        `${resourceKey(row)} is at revision ${row.revision}, not ${expected}: read it again`,
-      );
-}
-
-function patchLabels(
-  labels: Readonly<Record<string, string>>,
-  patch: Readonly<Record<string, string | null>>,
-): Record<string, string> {
-  const merged = new Map(Object.entries(labels));
-  for (const [key, value] of Object.entries(patch)) {
-    if (value === null) merged.delete(key);
-    else merged.set(key, value);
-  }
-  return Object.fromEntries(merged);
-}
-
-function tooManyShards(total: number): Outcome {
-  return refuse(
-    'limit_exceeded',
-    `the cluster would have ${total} shards, more than its limit of ${MAX_SHARDS}`,
-  );
 }

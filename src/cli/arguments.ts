@@ -39,6 +39,11 @@ export function parsePositive(text: string): number {
   return value;
 }
 
+/** Reads `a,b`. A repeated option adds to the list. */
+export function parseList(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...text.split(',').map((item) => item.trim())];
+}
+
 /** Collects `key=value` arguments in a map. With `removable`, `key-` gives `null`, which removes the label. */
 export function collectLabels(removable: boolean) {
   return (text: string, before: Record<string, string | null> = {}): Record<string, string | null> => {

@@ -35,17 +35,22 @@ export const NOUNS: readonly Noun[] = [
   {
     name: 'resource',
     summary: 'manage streams and caches',
-    load: async () => (await import('./resource.ts')).defineResource,
+    load: async () => (await import('./resource/command.ts')).defineResource,
   },
   {
     name: 'stream',
     summary: 'manage streams',
-    load: async () => (await import('./resource.ts')).defineResource,
+    load: async () => (await import('./resource/command.ts')).defineResource,
   },
   {
     name: 'cache',
     summary: 'manage caches',
-    load: async () => (await import('./resource.ts')).defineResource,
+    load: async () => (await import('./resource/command.ts')).defineResource,
+  },
+  {
+    name: 'apply',
+    summary: 'create and alter streams and caches as a file describes them',
+    load: async () => (await import('./resource/apply.ts')).defineApply,
   },
   {
     name: 'shard',

@@ -4,6 +4,7 @@ import { quote } from '../command/names.ts';
 import { EvenkeelError } from '../errors.ts';
 import { exactDuration, parseDurationMs } from '../platform/durations.ts';
 import { didYouMean, similar } from './similar.ts';
+import { parseList } from './arguments.ts';
 
 const FIELDS: readonly (readonly [string, Field])[] = Object.entries(policyFields);
 
@@ -42,6 +43,7 @@ export function parseSetting(text: string): [string, unknown] {
   const words = wordsOf(field);
   const word = words.find((each) => String(each) === value);
   if (word !== undefined) return [key, word];
+  if (field.type === 'list') return [key, value === 'any' ? null : parseList(value)];
   if (field.type !== 'integer')
     throw invalid(`${name} must be ${words.map(String).join(' or ')}, not ${quote(value)}`);
   const isDuration = key.endsWith('Ms');

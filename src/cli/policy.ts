@@ -1,18 +1,21 @@
 import { Option } from 'commander';
 import { policyFields } from '../../placement/model/policy.ts';
 import { parseCount } from './arguments.ts';
-import { clusterCommand } from './cluster-command.ts';
+import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
 import { parseSetting, settingText } from './policy-settings.ts';
+import { dryRunOption, withWait, type WaitOptions } from './wait.ts';
+import { waitUntilPlaced } from './wait-placed.ts';
 
 const COLUMNS: readonly Column<[string, string]>[] = [
   { name: 'KEY', cell: ([key]) => key },
   { name: 'VALUE', cell: ([, value]) => value },
 ];
 
-interface PolicyOptions {
+interface PolicyOptions extends WaitOptions {
+  readonly dryRun?: true;
   readonly expectedRevision?: number;
   readonly rejoinLost?: string;
 }
@@ -27,21 +30,43 @@ export function addPolicy(noun: CliCommand, environment: CliEnvironment): void {
       new Option('--rejoin-lost <who>', 'the same as rejoinLost=<who>').choices(policyFields.rejoinLost.of),
     )
     .option('--expected-revision <n>', 'refuse if the policy has another revision', parseCount)
+    .addOption(dryRunOption())
     .example('placement policy', 'placement policy restoreAfter=5m maxConcurrentMoves=4');
-  clusterCommand(command, environment, async ({ client, show, done }, options: PolicyOptions, pairs) => {
+  withWait(command, 'every shard is in its place');
+  clusterCommand(command, environment, async (session, options: PolicyOptions, pairs) => {
+    const { client, show } = session;
     const { expectedRevision, rejoinLost } = options;
     const settings = rejoinLost === undefined ? pairs : [...pairs, `rejoinLost=${rejoinLost}`];
-    if (settings.length > 0) {
-      const patch = Object.fromEntries(settings.map(parseSetting));
-      const answer = await client.call('placement.policy.set', { ...patch, expectedRevision });
-      done(`set ${settings.join(' ')}`, answer);
-      return;
-    }
+    if (settings.length > 0) return change(session, settings, options);
     if (expectedRevision !== undefined) {
       command.error('error: --expected-revision is for a change: give a key=value too');
     }
+    if (options.dryRun || options.wait)
+      command.error('error: --dry-run and --wait are for a change: give a key=value too');
     const answer = await client.call('placement.policy.get');
     const rows = Object.entries(answer.policy).map(([key, value]) => settingText(key, value));
     show({ data: answer, text: () => table(COLUMNS, rows) });
   });
+}
+
+async function change(session: Session, settings: readonly string[], options: PolicyOptions): Promise<void> {
+  const { client } = session;
+  const params = {
+    ...Object.fromEntries(settings.map(parseSetting)),
+    expectedRevision: options.expectedRevision,
+  };
+  if (options.dryRun || 'leaderZones' in params) {
+    const { priceLines, priceOf, statePrice } = await import('./price.ts');
+    const preview = await client.call('placement.policy.set', { ...params, dryRun: true });
+    if (options.dryRun) {
+      const price = await priceOf(client, preview);
+      return session.show({
+        data: { ...preview, price },
+        text: () => [`would set ${settings.join(' ')}`, ...priceLines(price)].join('\n'),
+      });
+    }
+    await statePrice(session, preview);
+  }
+  session.done(`set ${settings.join(' ')}`, await client.call('placement.policy.set', params));
+  if (options.wait === true) await waitUntilPlaced(session, []);
 }

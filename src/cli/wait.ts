@@ -27,6 +27,13 @@ export function withWait(command: CliCommand, until: string): CliCommand {
     );
 }
 
+export function dryRunOption(): Option {
+  return new Option('--dry-run', 'show what would happen, but change nothing').conflicts([
+    'wait',
+    'waitTimeout',
+  ]);
+}
+
 /** How far a wait is. */
 export interface Progress {
   readonly done: boolean;

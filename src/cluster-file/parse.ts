@@ -51,12 +51,12 @@ export function checked<T extends z.ZodType>(schema: T, value: unknown, name: st
 }
 
 /** Returns a prefix such as `brokers[2].weight: `, or nothing for the whole value. */
-function place(path: readonly PropertyKey[]): string {
+export function place(path: readonly PropertyKey[]): string {
   const text = path.map((key) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`)).join('');
   return text === '' ? '' : `${text.replace(/^\./, '')}: `;
 }
 
-function issueText(issue: z.core.$ZodIssue): string {
+export function issueText(issue: z.core.$ZodIssue): string {
   if (issue.code === 'unrecognized_keys') {
     const keys = issue.keys.map(quote).join(', ');
     return `${keys} is not a known key: remove it`;

@@ -32,6 +32,24 @@ export function rowSchema<T extends FieldTable>(
   return z.strictObject(Object.fromEntries(fields) as SchemasOf<T>);
 }
 
+/** The same, but a field with a default may be left out. */
+type InputsOf<T> = {
+  readonly [K in keyof T]: T[K] extends { default: unknown }
+    ? z.ZodDefault<z.ZodType<ValueOf<T[K]>, ValueOf<T[K]>>>
+    : T[K] extends { optional: true }
+      ? z.ZodExactOptional<z.ZodType<ValueOf<T[K]>, ValueOf<T[K]>>>
+      : z.ZodType<ValueOf<T[K]>, ValueOf<T[K]>>;
+};
+
+/** Returns the schema of each field for a caller who makes a row. It fills in the defaults. */
+export function inputSchemas<T extends FieldTable>(table: T, values: ValueSchemas): InputsOf<T> {
+  const fields = Object.entries(rowSchema<FieldTable>(table, values).shape).map(([key, schema]) => {
+    const { default: value, meaning = '' } = table[key] ?? {};
+    return [key, value === undefined ? schema : (schema as z.ZodType).default(value).describe(meaning)];
+  });
+  return Object.fromEntries(fields) as InputsOf<T>;
+}
+
 export function fieldSchema(field: Field, values: ValueSchemas): z.ZodType {
   const schema = shapeSchema(field, values);
   return field.nullable === true ? schema.nullable() : schema;

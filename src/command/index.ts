@@ -10,11 +10,15 @@ export {
   resourceNameProblem,
   type ShardName,
 } from './names.ts';
+export { changedPolicy } from './policy-change.ts';
 export type { Problem } from './problem.ts';
 export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
 export { fromRaft, Proposer, type ProposalPath } from './proposer.ts';
 export { UnknownCommand } from './read-command.ts';
 export { parseRequestId } from './request-id.ts';
+export { countChanges, keyOfChange, protectionRefusal, type ResourceChange } from './resource-change.ts';
+export { namedResource, resourceChanges, type ResourceCommand } from './resource-changes.ts';
+export { selectorProblem, selects } from './selector.ts';
 export * from './types.ts';
 export {
   brokerProblem,

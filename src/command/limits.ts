@@ -11,6 +11,10 @@ export const MAX_ENTRY_BYTES = 1024 * 1024;
 /** Shards in one report or confirm. */
 export const MAX_REPORT_SHARDS = 10_000;
 
+/** Resources that one command creates, alters and deletes. */
+export const MAX_RESOURCE_CHANGES = 10_000;
+export const MAX_SELECTOR_CHARS = 1_024;
+
 export const MAX_BROKERS = 4_096;
 export const MAX_RESOURCES = 100_000;
 export const MAX_SHARDS = 1_000_000;

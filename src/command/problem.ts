@@ -6,6 +6,12 @@ export interface Problem {
   readonly message: string;
 }
 
+/** Why a command does not fit the state. */
+export interface Refusal {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
 export function invalid(message: string): Problem {
   return { code: 'invalid_argument', message };
 }

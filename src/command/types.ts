@@ -2,6 +2,7 @@ import {
   assignmentFields,
   brokerFields,
   layoutFields,
+  newResourceFields,
   patchOf,
   policyFields,
   registrationFields,
@@ -70,6 +71,23 @@ const reportedFields = {
   drained: flag,
 } as const satisfies FieldTable;
 
+/** Some settings of a resource. Labels are merged with those that it has. */
+const resourcePatchFields = patchOf({ ...resourceSettings, labels: { type: 'mapPatch' } });
+
+export interface ResourcePatch extends RowOf<typeof resourcePatchFields> {}
+
+/** The resources of a kind whose labels fit a selector (`selector.ts`). `null`: of any kind, with any labels. */
+const selection = {
+  type: 'record',
+  of: { kind: { ...kind, nullable: true }, selector: { ...text, nullable: true } },
+} as const;
+
+export interface Selection extends RowOf<typeof selection.of> {}
+
+/** The revision of a dry run. The command is refused if it touches a resource that was written later. */
+const unchangedSince = { ...counter, nullable: true } as const;
+const newResource = { type: 'record', of: newResourceFields } as const;
+
 /** Every command of the log, with its fields. Commands carry decisions: applying only validates and writes them. */
 export const COMMANDS = {
   registerBroker: { broker: { type: 'record', of: registrationFields } },
@@ -85,15 +103,18 @@ export const COMMANDS = {
   setDrain: { broker, drain: flag },
   /** With an `incarnation`, removes only that one, and only if it is down or has left. Null: removes any. */
   removeBroker: { broker, incarnation: { ...counter, nullable: true } },
-  createResource: { resource: { type: 'record', of: resourceFields } },
-  alterResource: {
-    kind,
-    name,
-    expectedRevision,
-    ...patchOf({ ...resourceSettings, labels: { type: 'mapPatch' } }),
-  },
+  createResource: { resource: newResource },
+  alterResource: { kind, name, expectedRevision, ...resourcePatchFields },
   deleteResource: { kind, name, expectedRevision },
   renameResource: { kind, name, expectedRevision, to: name },
+  alterResources: { selection, patch: { type: 'record', of: resourcePatchFields }, unchangedSince },
+  deleteResources: { selection, unchangedSince },
+  /** Creates and alters what differs from `resources`, and deletes the others that `prune` selects. */
+  applyResources: {
+    resources: { type: 'list', of: newResource },
+    prune: { ...selection, nullable: true },
+    unchangedSince,
+  },
   /** Decided assignments, at most 500 rows and 256 KiB per entry. Each row is written or refused on its own. */
   placement: { rows: { type: 'list', of: { type: 'record', of: placementFields } } },
   /** One part of a layout, within the limits of a placement entry. Only the last has `last` (`DecidedLayout`). */
@@ -159,6 +180,8 @@ export const CAN_WAIT: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'createResource',
   'alterResource',
   'renameResource',
+  'alterResources',
+  'applyResources',
   'importPart',
   'importCommit',
 ]);

@@ -15,8 +15,10 @@ import {
 import { fieldLimitProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
 import { idProblem, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';
+import { rulesProblem } from './placement-rules.ts';
 import { invalid, over, type Problem } from './problem.ts';
-import type { Command } from './types.ts';
+import { selectorProblem } from './selector.ts';
+import type { Command, Selection } from './types.ts';
 
 /** Checks a command by itself, before it is proposed and again when it is applied. Returns null if it is valid. */
 export function commandProblem(command: Command): Problem | null {
@@ -27,6 +29,14 @@ export function commandProblem(command: Command): Problem | null {
       return resourceProblem(command.resource);
     case 'alterResource':
       return alterProblem(command);
+    case 'alterResources':
+    case 'deleteResources':
+      return selectionProblem(command.selection);
+    case 'applyResources':
+      return (
+        tooMany('resources to apply', command.resources.length, limits.MAX_RESOURCE_CHANGES) ??
+        selectionProblem(command.prune)
+      );
     case 'renameResource':
       return wrap(resourceNameProblem(command.to));
     case 'placement':
@@ -75,7 +85,10 @@ export function resourceProblem(resource: Resource): Problem | null {
     wrap(resourceNameProblem(resource.name)) ??
     shardCountProblem(resource.name, resource.shards) ??
     replicationFactorProblem(resource.name, resource.replicationFactor) ??
-    labelsProblem(`resource ${resource.name}`, resource.labels)
+    labelsProblem(`resource ${resource.name}`, resource.labels) ??
+    labelsProblem(`resource ${resource.name}: constraints`, resource.constraints?.brokers ?? {}) ??
+    labelsProblem(`resource ${resource.name}: constraints`, resource.constraints?.notBrokers ?? {}) ??
+    wrap(rulesProblem(resource), `resource ${resource.name}: `)
   );
 }
 
@@ -90,7 +103,7 @@ export function brokerProblem(broker: Pick<Broker, 'id' | keyof BrokerSettings>)
 }
 
 export function policyProblem(policy: Partial<Policy>): Problem | null {
-  return fieldLimitProblem('policy', policyFields, policy);
+  return fieldLimitProblem('policy', policyFields, policy) ?? wrap(rulesProblem(policy), 'policy ');
 }
 
 /** Checks a broker with all fields of a cluster file. Returns null if they are valid. */
@@ -181,6 +194,11 @@ function alterProblem(command: Extract<Command, { type: 'alterResource' }>): Pro
   );
 }
 
+function selectionProblem(selection: Selection | null): Problem | null {
+  const selector = selection?.selector ?? null;
+  return selector === null ? null : wrap(selectorProblem(selector));
+}
+
 /** Checks the rows one by one. The commit checks them together. */
 function importPartProblem(part: Extract<Command, { type: 'importPart' }>): Problem | null {
   return (
@@ -203,6 +221,6 @@ function tooMany(what: string, count: number, limit: number): Problem | null {
   return count <= limit ? null : over(`${what}: ${count}, at most ${limit}`);
 }
 
-function wrap(message: string | null): Problem | null {
-  return message === null ? null : invalid(message);
+function wrap(message: string | null, prefix = ''): Problem | null {
+  return message === null ? null : invalid(prefix + message);
 }

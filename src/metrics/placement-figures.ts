@@ -2,11 +2,13 @@ import type { Clock } from '../../raft/index.ts';
 import type { StateView } from '../state/index.ts';
 import {
   countLoads,
-  type Load,
   countReplication,
+  countRules,
   countSpreads,
   perRevisionInSlices,
   sumReplication,
+  type Load,
+  type RulesRow,
 } from '../views/index.ts';
 
 /** The figures about placement that metrics show. */
@@ -18,6 +20,8 @@ export interface PlacementFigures {
   readonly underReplicated: number;
   readonly leaderless: number;
   readonly handingOver: number;
+  readonly rules: readonly RulesRow[];
+  readonly protectedResources: number;
   readonly loads: ReadonlyMap<string, Load>;
   readonly moves: readonly MoveCount[];
 }
@@ -50,6 +54,8 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     underReplicated: short,
     leaderless,
     handingOver,
+    rules: await countRules(state, clock),
+    protectedResources: [...state.resources.values()].filter((row) => row.protected === true).length,
     loads: await countLoads(state, clock),
     moves: [...moves.values()],
   };

@@ -322,8 +322,8 @@ export class ClusterState implements StateView {
 
   loadResource(row: ResourceRow): void {
     this.#resources.put(resourceKey(row), row);
-    this.#ids.add(row);
     this.#shardCount += row.shards;
+    this.#ids.add(row);
   }
 
   loadAssignment(row: AssignmentRow): void {

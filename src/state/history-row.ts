@@ -12,7 +12,7 @@ export const HISTORY_TOPICS = {
     'broker_left',
     'broker_removed',
   ],
-  resources: ['resource_created', 'resource_changed', 'resource_deleted'],
+  resources: ['resource_created', 'resource_changed', 'resource_renamed', 'resource_deleted'],
   cluster: ['policy_changed', 'imported', 'shard_abandoned'],
   layouts: ['layout_made', 'layout_approved', 'layout_discarded', 'rebalance'],
   placements: ['shards_placed'],

@@ -7,3 +7,4 @@ export { countReplication, sumReplication, type ReplicationRow } from './replica
 export { SHARD_PROBLEMS, shardProblem, type ShardProblem } from './unserved.ts';
 export { MoveCount, type MoveTotals } from './move-totals.ts';
 export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
+export { countRules, type RulesRow } from './rules.ts';

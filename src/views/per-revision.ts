@@ -36,13 +36,17 @@ export async function inSlices<Row>(
 }
 
 /**
- * Runs a generator to its end, one step per turn.
+ * Runs a generator to its end, by default one step per turn.
  * @returns its result
  */
-export async function inTurns<T>(steps: Generator<void, T, void>, clock: Clock): Promise<T> {
-  for (;;) {
+export async function inTurns<T>(
+  steps: Generator<void, T, void>,
+  clock: Clock,
+  stepsPerTurn = 1,
+): Promise<T> {
+  for (let n = 1; ; n++) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    if (n % stepsPerTurn === 0) await new Promise<void>((resolve) => clock.defer(resolve));
   }
 }

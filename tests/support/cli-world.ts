@@ -32,6 +32,8 @@ const LOPSIDED = {
 const FILES = {
   'cluster.json': JSON.stringify(CLUSTER),
   'lopsided.json': JSON.stringify(LOPSIDED),
+  'resources.yaml':
+    'resources:\n  - { name: orders, shards: 4, replicationFactor: 2 }\n  - { name: logs, shards: 1, labels: { env: test } }\n',
   'events.json': '[{"drain": "b22"}]',
   'broken.json': '{"version": 1, "brokers": [{"name": "b1"}], "resources": []}',
 };

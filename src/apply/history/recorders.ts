@@ -1,3 +1,4 @@
+import { resourceKey } from '../../../placement/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Recorder } from './fact.ts';
 import { rowChanges } from './rows.ts';
@@ -15,6 +16,14 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   createResource: rowChanges,
   alterResource: rowChanges,
   deleteResource: rowChanges,
+  alterResources: rowChanges,
+  deleteResources: rowChanges,
+  applyResources: rowChanges,
+  // One event for each name, so that a search for either finds it.
+  renameResource: ({ command: { kind, name, to } }) => [
+    { event: 'resource_renamed', resource: resourceKey({ kind, name }), detail: `to ${to}` },
+    { event: 'resource_renamed', resource: resourceKey({ kind, name: to }), detail: `from ${name}` },
+  ],
   setPolicy: rowChanges,
   placement: stepsTaken,
   report: syncChanges,

@@ -18,6 +18,26 @@ export const PLACEMENT_METRICS = [
     ({ placement }) => placement.underReplicated,
   ),
   gauge(
+    'placement_misplaced_copies',
+    'Copies on brokers that do not meet the constraints of their resource',
+    ({ placement }) => placement.rules.reduce((sum, row) => sum + row.misplaced, 0),
+  ),
+  gauge(
+    'placement_resources_lacking_brokers',
+    'Resources whose constraints leave fewer live brokers than copies',
+    ({ placement }) => placement.rules.filter((row) => row.brokersLacking > 0).length,
+  ),
+  gauge(
+    'placement_led_elsewhere',
+    'Shards that are not led in the first of their leader zones',
+    ({ placement }) => placement.rules.reduce((sum, row) => sum + row.ledElsewhere, 0),
+  ),
+  gauge(
+    'placement_resources_protected',
+    'Resources that cannot be deleted',
+    ({ placement }) => placement.protectedResources,
+  ),
+  gauge(
     'placement_resources_out_of_level',
     'Resources of which a broker leads more or less than its share',
     ({ placement }) => placement.outOfLevel,

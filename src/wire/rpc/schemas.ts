@@ -6,13 +6,13 @@ import {
   KINDS,
   layoutFields,
   moveFields,
+  newResourceFields,
   policyFields,
   resourceFields,
   resourceSettings,
   stepFields,
-  ZONE_POLICIES,
 } from '../../../placement/index.ts';
-import { rowSchema, type ValueSchemas } from '../../cluster-file/index.ts';
+import { inputSchemas, rowSchema, type ValueSchemas } from '../../cluster-file/index.ts';
 import {
   idProblem,
   MAX_LABELS_BYTES,
@@ -20,6 +20,7 @@ import {
   parseShard,
   quote,
   resourceNameProblem,
+  selectorProblem,
 } from '../../command/index.ts';
 import { historyFields } from '../../state/index.ts';
 
@@ -51,10 +52,10 @@ export const resourceKeySchema = checked((key) =>
     ? `${quote(key)} is not a resource: write its name, as in orders or cache:kv`
     : null,
 ).overwrite(withKind);
-export const zonePolicySchema = z.enum(ZONE_POLICIES);
+export const selectorSchema = checked(selectorProblem).describe(
+  'only resources whose labels meet every term, as in `team=web,env!=test,backup,!legacy`',
+);
 const withinLimits = ({ min, max }: { min: number; max: number }): z.ZodInt => z.int().min(min).max(max);
-export const shardCountSchema = withinLimits(resourceSettings.shards);
-export const replicationFactorSchema = withinLimits(resourceSettings.replicationFactor);
 export const counterSchema = z.int().min(0);
 export const nowSchema = counterSchema
   .nullable()
@@ -91,3 +92,10 @@ export const causesSchema = z
   .describe('the events, at most three of a kind');
 export const stepRowSchema = rowSchema(stepFields, VALUES);
 export const historyRowSchema = rowSchema(historyFields, VALUES).meta({ id: 'HistoryEvent' });
+
+/** The parameters that create a resource, and those that alter one. */
+export const newResourceParams = inputSchemas(newResourceFields, VALUES);
+export const resourcePatchParams = {
+  ...rowSchema(resourceSettings, VALUES).partial().shape,
+  labels: labelPatchSchema.optional().describe('labels to set; `null` removes one'),
+};

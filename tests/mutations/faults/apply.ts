@@ -50,16 +50,16 @@ export const APPLY: readonly Fault[] = [
   },
   {
     what: 'the number of shards of a resource can shrink',
-    file: 'src/apply/resource.ts',
-    find: 'if (shards < row.shards) {',
-    replace: 'if (shards < 1) {',
+    file: 'src/command/resource-change.ts',
+    find: 'after.shards < before.shards',
+    replace: 'after.shards < 1',
     tests: ['tests/src/apply/resource.test.ts'],
   },
   {
     what: 'the last shard of a deleted resource stays',
     file: 'src/apply/resource.ts',
-    find: 'for (let number = 0; number < row.shards; number++) {',
-    replace: 'for (let number = 0; number < row.shards - 1; number++) {',
+    find: 'for (let number = 0; number < before.shards; number++) {',
+    replace: 'for (let number = 0; number < before.shards - 1; number++) {',
     tests: ['tests/src/apply/resource.test.ts'],
   },
   {
@@ -127,9 +127,9 @@ export const APPLY: readonly Fault[] = [
   },
   {
     what: "a resource's own zone policy cannot be removed",
-    file: 'src/apply/resource.ts',
-    find: 'command.zonePolicy === undefined ? row.zonePolicy : command.zonePolicy',
-    replace: 'command.zonePolicy ?? row.zonePolicy',
+    file: 'src/command/resource-change.ts',
+    find: '...patch, labels',
+    replace: '...patch, labels, zonePolicy: patch.zonePolicy ?? before.zonePolicy',
     tests: ['tests/src/apply/resource.test.ts'],
   },
   {
@@ -170,8 +170,8 @@ export const APPLY: readonly Fault[] = [
   {
     what: 'shorter labels free capacity for too many shards',
     file: 'src/apply/resource.ts',
-    find: 'Math.max(0, longer) + (shards',
-    replace: 'longer + (shards',
+    find: 'Math.max(0, longer) + (after',
+    replace: 'longer + (after',
     tests: ['tests/src/apply/resource.test.ts', 'tests/src/apply/size.test.ts'],
   },
   {

@@ -57,8 +57,8 @@ export const CLIENT: readonly Fault[] = [
   {
     what: 'a row that stops naming the broker stays in its view',
     file: 'src/client/broker-view.ts',
-    find: 'else this.#shards.delete(row.shard);',
-    replace: '',
+    find: 'namesBroker(row, this.#broker) ? row : undefined',
+    replace: 'row',
     tests: ['tests/src/client/broker-view.test.ts', 'tests/src/broker/broker.test.ts'],
   },
   {

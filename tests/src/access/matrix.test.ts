@@ -175,12 +175,15 @@ it('every command of the CLI is denied to the role below its own, and names the 
       lines.some(([line]) => `${line} `.startsWith(`${path} `))
     )
       continue;
-    const method = path.replace(/^(?:stream|cache) /, 'resource ').replaceAll(' ', '.');
+    const method = path
+      .replace(/^(?:stream|cache) /, 'resource ')
+      .replace(/ (un)?protect$/, ' alter')
+      .replaceAll(' ', '.');
     const role = methods.find(([name]) => name === method)?.[1] ?? 'missing in docs/security.md';
     lines.push([`${examples[0]?.split(/ >| --endpoints| --watch/)[0]}${has('--yes') ? ' --yes' : ''}`, role]);
   }
   const below: Record<string, string> = { operate: 'view', admin: 'operate' };
-  const files = { 'cluster.json': read('examples/lopsided.json') };
+  const files = { 'cluster.json': read('examples/lopsided.json'), 'resources.yaml': 'resources: []' };
   // Some commands look up what their example names before they write.
   const rows = {
     brokers: [importedBroker('b2')],

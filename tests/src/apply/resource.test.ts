@@ -88,7 +88,7 @@ describe('altering a resource', () => {
     expect(row().labels).toEqual({ tier: 'gold' });
     h.ok(alter({ labels: { a: 'x'.repeat(3_000) } }));
     expect(h.refused(alter({ labels: { b: 'x'.repeat(2_000) } })).code).toBe('limit_exceeded');
-    expect(Object.keys(row().labels)).toEqual(['tier', 'a']);
+    expect(Object.keys(row().labels)).toEqual(['a', 'tier']);
   });
 
   it('is refused at another revision than expected', () => {

@@ -4,7 +4,6 @@ import { SchemaBook } from '../../../src/wire/describe/schema-book.ts';
 import { findMethod } from '../../../src/wire/index.ts';
 
 const count = z.int().min(0);
-const none = z.object({});
 
 function answerOf(name: string): z.ZodObject {
   const method = findMethod(name);
@@ -17,6 +16,15 @@ const profile = z
   .object({ endpoints: z.string(), ca: path, cert: path, key: path, tokenFile: path })
   .partial();
 const paused = z.boolean().describe('whether placement is paused');
+const price = answerOf('placement.plan')
+  .pick({ layout: true, unplaceable: true, conflicts: true })
+  .meta({ id: 'Price' })
+  .nullable()
+  .optional()
+  .describe('only in a dry run: the layout that would follow; `null` if placement is not concerned');
+const resourceChanges = [
+  answerOf('resources.apply').partial().extend({ price }).meta({ id: 'ResourceChanges' }),
+];
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
@@ -41,7 +49,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   import: [answerOf('import.commit'), answerOf('import.list'), answerOf('import.abort')],
   'move list': [answerOf('move.list').extend({ paused })],
   'placement levels': [answerOf('placement.levels').extend({ paused })],
-  'placement policy': [answerOf('placement.policy.get'), none],
+  'placement policy': [answerOf('placement.policy.get'), answerOf('placement.policy.set').extend({ price })],
   plan: [answerOf('placement.plan')],
   'profile list': [z.object({ items: z.array(profile.extend({ name: z.string(), current: z.boolean() })) })],
   'profile set': [z.object({ name: z.string() })],
@@ -51,6 +59,12 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       from: z.string().nullable().describe('the old leader, if it is known'),
     }),
   ],
+  apply: resourceChanges,
+  'resource create': resourceChanges,
+  'resource alter': resourceChanges,
+  'resource protect': resourceChanges,
+  'resource unprotect': resourceChanges,
+  'resource delete': resourceChanges,
   'security init': [
     z.object({
       clusterId: z.string(),

@@ -2,10 +2,11 @@ import { z } from 'zod';
 import type { Concerns, ControlNode, DiskStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { bytesText } from '../../../platform/byte-sizes.ts';
-import { durationText } from '../../../views/index.ts';
+import { countRules, durationText } from '../../../views/index.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health-shards.ts';
 import { certificateChecks } from '../health-certificates.ts';
+import { rulesChecks } from '../health-rules.ts';
 import { tokenChecks } from '../health-tokens.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
@@ -55,6 +56,7 @@ const health = defineRead({
       ...certificates,
       ...tokenChecks(context.node.state, context.clock.wallNow()),
       ...(await shardChecks(context.node.state, context.clock, concerns)),
+      ...rulesChecks(await countRules(context.node.state, context.clock)),
     ];
     return { healthy: checks.every(({ ok }) => ok), checks };
   },

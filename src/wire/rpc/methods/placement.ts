@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import type { Policy } from '../../../../placement/index.ts';
+import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { countLevels, countReplication, inSlices, MoveCount } from '../../../views/index.ts';
+import { countLevels, countReplication, countRules, inSlices, MoveCount } from '../../../views/index.ts';
 import { causesSchema, counterSchema, layoutSchema, policySchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import {
@@ -60,6 +61,13 @@ const replicationRow = z.object({
   ),
   short: counterSchema.describe('shards with fewer in-sync copies than wanted'),
   leaders: counts.describe('leaderships by broker'),
+  brokersLacking: counterSchema
+    .optional()
+    .describe(
+      'how many more live brokers must meet its constraints; this and the next two need constraints or leader zones',
+    ),
+  misplaced: counterSchema.optional().describe('copies on brokers that do not meet its constraints'),
+  ledElsewhere: counterSchema.optional().describe('shards that are not led in the first of its leader zones'),
 });
 
 const replication = defineRead({
@@ -73,12 +81,21 @@ const replication = defineRead({
   async handler({ node: { state }, clock, admitLarge }) {
     await admitLarge();
     const { revision } = state;
-    // Both counts begin in this turn, so they are of the same revision.
-    const [{ leaders }, rows] = await Promise.all([
+    // All counts begin in this turn, so they are of the same revision.
+    const [{ leaders }, rows, ruled] = await Promise.all([
       countLevels(state, clock),
       countReplication(state, clock),
+      countRules(state, clock),
     ]);
-    return { revision, items: rows.map((row) => ({ ...row, leaders: leaders[row.resource] ?? {} })) };
+    const rules = new Map(ruled.map((row) => [row.resource, row]));
+    return {
+      revision,
+      items: rows.map((row) => ({
+        ...row,
+        leaders: leaders[row.resource] ?? {},
+        ...rules.get(row.resource),
+      })),
+    };
   },
 });
 
@@ -133,6 +150,18 @@ async function setPolicy(
   return { revision };
 }
 
+async function tryPolicy(
+  context: RpcContext,
+  patch: Partial<Policy>,
+  expectedRevision: number | null,
+): Promise<{ policy: Policy }> {
+  await context.pass.readBarrier(context.remainingMs());
+  const command = { type: 'setPolicy', expectedRevision, patch } as const;
+  const policy = commandProblem(command) ?? changedPolicy(context.node.state, command);
+  if ('code' in policy) throw new EvenkeelError(policy.code, policy.message);
+  return { policy };
+}
+
 const pause = defineWrite({
   role: 'operate',
   name: 'placement.pause',
@@ -177,10 +206,11 @@ const changePolicy = defineWrite({
     expectedRevision: counterSchema
       .optional()
       .describe('refuse with `conflict` unless this is the `policyRevision`'),
+    dryRun: z.boolean().default(false).describe('return the new `policy`, or the refusal, and write nothing'),
   },
-  answer: {},
+  answer: { policy: policySchema.optional().describe('only in a dry run') },
   http: { verb: 'PATCH', path: '/placement/policy' },
-  handler(context, { expectedRevision, ...given }) {
+  handler(context, { expectedRevision, dryRun, ...given }) {
     const entries = Object.keys(changeable).flatMap((key) => {
       const value = given[key as keyof typeof changeable];
       return value === undefined ? [] : [[key, value]];
@@ -192,7 +222,7 @@ const changePolicy = defineWrite({
         `placement.policy.set: there is nothing to change; give one or more of ${keys}`,
       );
     }
-    return setPolicy(context, Object.fromEntries(entries), expectedRevision ?? null);
+    return (dryRun ? tryPolicy : setPolicy)(context, Object.fromEntries(entries), expectedRevision ?? null);
   },
 });
 

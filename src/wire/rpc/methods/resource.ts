@@ -1,19 +1,20 @@
 import { z } from 'zod';
 import { compareStrings, resourceKey, resourceRow, type ResourceKind } from '../../../../placement/index.ts';
+import { selects } from '../../../command/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
+import { changes, dryRun, patchIn, writeResources } from '../resource-writes.ts';
 import {
   counterSchema,
   kindSchema,
-  labelPatchSchema,
-  labelsSchema,
   nameSchema,
-  replicationFactorSchema,
+  newResourceParams,
+  resourcePatchParams,
   resourceRowSchema,
-  shardCountSchema,
-  zonePolicySchema,
+  selectorSchema,
 } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';
+import { MANY_RESOURCE_METHODS } from './resources.ts';
 
 const resourceItem = resourceRowSchema
   .extend({ resourceRevision: counterSchema.describe('the revision of its last change') })
@@ -36,12 +37,15 @@ const list = defineRead({
   role: 'view',
   name: 'resource.list',
   summary: 'Returns the streams and caches',
-  params: { kind: kindSchema.optional().describe('only resources of this kind') },
+  params: {
+    kind: kindSchema.optional().describe('only resources of this kind'),
+    selector: selectorSchema.optional(),
+  },
   answer: { items: z.array(resourceItem).describe('sorted by kind and name') },
   http: { verb: 'GET', path: '/resources' },
-  async handler({ node: { state }, admitLarge }, { kind }) {
+  async handler({ node: { state }, admitLarge }, { kind = null, selector = null }) {
     await admitLarge();
-    const rows = [...state.resources.values()].filter((row) => kind === undefined || row.kind === kind);
+    const rows = [...state.resources.values()].filter(selects({ kind, selector }));
     rows.sort((a, b) => compareStrings(resourceKey(a), resourceKey(b)));
     return { items: rows.map(resourceView) };
   },
@@ -69,66 +73,23 @@ const create = defineWrite({
   role: 'operate',
   name: 'resource.create',
   summary: 'Creates a stream or cache; the next pass places its shards',
-  params: {
-    ...byName,
-    shards: shardCountSchema.describe('how many shards it has'),
-    replicationFactor: replicationFactorSchema
-      .default(1)
-      .describe("copies of each shard, including the leader's"),
-    durable: z.boolean().default(true).describe('whether its records must survive the loss of a leader'),
-    zonePolicy: zonePolicySchema
-      .nullable()
-      .default(null)
-      .describe('how copies spread over zones; `null` follows the policy'),
-    labels: labelsSchema.default({}).describe('any text for your own use'),
-  },
-  answer: {},
+  params: { ...newResourceParams, dryRun },
+  answer: { changes },
   http: { verb: 'POST', path: '/resources' },
-  async handler(context, { kind, name, shards, replicationFactor, durable, zonePolicy, labels }) {
-    const resource = { kind, name, shards, replicationFactor, durable, zonePolicy, labels };
-    const { revision } = await context.propose({ type: 'createResource', resource });
-    return { revision };
-  },
+  handler: (context, params) =>
+    writeResources(context, { type: 'createResource', resource: resourceRow(params) }, params.dryRun),
 });
 
 const alter = defineWrite({
   role: 'operate',
   name: 'resource.alter',
   summary: 'Changes the given fields and keeps the others; the number of shards can only grow',
-  params: {
-    ...byName,
-    expectedRevision,
-    shards: shardCountSchema.optional().describe('the new number of shards'),
-    replicationFactor: replicationFactorSchema.optional().describe('the new number of copies of each shard'),
-    zonePolicy: zonePolicySchema
-      .nullable()
-      .optional()
-      .describe('how copies spread over zones; `null` follows the policy'),
-    labels: labelPatchSchema.optional().describe('labels to set; `null` removes one'),
-  },
-  answer: {},
+  params: { ...byName, expectedRevision, ...resourcePatchParams, dryRun },
+  answer: { changes },
   http: { verb: 'PATCH', path: '/resources/{kind}/{name}' },
-  async handler(context, { kind, name, expectedRevision: expected, ...given }) {
-    const { shards, replicationFactor, zonePolicy, labels } = given;
-    const patch = {
-      ...(shards !== undefined && { shards }),
-      ...(replicationFactor !== undefined && { replicationFactor }),
-      ...(zonePolicy !== undefined && { zonePolicy }),
-      ...(labels !== undefined && { labels }),
-    };
-    if (Object.keys(patch).length === 0) {
-      const keys = '"shards", "replicationFactor", "zonePolicy" or "labels"';
-      const text = `there is nothing to change; give ${keys}`;
-      throw new EvenkeelError('invalid_argument', text);
-    }
-    const { revision } = await context.propose({
-      type: 'alterResource',
-      kind,
-      name,
-      expectedRevision: expected ?? null,
-      ...patch,
-    });
-    return { revision };
+  handler(context, { kind, name, ...params }) {
+    const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
+    return writeResources(context, { type: 'alterResource', ...named, ...patchIn(params) }, params.dryRun);
   },
 });
 
@@ -154,15 +115,14 @@ const rename = defineWrite({
 const remove = defineWrite({
   role: 'admin',
   name: 'resource.delete',
-  summary: 'Deletes a stream or cache and all its assignments',
-  params: { ...byName, expectedRevision },
-  answer: {},
+  summary: 'Deletes a stream or cache and all its assignments, unless it is protected',
+  params: { ...byName, expectedRevision, dryRun },
+  answer: { changes },
   http: { verb: 'DELETE', path: '/resources/{kind}/{name}' },
-  async handler(context, { kind, name, expectedRevision: expected }) {
-    const command = { type: 'deleteResource', kind, name, expectedRevision: expected ?? null } as const;
-    const { revision } = await context.propose(command);
-    return { revision };
+  handler(context, { kind, name, ...params }) {
+    const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
+    return writeResources(context, { type: 'deleteResource', ...named }, params.dryRun);
   },
 });
 
-export const RESOURCE_METHODS = [list, show, create, alter, rename, remove];
+export const RESOURCE_METHODS = [list, show, create, alter, rename, remove, ...MANY_RESOURCE_METHODS];

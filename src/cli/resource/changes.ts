@@ -1,0 +1,92 @@
+import type { Resource } from '../../../placement/index.ts';
+import type { ResourceChangeItem } from '../../wire/index.ts';
+import type { Session } from '../cluster-command.ts';
+import { counted, resourceText } from '../output.ts';
+import type { WaitOptions } from '../wait.ts';
+
+/** The answer of a dry run. */
+export interface Preview {
+  readonly revision: number;
+  readonly changes?: readonly ResourceChangeItem[] | undefined;
+}
+
+/** Calls a method that changes resources, with these parameters added. */
+type Call = (
+  how: { readonly dryRun: true } | { readonly unchangedSince: number },
+) => Promise<Preview & Record<'created' | 'altered' | 'deleted', number>>;
+
+/** Prints the result of `--dry-run`: the changes, and the layout that would follow. */
+export async function showPreview({ client, show }: Session, preview: Preview): Promise<void> {
+  const { changes = [] } = preview;
+  const { priceLines, priceOf } = await import('../price.ts');
+  const price = await priceOf(client, { changes });
+  const lines =
+    changes.length === 0 ? ['nothing would change'] : changes.map((each) => `would ${changeText(each)}`);
+  show({
+    data: { ...preview, price },
+    names: changes.map(({ resource }) => resource),
+    text: () => [...lines, ...priceLines(price)].join('\n'),
+  });
+}
+
+/** States what new constraints or leader zones cost, if the changes have any. */
+export async function priceRules(session: Session, { changes = [] }: Preview): Promise<void> {
+  const rulesOf = (row: Resource | null): string => JSON.stringify([row?.constraints, row?.leaderZones]);
+  if (changes.every(({ before, after }) => after === null || rulesOf(before) === rulesOf(after))) return;
+  await (await import('../price.ts')).statePrice(session, { changes });
+}
+
+/**
+ * Lists what a call would change, asks before it deletes, and then makes the call. The cluster refuses that if it would
+ * alter or delete a resource that was written since the list was made.
+ *
+ * @returns the keys of the changed resources
+ */
+export async function changeMany(session: Session, call: Call): Promise<string[]> {
+  const preview = await call({ dryRun: true });
+  const { revision, changes = [] } = preview;
+  const keys = changes.map(({ resource }) => resource);
+  if (session.command.opts<{ dryRun?: true }>().dryRun) {
+    await showPreview(session, preview);
+    return keys;
+  }
+  for (const change of changes) session.environment.note(`to ${changeText(change)}\n`);
+  await priceRules(session, preview);
+  const deleted = changes.filter(({ action }) => action === 'delete');
+  if (deleted.length > 0) {
+    const shards = deleted.reduce((sum, { before }) => sum + (before?.shards ?? 0), 0);
+    await session.confirm(
+      `delete ${counted(deleted.length, 'resource')} and the records of ${counted(shards, 'shard')}`,
+    );
+  }
+  const answer = changes.length === 0 ? preview : await call({ unchangedSince: revision });
+  const counts = (['created', 'altered', 'deleted'] as const).flatMap((what) =>
+    answer[what] ? `${what} ${counted(answer[what], 'resource')}` : [],
+  );
+  session.done(counts.join(', ') || 'nothing to change', { ...answer, changes }, keys);
+  return keys;
+}
+
+/** Carries out `--wait`, if it was given. */
+export async function waitIfAsked(session: Session, resources: readonly string[]): Promise<void> {
+  if (session.command.opts<WaitOptions>().wait !== true) return;
+  await (await import('../wait-placed.ts')).waitUntilPlaced(session, resources);
+}
+
+/** Returns `create logs: 4 shards` or `alter orders: shards 12 -> 24`. */
+function changeText({ action, resource, before, after }: ResourceChangeItem): string {
+  const what =
+    before && after
+      ? differences(before, after).join(', ') || 'nothing differs'
+      : counted((before ?? after)?.shards ?? 0, 'shard');
+  return `${action} ${resourceText(resource)}: ${what}`;
+}
+
+function differences(before: Resource, after: Resource): string[] {
+  return (Object.keys({ ...before, ...after }) as (keyof Resource)[]).flatMap((key) => {
+    const [from, to] = [before, after].map((row) =>
+      JSON.stringify(row[key] ?? (key === 'protected' ? false : null)),
+    );
+    return from === to ? [] : `${key} ${from} -> ${to}`;
+  });
+}

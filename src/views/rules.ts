@@ -1,0 +1,63 @@
+import {
+  compareStrings,
+  isLive,
+  mayHold,
+  resourceKey,
+  splitShard,
+  type Resource,
+} from '../../placement/index.ts';
+import { inSlices, perRevisionInSlices } from './per-revision.ts';
+
+/** How well a resource keeps its constraints and leader zones. */
+export interface RulesRow {
+  readonly resource: string;
+  /** Its replication factor minus the live brokers that meet its constraints; at least 0. */
+  readonly brokersLacking: number;
+  /** Copies on brokers that do not meet its constraints. */
+  readonly misplaced: number;
+  /** Shards that are not led in the first of its leader zones. */
+  readonly ledElsewhere: number;
+}
+
+interface Tally {
+  readonly rules: Resource;
+  readonly firstZone: string | undefined;
+  readonly row: { -readonly [K in keyof RulesRow]: RulesRow[K] };
+}
+
+/** A resource with constraints may need a look at every broker. */
+const RESOURCES_PER_SLICE = 200;
+
+/** Returns a row for each resource with constraints or leader zones, sorted by key. */
+export const countRules = perRevisionInSlices(async (state, clock): Promise<RulesRow[]> => {
+  const { policy } = state;
+  const firstZoneOf = ({ leaderZones }: Resource): string | undefined =>
+    (leaderZones ?? policy.leaderZones)?.[0];
+  const ruled = [...state.resources.values()].filter(
+    (each) => (each.constraints ?? firstZoneOf(each)) !== undefined,
+  );
+  if (ruled.length === 0) return [];
+  const [brokers, assignments] = [new Map(state.brokers), state.assignments.list()];
+  const live = [...brokers.values()].filter(isLive);
+  const tallies = new Map<string, Tally>();
+  const add = (rules: Resource): void => {
+    const fitting = rules.constraints ? live.filter((broker) => mayHold(broker, rules)).length : Infinity;
+    const [resource, brokersLacking] = [resourceKey(rules), Math.max(0, rules.replicationFactor - fitting)];
+    tallies.set(resource, {
+      rules,
+      firstZone: firstZoneOf(rules),
+      row: { resource, brokersLacking, misplaced: 0, ledElsewhere: 0 },
+    });
+  };
+  await inSlices(ruled, clock, add, RESOURCES_PER_SLICE);
+  await inSlices(assignments, clock, ({ shard, leader, replicas }) => {
+    const tally = tallies.get(splitShard(shard).resource);
+    if (tally === undefined) return;
+    const { rules, firstZone, row } = tally;
+    row.misplaced += replicas
+      .flatMap((id) => brokers.get(id) ?? [])
+      .filter((broker) => !mayHold(broker, rules)).length;
+    if (firstZone !== undefined && brokers.get(leader)?.zone !== firstZone) row.ledElsewhere += 1;
+  });
+  return [...tallies.values()].map(({ row }) => row).sort((a, b) => compareStrings(a.resource, b.resource));
+});

@@ -1,0 +1,71 @@
+import { z } from 'zod';
+import { resourceRow } from '../../../placement/index.ts';
+import {
+  commandProblem,
+  countChanges,
+  keyOfChange,
+  resourceChanges,
+  type ResourceCommand,
+  type ResourcePatch,
+} from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { inTurns } from '../../views/index.ts';
+import type { Answer, RpcContext } from './method.ts';
+import { resourcePatchParams, resourceRowSchema } from './schemas.ts';
+
+const RESOURCES_PER_TURN = 200;
+
+export const dryRun = z
+  .boolean()
+  .default(false)
+  .describe('return the `changes`, or the refusal, and write nothing');
+
+const changeItem = z
+  .object({
+    action: z.enum(['create', 'alter', 'delete']).describe('what happens to the resource'),
+    resource: z.string().describe('its key, as in `stream:orders`'),
+    before: resourceRowSchema.nullable().describe('the resource as it is; `null` for a new one'),
+    after: resourceRowSchema.nullable().describe('the resource as it would be; `null` for a deleted one'),
+  })
+  .meta({ id: 'ResourceChange' });
+export type ResourceChangeItem = z.output<typeof changeItem>;
+
+export const changes = z.array(changeItem).optional().describe('only in a dry run; sorted by resource');
+
+/** Proposes the command, or for a dry run returns what it would change. A command for many resources counts them. */
+export async function writeResources(
+  context: RpcContext,
+  command: ResourceCommand,
+  isDryRun: boolean,
+): Promise<Answer> {
+  const isOfMany = 'unchangedSince' in command;
+  if (!isDryRun) {
+    const { revision, value } = await context.propose(command);
+    return { revision, ...(isOfMany && (value as object)) };
+  }
+  await context.pass.readBarrier(context.remainingMs());
+  await context.admitLarge();
+  const { revision, brokers, resources } = context.node.state;
+  const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);
+  const state = { brokers: new Map(brokers), resources: new Map(resources), shardCount };
+  const found =
+    commandProblem(command) ??
+    (await inTurns(resourceChanges(state, command), context.clock, RESOURCES_PER_TURN));
+  if ('code' in found) throw new EvenkeelError(found.code, found.message);
+  const items = found.map((change): ResourceChangeItem => {
+    const { action, before, after } = change;
+    return { action, resource: keyOfChange(change), before: before && resourceRow(before), after };
+  });
+  return { revision, ...(isOfMany && countChanges(found)), changes: items };
+}
+
+/** Returns the settings among the parameters of a call. Throws `invalid_argument` if there is none. */
+export function patchIn(params: object): ResourcePatch {
+  const given = Object.entries(params).filter(([key]) => Object.hasOwn(resourcePatchParams, key));
+  if (given.length > 0) return Object.fromEntries(given);
+  const keys = Object.keys(resourcePatchParams).map((key) => `"${key}"`);
+  throw new EvenkeelError(
+    'invalid_argument',
+    `there is nothing to change; give ${keys.slice(0, -1).join(', ')} or ${keys.at(-1)}`,
+  );
+}
