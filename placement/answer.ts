@@ -3,6 +3,7 @@ import {
   afterMove,
   compareStrings,
   EVENTS,
+  lostAtMs,
   withAim,
   type Assignment,
   type Cause,
@@ -27,9 +28,9 @@ export function causesOf({ cluster, nowMs, policy }: Pass): Cause[] {
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
   const expiresAtMs = standing?.expiresAtMs ?? Infinity;
   if (nowMs < expiresAtMs) return noted;
-  const lost = [...cluster.brokers.values()].flatMap(({ id, lifecycle, downSinceMs }) => {
-    const lostAtMs = (downSinceMs ?? 0) + policy.restoreAfterMs;
-    return lifecycle === 'down' && expiresAtMs <= lostAtMs && lostAtMs <= nowMs ? [id] : [];
+  const lost = [...cluster.brokers.values()].flatMap((row) => {
+    const atMs = lostAtMs(row, policy);
+    return row.lifecycle === 'down' && expiresAtMs <= atMs && atMs <= nowMs ? [row.id] : [];
   });
   const [broker] = lost.sort(compareStrings);
   return [...noted, broker === undefined ? { event: 'time_passed' } : { event: 'broker_lost', broker }];

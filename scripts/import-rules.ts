@@ -58,12 +58,16 @@ const WITHOUT_FACE = ['platform'];
 /** Small files that may be imported past their room's face, so that a short command does not load the whole room. */
 const LIGHT = [
   'placement/model/broker.ts',
+  'placement/model/eligibility.ts',
+  'placement/model/modes.ts',
   'placement/model/names.ts',
+  'placement/model/overrides.ts',
   'placement/model/plan.ts',
   'placement/model/policy.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',
   'src/command/names.ts',
+  'src/views/broker-modes.ts',
   'src/views/duration.ts',
 ];
 

@@ -51,13 +51,21 @@ export const settingsOf: (options: Partial<BrokerSettings>) => Partial<BrokerSet
 /** The states that limit for a time what a broker is given. */
 export const MODES = ['maintenance', 'cordon', 'damping'] as const;
 
+/** The name of a mode. */
+export type Mode = (typeof MODES)[number];
+
 /** A mode of a broker. It holds while the row has it: the Raft leader removes it once its time is over. */
-export const modeFields = {
+const modeFields = {
   untilMs: { type: 'counter', meaning: 'when it ends' },
   reason: { type: 'text', default: '', meaning: 'why it was switched on, for people' },
 } as const satisfies FieldTable;
 
 const mode = { type: 'record', of: modeFields, optional: true } as const;
+
+const labelsField = { type: 'map', meaning: 'what the constraints of resources select it by' } as const;
+
+/** The settings that an operator may override. */
+export const overridableFields = patchOf({ ...brokerSettings, labels: labelsField });
 
 /** A broker as the cluster file describes it and the planner reads it. */
 export const brokerFields = {
@@ -90,13 +98,27 @@ export const brokerFields = {
     default: null,
     meaning: 'when it was last heard, if it is silent; else `null`',
   },
-  labels: { type: 'map', optional: true, meaning: 'what the constraints of resources select it by' },
+  labels: overridableFields.labels,
   maintenance: {
     ...mode,
     meaning: '`untilMs`, `reason`: it hands its leaderships over, keeps its copies and gets nothing new',
   },
   cordon: { ...mode, meaning: '`untilMs`, `reason`: it keeps what it has and gets nothing new' },
   damping: { ...mode, meaning: '`untilMs`, `reason`: it went down too often, and gets no leaderships back' },
+  downsAtMs: {
+    type: 'list',
+    of: { type: 'counter' },
+    max: 16,
+    optional: true,
+    meaning: 'when it fell silent lately, the oldest first; maintenance and clean stops do not count',
+  },
+  registered: {
+    type: 'record',
+    of: overridableFields,
+    optional: true,
+    meaning:
+      'for each of `zone`, `maxShards`, `weight` and `labels` that an operator overrides: the value that it registered with',
+  },
 } as const satisfies FieldTable;
 
 export interface Broker extends RowOf<typeof brokerFields> {}
@@ -137,7 +159,7 @@ export const registrationFields = {
   addresses: { type: 'map', meaning: 'by listener name: `host:port`' },
   maxShards: brokerSettings.maxShards,
   weight: brokerSettings.weight,
-  labels: { type: 'map', default: {}, meaning: brokerFields.labels.meaning },
+  labels: { ...labelsField, default: {} },
   storeId: {
     type: 'text',
     nullable: true,

@@ -65,9 +65,12 @@ export type PatchTable<T extends FieldTable> = {
   readonly [K in keyof T]: T[K] & { readonly optional: true };
 };
 
-/** Returns the table with every field optional: a change to a row. */
+/** Returns the table with every field optional and without its default: a change to a row. */
 export function patchOf<T extends FieldTable>(table: T): PatchTable<T> {
-  const fields = Object.entries(table).map(([key, field]) => [key, { ...field, optional: true }]);
+  const fields = Object.entries(table).map(([key, field]) => [
+    key,
+    { ...field, optional: true, default: undefined },
+  ]);
   return Object.fromEntries(fields) as PatchTable<T>;
 }
 

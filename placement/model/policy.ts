@@ -18,6 +18,13 @@ const slots = { type: 'integer', min: 1, max: 1_000 } as const;
 /** A duration in ms, or a lag in records. */
 const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
+/** The defaults of the keys that a policy has only once they are set. */
+const UNSET_POLICY = { dampAfterDowns: 1, dampWindowMs: 1_800_000, dampForMs: 120_000 };
+
+function unset(key: keyof typeof UNSET_POLICY): { optional: true; derived: string } {
+  return { optional: true, derived: `\`${UNSET_POLICY[key]}\`` };
+}
+
 /** The cluster's policy. `placement policy` shows and changes it. */
 export const policyFields = {
   maxConcurrentMoves: { ...slots, default: 1, meaning: 'the most copies in progress at once' },
@@ -103,6 +110,25 @@ export const policyFields = {
     nullable: true,
     meaning: 'the zones for leaders, the first choice first, for resources without a list of their own',
   },
+  dampAfterDowns: {
+    type: 'integer',
+    min: 0,
+    max: 10,
+    ...unset('dampAfterDowns'),
+    meaning: 'a broker that went down more often than this within `dampWindowMs` is damped when it returns',
+  },
+  dampWindowMs: {
+    ...amount,
+    ...unset('dampWindowMs'),
+    meaning: 'how long it counts that a broker went down',
+  },
+  dampForMs: {
+    ...amount,
+    max: 86_400_000,
+    ...unset('dampForMs'),
+    meaning:
+      'how long a damped broker must stay up to get leaderships back. Each further down doubles this, up to 32 times as long; 0: no damping',
+  },
 } as const satisfies FieldTable;
 
 export interface Policy extends RowOf<typeof policyFields> {}
@@ -112,3 +138,8 @@ export const policyRow: (policy: Policy) => Policy = inOrder(policyFields);
 
 /** The policy of a cluster that was given none. */
 export const DEFAULT_POLICY: Policy = defaultsOf(policyFields);
+
+/** Returns the policy with the defaults of the keys that were never set. */
+export function policyInForce(policy: Policy): Policy & typeof UNSET_POLICY {
+  return { ...UNSET_POLICY, ...policy };
+}

@@ -1,4 +1,5 @@
 import {
+  afterEndedModes,
   brokerEvent,
   BY_HAND,
   changed,
@@ -168,9 +169,10 @@ export class SimCluster extends Cluster {
     this.#arrivals.set(shard, arrivals.set(broker, pass));
   }
 
-  /** Begins a pass: copies that are due come into sync. */
+  /** Begins a pass: modes that are over end, and copies that are due come into sync. */
   beginPass(): void {
     this.pass++;
+    for (const broker of afterEndedModes(this.brokers.values(), this.nowMs)) this.putBroker(broker);
     for (const shard of [...this.#arrivals.keys()].sort(compareShards)) {
       for (const [broker, pass] of this.#arrivals.get(shard) ?? []) {
         if (pass <= this.pass) this.#arrive(shard, broker);

@@ -1,6 +1,10 @@
 import {
   compareShards,
   confirmed,
+  countDown,
+  dampingOnReturn,
+  modeRefusal,
+  overridesOver,
   patched,
   policyEvent,
   renamed,
@@ -14,10 +18,13 @@ import {
   verdictRefusal,
   withDrain,
   withFreeId,
+  withMode,
   withoutOptional,
+  withOverride,
   type Assignment,
   type Broker,
-  type BrokerSettings,
+  type ModeChange,
+  type Override,
   type Policy,
   type Resource,
   type ResourceSettings,
@@ -33,13 +40,15 @@ import type { SimCluster } from './cluster.ts';
 export type SimAction =
   | { readonly type: 'join'; readonly broker: Broker }
   | { readonly type: 'drain' | 'undrain' | 'down' | 'up' | 'remove'; readonly broker: string }
+  | ({ readonly type: 'setMode' } & ModeChange)
+  | { readonly type: 'override'; readonly broker: string; readonly change: Override }
   | { readonly type: 'create'; readonly resource: Resource }
   | { readonly type: 'delete'; readonly resource: string }
   | { readonly type: 'rename'; readonly resource: string; readonly to: string }
   | {
       readonly type: 'setBroker';
       readonly id: string;
-      readonly patch: Partial<BrokerSettings>;
+      readonly patch: NonNullable<Broker['registered']>;
     }
   | {
       readonly type: 'setResource';
@@ -104,7 +113,11 @@ function applyChange(
     case 'delete':
       return deleteResource(cluster, action.resource);
     case 'setBroker':
-      return cluster.putBroker({ ...brokerOf(cluster, action.id), ...action.patch });
+      return setBroker(cluster, action);
+    case 'override':
+      return cluster.putBroker(withOverride(brokerOf(cluster, action.broker), action.change));
+    case 'setMode':
+      return setMode(cluster, action);
     case 'setResource':
       return setResource(cluster, action.resource, action.patch);
     case 'setPolicy':
@@ -154,11 +167,24 @@ function join(cluster: SimCluster, broker: Broker): void {
   cluster.putBroker({ ...broker, registeredAtMs: cluster.nowMs });
 }
 
+function setBroker(cluster: SimCluster, { id, patch }: Extract<SimAction, { type: 'setBroker' }>): void {
+  const broker = brokerOf(cluster, id);
+  cluster.putBroker({ ...broker, ...patch, ...overridesOver(broker, patch) });
+}
+
+function setMode(cluster: SimCluster, change: ModeChange): void {
+  const broker = brokerOf(cluster, change.broker);
+  const refusal = modeRefusal(cluster.brokers, change);
+  if (refusal !== null) throw new EventRefused(refusal);
+  cluster.putBroker(withMode(broker, change, cluster.nowMs));
+}
+
 /** The broker falls silent. Each shard that has another in-sync copy drops this one from its in-sync set. */
 function down(cluster: SimCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (!cluster.serves(id)) throw new EventRefused(`broker ${id} is already ${broker.lifecycle}`);
-  cluster.putBroker({ ...broker, lifecycle: 'down', downSinceMs: cluster.nowMs });
+  const downs = countDown(broker, cluster.nowMs, cluster.facts.policy);
+  cluster.putBroker({ ...broker, ...downs, lifecycle: 'down', downSinceMs: cluster.nowMs });
   for (const row of cluster.rowsOn(id)) {
     // Where it led, another copy in sync takes over at once.
     cluster.change(
@@ -177,6 +203,7 @@ function up(cluster: SimCluster, id: string): void {
   if (cluster.serves(id)) throw new EventRefused(`broker ${id} is ${broker.lifecycle}, not down`);
   cluster.putBroker({
     ...broker,
+    ...dampingOnReturn(broker, cluster.nowMs, cluster.facts.policy),
     lifecycle: broker.drain ? 'draining' : 'live',
     incarnation: broker.incarnation + 1,
     registeredAtMs: cluster.nowMs,

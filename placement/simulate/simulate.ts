@@ -1,4 +1,12 @@
-import type { ClusterFile, Findings, LayoutHeader, Levels, Plan, Step } from '../model/index.ts';
+import {
+  nextModeEndMs,
+  type ClusterFile,
+  type Findings,
+  type LayoutHeader,
+  type Levels,
+  type Plan,
+  type Step,
+} from '../model/index.ts';
 import { plan } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
@@ -121,7 +129,8 @@ function happen(cluster: SimCluster, event: SimEvent, number: number): SimStep[]
     return applyAction(cluster, event.action).map((step) => printed(step, 0));
   } catch (error) {
     if (!(error instanceof EventRefused)) throw error;
-    throw new EventRefused(`event ${number} (${event.action.type}): ${error.message}`);
+    const name = event.action.type === 'setMode' ? event.action.mode : event.action.type;
+    throw new EventRefused(`event ${number} (${name}): ${error.message}`);
   }
 }
 
@@ -147,7 +156,7 @@ function runPhase(
     cluster.beginPass();
     run.passes++;
     const result = planner.pass(cluster.nowMs, cluster.reports());
-    const { decided, steps, nextDeadlineMs, minimumLeaderMoves: left } = result;
+    const { decided, steps, minimumLeaderMoves: left } = result;
     const isNew = decided !== null && decided.header.id !== cluster.facts.layout?.id;
     if (isNew) run.layouts.push(decided.header);
     if (result.pending === null && (isNew || minimum === undefined)) {
@@ -162,6 +171,7 @@ function runPhase(
       run.steps.push(printed(step, run.passes));
     }
     if (steps.length > 0 || cluster.awaitsCopies) continue;
+    const nextDeadlineMs = nextStopMs(cluster, result.nextDeadlineMs, untilMs);
     if (nextDeadlineMs === null) return ended('settled');
     if (nextDeadlineMs <= cluster.nowMs) {
       throw new Error(
@@ -172,6 +182,18 @@ function runPhase(
     cluster.nowMs = nextDeadlineMs;
   }
   return ended('exhausted');
+}
+
+/**
+ * The time of the next pass; `null` if the cluster has converged. That includes the end of damping. Maintenance and
+ * cordons are what the caller wants to see, so they end only if the clock passes them for another reason.
+ */
+function nextStopMs({ brokers }: SimCluster, deadlineMs: number | null, untilMs: number): number | null {
+  const awaitedMs = Math.min(deadlineMs ?? Infinity, nextModeEndMs(brokers.values(), ['damping']));
+  const reachedMs = Math.min(awaitedMs, untilMs);
+  const endMs = nextModeEndMs(brokers.values());
+  if (endMs < reachedMs && reachedMs < Infinity) return endMs;
+  return awaitedMs === Infinity ? null : awaitedMs;
 }
 
 function printed({ step, shard, role, from, to, drops, reason, copies }: Step, pass: number): SimStep {

@@ -1,4 +1,4 @@
-import { withFailure, type Assignment, type Move, type Step } from '../model/index.ts';
+import { whyLeadsNothing, withFailure, type Assignment, type Move, type Step } from '../model/index.ts';
 import { canCutOver } from './fence.ts';
 import { byRule, type Pass } from './pass.ts';
 
@@ -34,6 +34,9 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
     return { rule: 'destination_renewed', detail: `${to} registered again after the fence`, failedAt: null };
   }
   if (fenced) return fenceTimedOut(pass, row, move);
+  const bar = move.role === 'leader' ? whyLeadsNothing(pass.cluster.brokers.get(to)) : null;
+  if (bar !== null)
+    return { rule: 'destination_gone', detail: `destination ${to} may not lead (${bar})`, failedAt: null };
   const isBack = drops !== null && pass.mayHold(row, drops) && row.inSync.includes(drops);
   if (move.role === 'follower' && move.reason === 'restore' && isBack) {
     return { rule: 'copy_returned', detail: `${drops} is back and in sync`, failedAt: null };

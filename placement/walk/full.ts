@@ -1,4 +1,4 @@
-import { compareStrings, zonesOf } from '../model/index.ts';
+import { compareStrings, whyNoNewLeaders, zonesOf } from '../model/index.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Entry } from './queue.ts';
@@ -10,7 +10,11 @@ import type { Entry } from './queue.ts';
 export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
   const { brokers } = pass.cluster;
   const free = [...brokers.keys()].filter(
-    (id) => pass.isLive(id) && pass.isHeard(id) && pass.hasCapacity(id),
+    (id) =>
+      pass.isLive(id) &&
+      pass.isHeard(id) &&
+      pass.hasCapacity(id) &&
+      whyNoNewLeaders(brokers.get(id)) === null,
   );
   // A follower's detour is cheaper: it moves no leadership twice.
   const leads = ({ row, drops }: Entry): number => Number(drops === row.leader);

@@ -1,5 +1,6 @@
 import {
   BY_HAND,
+  whyNoNewCopies,
   withAim,
   zonesOf,
   type Assignment,
@@ -68,6 +69,8 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
   if (move !== null) return `a ${move.role} move to ${move.to} is in flight`;
   if (!cluster.leaderServes(row)) return `its leader ${leader} (${pass.lifecycle(leader)}) does not serve it`;
   if (!pass.isLive(to)) return `${to} is ${pass.lifecycle(to)}, not live`;
+  const bar = whyNoNewCopies(cluster.brokers.get(to));
+  if (bar !== null) return `${to} takes nothing new (${bar}): choose another broker`;
   if (!hasCopy && !pass.hasCapacity(to)) return `${to} is at maxShards ${cluster.brokers.get(to)?.maxShards}`;
   const broken = pass.brokenConstraint(row, to);
   if (broken !== null) return `${to} ${broken}, against the resource's constraints`;

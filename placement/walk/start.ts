@@ -1,4 +1,12 @@
-import { isOptional, type Hold, type Wait, type Why } from '../model/index.ts';
+import {
+  isOptional,
+  whyLeadsNothing,
+  whyNoNewCopies,
+  type Broker,
+  type Hold,
+  type Wait,
+  type Why,
+} from '../model/index.ts';
 import { resolveFull } from './full.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
@@ -86,12 +94,17 @@ export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | 
     }
     return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
   }
-  if (!pass.mayHold(row, to)) return 'settling';
+  if (!pass.mayHold(row, to) || isClosedTo(entry, pass.cluster.brokers.get(to))) return 'settling';
   if (!pass.isHeard(to)) return unheard(pass);
   if (adds) return pass.hasCapacity(to) ? null : 'no_room';
   if (copied || !durable || row.inSync.includes(to)) return null;
   pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
   return 'out_of_sync';
+}
+
+/** Whether the destination has stopped taking such a move since the layout was made. */
+function isClosedTo({ role, adds }: Entry, broker: Broker | undefined): boolean {
+  return (adds && whyNoNewCopies(broker) !== null) || (role === 'leader' && whyLeadsNothing(broker) !== null);
 }
 
 /** No row changes when a broker is heard again, so the walk has to look. */

@@ -1,4 +1,14 @@
-import { MAX_COUNTER, reopened, silenced, withDrain, withoutCopy } from '../../placement/index.ts';
+import {
+  countDown,
+  dampingOnReturn,
+  MAX_COUNTER,
+  modesOf,
+  overridesOver,
+  reopened,
+  silenced,
+  withDrain,
+  withoutCopy,
+} from '../../placement/index.ts';
 import { MAX_BROKERS, MAX_STORE_ID_BYTES, type Command } from '../command/index.ts';
 import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
@@ -31,6 +41,11 @@ export function* registerBroker(state: ClusterState, { broker }: Of<'registerBro
   const store = storeOf(before, broker);
   const row: Omit<BrokerRow, 'revision'> = {
     ...broker,
+    ...(before && {
+      ...overridesOver(before, broker),
+      ...modesOf(before),
+      ...dampingOnReturn(before, state.timeMs, state.policy),
+    }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',
     drain,
@@ -55,11 +70,11 @@ export function* registerBroker(state: ClusterState, { broker }: Of<'registerBro
  */
 function settingsBytes(broker: Settings | undefined): number {
   if (broker === undefined) return 0;
-  const { addresses, labels, zone, storeId } = broker;
+  const { addresses, labels, zone, storeId } = { ...broker, ...broker.registered };
   return bytesOf([addresses, labels, zone, storeId]) + (storeId === null ? MAX_STORE_ID_BYTES : 0);
 }
 
-type Settings = Pick<BrokerRow, 'addresses' | 'labels' | 'zone' | 'storeId'>;
+type Settings = Pick<BrokerRow, 'addresses' | 'labels' | 'zone' | 'storeId' | 'registered'>;
 
 /**
  * Updates the rows of a broker whose store is the same. Its copies stay in sync. The shards that it leads open again
@@ -113,7 +128,8 @@ export function* setLifecycle(state: ClusterState, command: Of<'setLifecycle'>):
   }
   if (row.lifecycle === lifecycle || row.lifecycle === 'left') return done({ lifecycle: row.lifecycle });
   const downSinceMs = row.downSinceMs ?? Math.min(command.silentSinceMs, state.timeMs);
-  state.putBroker({ ...row, lifecycle, downSinceMs });
+  const downs = command.unplanned === true && countDown(row, downSinceMs, state.policy);
+  state.putBroker({ ...row, ...downs, lifecycle, downSinceMs });
   const unheard = new Set(command.unheard);
   const isServing = servingIn(state);
   for (const assignment of yield* rowsOn(state, broker)) {

@@ -1,3 +1,4 @@
+import { modeChangeFields } from '../../placement/index.ts';
 import type { ClusterRows } from '../command/index.ts';
 import type { Sliced } from './outcome.ts';
 
@@ -7,6 +8,7 @@ import type { Sliced } from './outcome.ts';
  */
 export class ImportedTimes {
   readonly #shiftMs: number;
+  readonly #latestMs: number;
 
   /**
    * @param fileNowMs when the file was written, by the clock of its cluster
@@ -14,10 +16,12 @@ export class ImportedTimes {
    */
   constructor(fileNowMs: number, nowMs: number) {
     this.#shiftMs = nowMs - fileNowMs;
+    this.#latestMs = nowMs + modeChangeFields.forMs.max;
   }
 
+  /** Only the end of a broker's mode lies ahead. It stays within the time that an operator may give. */
   at(fileMs: number): number {
-    return Math.max(0, fileMs + this.#shiftMs);
+    return Math.min(Math.max(0, fileMs + this.#shiftMs), this.#latestMs);
   }
 
   /** Converts a time of registration. 0 means that the file does not have it, and stays 0. */

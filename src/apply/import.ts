@@ -6,7 +6,7 @@ import {
   type ClusterRows,
   type Command,
 } from '../command/index.ts';
-import { compareStrings, type Assignment } from '../../placement/index.ts';
+import { compareStrings, modesOf, type Assignment } from '../../placement/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { fileTime, ImportedTimes } from './import-times.ts';
 import { bytesOf, growthProblem } from './growth.ts';
@@ -96,6 +96,7 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
   for (const broker of rows.brokers) {
     state.putBroker({
       ...broker,
+      ...modesOf(broker, (ms) => times.at(ms)),
       registeredAtMs: times.registeredAt(broker.registeredAtMs),
       downSinceMs: broker.downSinceMs === null ? null : times.at(broker.downSinceMs),
       incarnation: incarnations(broker.incarnation),

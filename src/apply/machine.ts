@@ -13,6 +13,7 @@ import {
   type StateView,
 } from '../state/index.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
+import { endModes, overrideBroker, setMode } from './broker-modes.ts';
 import { record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
@@ -160,6 +161,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'layout':
       if (command.last === null) return 1;
       return command.part > 0 ? Infinity : command.aims.length + state.aimed.size;
+    case 'endModes':
+      return state.brokers.size;
     case 'discardLayout':
       return state.aimed.size;
     case 'alterResources':
@@ -170,6 +173,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'approveLayout':
     case 'rebalance':
     case 'setDrain':
+    case 'setMode':
+    case 'overrideBroker':
     case 'createResource':
     case 'alterResource':
     case 'setPolicy':
@@ -229,6 +234,12 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* setLifecycle(state, command);
     case 'setDrain':
       return setDrain(state, command);
+    case 'setMode':
+      return setMode(state, command);
+    case 'endModes':
+      return yield* endModes(state);
+    case 'overrideBroker':
+      return overrideBroker(state, command);
     case 'removeBroker':
       return yield* removeBroker(state, command);
     case 'createResource':

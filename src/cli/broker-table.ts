@@ -1,8 +1,12 @@
+import { MODES } from '../../placement/model/broker.ts';
+import { modeLines } from '../views/broker-modes.ts';
 import { durationText } from '../views/duration.ts';
 import type { BrokerItem } from '../wire/index.ts';
 import { pairsText, table, type Column } from './output.ts';
 
 const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
+
+const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksOf(broker) || null };
 
 /** @param nowMs - cluster time; null if no Raft leader has told it. */
 export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null, wide: boolean): string {
@@ -11,6 +15,7 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
     { name: 'ZONE', cell: ({ zone }) => zone },
     { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
     { name: 'DRAIN', cell: ({ drain }) => drain },
+    ...(brokers.some((broker) => marksOf(broker) !== '') ? [NOTES] : []),
     { name: 'LEADERS', cell: ({ leaders }) => leaders },
     { name: 'COPIES', cell: ({ copies }) => copies },
     { name: 'MAX', cell: ({ maxShards }) => maxShards },
@@ -21,6 +26,24 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
     { name: 'LABELS', wide: true, cell: ({ labels }) => pairsText(labels) },
   ];
   return table(columns, brokers, wide);
+}
+
+function marksOf(broker: BrokerItem): string {
+  return [
+    ...MODES.filter((mode) => broker[mode] !== undefined),
+    ...(broker.registered === undefined ? [] : ['set']),
+    ...(broker.copies > (broker.maxShards ?? Infinity) ? ['over-cap'] : []),
+  ].join(',');
+}
+
+/** The broker's row, and a line for each of its modes and overrides. */
+export function brokerText(broker: BrokerItem, nowMs: number | null): string {
+  const overrides = Object.entries(broker.registered ?? {}).map(([key, value]) => {
+    const own = typeof value === 'object' ? pairsText(value ?? {}) || 'none' : value;
+    return `an operator has set its ${key}; it registered with ${own}`;
+  });
+  const notes = [...modeLines(broker, nowMs), ...overrides];
+  return [brokerTable([broker], nowMs, true), ...(notes.length > 0 ? ['', ...notes] : [])].join('\n');
 }
 
 function contactText(broker: BrokerItem, nowMs: number): string {

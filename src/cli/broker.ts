@@ -1,4 +1,4 @@
-import { brokerTable } from './broker-table.ts';
+import { brokerTable, brokerText } from './broker-table.ts';
 import { viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -25,10 +25,12 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     environment,
     async ({ client }, _options, [id = '']) => {
       const data = await client.call('broker.show', { id });
-      return { data, names: [id], text: () => brokerTable([data.broker], data.nowMs, true) };
+      return { data, names: [id], text: () => brokerText(data.broker, data.nowMs) };
     },
   );
   noun.lazily(async () => {
+    (await import('./broker-set.ts')).addSet(noun, environment);
+    (await import('./broker-modes.ts')).addModes(noun, environment);
     (await import('./drain.ts')).addDrain(noun, environment);
     (await import('./undrain.ts')).addUndrain(noun, environment);
     (await import('./broker-remove.ts')).addRemove(noun, environment);

@@ -20,8 +20,14 @@ type WriteMethod = {
 
 /** The methods that change something. The registry's types say which: the compiler refuses a list that differs. */
 const WRITES: Readonly<Record<WriteMethod, true>> = {
+  'broker.cordon': true,
   'broker.drain': true,
+  'broker.endMaintenance': true,
+  'broker.maintenance': true,
   'broker.remove': true,
+  'broker.set': true,
+  'broker.uncordon': true,
+  'broker.undamp': true,
   'broker.undrain': true,
   'import.abort': true,
   'import.begin': true,

@@ -1,14 +1,17 @@
 import { z } from 'zod';
 import {
-  brokerSettings,
   clusterFile,
+  DEFAULT_MODE_MS,
   DEFAULT_POLICY,
   KINDS,
   MOVE_ROLES,
+  overridableFields,
+  overrideFields,
   policyFields,
   resourceKey,
   resourceSettings,
   type Broker,
+  type Mode,
   type Resource,
   type SimAction,
   type SimEvent,
@@ -16,6 +19,7 @@ import {
 import {
   brokerProblem,
   clusterProblem,
+  commandProblem,
   idProblem,
   notAShard,
   parseResource,
@@ -44,18 +48,29 @@ const id = z.string().refine((text) => idProblem('broker id', text) === null, {
 });
 const delayMs = z.int().min(0).max(policyFields.settleMs.max).optional();
 
+const modeSchema = z.preprocess(
+  (value) => (typeof value === 'string' ? { id: value } : value),
+  z.strictObject({ id, forMs: z.int().optional(), reason: z.string().default('') }),
+);
+
 /** The schema of the value of each kind of event. */
 const ACTIONS = {
   join: brokerSchema,
   drain: id,
   undrain: id,
+  maintenance: modeSchema,
+  endMaintenance: id,
+  cordon: modeSchema,
+  uncordon: id,
+  undamp: id,
+  override: rowSchema(overrideFields, FILE_VALUES).extend({ id }),
   down: id,
   up: id,
   remove: id,
   create: resourceSchema,
   delete: z.string(),
   rename: z.strictObject({ resource: z.string(), to: z.string() }),
-  setBroker: rowSchema(brokerSettings, FILE_VALUES).partial().extend({ id }),
+  setBroker: rowSchema(overridableFields, FILE_VALUES).extend({ id }),
   setResource: rowSchema(resourceSettings, FILE_VALUES)
     .partial()
     .extend({ kind: z.enum(KINDS).default('stream'), name: z.string() }),
@@ -104,6 +119,16 @@ const READERS: Record<ActionName, Reader> = {
   },
   drain: (value, name) => ({ type: 'drain', broker: checked(id, value, name) }),
   undrain: (value, name) => ({ type: 'undrain', broker: checked(id, value, name) }),
+  maintenance: beginning('maintenance'),
+  endMaintenance: ending('maintenance'),
+  cordon: beginning('cordon'),
+  uncordon: ending('cordon'),
+  undamp: ending('damping'),
+  override: (value, name) => {
+    const { id: broker, ...change } = checked(ACTIONS.override, value, name);
+    const problem = commandProblem({ type: 'overrideBroker', broker, change });
+    return { type: 'override', broker, change: withoutProblem(change, name, problem) };
+  },
   down: (value, name) => ({ type: 'down', broker: checked(id, value, name) }),
   up: (value, name) => ({ type: 'up', broker: checked(id, value, name) }),
   remove: (value, name) => ({ type: 'remove', broker: checked(id, value, name) }),
@@ -150,6 +175,24 @@ const READERS: Record<ActionName, Reader> = {
     return { type: 'inSync', shard: shardsIn(shard, name), inSync };
   },
 };
+
+function beginning(mode: keyof typeof DEFAULT_MODE_MS): Reader {
+  return (value, name) => {
+    const { id: broker, forMs = DEFAULT_MODE_MS[mode], reason } = checked(modeSchema, value, name);
+    const action = { type: 'setMode', broker, mode, forMs, reason } as const;
+    return withoutProblem(action, name, commandProblem(action));
+  };
+}
+
+function ending(mode: Mode): Reader {
+  return (value, name) => ({
+    type: 'setMode',
+    broker: checked(id, value, name),
+    mode,
+    forMs: null,
+    reason: '',
+  });
+}
 
 function isAction(key: string): key is ActionName {
   return Object.hasOwn(ACTIONS, key);

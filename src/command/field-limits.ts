@@ -27,7 +27,7 @@ function valueProblem(what: string, shape: Shape, value: unknown): Problem | nul
     return number > MAX_COUNTER ? over(`${what} ${number}, at most ${MAX_COUNTER} is allowed`) : null;
   }
   if (shape.type === 'record') return fieldLimitProblem(what, shape.of, value);
-  if (shape.type !== 'list' || !Array.isArray(value) || shape.of.type !== 'record') return null;
+  if (shape.type !== 'list' || !Array.isArray(value) || shape.of.type === 'id') return null;
   for (const item of value) {
     const problem = valueProblem(what, shape.of, item);
     if (problem !== null) return problem;

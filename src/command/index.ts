@@ -29,3 +29,4 @@ export {
   resourceProblem,
 } from './validate.ts';
 export { unlessSilent } from './silent-leader.ts';
+export { MAX_MODE_REASON_BYTES } from './limits.ts';

@@ -21,6 +21,8 @@ export const MAX_SHARDS = 1_000_000;
 
 /** The labels as JSON in UTF-8. */
 export const MAX_LABELS_BYTES = 4 * 1024;
+/** The reason for a broker's maintenance or cordon, in UTF-8. */
+export const MAX_MODE_REASON_BYTES = 256;
 export const MAX_ADDRESSES = 16;
 export const MAX_ADDRESS_BYTES = 256;
 export const MAX_STORE_ID_BYTES = 128;

@@ -3,6 +3,8 @@ import {
   brokerFields,
   layoutFields,
   newResourceFields,
+  modeChangeFields,
+  overrideFields,
   patchOf,
   policyFields,
   registrationFields,
@@ -99,8 +101,14 @@ export const COMMANDS = {
     silentSinceMs: counter,
     /** Other brokers that missed their lease, so that shards they lead acknowledge nothing. Absent: none. */
     unheard: { type: 'list', of: broker, optional: true },
+    /** The broker fell silent without notice, which counts towards damping. */
+    unplanned: { ...flag, optional: true },
   },
   setDrain: { broker, drain: flag },
+  setMode: modeChangeFields,
+  /** Removes the modes of all brokers that are over at the time of the entry. */
+  endModes: {},
+  overrideBroker: { broker, change: { type: 'record', of: overrideFields } },
   /** With an `incarnation`, removes only that one, and only if it is down or has left. Null: removes any. */
   removeBroker: { broker, incarnation: { ...counter, nullable: true } },
   createResource: { resource: newResource },

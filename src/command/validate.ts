@@ -4,11 +4,16 @@ import {
   brokerSettings,
   decidedFields,
   MAX_COUNTER,
+  modeChangeFields,
+  MODES,
+  patchLabels,
   policyFields,
   resourceSettings,
   type Assignment,
   type Broker,
   type BrokerSettings,
+  type ModeChange,
+  type Override,
   type Policy,
   type Resource,
 } from '../../placement/index.ts';
@@ -25,6 +30,10 @@ export function commandProblem(command: Command): Problem | null {
   switch (command.type) {
     case 'registerBroker':
       return registrationProblem(command.broker);
+    case 'setMode':
+      return modeProblem(command);
+    case 'overrideBroker':
+      return overrideProblem(command.broker, command.change);
     case 'createResource':
       return resourceProblem(command.resource);
     case 'alterResource':
@@ -72,6 +81,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'discardLayout':
     case 'rebalance':
     case 'setDrain':
+    case 'endModes':
     case 'removeBroker':
     case 'deleteResource':
     case 'abortImport':
@@ -93,13 +103,36 @@ export function resourceProblem(resource: Resource): Problem | null {
 }
 
 /** Checks the settings of a broker, registered or imported. Returns null if they are valid. */
-export function brokerProblem(broker: Pick<Broker, 'id' | keyof BrokerSettings>): Problem | null {
-  const { id, zone } = broker;
+export function brokerProblem(
+  broker: Pick<Broker, 'id' | 'labels'> & Partial<BrokerSettings>,
+): Problem | null {
+  const { id, zone = null, labels = {} } = broker;
   return (
     wrap(idProblem('broker id', id)) ??
     (zone === null ? null : wrap(idProblem('zone', zone))) ??
-    fieldLimitProblem(`broker ${id}:`, brokerSettings, broker)
+    fieldLimitProblem(`broker ${id}:`, brokerSettings, broker) ??
+    labelsProblem(`broker ${id}`, labels)
   );
+}
+
+function modeProblem(change: ModeChange): Problem | null {
+  const what = `${change.mode} of ${change.broker}:`;
+  return fieldLimitProblem(what, modeChangeFields, change) ?? modeReasonProblem(what, change.reason);
+}
+
+function modeReasonProblem(what: string, reason = ''): Problem | null {
+  return (
+    tooMany(`${what} bytes of the reason`, Buffer.byteLength(reason), limits.MAX_MODE_REASON_BYTES) ??
+    wrap(textProblem(`${what} reason`, reason))
+  );
+}
+
+function overrideProblem(id: string, { unset = [], ...set }: Override): Problem | null {
+  if (unset.length + Object.keys(set).length === 0)
+    return invalid(`broker ${id}: nothing to change: give a setting, or one to unset`);
+  const both = unset.find((key) => key in set);
+  if (both !== undefined) return invalid(`broker ${id}: ${both} is both set and unset: leave one out`);
+  return brokerProblem({ id, ...set, labels: patchLabels({}, set.labels ?? {}) });
 }
 
 export function policyProblem(policy: Partial<Policy>): Problem | null {
@@ -108,7 +141,13 @@ export function policyProblem(policy: Partial<Policy>): Problem | null {
 
 /** Checks a broker with all fields of a cluster file. Returns null if they are valid. */
 export function brokerRowProblem(broker: Broker): Problem | null {
-  return brokerProblem(broker) ?? fieldLimitProblem(`broker ${broker.id}:`, brokerFields, broker);
+  const { id, registered } = broker;
+  return (
+    brokerProblem(broker) ??
+    fieldLimitProblem(`broker ${id}:`, brokerFields, broker) ??
+    brokerProblem({ id, ...registered }) ??
+    firstProblem(MODES, (mode) => modeReasonProblem(`${mode} of ${id}:`, broker[mode]?.reason))
+  );
 }
 
 /** Checks the numbers of an assignment. `clusterProblem` checks how its fields relate. */
@@ -150,7 +189,7 @@ export function notAShard(shard: string): string {
 
 function registrationProblem(broker: Extract<Command, { type: 'registerBroker' }>['broker']): Problem | null {
   const { id, addresses, storeId, starts } = broker;
-  const problem = brokerProblem(broker) ?? labelsProblem(`broker ${id}`, broker.labels);
+  const problem = brokerProblem(broker);
   if (problem !== null) return problem;
   const listeners = Object.entries(addresses);
   if (listeners.length > limits.MAX_ADDRESSES) {

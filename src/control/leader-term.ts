@@ -176,6 +176,7 @@ export class LeaderTerm {
       lifecycle,
       silentSinceMs,
       ...others,
+      ...(lifecycle === 'down' && { unplanned: true }),
     } as const;
     await this.proposeEnding(broker, command);
   }

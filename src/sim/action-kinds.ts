@@ -36,6 +36,8 @@ const BROKER_ACTIONS: ReadonlySet<string> = new Set<BrokerAction['type']>([
 const OPERATOR_ACTIONS: ReadonlySet<string> = new Set<OperatorAction['type']>([
   'reimport',
   'rename',
+  'mode',
+  'weigh',
   'cancelMoves',
   'handOver',
   'policy',

@@ -3,6 +3,7 @@ import { drawActions, FAULTS_END_MS, KEYS, type BrokerMaker } from './draw-actio
 import { drawOneMore, LASTING, MORE_MAKERS } from './draw-more-brokers.ts';
 import { SimRandom } from './random.ts';
 import { drawRenames, RENAMED } from './renames.ts';
+import { drawModes, MODE_MAKERS } from './broker-modes.ts';
 
 const RECORDS = 240;
 const CLIENTS = 4;
@@ -50,11 +51,11 @@ export function drawBrokers(
   const drawn = kinds.slice(0, 1 + random.below(kinds.length)).sort();
   const faults =
     only === undefined
-      ? [...drawn, ...drawOneMore(seed)]
+      ? [...drawn, ...drawOneMore(seed), ...drawModes(seed)]
       : only.filter((kind) => Object.hasOwn(ALL_MAKERS, kind));
   const actions = faults.flatMap((kind) => {
     const make = ALL_MAKERS[kind] as BrokerMaker;
-    const from = only === undefined && kind in MORE_MAKERS ? new SimRandom(seed, kind) : random;
+    const from = only === undefined && !(kind in MAKERS) ? new SimRandom(seed, kind) : random;
     const made = drawActions(from, (context) => make(context, brokers), members, settings);
     return LASTING.includes(kind) ? made.slice(0, 1) : made;
   });
@@ -194,7 +195,7 @@ const MAKERS: Readonly<Record<string, BrokerMaker>> = {
   }),
 };
 
-const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS };
+const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS, ...MODE_MAKERS };
 
 /** Every kind of broker fault. */
 export const BROKER_FAULTS: readonly string[] = [...Object.keys(ALL_MAKERS), 'rename'];

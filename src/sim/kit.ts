@@ -7,6 +7,7 @@ import type { CopyChecks, RunningBroker } from './copy-checks.ts';
 import type { OperatorAction, SimSettings } from './plan.ts';
 import type { Tap } from './taps.ts';
 import type { SimProcess } from './world.ts';
+import type { Command } from '../command/index.ts';
 
 /** What a simulated process gets at its start. */
 export interface BootContext {
@@ -58,6 +59,8 @@ export interface Member {
   readonly placement: PlacementView | null;
 }
 
+export type BrokerChange = Extract<Command, { type: 'setMode' | 'overrideBroker' }>;
+
 /** Where the shards are, by the state that one node has applied. It knows shards by their ids. */
 export interface PlacementView {
   /** A node as the newest configuration has it. */
@@ -70,6 +73,9 @@ export interface PlacementView {
   /** Whether all brokers are live and every shard that this one has in sync is in sync elsewhere too. */
   isSpare(broker: string): boolean;
   setDrain(broker: string, drain: boolean, deadlineMs: number): Promise<void>;
+  changeBroker(change: BrokerChange, deadlineMs: number): Promise<void>;
+  /** Ends damping, which outlasts a run, and overrides. */
+  resetBrokers(deadlineMs: number): Promise<void>;
   /** The row of every shard. */
   readonly shards: readonly AssignmentRow[];
   /** Shards that take no writes by this state, for failure messages. */

@@ -22,6 +22,20 @@ export function operate(action: OperatorAction, host: OperatorHost): void {
     case 'rename':
       host.ask((placement) => placement.rename(action, OPERATOR_MS));
       break;
+    case 'mode': {
+      const { broker, mode, forMs } = action;
+      host.ask((placement) =>
+        placement.changeBroker({ type: 'setMode', broker, mode, forMs, reason: '' }, OPERATOR_MS),
+      );
+      break;
+    }
+    case 'weigh': {
+      const { broker, weight } = action;
+      host.ask((placement) =>
+        placement.changeBroker({ type: 'overrideBroker', broker, change: { weight } }, OPERATOR_MS),
+      );
+      break;
+    }
     case 'cancelMoves':
       host.ask((placement) => placement.cancelMoves(OPERATOR_MS));
       break;

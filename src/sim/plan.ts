@@ -148,6 +148,15 @@ export type OperatorAction = { readonly atMs: number } &
     | { readonly type: 'reimport'; readonly byMs: number }
     /** Renames a resource, or swaps two names. With `creates`, a new resource takes the old name. */
     | { readonly type: 'rename'; readonly name: string; readonly other: string; readonly creates: boolean }
+    /** Puts a broker in a mode, which ends by its time. */
+    | {
+        readonly type: 'mode';
+        readonly broker: string;
+        readonly mode: 'maintenance' | 'cordon';
+        readonly forMs: number;
+      }
+    /** Overrides the weight of a broker until everything is healed. */
+    | { readonly type: 'weigh'; readonly broker: string; readonly weight: number }
     /** Cancels all moves in flight. */
     | { readonly type: 'cancelMoves' }
     /** Hands a shard to another leader. */

@@ -1,4 +1,4 @@
-import type { Assignment, Broker } from '../../placement/index.ts';
+import { modesOf, type Assignment, type Broker } from '../../placement/index.ts';
 import { exportCluster } from '../cluster-file/index.ts';
 import type { LocalNode } from '../node/index.ts';
 
@@ -22,7 +22,12 @@ export async function reimport(node: LocalNode, byMs: number, deadlineMs: number
     return (ms === null ? null : Math.max(0, ms + byMs)) as T;
   }
   function moved(broker: Broker): Broker {
-    return { ...broker, registeredAtMs: at(broker.registeredAtMs), downSinceMs: at(broker.downSinceMs) };
+    return {
+      ...broker,
+      ...modesOf(broker, at),
+      registeredAtMs: at(broker.registeredAtMs),
+      downSinceMs: at(broker.downSinceMs),
+    };
   }
   function movedRow(row: Assignment): Assignment {
     if (row.move === null) return row;

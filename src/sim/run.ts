@@ -267,7 +267,7 @@ class Run {
   /**
    * Abandons shards that were on one broker alone, which returned with an empty disk. Faults never wipe the
    * only copy of an acknowledged record, so no record may be missing afterwards (with the exception in
-   * `CopyChecks.wiped`).
+   * `CopyChecks.wiped`). Also ends damping and overrides.
    */
   async #giveUpLost(): Promise<void> {
     while (!this.#settled) {
@@ -276,6 +276,7 @@ class Run {
         // If the leader changed, or the shard was placed meanwhile, the next round looks again.
         await placement?.abandon(shard, TAKE_BACK_MS).catch(() => undefined);
       }
+      await placement?.resetBrokers(TAKE_BACK_MS).catch(() => undefined);
       await this.#pause(TAKE_BACK_MS);
     }
   }

@@ -9,6 +9,7 @@ import { startNode } from '../server.ts';
 import { Broker, DATA_ADDRESS, openBrokerDirectory } from '../broker/index.ts';
 import type {
   BootContext,
+  BrokerChange,
   Member,
   MemberVerb,
   PlacementView,
@@ -27,6 +28,7 @@ import { unbalancedPart } from './unbalanced.ts';
 import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
 import { assignmentWithId, shardIdOf, type AssignmentRow } from '../state/index.ts';
 import { guarded, type SimWorld } from './world.ts';
+import { resetsOf } from './broker-modes.ts';
 
 const CLUSTER_ID = 'simulated';
 const PEER_PORT = 7501;
@@ -210,6 +212,14 @@ class ServerMember implements Member, PlacementView {
       .list()
       .every(({ inSync }) => !inSync.includes(broker) || inSync.length > 1);
     return isUp && isHeldTwice;
+  }
+
+  async changeBroker(change: BrokerChange, deadlineMs: number): Promise<void> {
+    await this.#node.propose(change, { deadlineMs });
+  }
+
+  async resetBrokers(deadlineMs: number): Promise<void> {
+    for (const change of resetsOf(this.#node.state)) await this.changeBroker(change, deadlineMs);
   }
 
   async setDrain(broker: string, drain: boolean, deadlineMs: number): Promise<void> {

@@ -1,9 +1,12 @@
+import { MODES } from '../../placement/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
 
 /** What is not balanced in a cluster of equal live brokers without faults. `null`: nothing. */
 export function unbalancedPart(state: StateView): string | null {
   for (const broker of state.brokers.values()) {
     if (broker.lifecycle !== 'live') return `broker ${broker.id} is ${broker.lifecycle}`;
+    const mode = MODES.find((name) => broker[name] !== undefined);
+    if (mode !== undefined) return `the ${mode} of broker ${broker.id} has not ended`;
   }
   const leaders = new Counts([...state.brokers.keys()]);
   for (const resource of state.resources.values()) {

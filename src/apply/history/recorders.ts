@@ -11,6 +11,9 @@ import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
 export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } = {
   registerBroker: rowChanges,
   setLifecycle: rowChanges,
+  setMode: rowChanges,
+  endModes: rowChanges,
+  overrideBroker: rowChanges,
   setDrain: rowChanges,
   removeBroker: rowChanges,
   createResource: rowChanges,

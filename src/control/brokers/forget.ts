@@ -10,9 +10,9 @@ const CROWDED_BROKERS = MAX_BROKERS * 0.75;
 export const MAX_FORGOTTEN_AT_ONCE = 64;
 
 /**
- * Returns the brokers to forget: they are gone for `FORGET_BROKER_AFTER_MS`, not drained, and no assignment names
- * them. Without this, processes that register under random names would fill the cluster's limit, and no new broker
- * could register.
+ * Returns the brokers to forget: they are gone for `FORGET_BROKER_AFTER_MS`, no operator has marked them, and no
+ * assignment names them. Without this, processes that register under random names would fill the cluster's limit, and
+ * no new broker could register.
  *
  * @param nowMs cluster time, ms
  * @returns at most `MAX_FORGOTTEN_AT_ONCE` rows, in no order
@@ -28,8 +28,9 @@ export function brokersToForget(
   for (const row of state.brokers.values()) {
     if (found.length === MAX_FORGOTTEN_AT_ONCE) break;
     const isGone = row.lifecycle === 'down' || row.lifecycle === 'left';
-    // An operator's drain must still apply when the broker returns.
-    if (isGone && !row.drain && !state.copies.has(row.id) && forgetAtMs(row, afterMs) <= nowMs)
+    // An operator's drain, modes and overrides must still apply when the broker returns.
+    const isMarked = row.drain || (row.maintenance ?? row.cordon ?? row.registered) !== undefined;
+    if (isGone && !isMarked && !state.copies.has(row.id) && forgetAtMs(row, afterMs) <= nowMs)
       found.push(row);
   }
   return found;

@@ -1,3 +1,4 @@
+import { nextModeEndMs } from '../../../placement/index.ts';
 import type { Timer } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -5,9 +6,15 @@ import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';
 
 /**
+ * While a mode is on, the log gets an entry at least this often, ms. The next Raft leader continues from the time of
+ * the last entry, so the mode would else last longer by all the quiet time before the election.
+ */
+const KEEP_TIME_MS = 60_000;
+
+/**
  * Proposes the leader's own entries about brokers. At every tick it declares silent brokers down, lets brokers leave
- * that asked to, forgets brokers that no assignment names, and places shards again that no broker ever served. If an
- * entry fails, the next tick tries again.
+ * that asked to, forgets brokers that no assignment names, and places shards again that no broker ever served. It also
+ * ends modes. If an entry fails, the next tick tries again.
  */
 export class BrokerUpkeep {
   readonly #leaderTerm: LeaderTerm;
@@ -18,6 +25,7 @@ export class BrokerUpkeep {
   readonly #abandoning = new Set<string>();
   /** The unheard brokers and unconfirmed shards of the last tick. */
   #silence = '';
+  #isEndingModes = false;
   #ticker: Timer | null = null;
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
@@ -45,6 +53,7 @@ export class BrokerUpkeep {
       if (!this.#leaderTerm.isNamed(broker)) this.#declare(broker, incarnation, 'left');
     }
     this.#forget();
+    this.#endModes();
     this.#ticker = this.#options.clock.setTimeout(() => this.#tick(), liveness.tickMs);
   }
 
@@ -63,6 +72,18 @@ export class BrokerUpkeep {
         if (error instanceof EvenkeelError && !error.retriable) leaving.delete(broker);
       })
       .finally(() => this.#declaring.delete(broker));
+  }
+
+  #endModes(): void {
+    const { brokers, timeMs } = this.#options.node.state;
+    const endMs = nextModeEndMs(brokers.values());
+    if (this.#isEndingModes || endMs === Infinity) return;
+    if (this.#leaderTerm.nowMs() < Math.min(endMs, timeMs + KEEP_TIME_MS)) return;
+    this.#isEndingModes = true;
+    this.#leaderTerm
+      .propose({ type: 'endModes' })
+      .catch((error: unknown) => this.#warn({}, 'could not end the modes of brokers', error))
+      .finally(() => (this.#isEndingModes = false));
   }
 
   #forget(): void {

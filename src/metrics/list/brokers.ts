@@ -1,4 +1,4 @@
-import { isServing, LIFECYCLES } from '../../../placement/index.ts';
+import { isServing, LIFECYCLES, MODES } from '../../../placement/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { counter, gauge, type Metric } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
@@ -33,6 +33,25 @@ export const BROKER_METRICS = [
     'broker_copies',
     'Copies on the broker',
     ({ id }, { placement }) => placement.loads.get(id)?.copies ?? 0,
+  ),
+  gauge(
+    'broker_mode',
+    '1 if the broker is in this mode',
+    ({ node }) =>
+      [...node.state.brokers.values()].flatMap((row) =>
+        MODES.map((mode) => [{ broker: row.id, mode }, Number(mode in row)] as const),
+      ),
+    { broker: [], mode: MODES },
+  ),
+  perBroker(
+    'broker_overrides',
+    'Settings of the broker that an operator overrides',
+    ({ registered = {} }) => Object.keys(registered).length,
+  ),
+  perBroker(
+    'broker_copies_over_cap',
+    'Copies on the broker beyond its maxShards',
+    ({ id, maxShards }, { node }) => Math.max(0, (node.state.copies.get(id) ?? 0) - (maxShards ?? Infinity)),
   ),
   gauge('broker_connections', 'Connections of brokers to this node', ({ brokers }) => brokers.connections),
   counter({

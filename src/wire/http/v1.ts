@@ -19,7 +19,9 @@ interface V1Route {
 }
 
 const schemaProperties = z.object({
-  properties: z.record(z.string(), z.object({ type: z.string().optional() })).default({}),
+  properties: z
+    .record(z.string(), z.object({ type: z.union([z.string(), z.array(z.string())]).optional() }))
+    .default({}),
 });
 
 const ROUTES: readonly V1Route[] = RPC_METHODS.flatMap((method) =>
@@ -38,7 +40,8 @@ const ROUTES: readonly V1Route[] = RPC_METHODS.flatMap((method) =>
 function paramTypes(method: RpcMethod): ReadonlyMap<string, string> {
   const schema = z.toJSONSchema(method.params, { io: 'input', unrepresentable: 'any' });
   const { properties } = schemaProperties.parse(schema);
-  return new Map(Object.entries(properties).map(([name, { type }]) => [name, type ?? 'string']));
+  // A nullable parameter lists its own type first.
+  return new Map(Object.entries(properties).map(([name, { type }]) => [name, [type].flat()[0] ?? 'string']));
 }
 
 /** Serves `/v1/…`. Each path and verb runs one method of the registry. `path` begins after `/v1`. */

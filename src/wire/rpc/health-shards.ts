@@ -4,13 +4,16 @@ import { blame, compareStrings, failureCounts, MOST_TRIES, type Failure } from '
 import type { Concerns } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
 import {
+  countLoads,
   countReplication,
   countSpreads,
   durationText,
   inSlices,
   perRevisionInSlices,
+  replacedAtMs,
   sumReplication,
 } from '../../views/index.ts';
+import { modeChecks } from './health-modes.ts';
 import { counterSchema } from './schemas.ts';
 
 /** How many failed moves in a row of one shard count as a problem. */
@@ -55,6 +58,7 @@ export async function shardChecks(
     leadersCheck(counts, known, state),
     copiesCheck(counts.short),
     brokersCheck(state, known),
+    ...modeChecks(state, await countLoads(state, clock), known?.nowMs ?? null),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
     placementCheck(concerns),
@@ -120,14 +124,15 @@ function brokersCheck(state: StateView, concerns: Concerns | null): Check {
   return { name: 'brokers', ok: false, detail: [...lines.slice(0, MAX_NAMED), ...more].join('; ') };
 }
 
-function goneText({ id, lifecycle, downSinceMs }: BrokerRow, state: StateView, nowMs: number): string {
+function goneText(row: BrokerRow, state: StateView, nowMs: number): string {
+  const { id, lifecycle, downSinceMs } = row;
   const copies = state.copies.get(id) ?? 0;
   const sinceMs = Math.max(0, nowMs - (downSinceMs ?? nowMs));
   const since =
     lifecycle === 'left' ? `left ${durationText(sinceMs)} ago` : `has been down for ${durationText(sinceMs)}`;
   const what = `${id} ${since}; its ${copies === 1 ? 'copy is' : `${copies} copies are`}`;
   if (state.policy.paused) return `${what} replaced once placement resumes`;
-  const waitMs = lifecycle === 'left' ? 0 : state.policy.restoreAfterMs - sinceMs;
+  const waitMs = replacedAtMs(row, state.policy) - nowMs;
   if (waitMs > 0) return `${what} replaced in ${durationText(waitMs)} unless it comes back`;
   return `${what} being replaced`;
 }

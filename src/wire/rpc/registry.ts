@@ -1,5 +1,6 @@
 import { AUDIT_METHODS } from './methods/audit.ts';
 import { BROKER_METHODS } from './methods/broker.ts';
+import { BROKER_MODE_METHODS } from './methods/broker-modes.ts';
 import { CLUSTER_METHODS } from './methods/cluster.ts';
 import { describing } from './methods/describe.ts';
 import { HEALTH_METHODS } from './methods/health.ts';
@@ -23,6 +24,7 @@ const ADMIN_METHODS = [
   ...RAFT_METHODS,
   ...MEMBER_METHODS,
   ...BROKER_METHODS,
+  ...BROKER_MODE_METHODS,
   ...RESOURCE_METHODS,
   ...SHARD_METHODS,
   ...MOVE_METHODS,

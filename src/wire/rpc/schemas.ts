@@ -7,6 +7,7 @@ import {
   layoutFields,
   moveFields,
   newResourceFields,
+  overrideFields,
   policyFields,
   resourceFields,
   resourceSettings,
@@ -83,6 +84,7 @@ const VALUES: ValueSchemas = {
 export const moveRowSchema = rowSchema(moveFields, VALUES);
 export const assignmentRowSchema = rowSchema(assignmentFields, VALUES).meta({ id: 'Assignment' });
 export const brokerRowSchema = rowSchema(brokerFields, VALUES).meta({ id: 'Broker' });
+export const overrideSchema = rowSchema(overrideFields, VALUES);
 export const resourceRowSchema = rowSchema(resourceFields, VALUES).meta({ id: 'Resource' });
 export const policySchema = rowSchema(policyFields, VALUES).meta({ id: 'Policy' });
 export const layoutSchema = rowSchema(layoutFields, VALUES).meta({ id: 'Layout' });

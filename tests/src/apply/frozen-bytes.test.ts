@@ -84,7 +84,7 @@ describe('bytes that other versions read do not change', () => {
     }).toEqual({
       stateHash: '03de69019f430c56',
       snapshot: '78c1624b508145f1',
-      clusterFile: '15601b9800ab98aa',
+      clusterFile: '45ca35f10587b549',
     });
   });
 

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { brokerRow, compareStrings } from '../../../../placement/index.ts';
+import { brokerRow, compareStrings, isServing } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
-import type { BrokerRow, StateView } from '../../../state/index.ts';
-import { countLoads } from '../../../views/index.ts';
+import type { BrokerRow } from '../../../state/index.ts';
+import { countLoads, emptyLoad, replacedAtMs } from '../../../views/index.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
@@ -12,8 +12,15 @@ const brokerItem = brokerRowSchema
   .extend({
     leaders: counterSchema.describe('how many shards it leads'),
     copies: counterSchema.describe('how many copies it has, including those that a move is making'),
+    outOfSync: counterSchema.describe('how many of its copies are not in sync'),
+    ledAlone: z
+      .object({
+        count: counterSchema.describe('how many there are'),
+        shards: z.array(z.string()).describe('up to five of them'),
+      })
+      .describe('the shards that it leads without another copy in sync: nobody serves them if it stops'),
     addresses: z.record(z.string(), z.string()).describe('where clients and other brokers reach it, by name'),
-    labels: z.record(z.string(), z.string()).describe('the labels of its registration'),
+    labels: z.record(z.string(), z.string()).describe('the labels in force'),
     connected: z
       .boolean()
       .nullable()
@@ -31,7 +38,7 @@ const brokerItem = brokerRowSchema
   })
   .meta({ id: 'BrokerItem' });
 export type BrokerItem = z.output<typeof brokerItem>;
-const byId = { id: idSchema.describe('the id of the broker') };
+export const byId = { id: idSchema.describe('the id of the broker') };
 
 /** Returns a function that adds load and contact to the rows of the present revision. */
 async function viewer(
@@ -42,24 +49,18 @@ async function viewer(
   const loads = await countLoads(state, clock);
   const heard = new Map(contacts?.brokers.map((contact) => [contact.id, contact]));
   return (row) => {
-    const { leaders, copies } = loads.get(row.id) ?? { leaders: 0, copies: 0 };
+    const load = loads.get(row.id) ?? emptyLoad();
     const contact = heard.get(row.id);
     return {
       ...brokerRow(row),
-      leaders,
-      copies,
+      ...load,
       addresses: row.addresses,
       labels: row.labels,
       connected: contacts === null ? null : contact?.connected === true,
       heardAgoMs: contact?.heardAgoMs ?? null,
-      restoreAtMs: copies === 0 ? null : restoreAtMs(row, policy),
+      restoreAtMs: load.copies === 0 || policy.paused || isServing(row) ? null : replacedAtMs(row, policy),
     };
   };
-}
-
-function restoreAtMs({ lifecycle, downSinceMs }: BrokerRow, policy: StateView['policy']): number | null {
-  if (policy.paused || (lifecycle !== 'down' && lifecycle !== 'left')) return null;
-  return (downSinceMs ?? 0) + (lifecycle === 'left' ? 0 : policy.restoreAfterMs);
 }
 
 const list = defineRead({

@@ -15,6 +15,7 @@ import {
   filterHistory,
   inSlices,
   inTurns,
+  modeLines,
   SHARD_PROBLEMS,
   shardProblem,
   type ShardProblem,
@@ -31,6 +32,7 @@ import {
 } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { plannedMoveSchema, stepSchema, waitSchema } from '../plan-schemas.ts';
+import { leaderHint } from '../leader-hint.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;
@@ -218,7 +220,11 @@ const explain = defineRead({
   async handler(context, { shard }) {
     const explained = await context.askLeader('shard.explain', { shard });
     const history = filterHistory(context.node.state.history.list(), { shard }).slice(-EXPLAINED_EVENTS);
-    return { ...explained, history };
+    const nowMs = await leaderHint(context, 'cluster.time');
+    const { brokers } = context.node.state;
+    const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
+    const place = [...explained.place, ...holders.flatMap((row) => modeLines(row, nowMs))];
+    return { ...explained, place, history };
   },
 });
 

@@ -85,6 +85,12 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'broker.show': { id: 'b1' },
   'broker.drain': { id: 'b2' },
   'broker.undrain': { id: 'b2' },
+  'broker.maintenance': { id: 'b2' },
+  'broker.endMaintenance': { id: 'b2' },
+  'broker.cordon': { id: 'b2' },
+  'broker.uncordon': { id: 'b2' },
+  'broker.undamp': { id: 'b2' },
+  'broker.set': { id: 'b2', weight: 2, labels: { disk: 'ssd' }, unset: ['zone'] },
   'broker.remove': { id: 'b3' },
   'resource.list': { kind: 'cache' },
   'resource.show': { name: 'orders' },
@@ -175,7 +181,12 @@ describe.each(Object.keys(GOOD))('%s', (name) => {
   const method = findMethod(name);
   if (method === undefined) throw new Error(`the method ${name} does not exist`);
   const properties = z
-    .object({ properties: z.record(z.string(), z.looseObject({ type: z.string().optional() })) })
+    .object({
+      properties: z.record(
+        z.string(),
+        z.looseObject({ type: z.preprocess((type) => [type].flat()[0], z.string()).optional() }),
+      ),
+    })
     .parse(z.toJSONSchema(method.params, { io: 'input', metadata: z.registry() })).properties;
 
   it('returns a result that fits its schema, in the envelope', async () => {

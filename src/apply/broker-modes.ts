@@ -1,0 +1,39 @@
+import { afterEndedModes, modeRefusal, withMode, withOverride } from '../../placement/index.ts';
+import { labelsProblem, type Command } from '../command/index.ts';
+import type { ClusterState } from '../state/index.ts';
+import { unknownBroker } from './broker.ts';
+import { bytesOf, growthProblem } from './growth.ts';
+import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>;
+
+/** Begins, prolongs or ends a mode. A mode is small, and an operator needs it even if the state is full. */
+export function setMode(state: ClusterState, change: Of<'setMode'>): Outcome {
+  const row = state.brokers.get(change.broker);
+  if (row === undefined) return unknownBroker(change.broker);
+  const refusal = modeRefusal(state.brokers, change);
+  if (refusal !== null) return refuse('refused', refusal);
+  const next = withMode(row, change, state.timeMs);
+  if (next !== row) state.putBroker(next);
+  return done({ wasOn: row[change.mode] !== undefined });
+}
+
+export function* endModes(state: ClusterState): Sliced<Outcome> {
+  for (const row of afterEndedModes(state.brokers.values(), state.timeMs)) {
+    state.putBroker(row);
+    yield;
+  }
+  return done({});
+}
+
+export function overrideBroker(state: ClusterState, { broker, change }: Of<'overrideBroker'>): Outcome {
+  const row = state.brokers.get(broker);
+  if (row === undefined) return unknownBroker(broker);
+  const next = withOverride(row, change);
+  const problem = labelsProblem(`broker ${broker}`, next.labels);
+  if (problem !== null) return refuse(problem.code, problem.message);
+  const full = growthProblem(state, `broker ${broker}`, bytesOf(next) - bytesOf(row));
+  if (full !== null) return full;
+  state.putBroker(next);
+  return done({ broker });
+}

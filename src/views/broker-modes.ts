@@ -1,0 +1,40 @@
+import { MODES, type Broker } from '../../placement/model/broker.ts';
+import { lostAtMs } from '../../placement/model/eligibility.ts';
+import { MODE_WORDS } from '../../placement/model/modes.ts';
+import type { Policy } from '../../placement/model/policy.ts';
+import { durationText } from './duration.ts';
+import type { Load } from './loads.ts';
+
+const EFFECTS = {
+  maintenance: 'it hands its leaderships over and keeps its copies',
+  cordon: 'it gets nothing new',
+  damping: 'it gets no leaderships back until then',
+} as const;
+
+/**
+ * Returns a sentence for each mode of the broker: how long it lasts, why, and what it does.
+ *
+ * @param nowMs - cluster time; null if no Raft leader has told it.
+ */
+export function modeLines(broker: Broker, nowMs: number | null): string[] {
+  return MODES.flatMap((name) => {
+    const mode = broker[name];
+    if (mode === undefined) return [];
+    const left = nowMs === null ? '' : ` for ${durationText(Math.max(0, mode.untilMs - nowMs))} more`;
+    const reason = mode.reason === '' ? '' : ` (${mode.reason})`;
+    return [`${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${EFFECTS[name]}`];
+  });
+}
+
+/** When the copies of a broker that is gone are replaced if nobody acts, cluster time in ms. */
+export function replacedAtMs(broker: Broker, policy: Policy): number {
+  const atMs = lostAtMs(broker, policy);
+  const { maintenance, ...afterwards } = broker;
+  return atMs < Infinity ? atMs : Math.max(maintenance?.untilMs ?? 0, lostAtMs(afterwards, policy));
+}
+
+/** Names the shards that nobody serves if the broker stops. */
+export function ledAloneText(id: string, { count, shards }: Load['ledAlone']): string {
+  const more = count > shards.length ? ` and ${count - shards.length} more` : '';
+  return `${id} still leads ${shards.join(', ')}${more}, because no other copy is in sync: wait for one, or drain ${id}, before you stop it`;
+}

@@ -1,0 +1,49 @@
+import { compareStrings, isServing } from '../../../placement/index.ts';
+import type { StateView } from '../../state/index.ts';
+import { emptyLoad, ledAloneText, modeLines, type Load } from '../../views/index.ts';
+
+/** The most findings in one check. */
+const MAX_LINES = 5;
+
+interface Finding {
+  readonly ok: boolean;
+  readonly detail: string;
+}
+
+/**
+ * Returns the checks `modes` and `settings`, each only if it has something to say. Modes and overrides are reminders.
+ * A broker fails if it is in maintenance but cannot stop without harm, or if it is above its cap.
+ */
+export function modeChecks(
+  state: StateView,
+  loads: ReadonlyMap<string, Load>,
+  nowMs: number | null,
+): (Finding & { readonly name: string })[] {
+  const modes: Finding[] = [];
+  const settings: Finding[] = [];
+  for (const broker of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
+    const { id, maxShards, maintenance, registered } = broker;
+    const { copies, ledAlone } = loads.get(id) ?? emptyLoad();
+    modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
+    if (maintenance !== undefined && isServing(broker) && ledAlone.count > 0)
+      modes.push({ ok: false, detail: ledAloneText(id, ledAlone) });
+    if (registered !== undefined)
+      settings.push({
+        ok: true,
+        detail: `an operator has set ${Object.keys(registered).sort().join(', ')} of ${id}`,
+      });
+    if (copies > (maxShards ?? Infinity)) {
+      const advice = 'if its copies have nowhere to go, add a broker or raise a cap';
+      settings.push({ ok: false, detail: `${id} has ${copies} of maxShards ${maxShards}: ${advice}` });
+    }
+  }
+  return Object.entries({ modes, settings }).flatMap(([name, findings]) =>
+    findings.length === 0 ? [] : [{ name, ...joined(findings) }],
+  );
+}
+
+function joined(findings: readonly Finding[]): Finding {
+  const lines = findings.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
+  const more = lines.length > MAX_LINES ? [`and ${lines.length - MAX_LINES} more`] : [];
+  return { ok: findings.every(({ ok }) => ok), detail: [...lines.slice(0, MAX_LINES), ...more].join('; ') };
+}
