@@ -117,7 +117,7 @@ function waitUntilInForce(session: Session, id: string, mode: OperatorMode): Pro
       const text = `${id}: ${counted(broker.leaders, 'leader')}, ${counted(arriving, 'move')} to it`;
       return { done: left === 0, text, left };
     },
-    reasons: () => waitingReasons(client, () => true),
+    ...(mode === 'maintenance' && { reasons: () => waitingReasons(client, () => true) }),
     afterwards: `${id} stays ${MODE_WORDS[mode]}`,
   });
 }

@@ -1,0 +1,166 @@
+import { describe, expect, it } from 'vitest';
+import { simulate, type Phase } from '../../../placement/index.ts';
+import { parseClusterFile, parseEvents } from '../../../src/cluster-file/index.ts';
+
+const MINUTE = 60_000;
+const FOUR = ['b1', 'b2', 'b3', 'b4'].map((id) => ({ id }));
+const stream = (shards: number, replicationFactor = 3, name = 's') => ({
+  kind: 'stream',
+  name,
+  shards,
+  replicationFactor,
+});
+
+/** Returns the phases of the events. By default four brokers have 12 shards of three copies. */
+function play(events: readonly object[], over: object = {}): Phase[] {
+  const file = parseClusterFile(
+    JSON.stringify({ version: 1, brokers: FOUR, resources: [stream(12)], ...over }),
+  );
+  const { phases, settled } = simulate(file, {
+    events: parseEvents(JSON.stringify(events), 'e'),
+    maxPasses: 10_000,
+  });
+  expect(settled).toBe(true);
+  return phases.slice(1);
+}
+
+const copiesMade = ({ steps }: Phase): number => steps.filter(({ copies }) => copies).length;
+const ledByB2 = ({ cluster }: Phase): number =>
+  cluster.assignments.filter(({ leader }) => leader === 'b2').length;
+const onB2 = ({ levels }: Phase): number => levels.copiesTotal['b2'] ?? 0;
+/** An event that only lets time pass. */
+const wait = (afterMs: number): object => ({ undrain: 'b1', afterMs });
+
+describe('maintenance', () => {
+  const reboot = [{ down: 'b2' }, { up: 'b2', afterMs: 20 * MINUTE }];
+
+  it('makes no copy for a reboot that outlasts restoreAfterMs, where a drain makes 9 and 9', () => {
+    const phases = play([{ maintenance: 'b2' }, ...reboot, { endMaintenance: 'b2' }]);
+    expect(phases.map(copiesMade)).toEqual([0, 0, 0, 0]);
+    expect(phases.map(ledByB2)).toEqual([0, 0, 0, 3]);
+    expect(phases.map(({ moves }) => moves.length)).toEqual([3, 0, 0, 3]);
+    expect(play([{ drain: 'b2' }, ...reboot, { undrain: 'b2' }]).map(copiesMade)).toEqual([9, 0, 0, 9]);
+  });
+
+  it.each([0, null])('of each broker in turn makes no copy, if it ends %s ms after the return', (afterMs) => {
+    const brokers = [1, 2, 3, 4, 5, 6].map((n) => ({ id: `b${n}`, zone: `z${n % 3}` }));
+    const events = brokers.flatMap(({ id }) => [
+      { maintenance: id },
+      { down: id },
+      { up: id },
+      { endMaintenance: id, afterMs: afterMs ?? undefined },
+    ]);
+    const phases = play(events, {
+      brokers,
+      resources: [stream(13, 2), stream(7, 3, 't'), stream(3, 2, 'u')],
+    });
+    expect(phases.map(copiesMade)).toEqual(events.map(() => 0));
+    expect(phases.at(-1)?.levels).toMatchObject({ maxLeaderSpreadPerResource: 1, leaderSpreadTotal: 1 });
+  });
+
+  it('hands over without waiting for settleMs or an approval', () => {
+    const [on] = play([{ maintenance: 'b2' }], { policy: { approval: 'rebalance' } });
+    expect([ledByB2(on!), on?.virtualMs]).toEqual([0, 0]);
+  });
+
+  it('ends at its time: leaderships come back, or the copies of a broker that is still down are replaced', () => {
+    const on = { maintenance: { id: 'b2', forMs: 10 * MINUTE } };
+    expect(play([on, wait(9 * MINUTE), wait(2 * MINUTE)]).map(ledByB2)).toEqual([0, 3, 3]);
+    expect(play([on, { down: 'b2' }, wait(9 * MINUTE), wait(2 * MINUTE)]).map(onB2)).toEqual([9, 9, 0, 0]);
+  });
+
+  it('that is over in the file ends at once', () => {
+    const brokers = FOUR.map((row) => ({ ...row, maintenance: { untilMs: 5 } }));
+    expect(play([wait(0)], { brokers, timeMs: 5 }).map(ledByB2)).toEqual([3]);
+  });
+
+  it('leaves a shard without another copy served, and lists it', () => {
+    const [on] = play([{ maintenance: 'b2' }], { resources: [stream(4, 1)] });
+    const row = on?.cluster.assignments.find(({ leader }) => leader === 'b2');
+    expect([row?.state, on?.steps]).toEqual(['active', []]);
+    expect(on?.waiting.map(({ shard }) => shard)).toEqual([row?.shard]);
+  });
+
+  it('makes the broker the last choice for a failover', () => {
+    const assignments = [{ shard: 'stream:s/0', leader: 'b1', replicas: ['b1', 'b2', 'b3'] }];
+    const events = [{ maintenance: 'b2' }, { down: 'b1' }, { down: 'b3' }, { up: 'b1' }];
+    const phases = play(events, { brokers: FOUR.slice(0, 3), resources: [stream(1)], assignments });
+    expect(phases.map(({ cluster }) => cluster.assignments[0]?.leader)).toEqual(['b1', 'b3', 'b2', 'b1']);
+  });
+});
+
+it.each([
+  ['maintenance', 'b1'],
+  ['cordon', 'b2'],
+])('a leadership on its way to a broker in %s ends on %s', (mode, leader) => {
+  const brokers = [{ id: 'b1' }, { id: 'b2', [mode]: { untilMs: MINUTE } }];
+  const move = { role: 'leader', to: 'b2', step: 'staged', reason: 'operator' };
+  const assignments = [{ shard: 'stream:s/0', leader: 'b1', replicas: ['b1', 'b2'], move }];
+  const [end] = play([wait(0)], {
+    brokers,
+    resources: [stream(1, 2)],
+    assignments,
+    policy: { paused: true },
+  });
+  expect(end?.cluster.assignments).toMatchObject([{ leader, move: null }]);
+});
+
+it('a cordoned broker gets nothing and loses nothing until the cordon ends', () => {
+  const phases = play([
+    { cordon: 'b2' },
+    { join: { id: 'b5' } },
+    { create: stream(12, 3, 't') },
+    { drain: 'b1' },
+    { uncordon: 'b2' },
+  ]);
+  expect(phases.map(ledByB2)).toEqual([3, 3, 3, 3, 6]);
+  expect(phases.map(onB2)).toEqual([9, 9, 9, 9, 18]);
+});
+
+it.each([
+  [{ dampForMs: 0 }, 60],
+  [{}, 24],
+  [{ dampAfterDowns: 0 }, 12],
+])('with the policy %j, five flaps of a leader of 12 shards move %i away and back', (policy, moved) => {
+  const flap = [
+    { down: 'b2', afterMs: 45_000 },
+    { up: 'b2', afterMs: 15_000 },
+  ];
+  const phases = play([flap, flap, flap, flap, flap].flat(), { resources: [stream(48)], policy });
+  const count = (name: string): number =>
+    phases.flatMap(({ steps }) => steps).filter(({ step }) => step === name).length;
+  expect([count('promote'), count('cutOver')]).toEqual([moved, moved]);
+  expect(phases.filter(copiesMade)).toEqual([]);
+  expect(ledByB2(phases.at(-1)!)).toBe(12);
+});
+
+it('an override beats the settings of the broker until it is unset', () => {
+  const events = [
+    { override: { id: 'b2', weight: 3 } },
+    { setBroker: { id: 'b2', weight: 9 } },
+    { override: { id: 'b2', unset: ['weight'] } },
+  ];
+  const phases = play(events);
+  expect(phases.map(ledByB2)).toEqual([6, 6, 9]);
+  const file = phases[1]?.cluster;
+  expect(parseClusterFile(JSON.stringify(file))).toEqual(file);
+});
+
+it('a broker above its cap with nowhere to go keeps its copies, and is listed', () => {
+  const [set] = play([{ override: { id: 'b2', maxShards: 5 } }], { brokers: FOUR.slice(0, 3) });
+  expect(onB2(set!)).toBe(12);
+  expect(set?.conflicts).toMatchObject([{ rule: 'max_shards', broker: 'b2' }]);
+});
+
+it.each([
+  [FOUR.map(({ id }) => ({ maintenance: id })), 'event 4 (maintenance): with b4 in maintenance, no broker'],
+  [[{ cordon: 'b9' }], 'event 1 (cordon): no broker named b9'],
+  [[{ maintenance: { id: 'b2', forMs: -1 } }], 'e[0].maintenance: maintenance of b2: forMs -1 must be 1 to'],
+  [[{ override: { id: 'b2' } }], 'e[0].override: broker b2: nothing to change'],
+  [[{ join: { id: 'b5', registered: { zone: 'a b' } } }], 'zone "a b"'],
+  [[{ join: { id: 'b5', labels: { a: 'x'.repeat(5_000) } } }], 'labels take'],
+  [[{ join: { id: 'b5', downsAtMs: [2 ** 53 - 1] } }], 'downsAtMs'],
+  [[{ join: { id: 'b5', cordon: { untilMs: 1, reason: 'x'.repeat(257) } } }], 'reason: 257, at most 256'],
+])('bad events are refused with a reason (%#)', (events, message) => {
+  expect(() => play(events)).toThrow(message);
+});

@@ -1,0 +1,85 @@
+import { beforeEach, expect, it } from 'vitest';
+import { CliWorld } from '../../support/cli-world.ts';
+
+let world: CliWorld;
+beforeEach(async () => {
+  world = await CliWorld.start();
+});
+
+/** Returns what a command prints. It must exit with this code. */
+async function run(line: string, exitCode = 0): Promise<string> {
+  const { code, out, note } = await world.cli(line);
+  expect(code, note + out).toBe(exitCode);
+  return note + out;
+}
+
+async function shown(id: string): Promise<object> {
+  return (JSON.parse(await run(`broker show ${id} -o json`)) as { broker: object }).broker;
+}
+
+it('maintenance keeps the copies of a broker that is down, and off --wait waits for its return', async () => {
+  await run('placement policy restoreAfter=1s');
+  await run('broker maintenance b2 on --for 10m --reason kernel --wait');
+  expect(await shown('b2')).toMatchObject({ leaders: 0, copies: 3 });
+  expect(await run('cluster health')).toMatch(/modes: b2 is in maintenance for 9 m .* more \(kernel\)/);
+  world.killHost('b2');
+  await world.advance(20_000);
+  expect(await run('broker list')).toMatch(/^b2 .* maintenance +0 +3 .* copies replaced in 9 m/m);
+  expect(await run('cluster health', 10)).toMatch(/its 3 copies are replaced in 9 m/);
+  await run('placement policy restoreAfter=5m');
+  world.after(3_000, () => world.startBroker('b2'));
+  expect(await run('broker maintenance b2 off --wait')).toMatch(
+    /b2 is down with 0 leaders, 3 copies, 3 out of sync/,
+  );
+  expect(await shown('b2')).toMatchObject({ leaders: 1, copies: 3, outOfSync: 0 });
+});
+
+it('a shard without another copy is named, and a wait fails once maintenance has run out', async () => {
+  await run('resource create solo --shards 3 --replication-factor 1 --wait');
+  const named = /b2 still leads stream:solo\/\d, because no other copy is in sync/;
+  expect(await run('broker maintenance b2 on')).toMatch(named);
+  expect(await run('cluster health', 10)).toMatch(named);
+  const { code, note } = await world.cli('broker maintenance b2 on --for 5s --wait');
+  expect([code > 0, note]).toEqual([true, expect.stringContaining('ended during the wait')]);
+});
+
+it('cordon --wait waits for a move that is on its way', async () => {
+  await run('placement pause');
+  await run('move start orders/0 --to b3');
+  expect(await run('broker cordon b3 --wait')).toMatch(/1 move to it\n.*2 leaders, 0 moves to it/);
+});
+
+it('a new Raft leader does not start the time of a mode again', async () => {
+  await run('broker cordon b2 --for 90s');
+  await world.advance(70_000);
+  world.killHost('n1');
+  world.begin('n1', {}, ['n1']);
+  await world.advance(20_000);
+  expect(await shown('b2')).toHaveProperty('cordon');
+  await world.advance(20_000);
+  expect(await shown('b2')).not.toHaveProperty('cordon');
+});
+
+it('a broker that went down twice says how long it is damped, and leads again after undamp', async () => {
+  for (const leaders of [1, 0]) {
+    world.killHost('b2');
+    await world.advance(10_000);
+    world.startBroker('b2');
+    await world.advance(10_000);
+    expect(await shown('b2')).toMatchObject({ leaders, outOfSync: 0 });
+  }
+  for (const line of ['broker show b2', 'shard explain orders/1', 'cluster health'])
+    expect(await run(line)).toMatch(/b2 is damped for 1 m \d+ s more \(it went down 2 times\)/);
+  expect(await run('broker undamp b2 --wait')).toMatch(/b2 is live with 1 leader, 3 copies\n$/);
+});
+
+it('a broker above its cap is listed until its copies have somewhere to go', async () => {
+  await run('broker set b3 --max-shards 2');
+  await run('broker set b1 --max-shards 3');
+  const { note } = await world.cli('broker set b2 --max-shards 2 --wait-timeout 5s');
+  expect(note).toMatch(/1 above its cap after 5s/);
+  expect(await run('broker list')).toMatch(/^b2 .* set,over-cap /m);
+  expect(await run('cluster health', 10)).toMatch(/\[-\] settings: b2 has 3 of maxShards 2/);
+  await run('broker set b3 --no-max-shards --wait');
+  expect(await run('cluster health')).toMatch(/settings: an operator has set maxShards of b1/);
+});
