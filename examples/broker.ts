@@ -45,6 +45,8 @@ async function serve(): Promise<void> {
 }
 
 broker.start();
+// SIGTERM is for a restart: it keeps its shards. Ctrl-C leaves for good. Both hand its leaderships over first.
+process.once('SIGTERM', () => void broker.close().catch(console.error));
 process.once('SIGINT', () => {
   broker
     .leave(false)

@@ -1,5 +1,8 @@
 import { reasons } from './layout/index.ts';
 import {
+  resourceKey,
+  splitShard,
+  tooFewInSync,
   WAITS,
   type PlannedMove,
   type Reports,
@@ -30,7 +33,15 @@ export function explainShard(snapshot: Snapshot, reports: Reports, shard: string
   const named = (row: { readonly shard: string }): boolean => row.shard === shard;
   const waiting = [
     ...(snapshot.policy.paused ? [{ shard, reason: 'paused', detail: WAITS.paused }] : []),
+    ...refusedAppends(snapshot, shard),
     ...[...made.waiting, ...made.unplaceable, ...made.unspread].filter(named),
   ];
   return { shard, place, moves: made.moves.filter(named), next: made.steps.filter(named), waiting };
+}
+
+function refusedAppends({ assignments, resources }: Snapshot, shard: string): WaitingRow[] {
+  const row = assignments.find((each) => each.shard === shard);
+  const resource = resources.find((each) => resourceKey(each) === splitShard(shard).resource);
+  const detail = row && resource?.minInSync !== undefined ? tooFewInSync(row.inSync, resource) : null;
+  return detail === null ? [] : [{ shard, reason: 'too_few_in_sync', detail }];
 }

@@ -17,6 +17,7 @@ import {
 } from './model/index.ts';
 import {
   advanceMove,
+  handOverForShutdown,
   mayLead,
   Pass,
   place,
@@ -80,6 +81,7 @@ export class Planner {
     const queue = answer?.queue ?? cluster.queue;
     const events = answer === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const hold = holdOn(pass, header, isOutdated(events));
+    handOverForShutdown(pass, answer?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     const atMs = dueAtMs(events, policy);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);

@@ -64,6 +64,8 @@ const LIGHT = [
   'placement/model/overrides.ts',
   'placement/model/plan.ts',
   'placement/model/policy.ts',
+  'placement/model/resource.ts',
+  'placement/model/shutdown.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',
   'src/command/names.ts',

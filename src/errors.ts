@@ -32,6 +32,8 @@ export const ERRORS = {
   protocol_error: { retriable: false, rpc: -32024, http: 400, exit: 1 },
   not_member: { retriable: false, rpc: -32025, http: 409, exit: 4 },
   member_removed: { retriable: false, rpc: -32026, http: 409, exit: 4 },
+  evicted: { retriable: false, rpc: -32027, http: 409, exit: 4 },
+  too_few_in_sync: { retriable: true, rpc: -32028, http: 503, exit: 5 },
   directory_in_use: { retriable: false, rpc: -32030, http: 500, exit: 4 },
   wrong_directory: { retriable: false, rpc: -32031, http: 500, exit: 4 },
   old_directory: { retriable: false, rpc: -32038, http: 500, exit: 70 },

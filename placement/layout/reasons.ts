@@ -36,6 +36,7 @@ const RULES = {
   copies: "the resource's copies are uneven (objective 5)",
   copies_total: 'the totals of copies are uneven, or another move needs the place (objective 7)',
   operator: 'an operator asked for it',
+  shutdown: 'its leader is stopping',
 };
 
 const SERVICE = {

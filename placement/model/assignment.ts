@@ -29,6 +29,7 @@ export const REASONS = [
   'level',
   'operator',
   'constraint',
+  'shutdown',
 ] as const;
 /** Why a write was made. */
 export type Reason = (typeof REASONS)[number];

@@ -67,6 +67,11 @@ const labelsField = { type: 'map', meaning: 'what the constraints of resources s
 /** The settings that an operator may override. */
 export const overridableFields = patchOf({ ...brokerSettings, labels: labelsField });
 
+/** What a broker may report about its own disk. */
+export const DISK_HEALTHS = ['ok', 'slow', 'failed'] as const;
+/** How a broker judges its own disk. */
+export type DiskHealth = (typeof DISK_HEALTHS)[number];
+
 /** A broker as the cluster file describes it and the planner reads it. */
 export const brokerFields = {
   id,
@@ -97,6 +102,26 @@ export const brokerFields = {
     nullable: true,
     default: null,
     meaning: 'when it was last heard, if it is silent; else `null`',
+  },
+  shutdown: {
+    type: 'oneOf',
+    of: ['stopping', 'stopped'],
+    optional: true,
+    meaning:
+      '`stopping`: it hands its leaderships over; `stopped`: it is down or has left, and ended its lease itself',
+  },
+  disk: {
+    type: 'oneOf',
+    of: ['slow', 'failed'],
+    optional: true,
+    meaning:
+      'what its process reports about its disk; it then hands its leaderships over and gets nothing new',
+  },
+  evicted: {
+    type: 'oneOf',
+    of: ['operator', 'unresponsive'],
+    optional: true,
+    meaning: 'why it was evicted; it then counts as `left`, and may not register',
   },
   labels: overridableFields.labels,
   maintenance: {

@@ -2,13 +2,15 @@ import type { Broker } from './broker.ts';
 import type { Policy } from './policy.ts';
 
 /** Why a broker should lead nothing. */
-export type LeadBar = 'maintenance';
+export type LeadBar = 'maintenance' | 'stopping' | 'disk_slow' | 'disk_failed';
 
 /**
  * Why the broker should hand all its leaderships to copies in sync, or `null`. Its copies stay. It still leads a shard
  * that no other broker can lead. Like the other rules here, this one adds to `isLive` and ignores the lifecycle.
  */
 export function whyLeadsNothing(broker: Broker | undefined): LeadBar | null {
+  if (broker?.shutdown !== undefined) return 'stopping';
+  if (broker?.disk !== undefined) return `disk_${broker.disk}`;
   return broker?.maintenance === undefined ? null : 'maintenance';
 }
 
@@ -27,6 +29,6 @@ export function whyNoNewCopies(broker: Broker | undefined): LeadBar | 'cordon' |
  * maintenance, whose end is an event.
  */
 export function lostAtMs(broker: Broker, { restoreAfterMs }: Pick<Policy, 'restoreAfterMs'>): number {
-  if (broker.maintenance !== undefined && !broker.drain) return Infinity;
+  if (broker.maintenance !== undefined && !broker.drain && broker.evicted === undefined) return Infinity;
   return (broker.downSinceMs ?? 0) + (broker.lifecycle === 'left' ? 0 : restoreAfterMs);
 }

@@ -27,6 +27,12 @@ export const EVENTS = {
   broker_down: { settles: false, replaces: true },
   broker_left: { settles: false, replaces: true },
   broker_lost: { settles: false, replaces: true },
+  broker_stopping: { settles: false, replaces: true },
+  broker_stopped: { settles: false, replaces: true },
+  broker_evicted: { settles: false, replaces: true },
+  broker_readmitted: { settles: true, replaces: false },
+  disk_degraded: { settles: false, replaces: true },
+  disk_recovered: { settles: true, replaces: true },
   resource_created: { settles: true, replaces: true },
   resource_changed: { settles: true, replaces: true },
   resource_renamed: { settles: true, replaces: false },
@@ -92,6 +98,8 @@ export function dueAtMs(events: readonly PendingEvent[], { settleMs }: Policy): 
 export function brokerEvent(before: Broker | undefined, after: Broker): Cause | null {
   const broker = after.id;
   if (before === undefined) return { event: 'broker_joined', broker };
+  const event = before.incarnation === after.incarnation ? departureEvent(before, after) : null;
+  if (event !== null) return { event, broker };
   if (before.lifecycle !== after.lifecycle && !isServing(after)) {
     return { event: after.lifecycle === 'down' ? 'broker_down' : 'broker_left', broker };
   }
@@ -103,6 +111,15 @@ export function brokerEvent(before: Broker | undefined, after: Broker): Cause | 
   if (differs(before, after, ['zone', 'weight', 'maxShards']) || !hasSameLabels(before, after))
     return { event: 'broker_changed', broker };
   return differs(before, after, ['incarnation', 'lifecycle']) ? { event: 'broker_registered', broker } : null;
+}
+
+function departureEvent(before: Broker, after: Broker): Cause['event'] | null {
+  if (before.evicted !== after.evicted) return after.evicted ? 'broker_evicted' : 'broker_readmitted';
+  if (before.shutdown !== after.shutdown && after.shutdown && after.lifecycle !== 'left')
+    return `broker_${after.shutdown}`;
+  if (!isServing(after)) return null;
+  if (before.disk !== after.disk) return after.disk ? 'disk_degraded' : 'disk_recovered';
+  return before.shutdown === after.shutdown ? null : 'broker_changed';
 }
 
 /** The event in a change of a resource. Labels do not count. */

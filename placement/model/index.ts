@@ -7,6 +7,8 @@ export * from './modes.ts';
 export * from './damping.ts';
 export * from './overrides.ts';
 export * from './labels.ts';
+export * from './eviction.ts';
+export * from './shutdown.ts';
 export * from './constraints.ts';
 export * from './resource.ts';
 export * from './resource-id.ts';

@@ -19,7 +19,12 @@ const slots = { type: 'integer', min: 1, max: 1_000 } as const;
 const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
 /** The defaults of the keys that a policy has only once they are set. */
-const UNSET_POLICY = { dampAfterDowns: 1, dampWindowMs: 1_800_000, dampForMs: 120_000 };
+const UNSET_POLICY = {
+  dampAfterDowns: 1,
+  dampWindowMs: 1_800_000,
+  dampForMs: 120_000,
+  evictUnresponsive: true,
+};
 
 function unset(key: keyof typeof UNSET_POLICY): { optional: true; derived: string } {
   return { optional: true, derived: `\`${UNSET_POLICY[key]}\`` };
@@ -66,6 +71,12 @@ export const policyFields = {
     default: 10_000,
     meaning:
       'how long a shard may stay fenced; then its old leader serves again if it was heard within its lease, and the destination keeps its copy if it is nearly in sync',
+  },
+  evictUnresponsive: {
+    type: 'boolean',
+    ...unset('evictUnresponsive'),
+    meaning:
+      'whether a broker is evicted that sends heartbeats, but three times does not confirm or drain within `fenceTimeoutMs`',
   },
   fenceMaxLagRecords: {
     ...amount,

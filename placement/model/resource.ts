@@ -18,6 +18,14 @@ export const resourceSettings = {
     default: 1,
     meaning: 'copies of each shard, including the leader',
   },
+  minInSync: {
+    type: 'integer',
+    min: 1,
+    max: 16,
+    optional: true,
+    meaning:
+      'with fewer copies in sync, the leader refuses appends; at most `replicationFactor`, and 1 if absent',
+  },
   zonePolicy: {
     type: 'oneOf',
     of: ZONE_POLICIES,
@@ -55,6 +63,7 @@ export const resourceFields = {
   },
   shards: resourceSettings.shards,
   replicationFactor: resourceSettings.replicationFactor,
+  minInSync: resourceSettings.minInSync,
   durable: {
     type: 'boolean',
     default: true,
@@ -77,3 +86,18 @@ export interface Resource extends RowOf<typeof resourceFields> {}
 
 /** Returns the resource's fields for the cluster file, without other properties of the row. */
 export const resourceRow: (row: Resource) => Resource = inOrder(resourceFields);
+
+/** Why a shard with these copies in sync takes no appends, or `null` if it has enough. */
+export function tooFewInSync(
+  inSync: readonly string[],
+  { minInSync = 1 }: Pick<Resource, 'minInSync'>,
+): string | null {
+  if (inSync.length >= minInSync) return null;
+  return `it has ${inSync.length} of the ${minInSync} copies in sync that an append needs (minInSync)`;
+}
+
+/** What is wrong with the `minInSync` of a resource, or `null`. */
+export function minInSyncProblem({ name, minInSync = 1, replicationFactor }: Resource): string | null {
+  if (minInSync >= 1 && minInSync <= replicationFactor) return null;
+  return `resource ${name}: minInSync ${minInSync} must be 1 to its replicationFactor ${replicationFactor}`;
+}

@@ -2,7 +2,10 @@ import type { Move } from './assignment.ts';
 import type { Policy } from './policy.ts';
 
 /** The part of a move that decides which slots it takes. */
-export type SlotUse = Pick<Move, 'copied' | 'from' | 'to'>;
+export type SlotUse = Pick<Move, 'copied' | 'from' | 'to'> & Partial<Pick<Move, 'reason'>>;
+
+/** How many hand-overs may be in flight when a stopping broker starts another, whatever the policy says. */
+export const SHUTDOWN_HANDOVERS = 500;
 
 /**
  * Counts moves in flight against the policy's limits. A move that copies data takes a copy slot and counts at
@@ -37,7 +40,8 @@ export class MoveSlots {
   }
 
   /** Whether the policy allows another move like this now. */
-  allows({ copied, from, to }: SlotUse, policy: Policy): boolean {
+  allows({ copied, from, to, reason }: SlotUse, policy: Policy): boolean {
+    if (!copied && reason === 'shutdown' && this.#handovers < SHUTDOWN_HANDOVERS) return true;
     if (!copied) return this.#handovers < policy.maxConcurrentHandovers;
     const limit = policy.maxMovesPerBroker ?? Infinity;
     return this.#copies < policy.maxConcurrentMoves && this.at(to) < limit && this.at(from ?? to) < limit;

@@ -1,24 +1,27 @@
 import {
+  admittedFromMs,
   compareShards,
   confirmed,
   countDown,
   dampingOnReturn,
   modeRefusal,
   overridesOver,
+  minInSyncProblem,
   patched,
   policyEvent,
   renamed,
+  readmitted,
   reopened,
   resourceEvent,
   resourceId,
   resourceKey,
   shardKey,
-  silenced,
   splitShard,
   verdictRefusal,
   withDrain,
   withFreeId,
   withMode,
+  withoutCondition,
   withoutOptional,
   withOverride,
   type Assignment,
@@ -32,6 +35,7 @@ import {
 } from '../model/index.ts';
 import { operatorCancel, operatorMove, type MoveRequest, type OperatorAnswer } from '../walk/index.ts';
 import type { SimCluster } from './cluster.ts';
+import { depart, putGone, type DepartureAction } from './departures.ts';
 
 /**
  * An event that changes a simulated cluster from outside (docs/cluster-file.md, "Events"). `stream:x/*` names
@@ -58,6 +62,7 @@ export type SimAction =
   | { readonly type: 'setPolicy'; readonly patch: Partial<Policy> }
   | { readonly type: 'placement'; readonly verb: 'approve' | 'discard' | 'rebalance' }
   | ({ readonly type: 'move' } & MoveRequest)
+  | DepartureAction
   | { readonly type: 'cancel'; readonly shard: string }
   | { readonly type: 'inSync'; readonly shard: string; readonly inSync: readonly string[] };
 
@@ -104,6 +109,14 @@ function applyChange(
       return down(cluster, action.broker);
     case 'up':
       return up(cluster, action.broker);
+    case 'shutdown':
+    case 'evict':
+    case 'readmit':
+    case 'disk': {
+      const refusal = depart(cluster, brokerOf(cluster, action.broker), action);
+      if (refusal !== null) throw new EventRefused(refusal);
+      return;
+    }
     case 'remove':
       return remove(cluster, action.broker);
     case 'create':
@@ -158,6 +171,8 @@ function setPolicy(cluster: SimCluster, policy: Policy): void {
 }
 
 function putResource(cluster: SimCluster, key: string, resource: Resource): void {
+  const problem = minInSyncProblem(resource);
+  if (problem !== null) throw new EventRefused(problem);
   cluster.note(resourceEvent(cluster.resources.get(key), resource));
   cluster.setResource(key, resource);
 }
@@ -179,19 +194,12 @@ function setMode(cluster: SimCluster, change: ModeChange): void {
   cluster.putBroker(withMode(broker, change, cluster.nowMs));
 }
 
-/** The broker falls silent. Each shard that has another in-sync copy drops this one from its in-sync set. */
+/** The broker falls silent. */
 function down(cluster: SimCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (!cluster.serves(id)) throw new EventRefused(`broker ${id} is already ${broker.lifecycle}`);
   const downs = countDown(broker, cluster.nowMs, cluster.facts.policy);
-  cluster.putBroker({ ...broker, ...downs, lifecycle: 'down', downSinceMs: cluster.nowMs });
-  for (const row of cluster.rowsOn(id)) {
-    // Where it led, another copy in sync takes over at once.
-    cluster.change(
-      row,
-      silenced(row, id, () => true),
-    );
-  }
+  putGone(cluster, { ...withoutCondition(broker), ...downs, lifecycle: 'down', downSinceMs: cluster.nowMs });
 }
 
 /**
@@ -201,8 +209,10 @@ function down(cluster: SimCluster, id: string): void {
 function up(cluster: SimCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (cluster.serves(id)) throw new EventRefused(`broker ${id} is ${broker.lifecycle}, not down`);
+  if (admittedFromMs(broker) > cluster.nowMs)
+    throw new EventRefused(`broker ${id} is evicted: readmit it first`);
   cluster.putBroker({
-    ...broker,
+    ...readmitted(withoutCondition(broker)),
     ...dampingOnReturn(broker, cluster.nowMs, cluster.facts.policy),
     lifecycle: broker.drain ? 'draining' : 'live',
     incarnation: broker.incarnation + 1,

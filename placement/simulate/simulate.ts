@@ -13,6 +13,7 @@ import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type SimAction } from './events.ts';
 import { SimCluster, type FinishedMove } from './cluster.ts';
 import { checkWhole } from './whole-file.ts';
+import { finishShutdowns } from './departures.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
 export const DEFAULT_MAX_PASSES = 100_000;
@@ -170,7 +171,8 @@ function runPhase(
       if (finished !== null) run.moves.push(finished);
       run.steps.push(printed(step, run.passes));
     }
-    if (steps.length > 0 || cluster.awaitsCopies) continue;
+    const isBusy = steps.length > 0 || cluster.awaitsCopies;
+    if (finishShutdowns(cluster, { isLate: !isBusy }) || isBusy) continue;
     const nextDeadlineMs = nextStopMs(cluster, result.nextDeadlineMs, untilMs);
     if (nextDeadlineMs === null) return ended('settled');
     if (nextDeadlineMs <= cluster.nowMs) {

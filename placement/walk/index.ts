@@ -6,3 +6,4 @@ export { Pass } from './pass.ts';
 export { mayLead, place, promote, vacancies } from './promote.ts';
 export { Queue, type Entry } from './queue.ts';
 export { obstacleTo, startMoves } from './start.ts';
+export { handOverForShutdown } from './shutdown.ts';

@@ -84,11 +84,12 @@ export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | 
   // A step for a shard that its leader is about to confirm would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
   if (drops !== null && !pass.serves(drops) && isLeased(pass, row, drops)) return 'leased';
-  const { durable, replicationFactor } = pass.cluster.resourceOf(row.shard);
+  const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);
   if (to === null) {
     if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
     const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
-    if (durable && behind !== undefined && pass.isLive(drops ?? '') && row.inSync.includes(drops ?? '')) {
+    const isOfUse = pass.isLive(drops ?? '') || (minInSync > 1 && row.inSync.length <= minInSync);
+    if (durable && behind !== undefined && isOfUse && row.inSync.includes(drops ?? '')) {
       pass.wait(row, 'out_of_sync', `the surplus copy on ${drops} stays while ${behind} is not in sync`);
       return 'out_of_sync';
     }

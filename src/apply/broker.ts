@@ -7,9 +7,10 @@ import {
   reopened,
   silenced,
   withDrain,
+  withoutCondition,
   withoutCopy,
 } from '../../placement/index.ts';
-import { MAX_BROKERS, MAX_STORE_ID_BYTES, type Command } from '../command/index.ts';
+import { evictionProblem, MAX_BROKERS, MAX_STORE_ID_BYTES, type Command } from '../command/index.ts';
 import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
@@ -21,6 +22,8 @@ type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 /** Registers a broker as a new incarnation (`docs/protocol.md`). */
 export function* registerBroker(state: ClusterState, { broker }: Of<'registerBroker'>): Sliced<Outcome> {
   const before = state.brokers.get(broker.id);
+  const barred = evictionProblem(before, state.timeMs);
+  if (barred !== null) return refuse(barred.code, barred.message);
   if (before === undefined && state.brokers.size >= MAX_BROKERS) {
     return refuse(
       'limit_exceeded',
@@ -128,8 +131,30 @@ export function* setLifecycle(state: ClusterState, command: Of<'setLifecycle'>):
   }
   if (row.lifecycle === lifecycle || row.lifecycle === 'left') return done({ lifecycle: row.lifecycle });
   const downSinceMs = row.downSinceMs ?? Math.min(command.silentSinceMs, state.timeMs);
-  const downs = command.unplanned === true && countDown(row, downSinceMs, state.policy);
-  state.putBroker({ ...row, ...downs, lifecycle, downSinceMs });
+  const isStopped = command.leaseEnded === true;
+  state.putBroker({
+    ...withoutCondition(row),
+    ...(command.unplanned === true && countDown(row, downSinceMs, state.policy)),
+    lifecycle,
+    downSinceMs,
+    ...(isStopped && { shutdown: 'stopped' }),
+  });
+  yield* silenceCopies(state, command, { mayStillCopy: isStopped });
+  return done({ lifecycle });
+}
+
+/**
+ * Takes a broker that is gone out of the in-sync sets that can do without it.
+ *
+ * @param mayStillCopy its process runs, so a report that adds it may be under way. A new generation makes that report
+ *   stale: else the leader would wait for a copy that is about to vanish.
+ */
+export function* silenceCopies(
+  state: ClusterState,
+  command: Pick<Of<'setLifecycle'>, 'broker' | 'unheard'>,
+  { mayStillCopy }: { readonly mayStillCopy: boolean },
+): Sliced<void> {
+  const { broker } = command;
   const unheard = new Set(command.unheard);
   const isServing = servingIn(state);
   for (const assignment of yield* rowsOn(state, broker)) {
@@ -137,9 +162,9 @@ export function* setLifecycle(state: ClusterState, command: Of<'setLifecycle'>):
       id === assignment.leader && isServing(id) && !unheard.has(id);
     const change = silenced(assignment, broker, acknowledges);
     if (change !== null) rewrite(state, assignment, change);
+    else if (mayStillCopy && !assignment.inSync.includes(broker)) rewrite(state, assignment, {});
     yield;
   }
-  return done({ lifecycle });
 }
 
 export function setDrain(state: ClusterState, { broker, drain }: Of<'setDrain'>): Outcome {

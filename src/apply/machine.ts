@@ -21,11 +21,12 @@ import type { Outcome, Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
 import { setPolicy } from './policy.ts';
 import { renameResource } from './rename.ts';
-import { confirm, report } from './report.ts';
 import { abandonShard, changeResources } from './resource.ts';
+import { confirm, report, setCondition } from './report.ts';
 import { once, openSession } from './session.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
 import { liveView } from './view.ts';
+import { evictBroker, readmitBroker } from './eviction.ts';
 
 /** After about this many rows, and at most twice as many, `apply` returns so that other work can run. */
 export const ROWS_PER_SLICE = 200;
@@ -148,11 +149,14 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'registerBroker':
       return state.copies.get(command.broker.id) ?? 0;
     case 'setLifecycle':
+    case 'evictBroker':
     case 'removeBroker':
       return state.copies.get(command.broker) ?? 0;
     case 'renameResource':
     case 'deleteResource':
       return state.resources.get(resourceKey(command))?.shards ?? 0;
+    case 'alterResource':
+      return command.minInSync === undefined ? 1 : (state.resources.get(resourceKey(command))?.shards ?? 0);
     case 'placement':
       return command.rows.length;
     case 'report':
@@ -176,8 +180,9 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'setMode':
     case 'overrideBroker':
     case 'createResource':
-    case 'alterResource':
     case 'setPolicy':
+    case 'setCondition':
+    case 'readmitBroker':
     case 'abandonShard':
     case 'importPart':
     case 'abortImport':
@@ -213,6 +218,7 @@ function generationsProblem(state: ClusterState, { type }: Command): Problem | n
 const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'registerBroker',
   'setLifecycle',
+  'evictBroker',
   'placement',
   'report',
   'confirm',
@@ -232,6 +238,12 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* registerBroker(state, command);
     case 'setLifecycle':
       return yield* setLifecycle(state, command);
+    case 'setCondition':
+      return setCondition(state, command);
+    case 'evictBroker':
+      return yield* evictBroker(state, command);
+    case 'readmitBroker':
+      return readmitBroker(state, command);
     case 'setDrain':
       return setDrain(state, command);
     case 'setMode':

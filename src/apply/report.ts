@@ -1,4 +1,4 @@
-import { confirmed, inSyncEvent, synced } from '../../placement/index.ts';
+import { confirmed, inSyncEvent, synced, withCondition } from '../../placement/index.ts';
 import type { Command, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -34,6 +34,14 @@ export function* confirm(state: ClusterState, command: Of<'confirm'>): Sliced<Ou
     yield;
   }
   return done(results);
+}
+
+/** Writes what a broker's process says about itself: that it is stopping, or how its disk is. */
+export function setCondition(state: ClusterState, command: Of<'setCondition'>): Outcome {
+  const refusal = notServing(state, command);
+  const row = state.brokers.get(command.broker);
+  if (refusal === null && row !== undefined) state.putBroker(withCondition(row, command));
+  return refusal ?? done({});
 }
 
 /** Refuses a message unless it comes from the newest incarnation of a broker that is neither down nor left. */

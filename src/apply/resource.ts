@@ -53,6 +53,7 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       return;
     case 'alter':
       state.putResource({ ...after, createdRevision: before.createdRevision });
+      if (after.minInSync !== before.minInSync) yield* resend(state, before);
       return;
     case 'delete':
       for (let number = 0; number < before.shards; number++) {
@@ -60,6 +61,15 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
         yield;
       }
       state.deleteResource(resourceKey(before));
+  }
+}
+
+/** Brokers watch only assignments, and learn a setting of the resource with each of its rows. */
+function* resend(state: ClusterState, resource: ResourceRow): Sliced<void> {
+  for (let number = 0; number < resource.shards; number++) {
+    const row = state.assignments.get(shardKey(resource, number));
+    if (row !== undefined) state.putAssignment(row);
+    yield;
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Clock, Random } from '../../raft/index.ts';
 import { settingsOf, type BrokerSettings } from '../../placement/model/broker.ts';
 import type { Registration } from '../protocol/index.ts';
-import { type TokenSource, BrokerClient } from '../client/index.ts';
+import { BrokerClient, type CloseOptions, type TokenSource } from '../client/index.ts';
 import type { Disk } from '../platform/disk.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Listener, Net, Route } from '../platform/net.ts';
@@ -13,6 +13,8 @@ import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
 import type { LedShard } from './led-shard.ts';
 import { Reporter } from './reporter.ts';
 import { ShardKeeper } from './shard-keeper.ts';
+import { SyncTimes } from '../platform/sync-times.ts';
+import { DiskJudge } from './disk-health.ts';
 
 /** How one reference broker runs: its registration, its addresses, its data directory and what it runs on. */
 export interface BrokerOptions extends Partial<BrokerSettings> {
@@ -66,6 +68,8 @@ const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
 export class Broker {
   readonly #options: BrokerOptions;
   readonly #sources = new Set<CopySource>();
+  readonly #syncs: SyncTimes;
+  readonly #disk = new DiskJudge();
   #parts: Parts | null = null;
   #term = 0;
   /** The incarnation at which this broker last took a new store id. */
@@ -75,6 +79,7 @@ export class Broker {
 
   constructor(options: BrokerOptions) {
     this.#options = options;
+    this.#syncs = new SyncTimes(options.clock);
   }
 
   /**
@@ -85,7 +90,7 @@ export class Broker {
    */
   async start(): Promise<{ readonly address: string }> {
     const { disk, dataDir, net, listen } = this.#options;
-    const directory = await openBrokerDirectory(disk, dataDir, this.#options);
+    const directory = await openBrokerDirectory(disk, dataDir, this.#options, this.#syncs);
     let listener: Listener;
     try {
       listener = await net.listen(listen, {
@@ -98,6 +103,15 @@ export class Broker {
     this.#parts = this.#assemble(directory, listener);
     this.#parts.client.start();
     return { address: listener.address };
+  }
+
+  /** Hands its leaderships over, ends its lease and stops. Its copies wait for its return. */
+  async close(options: CloseOptions = {}): Promise<void> {
+    if (this.#parts === null) return;
+    const { stillLed, leaseEnded } = await this.#parts.client.close(options);
+    const level = leaseEnded && stillLed.length === 0 ? 'info' : 'warn';
+    this.#options.log[level]({ stillLed: stillLed.length, leaseEnded }, 'shut down');
+    await this.stop();
   }
 
   /** Stops without telling the cluster, which moves its leaderships away once its lease ends. */
@@ -113,7 +127,7 @@ export class Broker {
   }
 
   /**
-   * Leaves the cluster and stops. While the cluster cannot be reached it keeps asking.
+   * Hands its leaderships over, leaves the cluster and stops. It keeps asking while its registration lasts.
    *
    * @param options.drain - waits until the cluster has moved every shard away.
    */
@@ -123,6 +137,7 @@ export class Broker {
       try {
         if ((await this.#parts.client.leave(options.drain)) === 'left') break;
       } catch (error) {
+        if (!options.drain && this.incarnation === null) break;
         log.warn({ error: String(error) }, 'could not ask the cluster to leave; trying again');
       }
       await new Promise<void>((resolve) => clock.setTimeout(resolve, LEAVE_POLL_MS));
@@ -188,6 +203,7 @@ export class Broker {
           reporter.beat(term !== this.#term);
           confirmer.beat();
           this.#term = term;
+          this.#reportDisk(client);
         },
         onRefused: (error) => {
           if (PERMANENT_REFUSALS.has(error.code)) this.#fail(error);
@@ -222,6 +238,15 @@ export class Broker {
     return { directory, listener, client, keeper };
   }
 
+  #reportDisk(client: BrokerClient): void {
+    const { clock, log } = this.#options;
+    const [before, longestMs] = [this.#disk.health, this.#syncs.takeLongestMs()];
+    const disk = this.#disk.look({ longestMs, nowMs: clock.now() });
+    if (disk !== before) log.warn({ disk, longestMs }, 'the health of the disk has changed');
+    // The next heartbeat reports it again.
+    client.reportDisk(disk).catch(() => {});
+  }
+
   #registration(address: string): Registration {
     const addresses = { [COPY_ADDRESS]: address, [DATA_ADDRESS]: address };
     const { id, labels } = this.#options;
@@ -249,7 +274,7 @@ export class Broker {
     const host = {
       clusterId: this.#options.clusterId,
       led: (shard: string) => this.#parts?.keeper.led.get(shard),
-      incarnationOf: (id: string) => this.#parts?.client.view.brokers.get(id)?.incarnation ?? 0,
+      incarnationOf: (id: string) => this.#parts?.client.view.countsFrom(id) ?? 0,
       ended: (source: CopySource) => this.#sources.delete(source),
     };
     return {

@@ -15,6 +15,8 @@ const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 const CONNECT_TIMEOUT_MS = 2_000;
 /** Wait before the next attempt to reach a leader, and before a refused request is repeated, ms. */
 const RETRY_MS = 200;
+/** A copy often sees a new epoch a moment before its leader, so the wait after a refusal starts here and doubles, ms. */
+const FIRST_RETRY_MS = 10;
 
 export interface CopySinkOptions {
   readonly net: Net;
@@ -30,6 +32,7 @@ export interface CopySinkOptions {
 interface Followed {
   readonly log: ShardLog;
   readonly epoch: number;
+  retryMs: number;
 }
 
 /** Copies every shard that one other broker leads, over one connection. It dials again until it is closed. */
@@ -62,7 +65,7 @@ export class CopySink {
   follow(log: ShardLog, epoch: number): void {
     const known = this.#followed.get(log.shard);
     if (known?.epoch === epoch && known.log === log) return;
-    this.#followed.set(log.shard, { log, epoch });
+    this.#followed.set(log.shard, { log, epoch, retryMs: FIRST_RETRY_MS });
     this.#ask(log.shard, epoch);
   }
 
@@ -143,7 +146,8 @@ export class CopySink {
     });
   }
 
-  async #handle(connection: Connection, { log, epoch }: Followed, message: LeadMessage): Promise<void> {
+  async #handle(connection: Connection, followed: Followed, message: LeadMessage): Promise<void> {
+    const { log, epoch } = followed;
     const { shard } = log;
     switch (message.type) {
       case 'records': {
@@ -166,7 +170,8 @@ export class CopySink {
         const timer = this.#options.clock.setTimeout(() => {
           this.#retries.delete(timer);
           this.#ask(shard, epoch);
-        }, RETRY_MS);
+        }, followed.retryMs);
+        followed.retryMs = Math.min(2 * followed.retryMs, RETRY_MS);
         this.#retries.add(timer);
       }
     }

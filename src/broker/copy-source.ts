@@ -11,7 +11,7 @@ export interface CopySourceHost {
   readonly clusterId: string;
   /** The shard, if this broker leads it and has opened it. */
   led(shard: string): LedShard | undefined;
-  /** The newest incarnation of a broker that this one has seen; 0 if it has seen none. */
+  /** The lowest incarnation of a broker that may copy; 0 if this one has seen none. */
   incarnationOf(broker: string): number;
   ended(source: CopySource): void;
 }
@@ -92,7 +92,10 @@ export class CopySource {
   /** Closes the connection, and returns true, if the follower has registered again since this incarnation. */
   #isReplaced(broker: string, incarnation: number): boolean {
     if (incarnation >= this.#host.incarnationOf(broker)) return false;
-    this.close(CLOSE.replaced, `broker ${broker} has registered again: only its newest process may copy`);
+    this.close(
+      CLOSE.replaced,
+      `broker ${broker} has registered again or departed: this process may not copy`,
+    );
     return true;
   }
 

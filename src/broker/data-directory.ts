@@ -4,6 +4,7 @@ import { EvenkeelError } from '../errors.ts';
 import { RecordStore } from './record-store.ts';
 import { StoreIdentity } from './store-identity.ts';
 import { StoreMark } from './store-mark.ts';
+import type { SyncTimes } from '../platform/sync-times.ts';
 
 /** A broker's data directory, opened and locked; its identity matches the broker. */
 export interface BrokerDirectory {
@@ -21,16 +22,19 @@ export async function openBrokerDirectory(
   disk: Disk,
   path: string,
   options: { readonly random: Random; readonly clusterId: string; readonly id: string },
+  syncs?: SyncTimes,
 ): Promise<BrokerDirectory> {
   await disk.makeDirectory(path);
   const unlock = await disk.lock(`${path}/lock`);
   try {
     const identity = await StoreIdentity.open(disk, `${path}/broker.json`, options);
     const store = await disk.openStore(`${path}/records`, { createIfMissing: true });
-    const { records, mark } = await openRecords(disk, path, store).catch(async (error: unknown) => {
-      await store.close();
-      throw error;
-    });
+    const { records, mark } = await openRecords(disk, path, syncs?.measured(store) ?? store).catch(
+      async (error: unknown) => {
+        await store.close();
+        throw error;
+      },
+    );
     return {
       identity,
       records,

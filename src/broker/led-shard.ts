@@ -14,6 +14,7 @@ import {
 import { isAhead, type LogPosition } from './log-position.ts';
 import type { StoredRecord } from './record-codec.ts';
 import type { ShardLog } from './record-store.ts';
+import { appendRefusal } from '../client/index.ts';
 
 /** The most records in one append. */
 export const MAX_RECORDS_PER_APPEND = 1_000;
@@ -124,31 +125,20 @@ export class LedShard {
   close(): void {
     this.#closed = true;
     this.#followers.clear();
-    for (const waiter of this.#waiters.splice(0)) {
-      waiter.reject(
-        new EvenkeelError(
-          'outcome_unknown',
-          `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
-        ),
-      );
-    }
+    this.#giveUp(
+      `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
+    );
   }
 
   /**
    * Appends records, at most `MAX_RECORDS_PER_APPEND`.
    *
    * @returns the first record's offset, once every in-sync copy has the records on disk.
-   * @throws `unavailable`, `limit_exceeded`, or `outcome_unknown` if the epoch ends first.
+   * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, or `outcome_unknown` if the epoch ends or too many copies
+   * fall out of sync first.
    */
   async append(payloads: readonly Uint8Array[]): Promise<number> {
-    const { shard, state } = this.#row;
-    if (this.#isBehind) throw this.#behind();
-    if (this.#closed || state === 'draining') {
-      throw new EvenkeelError(
-        'unavailable',
-        `${shard} is moving to another leader; resolve its leader and retry`,
-      );
-    }
+    this.#assertOpen();
     if (payloads.length > MAX_RECORDS_PER_APPEND) {
       throw new EvenkeelError(
         'limit_exceeded',
@@ -158,7 +148,8 @@ export class LedShard {
     this.#appending++;
     let end: number;
     try {
-      end = await this.log.append(payloads.map((payload) => ({ epoch: this.epoch, payload })));
+      const records = payloads.map((payload) => ({ epoch: this.epoch, payload }));
+      end = await this.log.append(records, () => this.#assertOpen());
     } finally {
       this.#appending--;
     }
@@ -275,6 +266,19 @@ export class LedShard {
     this.#onChange();
   }
 
+  #assertOpen(): void {
+    const { shard, state } = this.#row;
+    if (this.#isBehind) throw this.#behind();
+    if (this.#closed || state === 'draining') {
+      throw new EvenkeelError(
+        'unavailable',
+        `${shard} is moving to another leader; resolve its leader and retry`,
+      );
+    }
+    const refusal = appendRefusal(this.#row, this.#state.row.inSync);
+    if (refusal !== null) throw refusal;
+  }
+
   #behind(): EvenkeelError {
     const message = `${this.#row.shard}: another copy has records that its leader lacks, and takes over; resolve the leader and retry`;
     return new EvenkeelError('unavailable', message);
@@ -289,10 +293,19 @@ export class LedShard {
 
   #take(event: InSyncEvent): void {
     this.#state = afterEvent(this.#state, event);
+    if (this.#waiters.length > 0 && appendRefusal(this.#row, this.#state.row.inSync) !== null) {
+      this.#giveUp(
+        `${this.#row.shard} fell below minInSync during the append; too few copies may have the records`,
+      );
+    }
     const { acknowledged } = this.#state;
     while (this.#waiters[0] !== undefined && this.#waiters[0].end <= acknowledged) {
       this.#waiters.shift()?.resolve();
     }
+  }
+
+  #giveUp(why: string): void {
+    for (const { reject } of this.#waiters.splice(0)) reject(new EvenkeelError('outcome_unknown', why));
   }
 
   /** Returns how far a copy's log matches this one, judged by the epoch of its last record; `end` if all of it does. */

@@ -232,9 +232,21 @@ export class ShardLog {
     return this.#meta.epochs.find(([one]) => one > epoch)?.[1] ?? this.#meta.end;
   }
 
-  /** Resolves with the log's new end once the records are on disk. Epochs never decrease. */
-  append(records: readonly StoredRecord[]): Promise<number> {
-    return this.#inTurn(() => this.#append(records));
+  /** Resolves once the changes that were asked for so far have ended. */
+  idle(): Promise<void> {
+    return this.#last;
+  }
+
+  /**
+   * Resolves with the log's new end once the records are on disk. Epochs never decrease.
+   *
+   * @param check - runs when their turn comes, and throws if they are no longer wanted.
+   */
+  append(records: readonly StoredRecord[], check?: () => void): Promise<number> {
+    return this.#inTurn(() => {
+      check?.();
+      return this.#append(records);
+    });
   }
 
   /**

@@ -127,6 +127,8 @@ export class ShardKeeper {
     if (open !== undefined && (!leads || open.epoch !== row.epoch)) this.#stopLeading(shard);
     if (row.leader === self) this.#unfollow(shard);
     const log = await records.openShard(shard, row.resourceRevision);
+    // An epoch begins at the end of the log, and a write of the last epoch may still move that end.
+    if (leads && !this.led.has(shard)) await log.idle();
     // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
     if (this.#closed || this.#options.incarnation() !== incarnation) return;
     if (this.#options.view.assignments.get(shard) !== row) return;
@@ -207,7 +209,7 @@ export class ShardKeeper {
    */
   #brokerChanged(id: string): void {
     const { view } = this.#options;
-    const incarnation = view.brokers.get(id)?.incarnation ?? Infinity;
+    const incarnation = view.countsFrom(id) ?? Infinity;
     for (const led of this.led.values()) led.forget(id, incarnation);
     const sink = this.#sinks.get(id);
     if (sink !== undefined && sink.address === view.brokers.get(id)?.addresses[COPY_ADDRESS]) return;

@@ -40,10 +40,12 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
   });
 }
 
-/** Removes all brokers that are gone. One that comes back in the meantime stays. */
+/** Removes all brokers that are gone, unless they are evicted. One that comes back in the meantime stays. */
 async function removeGone({ client, confirm, done, environment }: Session): Promise<void> {
   const { items, revision, term, leaderId } = await client.call('broker.list');
-  const gone = items.filter(({ lifecycle }) => lifecycle === 'down' || lifecycle === 'left');
+  const gone = items.filter(
+    ({ lifecycle, evicted }) => lifecycle === 'down' || (lifecycle === 'left' && !evicted),
+  );
   const empty = gone.filter(({ copies }) => copies === 0);
   await confirm(
     `remove the brokers that are gone and have no copies (${empty.map(({ id }) => id).join(', ') || 'none'})`,

@@ -1,12 +1,13 @@
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import type { BrokerSettings } from '../../placement/index.ts';
 import { ERRORS, EvenkeelError } from '../errors.ts';
 import { LOG_LEVELS, type LogLevel } from '../platform/log-levels.ts';
-import { collectLabels, parseCount, parsePositive } from './arguments.ts';
+import { collectLabels, parseCount, parseDuration, parsePositive } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CliExit } from './run.ts';
 import { addConnectionOptions, connectionOf } from './connection.ts';
 import type { CliCommand } from './command.ts';
+import { MAX_STOPPING_MS } from '../../placement/model/shutdown.ts';
 
 const DEFAULT_COPY_RATE = 10_000;
 /** The exit code after a failed disk, a damaged store or an internal error. */
@@ -20,6 +21,7 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly label?: Record<string, string>;
   readonly copyRate: number;
   readonly seedRecords: number;
+  readonly shutdownTimeout?: number;
   readonly logLevel: LogLevel;
 }
 
@@ -44,8 +46,19 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       DEFAULT_COPY_RATE,
     )
     .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
+    .option(
+      '--shutdown-timeout <duration>',
+      'how long it may hand leaderships over after a signal (20s, at most 5m)',
+      parseShutdownTimeout,
+    )
     .addOption(new Option('--log-level <level>', 'lowest level to log').choices(LOG_LEVELS).default('info'));
   addConnectionOptions(command).action(() => runBroker(command, environment));
+}
+
+function parseShutdownTimeout(text: string): number {
+  const ms = parseDuration(text);
+  if (ms > MAX_STOPPING_MS) throw new InvalidArgumentError('it must be at most 5m');
+  return ms;
 }
 
 async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
@@ -93,7 +106,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   lease.stop();
   if (typeof reason === 'string') {
     log.info({ signal: reason }, 'stopping');
-    await broker.stop();
+    await broker.close({ timeoutMs: options.shutdownTimeout });
     return;
   }
   if (isRefusal(reason)) throw reason;

@@ -31,6 +31,7 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
 function marksOf(broker: BrokerItem): string {
   return [
     ...MODES.filter((mode) => broker[mode] !== undefined),
+    ...[broker.shutdown, broker.evicted && 'evicted', broker.disk && `disk-${broker.disk}`].filter(Boolean),
     ...(broker.registered === undefined ? [] : ['set']),
     ...(broker.copies > (broker.maxShards ?? Infinity) ? ['over-cap'] : []),
   ].join(',');

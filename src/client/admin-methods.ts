@@ -24,6 +24,8 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'broker.drain': true,
   'broker.endMaintenance': true,
   'broker.maintenance': true,
+  'broker.evict': true,
+  'broker.readmit': true,
   'broker.remove': true,
   'broker.set': true,
   'broker.uncordon': true,

@@ -1,5 +1,5 @@
 import type { Timer } from '../../raft/index.ts';
-import type { Lifecycle } from '../../placement/index.ts';
+import type { DiskHealth, Lifecycle } from '../../placement/index.ts';
 import {
   BROKER_PATH,
   CLOSE,
@@ -18,6 +18,8 @@ import { BrokerView } from './broker-view.ts';
 import { Lease } from './lease.ts';
 import { readToken } from './token-source.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
+import { Heartbeats } from './heartbeats.ts';
+import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const REQUEST_TIMEOUT_MS = 12_000;
@@ -26,8 +28,6 @@ const FIRST_BACKOFF_MS = 50;
 const LAST_BACKOFF_MS = 2_000;
 /** The most shards in one report or confirmation. */
 const SHARDS_PER_REQUEST = 1_000;
-/** With this many heartbeats unanswered on a connection, the client sends no more on it. */
-const MAX_BEATS_UNANSWERED = 4;
 
 /**
  * A broker's connection to the cluster, through any node. It registers the broker or resumes its registration, sends the
@@ -43,14 +43,10 @@ export class BrokerClient {
   #hasRegistered = false;
   #lifecycle: Lifecycle = 'live';
   #heartbeatMs = 0;
-  #leaseMs = 0;
-  #marginMs = 0;
-  #beatsUnanswered = 0;
-  #answeredAtMs = 0;
   #endpoint: number;
   #backoffMs = FIRST_BACKOFF_MS;
   #timer: Timer | null = null;
-  #beatTimer: Timer | null = null;
+  #heartbeats: Heartbeats | null = null;
   #ready = false;
   #stopped = false;
 
@@ -70,8 +66,16 @@ export class BrokerClient {
   }
 
   /**
-   * Disconnects without telling the cluster, which notices the silence later. To leave the cluster, call `leave` first.
+   * Shuts down for a restart: hands the leaderships over, ends the lease and disconnects. The copies stay assigned. Keep
+   * serving, draining and copying until this resolves, which it does in time even if the cluster is out of reach.
    */
+  async close(options: CloseOptions = {}): Promise<Closed> {
+    const closed = await this.#depart('shutdown', { step: 'stopped' }, options);
+    this.stop();
+    return closed;
+  }
+
+  /** Disconnects without telling the cluster, which notices the silence later. Prefer `close`. */
   stop(): void {
     this.#stopped = true;
     this.#lease.end();
@@ -146,18 +150,34 @@ export class BrokerClient {
     return this.#request('resolve', { resource, ...target, consistency });
   }
 
+  /** Reports the health of the broker's disk, unless the view shows it already. Call it with every heartbeat. */
+  async reportDisk(disk: DiskHealth): Promise<void> {
+    if ((this.view.brokers.get(this.#options.registration.id)?.disk ?? 'ok') === disk) return;
+    await this.#request('report', { incarnation: this.#incarnation, shards: [], disk });
+  }
+
   /**
-   * Asks the cluster to remove this broker.
+   * Leaves the cluster for good, after a hand-over as in `close`. Other brokers then replace its copies.
    *
-   * @param drain - first moves its shards away: call again until the result is `left`.
+   * @param drain - first moves its copies away too: call again until the result is `left`.
    * @returns the broker's lifecycle after the call.
+   * @throws {EvenkeelError} `outcome_unknown` if the cluster did not answer.
    */
-  async leave(drain: boolean): Promise<Lifecycle> {
-    const incarnation = this.#incarnation;
-    const answer = await this.#request('leave', { incarnation, ...(drain ? { drain } : {}) });
-    this.#lifecycle = answer.lifecycle;
-    if (answer.lifecycle === 'left') this.#lease.end();
-    return answer.lifecycle;
+  async leave(drain: boolean, options: CloseOptions = {}): Promise<Lifecycle> {
+    if (!drain && !(await this.#depart('leave', { leaseEnded: true }, options)).leaseEnded)
+      throw new EvenkeelError('outcome_unknown', 'the cluster did not confirm that the broker has left');
+    const fields = { incarnation: this.#incarnation, drain };
+    this.#lifecycle = drain ? (await this.#request('leave', fields)).lifecycle : 'left';
+    if (this.#lifecycle === 'left') this.#lease.end();
+    return this.#lifecycle;
+  }
+
+  async #depart(type: 'shutdown' | 'leave', last: object, options: CloseOptions): Promise<Closed> {
+    const shutdown = new Shutdown(this.#options.registration.id, this, this.#options.clock);
+    const send = (name: typeof type, fields: object) => () =>
+      this.#request(name, { incarnation: this.#incarnation, ...fields });
+    const stillLed = await shutdown.handOver(send('shutdown', { step: 'stopping' }), options);
+    return { stillLed, leaseEnded: await shutdown.endLease(this.#lease, send(type, last)) };
   }
 
   async #inParts(
@@ -228,27 +248,35 @@ export class BrokerClient {
 
   async #join(connection: BrokerConnection): Promise<void> {
     if (this.#options.token !== undefined) connection.token = await readToken(this.#options.token);
-    await this.#register(connection);
-    if (this.#connection !== connection) return;
+    const registered = await this.#register(connection);
+    if (this.#connection !== connection || registered === undefined) return;
     this.#ready = true;
     this.#backoffMs = FIRST_BACKOFF_MS;
-    this.#beatsUnanswered = 0;
-    this.#answeredAtMs = this.#options.clock.now();
-    this.#beat(connection);
+    const { clock, handlers } = this.#options;
+    const onAnswer = (answer: BrokerAnswers['heartbeat']): void => {
+      this.#lifecycle = answer.lifecycle;
+      handlers.onHeartbeat?.(answer);
+    };
+    const onUseless = (): void => this.#drop(connection);
+    this.#heartbeats = new Heartbeats({
+      connection,
+      clock,
+      lease: this.#lease,
+      registered,
+      onAnswer,
+      onUseless,
+    });
+    this.#heartbeats.start();
     const { revision } = this.view;
-    await connection.request(
-      'watch',
-      {
-        filter: { broker: this.#options.registration.id },
-        ...(revision > 0 ? { fromRevision: revision } : {}),
-      },
-      REQUEST_TIMEOUT_MS,
-    );
+    const filter = { broker: this.#options.registration.id };
+    const from = revision > 0 ? { fromRevision: revision } : {};
+    await connection.request('watch', { filter, ...from }, REQUEST_TIMEOUT_MS);
   }
 
-  async #register(connection: BrokerConnection): Promise<void> {
+  async #register(connection: BrokerConnection): Promise<BrokerAnswers['register'] | undefined> {
     const { clusterId, registration, store, handlers } = this.#options;
     const resumes = this.#incarnation;
+    if (resumes === null && this.#lease.isGivenUp) throw new Error('a closing broker does not register');
     const counted = resumes === null ? await this.#countStart(connection) : {};
     if (this.#connection !== connection) return;
     const broker = { ...registration, ...counted };
@@ -261,6 +289,7 @@ export class BrokerClient {
       const code = error instanceof EvenkeelError ? error.code : null;
       const isRefused = error instanceof EvenkeelError && !error.retriable;
       if (sentAtMs !== null && isRefused) this.#unanswered.answered(sentAtMs);
+      if (code === 'evicted') await store?.takeBack();
       if (resumes === null && code === 'broker_connected') {
         await store?.takeBack();
         // Before the first registration, the id may belong to the previous process. Without a store id, the other
@@ -287,9 +316,8 @@ export class BrokerClient {
     this.#hasRegistered = true;
     this.#lifecycle = answer.lifecycle;
     this.#heartbeatMs = answer.heartbeatMs;
-    this.#leaseMs = answer.leaseMs;
-    this.#marginMs = answer.marginMs;
     handlers.onRegistered?.(answer.incarnation, resumes !== null, answer.revision);
+    return answer;
   }
 
   async #countStart(connection: BrokerConnection): Promise<{ storeId?: string; starts?: number }> {
@@ -298,38 +326,6 @@ export class BrokerClient {
     const fields = { broker: registration.id, storeId: store.storeId };
     const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
     return store.count(starts);
-  }
-
-  #beat(connection: BrokerConnection): void {
-    const { clock } = this.#options;
-    this.#beatTimer = clock.setTimeout(() => this.#beat(connection), this.#heartbeatMs);
-    // Change to another node if this one is silent, or has not reached a leader for a whole lease.
-    const deafMs = clock.now() - connection.heardAtMs;
-    if (deafMs > this.#leaseMs / 2 || clock.now() - this.#answeredAtMs > this.#leaseMs) {
-      this.#drop(connection);
-      return;
-    }
-    if (this.#beatsUnanswered >= MAX_BEATS_UNANSWERED) return;
-    const incarnation = this.#incarnation;
-    const sentAt = this.#lease.moment();
-    this.#beatsUnanswered++;
-    const answered = (answer: BrokerAnswers['heartbeat']): void => {
-      if (this.#connection !== connection) return;
-      this.#beatsUnanswered--;
-      if (this.#incarnation !== incarnation) return;
-      this.#answeredAtMs = clock.now();
-      this.#lifecycle = answer.lifecycle;
-      this.#lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs: this.#marginMs });
-      this.#options.handlers.onHeartbeat?.(answer);
-    };
-    const refused = (error: unknown): void => {
-      if (this.#connection !== connection) return;
-      this.#beatsUnanswered--;
-      const code = error instanceof EvenkeelError ? error.code : null;
-      if (code === 'must_register' || code === 'stale_incarnation') this.#drop(connection);
-    };
-    // The two callbacks are separate, so that an error thrown by a handler does not count as a refusal.
-    unawaited(connection.request('heartbeat', { incarnation }, this.#leaseMs).then(answered, refused));
   }
 
   #take(push: BrokerPush): void {
@@ -381,10 +377,8 @@ export class BrokerClient {
   }
 
   #clearTimers(): void {
-    const { clock } = this.#options;
-    if (this.#timer !== null) clock.clearTimeout(this.#timer);
-    if (this.#beatTimer !== null) clock.clearTimeout(this.#beatTimer);
+    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
     this.#timer = null;
-    this.#beatTimer = null;
+    this.#heartbeats?.stop();
   }
 }

@@ -1,4 +1,5 @@
 import type { BrokerPush, WatchedAssignment, WatchedBroker } from '../protocol/index.ts';
+import { hasDeparted } from '../../placement/model/shutdown.ts';
 
 /** What one push changed. `all`: the push completed a snapshot. */
 export type ViewUpdate =
@@ -48,6 +49,12 @@ export class BrokerView {
     }
     const row = this.#shards.get(this.#ids.get(name) ?? name);
     return (row?.name ?? name) === name ? row : undefined;
+  }
+
+  /** The lowest incarnation of a broker whose copies a leader may count as in sync; `undefined` for an unknown broker. */
+  countsFrom(broker: string): number | undefined {
+    const row = this.brokers.get(broker);
+    return row && row.incarnation + Number(hasDeparted(row));
   }
 
   /** The connection ended: drops a snapshot that has arrived in part. */

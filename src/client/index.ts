@@ -14,3 +14,5 @@ export { BrokerView, type ViewUpdate } from './broker-view.ts';
 export { Lease, type Moment } from './lease.ts';
 export type { StoreCount } from './store-count.ts';
 export type { TokenSource } from './token-source.ts';
+export { appendRefusal } from './min-in-sync.ts';
+export type { Closed, CloseOptions } from './shutdown.ts';

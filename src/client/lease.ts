@@ -22,6 +22,7 @@ export class Lease {
   readonly #clock: Clock;
   #since: Moment | null = null;
   #terms: LeaseTerms = { leaseMs: 0, marginMs: 0 };
+  #isGivenUp = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -45,9 +46,19 @@ export class Lease {
     this.#since = null;
   }
 
+  /** Ends the lease for good. No answer renews it, not even one that is already under way. */
+  giveUp(): void {
+    this.#isGivenUp = true;
+  }
+
+  /** Whether `giveUp` was called. */
+  get isGivenUp(): boolean {
+    return this.#isGivenUp;
+  }
+
   /** Returns whether the broker may serve as leader now. */
   isValid(): boolean {
-    if (this.#since === null) return false;
+    if (this.#since === null || this.#isGivenUp) return false;
     const ranMs = this.#clock.now() - this.#since.monotonicMs;
     const { leaseMs, marginMs } = this.#terms;
     if (ranMs >= leaseMs) return false;

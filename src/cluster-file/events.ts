@@ -3,6 +3,7 @@ import {
   clusterFile,
   DEFAULT_MODE_MS,
   DEFAULT_POLICY,
+  DISK_HEALTHS,
   KINDS,
   MOVE_ROLES,
   overridableFields,
@@ -67,6 +68,10 @@ const ACTIONS = {
   down: id,
   up: id,
   remove: id,
+  shutdown: id,
+  evict: z.strictObject({ id, force: z.boolean().default(false) }),
+  readmit: id,
+  disk: z.strictObject({ id, health: z.enum(DISK_HEALTHS) }),
   create: resourceSchema,
   delete: z.string(),
   rename: z.strictObject({ resource: z.string(), to: z.string() }),
@@ -132,6 +137,20 @@ const READERS: Record<ActionName, Reader> = {
   down: (value, name) => ({ type: 'down', broker: checked(id, value, name) }),
   up: (value, name) => ({ type: 'up', broker: checked(id, value, name) }),
   remove: (value, name) => ({ type: 'remove', broker: checked(id, value, name) }),
+  shutdown: (value, name) => ({ type: 'shutdown', broker: checked(id, value, name) }),
+  evict: (value, name) => {
+    const { id: broker, force } = checked(
+      ACTIONS.evict,
+      typeof value === 'string' ? { id: value } : value,
+      name,
+    );
+    return { type: 'evict', broker, force };
+  },
+  readmit: (value, name) => ({ type: 'readmit', broker: checked(id, value, name) }),
+  disk: (value, name) => {
+    const { id: broker, health } = checked(ACTIONS.disk, value, name);
+    return { type: 'disk', broker, health };
+  },
   create: (value, name) => {
     const resource: Resource = checked(ACTIONS.create, value, name);
     return { type: 'create', resource: withoutProblem(resource, name, resourceProblem(resource)) };
@@ -155,7 +174,15 @@ const READERS: Record<ActionName, Reader> = {
   setResource: (value, name) => {
     const { kind, name: resource, ...given } = checked(ACTIONS.setResource, value, name);
     const patch = givenSettings(given, name);
-    const probe: Resource = { ...resourceSchema.parse({ kind, name: resource, shards: 1 }), ...patch };
+    const probe: Resource = {
+      ...resourceSchema.parse({
+        kind,
+        name: resource,
+        shards: 1,
+        replicationFactor: resourceSettings.replicationFactor.max,
+      }),
+      ...patch,
+    };
     const key = resourceKey(probe);
     return { type: 'setResource', resource: key, patch: withoutProblem(patch, name, resourceProblem(probe)) };
   },

@@ -1,4 +1,5 @@
 import {
+  isServing,
   malformed,
   resourceId,
   resourceKey,
@@ -80,6 +81,12 @@ function resourceIdProblem({ kind, name, id }: Resource): Problem | null {
 
 function lifecycleProblem(broker: Broker): Problem | null {
   const { id, lifecycle, drain } = broker;
+  if (broker.evicted !== undefined && lifecycle !== 'left') {
+    return invalid(`broker ${id} is evicted, so its lifecycle must be "left"`);
+  }
+  if (broker.shutdown !== undefined && (broker.shutdown === 'stopping') !== isServing(broker)) {
+    return invalid(`broker ${id} cannot be both ${broker.shutdown} and ${lifecycle}: leave out "shutdown"`);
+  }
   if (lifecycle === 'draining' && !drain) {
     return invalid(`broker ${id} is draining without "drain": true`);
   }

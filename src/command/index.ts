@@ -30,3 +30,4 @@ export {
 } from './validate.ts';
 export { unlessSilent } from './silent-leader.ts';
 export { MAX_MODE_REASON_BYTES } from './limits.ts';
+export { evictionProblem } from './eviction.ts';

@@ -1,6 +1,7 @@
 import {
   assignmentFields,
   brokerFields,
+  DISK_HEALTHS,
   layoutFields,
   newResourceFields,
   modeChangeFields,
@@ -103,7 +104,26 @@ export const COMMANDS = {
     unheard: { type: 'list', of: broker, optional: true },
     /** The broker fell silent without notice, which counts towards damping. */
     unplanned: { ...flag, optional: true },
+    /** The broker has said that it serves nothing any more. */
+    leaseEnded: { ...flag, optional: true },
   },
+  /** What a broker's process says about itself. */
+  setCondition: {
+    broker,
+    incarnation: counter,
+    stopping: { ...flag, optional: true },
+    disk: { type: 'oneOf', of: DISK_HEALTHS, optional: true },
+  },
+  evictBroker: {
+    broker,
+    /** The incarnation that the Raft leader found unresponsive; null: an operator asks. */
+    unresponsive: { ...counter, nullable: true },
+    /** Evicts the broker even if shards depend on it. */
+    force: flag,
+    /** Other brokers that missed their lease. */
+    unheard: { type: 'list', of: broker },
+  },
+  readmitBroker: { broker },
   setDrain: { broker, drain: flag },
   setMode: modeChangeFields,
   /** Removes the modes of all brokers that are over at the time of the entry. */

@@ -7,6 +7,7 @@ import {
   modeChangeFields,
   MODES,
   patchLabels,
+  minInSyncProblem,
   policyFields,
   resourceSettings,
   type Assignment,
@@ -71,6 +72,7 @@ export function commandProblem(command: Command): Problem | null {
         tooMany('parts of an import', command.parts, limits.MAX_IMPORT_PARTS) ?? policyProblem(command.policy)
       );
     case 'setLifecycle':
+    case 'evictBroker':
       return tooMany('brokers not heard', command.unheard?.length ?? 0, limits.MAX_BROKERS);
     case 'createToken':
       return wrap(idProblem('token name', command.token.name));
@@ -82,6 +84,8 @@ export function commandProblem(command: Command): Problem | null {
     case 'rebalance':
     case 'setDrain':
     case 'endModes':
+    case 'setCondition':
+    case 'readmitBroker':
     case 'removeBroker':
     case 'deleteResource':
     case 'abortImport':
@@ -98,7 +102,8 @@ export function resourceProblem(resource: Resource): Problem | null {
     labelsProblem(`resource ${resource.name}`, resource.labels) ??
     labelsProblem(`resource ${resource.name}: constraints`, resource.constraints?.brokers ?? {}) ??
     labelsProblem(`resource ${resource.name}: constraints`, resource.constraints?.notBrokers ?? {}) ??
-    wrap(rulesProblem(resource), `resource ${resource.name}: `)
+    wrap(rulesProblem(resource), `resource ${resource.name}: `) ??
+    wrap(minInSyncProblem(resource))
   );
 }
 

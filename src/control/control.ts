@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../errors.ts';
-import { disconnected, heartbeat, leave, register } from './brokers/session-service.ts';
+import { disconnected, heartbeat, leave, register, shutdown } from './brokers/session-service.ts';
 import { newPassStats, type LastPlan, type PassStats } from './passes.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';
@@ -101,6 +101,7 @@ export class Control {
     node.serve('broker.report', (params) => report(this.leaderTerm(), state, params));
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));
     node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params));
+    node.serve('broker.shutdown', (params) => shutdown(this.leaderTerm(), state, params));
     node.serve('broker.disconnected', async (params) => {
       disconnected(this.leaderTerm(), params);
       return {};

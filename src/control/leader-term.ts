@@ -1,4 +1,4 @@
-import type { Command, Proposed } from '../command/index.ts';
+import type { Command, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AssignmentRow, Change, ChangeSet, Served } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -10,12 +10,19 @@ import { Passes, type PassStats } from './passes.ts';
 import { ReportBook } from './brokers/reports.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
+import { Unresponsive } from './brokers/unresponsive.ts';
 
 /** Pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
 
 /** Deadline of an entry that the leader itself proposes, ms. */
 export const WRITE_DEADLINE_MS = 10_000;
+
+/** The operator's request behind an entry. */
+interface Caller {
+  readonly request?: RequestRef | undefined;
+  readonly by?: string | undefined;
+}
 
 /**
  * One term of this node as leader, from its no-op until the node loses the term. It holds everything that the leader
@@ -28,6 +35,7 @@ export class LeaderTerm {
   readonly rounds: QuorumRounds;
   readonly passes: Passes;
   readonly inactive: InactiveShards;
+  readonly unresponsive: Unresponsive;
   /** Shards with a move in flight. */
   readonly moving = new Map<string, AssignmentRow>();
   /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
@@ -46,6 +54,7 @@ export class LeaderTerm {
     this.liveness = new Liveness(clock, timings);
     this.inactive = new InactiveShards(clock);
     this.reports = new ReportBook(this.nowMs());
+    this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
     this.rounds = new QuorumRounds(() => node.confirmLeadership(timings.leaseMs));
     this.passes = new Passes({
       clock,
@@ -147,11 +156,11 @@ export class LeaderTerm {
   async proposeEnding(
     broker: string,
     command: Command,
-    onUnknown: (resolved: Promise<void>) => void = () => {},
+    { onUnknown = () => {}, request, by }: Caller & { onUnknown?: (resolved: Promise<void>) => void } = {},
   ): Promise<Proposed> {
     const release = this.liveness.withholdLeases(broker);
     try {
-      const proposed = await this.propose(command);
+      const proposed = await this.propose(command, request, by);
       release();
       return proposed;
     } catch (error) {
@@ -163,11 +172,15 @@ export class LeaderTerm {
   }
 
   /** Declares an incarnation gone. The entry carries its last sign of life, from which the end of its lease follows. */
-  async declare(broker: string, incarnation: number, lifecycle: 'down' | 'left'): Promise<void> {
+  async declare(
+    broker: string,
+    incarnation: number,
+    lifecycle: 'down' | 'left',
+    { leaseEnded = false } = {},
+  ): Promise<void> {
     const silentForMs = lifecycle === 'left' ? 0 : this.liveness.silentForMs(broker, incarnation);
     const silentSinceMs = Math.max(0, Math.ceil(this.nowMs() - silentForMs));
-    const { brokers } = this.#options.node.state;
-    const unheard = this.liveness.unheard(brokers.values()).filter((id) => id !== broker);
+    const unheard = this.#unheardBut(broker);
     const others = unheard.length === 0 ? {} : { unheard };
     const command = {
       type: 'setLifecycle',
@@ -176,9 +189,23 @@ export class LeaderTerm {
       lifecycle,
       silentSinceMs,
       ...others,
-      ...(lifecycle === 'down' && { unplanned: true }),
+      ...(lifecycle === 'down' && !leaseEnded && { unplanned: true }),
+      ...(leaseEnded && { leaseEnded }),
     } as const;
     await this.proposeEnding(broker, command);
+  }
+
+  /** Evicts a broker. It gets no lease from this call on, so its last one began before the time of the entry. */
+  evict(
+    eviction: Omit<Extract<Command, { type: 'evictBroker' }>, 'type' | 'unheard'>,
+    caller?: Caller,
+  ): Promise<Proposed> {
+    const command = { type: 'evictBroker', ...eviction, unheard: this.#unheardBut(eviction.broker) } as const;
+    return this.proposeEnding(eviction.broker, command, caller);
+  }
+
+  #unheardBut(broker: string): string[] {
+    return this.liveness.unheard(this.#options.node.state.brokers.values()).filter((id) => id !== broker);
   }
 
   /** Whether an assignment names the broker, as a copy or as the destination of a move. */
@@ -212,6 +239,7 @@ export class LeaderTerm {
     if (change.kind === 'assignment') {
       const row = change.assignment;
       this.inactive.note(row);
+      if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
       this.confirmations.note(row, this.nowMs());
       if (row.move === null) this.moving.delete(row.shard);
       else this.moving.set(row.shard, row);

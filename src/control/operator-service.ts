@@ -41,6 +41,13 @@ export function serveOperators(
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
+  node.serve('broker.evict', async ({ broker, force, request, by }) => {
+    const { revision, value } = await leaderTerm().evict(
+      { broker, force, unresponsive: null },
+      { request: request ?? undefined, by },
+    );
+    return { revision, ...(value as { loss: string | null }) };
+  });
   node.serve('shard.abandon', async (params) => abandon(leaderTerm(), state, params));
 }
 
@@ -50,11 +57,13 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     const forMs = serves ? leaderTerm.liveness.silentForMs(id, incarnation) : 0;
     return forMs > timings.leaseMs ? [{ broker: id, forMs }] : [];
   });
+  const { spared } = leaderTerm.unresponsive;
   const { plan, layout } = leaderTerm.passes.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
   return {
     ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),
     nowMs: leaderTerm.nowMs(),
+    ...(spared.length > 0 && { spared }),
     blocked: blocked(leaderTerm),
     stuck: leaderTerm.inactive.longerThan(state.policy.fenceTimeoutMs),
     unheard,

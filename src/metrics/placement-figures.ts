@@ -1,6 +1,7 @@
 import type { Clock } from '../../raft/index.ts';
 import type { StateView } from '../state/index.ts';
 import {
+  countBelowMinInSync,
   countLoads,
   countReplication,
   countRules,
@@ -18,6 +19,7 @@ export interface PlacementFigures {
   readonly leaderSpreadTotal: number;
   readonly copySpreadTotal: number;
   readonly underReplicated: number;
+  readonly belowMinInSync: number;
   readonly leaderless: number;
   readonly handingOver: number;
   readonly rules: readonly RulesRow[];
@@ -52,6 +54,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     leaderSpreadTotal: spreads.leaderSpreadTotal,
     copySpreadTotal: spreads.copySpreadTotal,
     underReplicated: short,
+    belowMinInSync: (await countBelowMinInSync(state, clock)).count,
     leaderless,
     handingOver,
     rules: await countRules(state, clock),

@@ -1,4 +1,4 @@
-import type { BrokerRegistration, Lifecycle } from '../../placement/index.ts';
+import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/index.ts';
 import type { ShardResult } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
@@ -54,6 +54,7 @@ export interface ShardReportParams extends OffsetReport {
 }
 
 export interface ReportParams extends SessionParams {
+  readonly disk?: DiskHealth;
   readonly shards: readonly ShardReportParams[];
 }
 
@@ -67,6 +68,11 @@ export interface ShardResults {
 
 export interface LeaveParams extends SessionParams {
   readonly drain: boolean;
+  readonly leaseEnded?: boolean;
+}
+
+export interface ShutdownParams extends SessionParams {
+  readonly step: 'stopping' | 'stopped';
 }
 
 export interface LeaveAnswer {
@@ -80,5 +86,6 @@ export interface BrokerServices {
   'broker.report': (params: ReportParams) => Promise<ShardResults>;
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;
+  'broker.shutdown': (params: ShutdownParams) => Promise<{ readonly revision: number }>;
   'broker.disconnected': (params: SessionParams) => Promise<Record<string, never>>;
 }

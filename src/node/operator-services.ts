@@ -27,6 +27,11 @@ export interface MoveParams extends ShardParams, MoveRequest {
   readonly dryRun: boolean;
 }
 
+export interface EvictParams extends Pick<ShardParams, 'request' | 'by'> {
+  readonly broker: string;
+  readonly force: boolean;
+}
+
 export interface MoveAnswer {
   readonly revision: number;
   /** The generation that the write made; in a dry run the current one. */
@@ -94,6 +99,8 @@ export interface Concerns {
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
   /** A broker is declared down after this much silence, ms. */
   readonly downAfterMs: number;
+  /** Present if brokers are unresponsive and were not evicted, with the reason. */
+  readonly spared?: readonly { readonly broker: string; readonly why: string }[];
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
 }
@@ -135,5 +142,8 @@ export interface OperatorServices {
   'move.cancel': (params: ShardParams) => Promise<MoveAnswer & { readonly detail: string }>;
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
   'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
+  'broker.evict': (
+    params: EvictParams,
+  ) => Promise<{ readonly revision: number; readonly loss: string | null }>;
   'shard.abandon': (params: ShardParams) => Promise<{ readonly revision: number; readonly shard: string }>;
 }

@@ -45,6 +45,8 @@ export interface WatchedAssignment extends Assignment {
    * and this row is about to be.
    */
   readonly resourceRevision: number | null;
+  /** With fewer copies in `inSync`, the leader refuses appends. Absent: 1. */
+  readonly minInSync?: number;
 }
 
 export type WatchedChange =
@@ -117,6 +119,7 @@ export interface BrokerAnswers {
     readonly revision: number;
   };
   readonly leave: { readonly lifecycle: Lifecycle };
+  readonly shutdown: { readonly revision: number };
 }
 
 export type BrokerRequestType = keyof BrokerAnswers;

@@ -31,6 +31,8 @@ const BROKER_ACTIONS: ReadonlySet<string> = new Set<BrokerAction['type']>([
   'inHandOver',
   'thinLink',
   'halfSnapshot',
+  'shutDown',
+  'evict',
 ]);
 
 const OPERATOR_ACTIONS: ReadonlySet<string> = new Set<OperatorAction['type']>([

@@ -3,6 +3,7 @@ import type { SimCluster } from './cluster.ts';
 import { HEALTHY_DISK } from './disk.ts';
 import { hitHandOver } from './hand-over-faults.ts';
 import { ANY_LEADER, type BrokerAction } from './plan.ts';
+import { depart } from './departures.ts';
 
 type Of<T extends BrokerAction['type']> = Extract<BrokerAction, { type: T }>;
 
@@ -88,18 +89,9 @@ export class BrokerFaults {
         this.#append(target);
         this.#loseTail(target, action.downMs, action.writes);
         break;
-      case 'slowReads': {
-        const { faults } = cluster.disk(target);
-        const { readMaxMs } = faults;
-        this.#host.during(
-          action.forMs,
-          () => (faults.readMaxMs = action.readMaxMs),
-          () => (faults.readMaxMs = readMaxMs),
-        );
-        this.#append(target);
-        if (action.stallMs > 0) this.#later(STALL_AFTER_MS, () => this.#stall(target, action.stallMs));
+      case 'slowReads':
+        this.#slowReads(action);
         break;
-      }
       case 'mute':
         this.#mute(target, action.forMs, action.kill);
         break;
@@ -135,6 +127,10 @@ export class BrokerFaults {
         break;
       case 'inHandOver':
         hitHandOver(action, cluster, this.#host, (id) => this.#mute(id, action.forMs, false));
+        break;
+      case 'shutDown':
+      case 'evict':
+        depart(action, cluster, this.#host);
         break;
       case 'thinLink':
         this.#thinLink(action);
@@ -334,6 +330,14 @@ export class BrokerFaults {
       cluster.line(target).onHalfSnapshot = () => this.#host.cut(pairs, cutMs);
       cluster.kill(target, { powerCut: false, downMs: COPY_TAKES_MS });
     });
+  }
+
+  #slowReads({ target, readMaxMs, stallMs, forMs }: Of<'slowReads'>): void {
+    const { faults } = this.#cluster.disk(target);
+    const set = (ms: number) => (): void => void (faults.readMaxMs = ms);
+    this.#host.during(forMs, set(readMaxMs), set(faults.readMaxMs));
+    this.#append(target);
+    if (stallMs > 0) this.#later(STALL_AFTER_MS, () => this.#stall(target, stallMs));
   }
 
   #stall(broker: string, forMs: number): void {

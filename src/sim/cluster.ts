@@ -17,6 +17,7 @@ import { replaceMember } from './replacement.ts';
 import type { CrashPoint, Tap } from './taps.ts';
 import { ServiceChecks } from './service-checks.ts';
 import { guarded, SimProcess, type SimWorld } from './world.ts';
+import { minInSyncOf } from './draw-departures.ts';
 
 /** On these paths between nodes frames may be lost, doubled and reordered. */
 const LOSSY_PATHS = ['/peer', '/peer/log'];
@@ -32,7 +33,7 @@ export class SimCluster {
   readonly checks: RaftChecks;
   readonly records = new RecordChecks();
   readonly copies: CopyChecks;
-  readonly service = new ServiceChecks();
+  readonly service: ServiceChecks;
   /** Messages between nodes since the start, by sender. */
   readonly sent = new Map<string, number>();
   readonly #appends = new AppendChecks();
@@ -49,6 +50,7 @@ export class SimCluster {
     this.#random = world.random('cluster');
     this.network = new SimNetwork(world, { lossyPaths: LOSSY_PATHS });
     this.checks = new RaftChecks(plan.members, this.#founders);
+    this.service = new ServiceChecks(minInSyncOf(plan));
     this.copies = new CopyChecks(this.records, () => this.#runningBrokers());
     for (const id of this.hosts) this.#hosts.set(id, newHost(world, id));
     this.healLinks();
@@ -324,6 +326,7 @@ export class SimCluster {
       copyChecks: this.copies,
       line: host.line,
       replicationFactor: this.plan.replicationFactor,
+      minInSync: minInSyncOf(this.plan),
       onFatal: (error) => this.#ended(host, process, error),
     };
   }

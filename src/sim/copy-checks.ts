@@ -12,6 +12,8 @@ export interface RunningBroker {
   readonly serving: readonly string[];
   /** The number of records of the shard that it has on disk. */
   endOf(shard: string): number;
+  /** Shuts it down in a controlled way. */
+  close(timeoutMs: number): Promise<void>;
 }
 
 /** A broker that was not heard for this long has no lease. */
@@ -41,6 +43,31 @@ export class CopyChecks {
   constructor(records: RecordChecks, brokers: () => ReadonlyMap<string, RunningBroker>) {
     this.#records = records;
     this.#brokers = brokers;
+  }
+
+  get running(): ReadonlyMap<string, RunningBroker> {
+    return this.#brokers();
+  }
+
+  /**
+   * Call it before an append. Returns the check of its acknowledgement: `minInSync` disks must have the record. A broker
+   * that has stopped or started in between cannot be asked, and counts as having it.
+   */
+  expectCopies(shard: string, minInSync: number): (offset: number) => void {
+    const [before, sinceMs] = [this.#brokers(), this.#nowMs];
+    return (offset) => {
+      const running = this.#brokers();
+      const holders = [...new Set([...running.keys(), ...this.#ranAtMs.keys()])].filter((id) => {
+        const broker = running.get(id);
+        if (broker !== before.get(id)) return true;
+        if (broker === undefined) return (this.#ranAtMs.get(id) ?? 0) > sinceMs;
+        return !broker.isRegistered || broker.endOf(shard) > offset;
+      });
+      if (minInSync === 1 || holders.length >= minInSync) return;
+      throw new Error(
+        `unsafe: record ${offset} of ${shard} is acknowledged below minInSync, on [${holders.join(', ')}]`,
+      );
+    };
   }
 
   /** A node has applied a row. Other nodes may have applied it, or newer ones, before. */

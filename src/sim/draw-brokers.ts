@@ -4,6 +4,7 @@ import { drawOneMore, LASTING, MORE_MAKERS } from './draw-more-brokers.ts';
 import { SimRandom } from './random.ts';
 import { drawRenames, RENAMED } from './renames.ts';
 import { drawModes, MODE_MAKERS } from './broker-modes.ts';
+import { DEPARTURE_MAKERS, drawDeparture } from './draw-departures.ts';
 
 const RECORDS = 240;
 const CLIENTS = 4;
@@ -51,7 +52,7 @@ export function drawBrokers(
   const drawn = kinds.slice(0, 1 + random.below(kinds.length)).sort();
   const faults =
     only === undefined
-      ? [...drawn, ...drawOneMore(seed), ...drawModes(seed)]
+      ? [...drawn, ...drawOneMore(seed), ...drawModes(seed), ...drawDeparture(seed)]
       : only.filter((kind) => Object.hasOwn(ALL_MAKERS, kind));
   const actions = faults.flatMap((kind) => {
     const make = ALL_MAKERS[kind] as BrokerMaker;
@@ -195,7 +196,7 @@ const MAKERS: Readonly<Record<string, BrokerMaker>> = {
   }),
 };
 
-const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS, ...MODE_MAKERS };
+const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS, ...MODE_MAKERS, ...DEPARTURE_MAKERS };
 
 /** Every kind of broker fault. */
 export const BROKER_FAULTS: readonly string[] = [...Object.keys(ALL_MAKERS), 'rename'];

@@ -26,6 +26,7 @@ export interface BootContext {
   /** The faults on the broker's connection to the nodes. */
   readonly line: BrokerLine;
   readonly replicationFactor: number;
+  readonly minInSync: number;
   /** Called when the process stops itself. */
   onFatal(error: Error): void;
 }
@@ -88,6 +89,8 @@ export interface PlacementView {
   /** Exports the cluster and imports it over itself, with all times shifted by `byMs`. */
   reimport(byMs: number, deadlineMs: number): Promise<void>;
   rename(action: Extract<OperatorAction, { type: 'rename' }>, deadlineMs: number): Promise<void>;
+  evict(broker: string, force: boolean, deadlineMs: number): Promise<void>;
+  readmitAll(deadlineMs: number): Promise<void>;
   /** The names of the shards without a copy in sync although all brokers are live. */
   lost(): string[];
   /** Abandons a lost shard, which starts again without records. */

@@ -127,6 +127,15 @@ export type BrokerAction = { readonly atMs: number; readonly target: Target } &
     | { readonly type: 'doubtfulReports'; readonly downMs: number; readonly lost: boolean }
     /** The broker is drained, and a hand-over that may never finish is hit at its critical moment. */
     | { readonly type: 'inHandOver'; readonly hit: 'kill' | 'mute'; readonly forMs: number }
+    /** A controlled shutdown, and a restart. */
+    | {
+        readonly type: 'shutDown';
+        readonly timeoutMs: number;
+        readonly isDeaf: boolean;
+        readonly downMs: number;
+      }
+    /** An operator evicts the broker, and readmits it later. */
+    | { readonly type: 'evict'; readonly force: boolean; readonly isDeaf: boolean; readonly forMs: number }
     /** The broker restarts during a drain and loses the nodes in the middle of its first snapshot. */
     | { readonly type: 'halfSnapshot'; readonly cutMs: number; readonly forMs: number }
     /**

@@ -6,6 +6,7 @@ import type { SimRecordOperation } from './plan.ts';
 import type { RecordChecks, SeenRecord } from './record-checks.ts';
 import type { SimRandom } from './random.ts';
 import { SimProcess } from './world.ts';
+import { minInSyncOf } from './draw-departures.ts';
 
 const REQUEST_MS = 2_000;
 const OPERATION_MS = 6_000;
@@ -79,11 +80,13 @@ export class RecordClient {
     const leastEnd = this.#checks.acknowledgedEnd(shard);
     const target = this.#cluster.plan.faults.includes('rename') ? { shardId: shard } : { shard };
     const request = { type, ...target, ...(type === 'append' ? { records: [value] } : { from: 0 }) };
+    const checkCopies = this.#cluster.copies.expectCopies(shard, minInSyncOf(this.#cluster.plan));
     const answer = await this.#request(address, request);
     if (answer === 'unreachable') return false;
     if (answer === 'unanswered') return type === 'append';
     switch (answer.type) {
       case 'append.ok':
+        checkCopies(answer.offset);
         this.#lastLeader.set(shard, address);
         this.#cluster.service.served(shard);
         this.#checks.acknowledged(shard, answer.offset, value, address);
@@ -95,7 +98,7 @@ export class RecordClient {
         this.#cluster.copies.acknowledged(shard);
         return true;
       case 'error':
-        if (answer.error.code === 'unavailable') return false;
+        if (answer.error.code === 'unavailable' || answer.error.code === 'too_few_in_sync') return false;
         if (answer.error.code === 'outcome_unknown') return true;
         // A simulated disk failure.
         if (answer.error.code === 'internal' && isSimulated(answer.error.message)) return true;

@@ -14,6 +14,7 @@ import type { SimRandom } from './random.ts';
 import { RecordClient } from './record-client.ts';
 import { PROBE, Witness } from './witness.ts';
 import { SimWorld } from './world.ts';
+import { isExcused } from './departures.ts';
 
 /** The shortest run. */
 const LEAST_MS = 60_000;
@@ -267,11 +268,12 @@ class Run {
   /**
    * Abandons shards that were on one broker alone, which returned with an empty disk. Faults never wipe the
    * only copy of an acknowledged record, so no record may be missing afterwards (with the exception in
-   * `CopyChecks.wiped`). Also ends damping and overrides.
+   * `CopyChecks.wiped`). Also ends evictions, damping and overrides.
    */
   async #giveUpLost(): Promise<void> {
     while (!this.#settled) {
       const placement = this.#leaderPlacement;
+      await placement?.readmitAll(TAKE_BACK_MS).catch(() => undefined);
       for (const shard of placement?.lost() ?? []) {
         // If the leader changed, or the shard was placed meanwhile, the next round looks again.
         await placement?.abandon(shard, TAKE_BACK_MS).catch(() => undefined);
@@ -378,9 +380,7 @@ class Run {
         isWell,
         linkOf: (from, to) => JSON.stringify(cluster.network.link(from, to)),
       });
-      // A mute leader that has served a shard may still serve it, so it keeps the shard until its process
-      // ends.
-      const owed = shards?.filter((row) => row.served !== 'leader' || cluster.isHeardOf(row.leader)) ?? null;
+      const owed = shards?.filter((row) => !isExcused(row, cluster)) ?? null;
       const toTry = cluster.service.look({ nowMs, shards: owed, isWell });
       if (toTry.length > 0) await client.appendOnce(toTry, `try ${round}`);
     }

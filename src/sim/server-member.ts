@@ -1,4 +1,4 @@
-import { DEFAULT_POLICY, type Lifecycle } from '../../placement/index.ts';
+import { DEFAULT_POLICY, isServing, type Lifecycle, type Resource } from '../../placement/index.ts';
 import type { Clock, Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import type { ServeConfig } from '../config.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../control/index.ts';
@@ -77,6 +77,7 @@ async function bootBroker(context: BootContext): Promise<RunningBroker> {
       return broker.serving;
     },
     endOf: (shard) => broker.offsets(shard)?.end ?? 0,
+    close: (timeoutMs) => broker.close({ timeoutMs }),
   };
 }
 
@@ -115,7 +116,9 @@ async function bootNode(context: BootContext): Promise<Member> {
     onFatal: (error) => context.onFatal(error),
   });
   checkRows(node, process.world, context.copyChecks);
-  return new ServerMember({ node, raft, clock: process.clock, replicationFactor: context.replicationFactor });
+  const { replicationFactor, minInSync } = context;
+  const copies = { replicationFactor, ...(minInSync > 1 && { minInSync }) };
+  return new ServerMember({ node, raft, clock: process.clock, copies });
 }
 
 function checkRows({ state, feed }: LocalNode, world: SimWorld, copies: CopyChecks): void {
@@ -156,22 +159,24 @@ function configOf({ id, founders, settings }: BootContext): ServeConfig {
   };
 }
 
+type Copies = Pick<Resource, 'replicationFactor' | 'minInSync'>;
+
 class ServerMember implements Member, PlacementView {
   readonly #node: LocalNode;
   readonly #raft: RaftNode;
   readonly #clock: Clock;
-  readonly #replicationFactor: number;
+  readonly #copies: Copies;
 
   constructor(parts: {
     readonly node: LocalNode;
     readonly raft: RaftNode;
     readonly clock: Clock;
-    readonly replicationFactor: number;
+    readonly copies: Copies;
   }) {
     this.#node = parts.node;
     this.#raft = parts.raft;
     this.#clock = parts.clock;
-    this.#replicationFactor = parts.replicationFactor;
+    this.#copies = parts.copies;
   }
 
   get placement(): PlacementView {
@@ -207,7 +212,7 @@ class ServerMember implements Member, PlacementView {
 
   isSpare(broker: string): boolean {
     const { assignments, brokers } = this.#node.state;
-    const isUp = [...brokers.values()].every(({ lifecycle }) => lifecycle !== 'down');
+    const isUp = [...brokers.values()].every((row) => isServing(row) && row.shutdown === undefined);
     const isHeldTwice = assignments
       .list()
       .every(({ inSync }) => !inSync.includes(broker) || inSync.length > 1);
@@ -234,6 +239,16 @@ class ServerMember implements Member, PlacementView {
       .list()
       .filter(({ inSync }) => inSync.length === 0)
       .map(({ shard }) => shard);
+  }
+
+  async evict(broker: string, force: boolean, deadlineMs: number): Promise<void> {
+    await this.#node.askLeader('broker.evict', { broker, force, request: null }, deadlineMs);
+  }
+
+  async readmitAll(deadlineMs: number): Promise<void> {
+    for (const { id: broker, evicted } of [...this.#node.state.brokers.values()]) {
+      if (evicted) await this.#node.propose({ type: 'readmitBroker', broker }, { deadlineMs });
+    }
   }
 
   async abandon(shard: string, deadlineMs: number): Promise<void> {
@@ -323,7 +338,7 @@ class ServerMember implements Member, PlacementView {
         kind: 'stream' as const,
         name,
         shards: SHARDS,
-        replicationFactor: this.#replicationFactor,
+        ...this.#copies,
         durable: true,
         zonePolicy: null,
         labels: {},

@@ -25,6 +25,11 @@ export class ServiceChecks {
   #clusterMs = -1;
   /** Since when cluster time has stood still under a healthy leader. */
   #stillSinceMs = 0;
+  readonly #minInSync: number;
+
+  constructor(minInSync = 1) {
+    this.#minInSync = minInSync;
+  }
 
   /** A broker has answered an append. */
   served(shard: string): void {
@@ -45,7 +50,7 @@ export class ServiceChecks {
 
   /** Returns the shards that a client should try now. Throws if one has been without service for too long. */
   look({ nowMs, shards, isWell }: ServiceView): string[] {
-    const owed = (shards ?? []).filter(({ inSync }) => inSync.some((id) => isWell(id)));
+    const owed = (shards ?? []).filter(({ inSync }) => inSync.filter(isWell).length >= this.#minInSync);
     const names = new Set(owed.map(({ shard }) => shard));
     for (const shard of this.#sinceMs.keys()) if (!names.has(shard)) this.#sinceMs.delete(shard);
     const toTry: string[] = [];

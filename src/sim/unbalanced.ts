@@ -7,6 +7,7 @@ export function unbalancedPart(state: StateView): string | null {
     if (broker.lifecycle !== 'live') return `broker ${broker.id} is ${broker.lifecycle}`;
     const mode = MODES.find((name) => broker[name] !== undefined);
     if (mode !== undefined) return `the ${mode} of broker ${broker.id} has not ended`;
+    if (broker.shutdown ?? broker.disk) return `broker ${broker.id} is ${broker.shutdown ?? broker.disk}`;
   }
   const leaders = new Counts([...state.brokers.keys()]);
   for (const resource of state.resources.values()) {

@@ -2,6 +2,7 @@ export { ledAloneText, modeLines, replacedAtMs } from './broker-modes.ts';
 export { durationText } from './duration.ts';
 export { countLevels, countSpreads } from './levels.ts';
 export { countLoads, emptyLoad, type Load } from './loads.ts';
+export { countBelowMinInSync } from './min-in-sync.ts';
 export { MOVE_RESULTS, moveResult, type MoveResult } from './move-result.ts';
 export { inSlices, inTurns, perRevisionInSlices } from './per-revision.ts';
 export { countReplication, sumReplication, type ReplicationRow } from './replication.ts';

@@ -48,6 +48,8 @@ const REQUESTS = [
   { id: 5, type: 'confirm', incarnation: 1, shards: [{ shard, generation: 1 }] },
   { id: 6, type: 'resolve', resource: 'stream:s', key: 'k', consistency: 'linearizable' },
   { id: 7, type: 'leave', incarnation: 1, drain: true },
+  { id: 20, type: 'shutdown', incarnation: 1, step: 'stopping' },
+  { id: 21, type: 'report', incarnation: 1, shards: [], disk: 'slow' },
   { id: 8, type: 'unwatch', watchId: 1 },
 ] as const;
 

@@ -7,6 +7,7 @@ import { ClusterState } from '../../src/state/index.ts';
 import { createBrokerSurface, type BrokerSurface } from '../../src/wire/index.ts';
 import { LocalQuorum, type LocalMember } from './local-control-plane.ts';
 import { openGuard } from './open-guard.ts';
+import type { Net } from '../../src/platform/net.ts';
 
 export interface WorldNode {
   readonly process: SimProcess;
@@ -104,10 +105,16 @@ export class BrokerWorld {
   }
 
   /** Starts a reference broker on the host of the same name, once time runs. */
-  broker(id: string, options: Partial<BrokerOptions> = {}): WorldBroker {
+  broker(
+    id: string,
+    options: Partial<BrokerOptions> = {},
+    wrap = (net: Net, _process: SimProcess): Net => net,
+  ): WorldBroker {
     const process = this.process(id);
+    const client = this.clientOptions(process);
     const broker = new Broker({
-      ...this.clientOptions(process),
+      ...client,
+      net: wrap(client.net, process),
       id,
       listen: `${id}:1`,
       dataDir: 'data',

@@ -25,6 +25,7 @@ const COLUMNS: readonly Column<ResourceItem>[] = [
 
 /** A table has each of these only if one of its resources uses it. */
 const RARE_COLUMNS: readonly Column<ResourceItem>[] = [
+  { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
   { name: 'PROTECTED', cell: (row) => row.protected ?? null },

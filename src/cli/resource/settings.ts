@@ -10,6 +10,7 @@ type Labels = Record<string, string>;
 interface SettingOptions {
   readonly shards?: number;
   readonly replicationFactor?: number;
+  readonly minInSync?: number;
   readonly zonePolicy?: ZonePolicy | 'default';
   readonly require?: Labels;
   readonly exclude?: Labels;
@@ -25,6 +26,7 @@ export function withSettings(command: CliCommand): CliCommand {
   const policies = ['broker', 'zone', 'majority', ...(isNew ? [] : ['default'])];
   command
     .option('--replication-factor <n>', `copies of each shard${isNew ? ' (1)' : ''}`, parseCount)
+    .option('--min-in-sync <n>', `refuse appends with fewer copies in sync${isNew ? ' (1)' : ''}`, parseCount)
     .addOption(
       new Option('--zone-policy <policy>', "how its copies spread over zones (the cluster's policy)").choices(
         policies,
@@ -69,6 +71,7 @@ export function settingsOf(command: CliCommand): Omit<ResourcePatch, 'labels'> {
   return given({
     shards,
     replicationFactor,
+    minInSync: options.minInSync,
     zonePolicy: zonePolicy === 'default' ? null : zonePolicy,
     ...(options.anywhere && { constraints: null }),
     ...(Object.keys(constraints).length > 0 && { constraints }),

@@ -28,8 +28,9 @@ export function brokersToForget(
   for (const row of state.brokers.values()) {
     if (found.length === MAX_FORGOTTEN_AT_ONCE) break;
     const isGone = row.lifecycle === 'down' || row.lifecycle === 'left';
-    // An operator's drain, modes and overrides must still apply when the broker returns.
-    const isMarked = row.drain || (row.maintenance ?? row.cordon ?? row.registered) !== undefined;
+    // A drain, an eviction, modes and overrides must still apply when the broker returns.
+    const isMarked =
+      row.drain || (row.maintenance ?? row.cordon ?? row.registered ?? row.evicted) !== undefined;
     if (isGone && !isMarked && !state.copies.has(row.id) && forgetAtMs(row, afterMs) <= nowMs)
       found.push(row);
   }

@@ -173,7 +173,9 @@ export function leasedUntil(
   const until = new Map<string, number>();
   for (const row of brokers) {
     const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
-    const lastMs = gone ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;
+    // A process ends only its own lease: the one that it replaced may still have one.
+    const lastMs =
+      gone && row.shutdown !== 'stopped' ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;
     const untilMs = lastMs + silenceUntilFreeMs(timings);
     if (!row.imported && untilMs > nowMs) until.set(row.id, untilMs);
   }

@@ -21,8 +21,10 @@ export async function report(
   state: StateView,
   params: ReportParams,
 ): Promise<ShardResults> {
-  recordContact(leaderTerm, state, params);
-  const { broker, incarnation } = params;
+  const { disk: known = 'ok' } = recordContact(leaderTerm, state, params);
+  const { broker, incarnation, disk = known } = params;
+  if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
+  if (disk !== known) await leaderTerm.propose({ type: 'setCondition', broker, incarnation, disk });
   const results = new Map<number, ShardResult>();
   const changes: { at: number; shard: ShardReportParams }[] = [];
   let affectsPlan = false;
@@ -71,6 +73,7 @@ export async function confirm(
 ): Promise<ShardResults> {
   recordContact(leaderTerm, state, params);
   const { broker, incarnation } = params;
+  if (params.shards.length > 0) leaderTerm.unresponsive.responded(broker, 'confirm');
   const results = new Map<number, ShardResult>();
   const waiting: { at: number; row: AssignmentRow }[] = [];
   params.shards.forEach((shard, at) => {

@@ -4,12 +4,14 @@ import type {
   HeartbeatAnswer,
   LeaveAnswer,
   LeaveParams,
+  ParamsOf,
   RegisterAnswer,
   RegisterParams,
   SessionParams,
 } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import type { BrokerTimings } from './timings.ts';
+import { evictionProblem } from '../../command/index.ts';
 
 /** `error.data` for a connection that a newer one of the same registration has replaced. */
 const REPLACED = { replaced: true } as const;
@@ -39,6 +41,9 @@ export async function register(
   const pending = await adoptPending(leaderTerm, state, broker);
   if (pending !== null) return openSession(leaderTerm, pending, timings, state.revision);
   const known = state.brokers.get(broker.id);
+  // An evicted broker keeps trying, and its tries must not fill the log.
+  const barred = evictionProblem(known, leaderTerm.nowMs());
+  if (barred !== null) throw new EvenkeelError(barred.code, barred.message);
   if (known !== undefined && leaderTerm.liveness.sessionLives(known)) {
     const store = storeOf(known, broker);
     if (store !== 'same') {
@@ -54,7 +59,7 @@ export async function register(
   const { revision } = await leaderTerm.proposeEnding(
     broker.id,
     { type: 'registerBroker', broker },
-    (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }),
+    { onUnknown: (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }) },
   );
   leaderTerm.assertLeading();
   const row = state.brokers.get(broker.id);
@@ -134,12 +139,28 @@ export async function leave(
   if (before?.incarnation === incarnation && before.lifecycle === 'left') return { lifecycle: 'left' };
   const row = recordContact(leaderTerm, state, params);
   if (!params.drain || !leaderTerm.isNamed(broker)) {
-    await leaderTerm.declare(broker, incarnation, 'left');
+    await leaderTerm.declare(broker, incarnation, 'left', params);
   } else {
     if (!row.drain) await leaderTerm.propose({ type: 'setDrain', broker, drain: true });
     leaderTerm.leaving.set(broker, incarnation);
   }
   return { lifecycle: state.brokers.get(broker)?.lifecycle ?? 'left' };
+}
+
+/** Takes a step of a controlled shutdown. A repeated step writes nothing. */
+export async function shutdown(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: ParamsOf<'broker.shutdown'>,
+): Promise<{ revision: number }> {
+  const { broker, incarnation, step } = params;
+  const row = state.brokers.get(broker);
+  if (row?.incarnation !== incarnation || row.shutdown !== step) {
+    recordContact(leaderTerm, state, params);
+    if (step === 'stopped') await leaderTerm.declare(broker, incarnation, 'down', { leaseEnded: true });
+    else await leaderTerm.propose({ type: 'setCondition', broker, incarnation, stopping: true });
+  }
+  return { revision: state.revision };
 }
 
 /** Records that the connection of a session closed, as the node that had it reports. */

@@ -4,6 +4,8 @@ import { EvenkeelError } from '../../errors.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';
+import { MAX_STOPPING_MS } from '../../../placement/index.ts';
+import type { Suspect } from './unresponsive.ts';
 
 /**
  * While a mode is on, the log gets an entry at least this often, ms. The next Raft leader continues from the time of
@@ -23,6 +25,8 @@ export class BrokerUpkeep {
   readonly #forgetting = new Set<string>();
   /** Shards with an `abandonShard` entry in flight. */
   readonly #abandoning = new Set<string>();
+  /** By `broker#incarnation`: since when this leader has seen it stopping, cluster time in ms. */
+  #stoppingSinceMs = new Map<string, number>();
   /** The unheard brokers and unconfirmed shards of the last tick. */
   #silence = '';
   #isEndingModes = false;
@@ -48,6 +52,7 @@ export class BrokerUpkeep {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
       if (serves && liveness.isSilent(row)) this.#declare(row.id, row.incarnation, 'down');
     }
+    this.#endLongShutdowns();
     this.#wakeForSilence();
     for (const [broker, incarnation] of leaving) {
       if (!this.#leaderTerm.isNamed(broker)) this.#declare(broker, incarnation, 'left');
@@ -116,6 +121,36 @@ export class BrokerUpkeep {
       passes.wake();
     }
     for (const [shard, served] of overdue) if (served === 'never') this.#placeAgain(shard);
+    for (const suspect of this.#leaderTerm.unresponsive.takeDue(overdue.keys(), nowMs)) this.#evict(suspect);
+  }
+
+  #evict(suspect: Suspect): void {
+    const { broker, incarnation } = suspect;
+    this.#leaderTerm.evict({ broker, unresponsive: incarnation, force: false }).then(
+      () => this.#options.log.warn({ broker, incarnation }, 'evicted an unresponsive broker'),
+      (error: unknown) => {
+        suspect.spared = error instanceof Error ? error.message : String(error);
+        this.#warn({ broker }, 'did not evict an unresponsive broker', error);
+      },
+    );
+  }
+
+  /** Gives leaderships again to a broker that has announced its shutdown and then goes on running. */
+  #endLongShutdowns(): void {
+    const nowMs = this.#leaderTerm.nowMs();
+    const known = this.#stoppingSinceMs;
+    this.#stoppingSinceMs = new Map();
+    for (const { id: broker, incarnation, shutdown } of this.#options.node.state.brokers.values()) {
+      if (shutdown !== 'stopping') continue;
+      const key = `${broker}#${incarnation}`;
+      const sinceMs = known.get(key) ?? nowMs;
+      if (nowMs - sinceMs < MAX_STOPPING_MS) this.#stoppingSinceMs.set(key, sinceMs);
+      else {
+        this.#leaderTerm
+          .propose({ type: 'setCondition', broker, incarnation, stopping: false })
+          .catch((error: unknown) => this.#warn({ broker }, 'could not end the shutdown', error));
+      }
+    }
   }
 
   /** A shard that no broker ever served has no records. If none of its copies is up, it is placed like a new one. */

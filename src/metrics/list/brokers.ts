@@ -1,4 +1,4 @@
-import { isServing, LIFECYCLES, MODES } from '../../../placement/index.ts';
+import { DISK_HEALTHS, isServing, LIFECYCLES, MODES } from '../../../placement/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { counter, gauge, type Metric } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
@@ -52,6 +52,15 @@ export const BROKER_METRICS = [
     'broker_copies_over_cap',
     'Copies on the broker beyond its maxShards',
     ({ id, maxShards }, { node }) => Math.max(0, (node.state.copies.get(id) ?? 0) - (maxShards ?? Infinity)),
+  ),
+  perBroker('broker_stopping', '1 if the broker hands its leaderships over before it stops', ({ shutdown }) =>
+    Number(shutdown === 'stopping'),
+  ),
+  perBroker('broker_evicted', '1 if the broker is evicted', ({ evicted }) => Number(evicted !== undefined)),
+  perBroker(
+    'broker_disk_health',
+    'What the broker reports about its disk: 0 ok, 1 slow, 2 failed',
+    ({ disk }) => DISK_HEALTHS.indexOf(disk ?? 'ok'),
   ),
   gauge('broker_connections', 'Connections of brokers to this node', ({ brokers }) => brokers.connections),
   counter({

@@ -38,6 +38,11 @@ export const PLACEMENT_METRICS = [
     ({ placement }) => placement.protectedResources,
   ),
   gauge(
+    'placement_below_min_in_sync',
+    'Shards that refuse appends because too few copies are in sync',
+    ({ placement }) => placement.belowMinInSync,
+  ),
+  gauge(
     'placement_resources_out_of_level',
     'Resources of which a broker leads more or less than its share',
     ({ placement }) => placement.outOfLevel,

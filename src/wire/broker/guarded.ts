@@ -47,7 +47,7 @@ export async function runGuarded<T extends object>(
 }
 
 export function isAudited(type: string): boolean {
-  return type === 'register' || type === 'leave';
+  return type === 'register' || type === 'leave' || type === 'shutdown';
 }
 
 /** A registration's fields stand alone, so that long labels do not hide the id. */

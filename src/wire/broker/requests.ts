@@ -1,4 +1,9 @@
-import { registrationFields, type BrokerRegistration } from '../../../placement/index.ts';
+import {
+  DISK_HEALTHS,
+  registrationFields,
+  type BrokerRegistration,
+  type DiskHealth,
+} from '../../../placement/index.ts';
 import type { ShardReportParams } from '../../node/index.ts';
 import { MAX_REPORT_SHARDS } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -15,7 +20,12 @@ export type BrokerRequest =
   | { readonly type: 'heartbeat'; readonly incarnation: number }
   | { readonly type: 'watch'; readonly fromRevision: number | null; readonly broker: string | null }
   | { readonly type: 'unwatch'; readonly watchId: number }
-  | { readonly type: 'report'; readonly incarnation: number; readonly shards: readonly ShardReportParams[] }
+  | {
+      readonly type: 'report';
+      readonly incarnation: number;
+      readonly shards: readonly ShardReportParams[];
+      readonly disk?: DiskHealth;
+    }
   | {
       readonly type: 'confirm';
       readonly incarnation: number;
@@ -28,7 +38,13 @@ export type BrokerRequest =
       readonly key: string | null;
       readonly linearizable: boolean;
     }
-  | { readonly type: 'leave'; readonly incarnation: number; readonly drain: boolean };
+  | {
+      readonly type: 'leave';
+      readonly incarnation: number;
+      readonly drain: boolean;
+      readonly leaseEnded?: boolean;
+    }
+  | { readonly type: 'shutdown'; readonly incarnation: number; readonly step: 'stopping' | 'stopped' };
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -73,14 +89,27 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
     }
     case 'unwatch':
       return { type, watchId: integer(f, 'watchId') };
-    case 'report':
-      return { type, incarnation: integer(f, 'incarnation'), shards: shards(f).map(readShardReport) };
+    case 'report': {
+      const disk = optional(f, 'disk', () => oneOf(f, 'disk', DISK_HEALTHS));
+      return {
+        type,
+        incarnation: integer(f, 'incarnation'),
+        shards: shards(f).map(readShardReport),
+        ...(disk && { disk }),
+      };
+    }
     case 'confirm':
       return { type, incarnation: integer(f, 'incarnation'), shards: shards(f).map(readShard) };
     case 'resolve':
       return readResolve(f);
     case 'leave':
-      return { type, incarnation: integer(f, 'incarnation'), drain: optional(f, 'drain', boolean) ?? false };
+      return readLeave(f);
+    case 'shutdown':
+      return {
+        type,
+        incarnation: integer(f, 'incarnation'),
+        step: oneOf(f, 'step', ['stopping', 'stopped']),
+      };
     default:
       throw new EvenkeelError(
         'unknown_method',
@@ -118,6 +147,13 @@ function readShardReport(f: Fields): ShardReportParams {
 
 function readShard(f: Fields): { shard: string; generation: number } {
   return { shard: string(f, 'shard'), generation: integer(f, 'generation') };
+}
+
+function readLeave(f: Fields): BrokerRequest {
+  const drain = optional(f, 'drain', boolean) ?? false;
+  const leaseEnded = optional(f, 'leaseEnded', boolean) ?? false;
+  if (drain && leaseEnded) throw invalid('leaseEnded', 'false with drain: a draining broker still serves');
+  return { type: 'leave', incarnation: integer(f, 'incarnation'), drain, ...(leaseEnded && { leaseEnded }) };
 }
 
 function readResolve(f: Fields): BrokerRequest {
@@ -171,6 +207,12 @@ function integer(f: Fields, key: string): number {
 function boolean(f: Fields, key: string): boolean {
   const value = f[key];
   if (typeof value !== 'boolean') throw invalid(key, 'true or false');
+  return value;
+}
+
+function oneOf<const T extends string>(f: Fields, key: string, allowed: readonly T[]): T {
+  const value = allowed.find((each) => each === f[key]);
+  if (value === undefined) throw invalid(key, `one of ${allowed.join(', ')}`);
   return value;
 }
 

@@ -10,6 +10,7 @@ export const BROKER_REQUEST_ROLES = {
   report: 'broker',
   confirm: 'broker',
   leave: 'broker',
+  shutdown: 'broker',
   watch: 'view',
   'watch (own shards)': 'broker',
   unwatch: 'any',

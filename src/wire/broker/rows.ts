@@ -21,6 +21,7 @@ export function watchedAssignment(row: AssignmentRow, state: StateView): Watched
     ...assignmentRow(row),
     ...(shard !== row.shard && { shard, name: row.shard }),
     resourceRevision: resource?.createdRevision ?? null,
+    ...(resource?.minInSync !== undefined && { minInSync: resource.minInSync }),
   };
 }
 

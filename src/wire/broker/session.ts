@@ -147,11 +147,12 @@ export class BrokerSession {
           node.activity.emit('heartbeat', ending),
         );
       case 'report':
-        return this.#ask('broker.report', { ...this.#signed(request.incarnation), shards: request.shards });
       case 'confirm':
-        return this.#ask('broker.confirm', { ...this.#signed(request.incarnation), shards: request.shards });
       case 'leave':
-        return this.#ask('broker.leave', { ...this.#signed(request.incarnation), drain: request.drain });
+      case 'shutdown': {
+        const { type, ...fields } = request;
+        return this.#ask(`broker.${type}`, { ...fields, ...this.#signed(request.incarnation) });
+      }
       case 'lastStart':
         return lastStart(node, request);
       case 'resolve':

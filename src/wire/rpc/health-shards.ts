@@ -15,6 +15,7 @@ import {
 } from '../../views/index.ts';
 import { modeChecks } from './health-modes.ts';
 import { counterSchema } from './schemas.ts';
+import { conditionChecks } from './health-conditions.ts';
 
 /** How many failed moves in a row of one shard count as a problem. */
 const FAILING_MOVES = 2;
@@ -30,6 +31,7 @@ export const concernsSchema = z.object({
     longest: z.object({ shard: z.string(), forMs: z.number() }).nullable(),
   }),
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
+  spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
   downAfterMs: z.number(),
   unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
 }) satisfies z.ZodType<Concerns>;
@@ -57,6 +59,7 @@ export async function shardChecks(
   return [
     leadersCheck(counts, known, state),
     copiesCheck(counts.short),
+    ...(await conditionChecks(state, clock, known)),
     brokersCheck(state, known),
     ...modeChecks(state, await countLoads(state, clock), known?.nowMs ?? null),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),

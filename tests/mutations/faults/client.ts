@@ -43,7 +43,7 @@ export const CLIENT: readonly Fault[] = [
   {
     what: 'a broker that has left keeps its lease',
     file: 'src/client/broker-client.ts',
-    find: "if (answer.lifecycle === 'left') this.#lease.end();",
+    find: "if (this.#lifecycle === 'left') this.#lease.end();",
     replace: '',
     tests: ['tests/src/client/broker-client.test.ts', 'tests/src/broker/broker.test.ts'],
   },
@@ -63,16 +63,16 @@ export const CLIENT: readonly Fault[] = [
   },
   {
     what: 'a heartbeat that was answered keeps counting as unanswered',
-    file: 'src/client/broker-client.ts',
-    find: 'this.#beatsUnanswered--;\n      if (this.#incarnation',
-    replace: 'if (this.#incarnation',
+    file: 'src/client/heartbeats.ts',
+    find: 'this.#unanswered--;\n      this.#answeredAtMs',
+    replace: 'this.#answeredAtMs',
     tests: ['tests/src/client/broker-client.test.ts', 'tests/src/broker/broker.test.ts'],
   },
   {
     what: 'a client that connected once keeps its long back-off',
     file: 'src/client/broker-client.ts',
-    find: 'this.#backoffMs = FIRST_BACKOFF_MS;\n    this.#beatsUnanswered',
-    replace: 'this.#beatsUnanswered',
+    find: 'this.#backoffMs = FIRST_BACKOFF_MS;',
+    replace: '',
     tests: ['tests/src/client/broker-client.test.ts'],
   },
   {
@@ -112,8 +112,8 @@ export const CLIENT: readonly Fault[] = [
   },
   {
     what: 'a broker stays with a node that reaches no leader',
-    file: 'src/client/broker-client.ts',
-    find: ' || clock.now() - this.#answeredAtMs > this.#leaseMs',
+    file: 'src/client/heartbeats.ts',
+    find: ' || clock.now() - this.#answeredAtMs > leaseMs',
     replace: '',
     tests: ['tests/src/client/broker-client.test.ts'],
   },

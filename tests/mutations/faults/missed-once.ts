@@ -64,9 +64,9 @@ export const MISSED_ONCE: readonly Fault[] = [
   },
   {
     what: 'a lease counts from the answer',
-    file: 'src/client/broker-client.ts',
-    find: 'this.#lease.renew(sentAt,',
-    replace: 'void sentAt;\n        this.#lease.renew(this.#lease.moment(),',
+    file: 'src/client/heartbeats.ts',
+    find: 'lease.renew(sentAt,',
+    replace: 'void sentAt;\n      lease.renew(lease.moment(),',
     tests: ['tests/src/client/broker-client.test.ts', 'tests/src/client/lease.test.ts'],
   },
   {

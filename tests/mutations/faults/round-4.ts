@@ -182,9 +182,9 @@ export const ROUND_4: readonly Fault[] = [
   },
   {
     what: 'a broker that was cut off for a lease drops every new connection',
-    file: 'src/client/broker-client.ts',
-    find: 'this.#answeredAtMs = this.#options.clock.now();',
-    replace: '',
+    file: 'src/client/heartbeats.ts',
+    find: 'this.#answeredAtMs = options.clock.now();',
+    replace: 'this.#answeredAtMs = 0;',
     tests: ['tests/src/client/broker-client.test.ts'],
   },
   {

@@ -38,6 +38,7 @@ const BROKER_FIELDS: Readonly<Record<string, object>> = {
   lastStart: { broker: 'b1', storeId: 's' },
   'watch (own shards)': { filter: { broker: 'b1' } },
   unwatch: { watchId: 99 },
+  shutdown: { incarnation: 1, step: 'stopping' },
   resolve: { resource: 'stream:s', shard: 0 },
 };
 

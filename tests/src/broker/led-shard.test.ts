@@ -158,6 +158,7 @@ describe('the leader of a shard', () => {
     const led = lead({ ...ROW, inSync: ['b1', 'b2', 'b3'] });
     for (const id of ['b2', 'b3']) led.follow(id, 1, 0, 0, send);
     const append = led.append([payload('a')]);
+    await w.run(0);
     led.update({ ...ROW, inSync: ['b1', 'b2', 'b3'], state: 'draining', generation: 6, move: HAND_OVER });
     // The copies have all records in the log, but not the one still being written.
     expect(led.change()).toBeNull();
@@ -248,9 +249,15 @@ describe('the leader of a shard', () => {
 
   it('rejects an append with outcome_unknown if the epoch ends before the records are on its own disk', async () => {
     const led = lead();
-    const append = led.append([payload('a')]);
+    const appends = Promise.allSettled([led.append([payload('a')]), led.append([payload('b')])]);
+    await w.run(0);
     led.close();
-    await expect(w.settled(append)).rejects.toMatchObject({ code: 'outcome_unknown' });
+    // The second has not begun, and is never written.
+    expect(await w.settled(appends)).toMatchObject([
+      { reason: { code: 'outcome_unknown' } },
+      { reason: { code: 'unavailable' } },
+    ]);
+    expect(led.log.end).toBe(1);
   });
 
   it('rejects an append with outcome_unknown if the epoch ends first', async () => {

@@ -156,11 +156,25 @@ it('a broker that has left has no lease, even if time remains on it', async () =
   await clock.settle();
   expect(client.hasLease()).toBe(true);
   row.lifecycle = 'left';
-  const leaving = client.leave(false);
+  const leaving = client.leave(true);
   await clock.settle();
   expect(await leaving).toBe('left');
   expect(client.hasLease()).toBe(false);
   client.stop();
+});
+
+it('a closing broker has no lease when it says so, whatever response arrives then', async () => {
+  const { clock, client, asked, answerBeat } = connected();
+  client.start();
+  await clock.settle();
+  const closed = client.close({ timeoutMs: 0 });
+  await clock.settle();
+  answerBeat();
+  await clock.settle();
+  expect(asked.at(-1)).toMatchObject({ type: 'shutdown', step: 'stopped' });
+  expect([client.isReady, client.hasLease()]).toEqual([true, false]);
+  await clock.advance(100);
+  expect(await closed).toEqual({ stillLed: [], leaseEnded: true });
 });
 
 it('a late response gives a lease only until leaseMs after its heartbeat was sent', async () => {

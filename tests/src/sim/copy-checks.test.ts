@@ -25,6 +25,7 @@ function world(ends: Record<string, number>) {
           return serving[id] ?? [];
         },
         endOf: () => ends[id] ?? 0,
+        close: async () => {},
       },
     ]),
   );

@@ -7,6 +7,7 @@ import { countLoads, emptyLoad, replacedAtMs } from '../../../views/index.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
+import { EVICTION_METHODS } from './broker-evict.ts';
 
 const brokerItem = brokerRowSchema
   .extend({
@@ -153,6 +154,12 @@ async function refuseIfConnected(context: RpcContext, id: string): Promise<void>
   await node.readBarrier(context.remainingMs());
   const row = node.state.brokers.get(id);
   if (row === undefined || row.imported || node.state.copies.has(id)) return;
+  if (row.evicted !== undefined) {
+    throw new EvenkeelError(
+      'refused',
+      `broker ${id} is evicted, and could register again once it is removed: stop it, then give "force"`,
+    );
+  }
   const { brokers } = await context.askLeader('broker.contacts', {});
   if (!brokers.some((contact) => contact.id === id && contact.connected)) return;
   throw new EvenkeelError(
@@ -161,4 +168,4 @@ async function refuseIfConnected(context: RpcContext, id: string): Promise<void>
   );
 }
 
-export const BROKER_METHODS = [list, show, drain, undrain, remove];
+export const BROKER_METHODS = [list, show, drain, undrain, remove, ...EVICTION_METHODS];

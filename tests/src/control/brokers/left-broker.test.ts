@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { BrokerWorld } from '../../../support/broker-world.ts';
 import { replicated } from '../../../support/rows.ts';
+import { RawBroker } from '../../../support/raw-broker.ts';
 
 it('the copy of a broker that left is restored on another once its lease is over, though no entry wakes the planner', async () => {
   const w = new BrokerWorld({ plans: true });
@@ -11,7 +12,12 @@ it('the copy of a broker that left is restored on another once its lease is over
   const row = () => w.quorum.machine.view.assignments.get('stream:s/0');
   await w.until('two are in sync', () => row()?.state === 'active' && row()?.inSync.length === 2);
   const follower = row()?.replicas.find((id) => id !== row()?.leader) ?? '';
-  await w.settled(brokers.get(follower)?.broker.leave({ drain: false }) ?? Promise.resolve());
+  // The SDK would end the lease. A bare request does not.
+  const { incarnation } = brokers.get(follower)!.broker;
+  brokers.get(follower)!.process.kill();
+  const raw = await RawBroker.open(w, 'n1');
+  await raw.register(follower, {}, incarnation!);
+  await raw.request('leave', { incarnation });
   const leftAtMs = w.world.nowMs;
   await w.until('a move restores the copy', () => row()?.move?.from === follower, 10_000);
   expect(w.world.nowMs - leftAtMs).toBeGreaterThan(6_000);

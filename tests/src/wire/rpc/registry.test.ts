@@ -62,6 +62,7 @@ beforeAll(async () => {
     waiting: [],
   };
   admin.node.serve('shard.explain', async (params) => ({ ...(params as object), ...explained }));
+  admin.node.serve('broker.evict', async () => ({ revision: 80, loss: null }));
   admin.node.serve('shard.abandon', async (params) => ({ ...(params as object), revision: 79 }));
 });
 afterAll(() => admin.stop());
@@ -85,6 +86,8 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'broker.show': { id: 'b1' },
   'broker.drain': { id: 'b2' },
   'broker.undrain': { id: 'b2' },
+  'broker.evict': { id: 'b2', force: true },
+  'broker.readmit': { id: 'b2' },
   'broker.maintenance': { id: 'b2' },
   'broker.endMaintenance': { id: 'b2' },
   'broker.cordon': { id: 'b2' },

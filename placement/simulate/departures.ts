@@ -1,0 +1,68 @@
+import {
+  delaysShutdown,
+  evicted,
+  EvictionCost,
+  isServing,
+  readmitted,
+  silenced,
+  withCondition,
+  withoutCondition,
+  compareStrings,
+  type Broker,
+  type DiskHealth,
+} from '../model/index.ts';
+import type { SimCluster } from './cluster.ts';
+
+/** An event by which a broker stops, is evicted, or reports its disk. */
+export type DepartureAction = { readonly broker: string } & (
+  | { readonly type: 'shutdown' | 'readmit' }
+  | { readonly type: 'evict'; readonly force: boolean }
+  | { readonly type: 'disk'; readonly health: DiskHealth }
+);
+
+/** Applies the event, or returns why the cluster refuses it. */
+export function depart(cluster: SimCluster, broker: Broker, action: DepartureAction): string | null {
+  if (action.type === 'evict') {
+    const cost = new EvictionCost(broker.id, cluster.brokers);
+    for (const row of cluster.rowsOn(broker.id)) cost.add(row, cluster.resourceOf(row.shard));
+    if (cost.refusal !== null && !action.force) return cost.refusal;
+    putGone(cluster, evicted(broker, 'operator', cluster.nowMs));
+  } else if (action.type === 'readmit') cluster.putBroker(readmitted(broker));
+  else if (!isServing(broker)) return `broker ${broker.id} is ${broker.lifecycle}`;
+  else
+    cluster.putBroker(
+      withCondition(broker, action.type === 'disk' ? { disk: action.health } : { stopping: true }),
+    );
+  return null;
+}
+
+/** Stops the stopping brokers that no shard waits for; with `isLate`, all of them. Returns whether one stopped. */
+export function finishShutdowns(cluster: SimCluster, { isLate }: { readonly isLate: boolean }): boolean {
+  const isNeeded = ({ id }: Broker): boolean =>
+    cluster
+      .rowsOn(id)
+      .some((row) => delaysShutdown({ ...cluster.resourceOf(row.shard), ...row }, id, cluster.brokers));
+  const done = [...cluster.brokers.values()].filter(
+    (broker) => broker.shutdown === 'stopping' && (isLate || !isNeeded(broker)),
+  );
+  for (const broker of done.sort((a, b) => compareStrings(a.id, b.id))) {
+    putGone(cluster, {
+      ...withoutCondition(broker),
+      lifecycle: 'down',
+      downSinceMs: cluster.nowMs,
+      shutdown: 'stopped',
+    });
+  }
+  return done.length > 0;
+}
+
+/** Writes a broker that no longer serves. Each shard that has another in-sync copy drops this one from its in-sync set. */
+export function putGone(cluster: SimCluster, broker: Broker): void {
+  cluster.putBroker(broker);
+  // Where it led, another copy in sync takes over at once.
+  for (const row of cluster.rowsOn(broker.id))
+    cluster.change(
+      row,
+      silenced(row, broker.id, () => true),
+    );
+}

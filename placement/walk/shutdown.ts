@@ -1,0 +1,59 @@
+import {
+  afterMove,
+  compareShards,
+  compareStrings,
+  SHUTDOWN_HANDOVERS,
+  successorsOf,
+  type AimRow,
+  type Assignment,
+} from '../model/index.ts';
+import { startMove } from './moves.ts';
+import { byRule, type Pass } from './pass.ts';
+
+/**
+ * Starts to hand over the leaderships of stopping brokers. Their processes end soon whatever the cluster does, so no
+ * pause, approval or settle time holds these moves back, and they do not count against `maxConcurrentHandovers`.
+ *
+ * @param aims The aims of a layout that this pass has made.
+ */
+export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
+  const { brokers, assignments } = pass.cluster;
+  const stopping = new Set(
+    [...brokers.keys()].filter((id) => brokers.get(id)?.shutdown === 'stopping' && pass.isHeard(id)),
+  );
+  if (stopping.size === 0 || pass.slots.handovers >= SHUTDOWN_HANDOVERS) return;
+  const led = new Map<string, number>();
+  const count = (id: string): unknown => led.set(id, (led.get(id) ?? 0) + 1);
+  const rows: Assignment[] = [];
+  for (const row of assignments.values()) {
+    count(row.move === null ? row.leader : afterMove(row).leader);
+    if (stopping.has(row.leader) && row.state === 'active' && !pass.written.has(row.shard)) rows.push(row);
+  }
+  const aimedAt = new Map(aims.map(({ shard, leader }) => [shard, leader]));
+  const load = (id: string): number => (led.get(id) ?? 0) / (brokers.get(id)?.weight ?? 1);
+  for (const row of rows.sort((a, b) => compareShards(a.shard, b.shard))) {
+    if (pass.slots.handovers >= SHUTDOWN_HANDOVERS) return;
+    const aim = aimedAt.get(row.shard) ?? row.aim?.leader;
+    const failed = (id: string): number => pass.failures(row).find(({ to }) => to === id)?.times ?? 0;
+    const [to] = successorsOf(row, brokers)
+      .filter((id) => pass.isHeard(id))
+      .sort(
+        (a, b) =>
+          failed(a) - failed(b) ||
+          Number(b === aim) - Number(a === aim) ||
+          load(a) - load(b) ||
+          compareStrings(a, b),
+      );
+    if (to === undefined) continue;
+    count(to);
+    const move = {
+      role: 'leader',
+      from: row.leader,
+      to,
+      drops: null,
+      copied: false,
+      reason: 'shutdown',
+    } as const;
+    startMove(pass, row, move, byRule('shutdown', `${row.leader} is stopping, and ${to} has a copy in sync`));
+  }
+}

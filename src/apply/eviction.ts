@@ -1,0 +1,56 @@
+import { compareStrings, evicted, EvictionCost, isServing, readmitted } from '../../placement/index.ts';
+import type { Command } from '../command/index.ts';
+import type { BrokerRow, ClusterState } from '../state/index.ts';
+import { silenceCopies, unknownBroker } from './broker.ts';
+import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { resourceOf } from './resource.ts';
+import { rowsOn } from './row.ts';
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>;
+
+/**
+ * Evicts a broker. The entry itself checks what depends on the broker, so two evictions at once cannot take the last two
+ * copies of a shard. It removes no copy, and leaves a last copy in the in-sync set.
+ */
+export function* evictBroker(state: ClusterState, command: Of<'evictBroker'>): Sliced<Outcome> {
+  const { broker, unresponsive, force } = command;
+  const row = state.brokers.get(broker);
+  if (row === undefined) return unknownBroker(broker);
+  const spared = unresponsive === null ? null : whySpared(state, row, unresponsive);
+  if (spared !== null) return refuse('refused', spared);
+  const { text: loss, refusal } = yield* costOf(state, command);
+  if (row.evicted === 'operator') return done({ loss });
+  if (refusal !== null && !force) return refuse('refused', refusal);
+  state.putBroker(evicted(row, unresponsive === null ? 'operator' : 'unresponsive', state.timeMs));
+  yield* silenceCopies(state, command, { mayStillCopy: true });
+  return done({ loss });
+}
+
+/** The cluster evicts one broker at a time, so that a fault which they share cannot take them all. */
+function whySpared(state: ClusterState, row: BrokerRow, incarnation: number): string | null {
+  if (row.incarnation !== incarnation || !isServing(row)) return `incarnation ${incarnation} has ended`;
+  const [other] = [...state.brokers.values()]
+    .filter(({ id, evicted: why }) => why === 'unresponsive' || (why === 'operator' && state.copies.has(id)))
+    .map(({ id }) => id)
+    .sort(compareStrings);
+  return other === undefined ? null : `${other} is evicted already`;
+}
+
+function* costOf(state: ClusterState, command: Of<'evictBroker'>): Sliced<EvictionCost> {
+  const cost = new EvictionCost(command.broker, state.brokers, new Set(command.unheard));
+  for (const row of yield* rowsOn(state, command.broker)) {
+    const resource = resourceOf(state, row.shard);
+    // A shard that no leader ever confirmed has no records.
+    if (resource !== undefined && row.served !== 'never') cost.add(row, resource);
+    yield;
+  }
+  return cost;
+}
+
+/** Lets an evicted broker register again. It has `left` until it does. */
+export function readmitBroker(state: ClusterState, { broker }: Of<'readmitBroker'>): Outcome {
+  const row = state.brokers.get(broker);
+  if (row === undefined) return unknownBroker(broker);
+  if (row.evicted !== undefined) state.putBroker(readmitted(row));
+  return done({});
+}

@@ -1,0 +1,72 @@
+import type { Clock, Timer } from '../../raft/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import type { BrokerAnswers } from '../protocol/index.ts';
+import type { BrokerConnection } from './broker-connection.ts';
+import type { Lease } from './lease.ts';
+
+/** With this many heartbeats unanswered on a connection, the client sends no more on it. */
+const MAX_BEATS_UNANSWERED = 4;
+
+interface HeartbeatOptions {
+  readonly connection: BrokerConnection;
+  readonly clock: Clock;
+  readonly lease: Lease;
+  readonly registered: BrokerAnswers['register'];
+  readonly onAnswer: (answer: BrokerAnswers['heartbeat']) => void;
+  /** This connection renews no lease any more. */
+  readonly onUseless: () => void;
+}
+
+/** Renews the lease of one registration over one connection, from `start` to `stop`. */
+export class Heartbeats {
+  readonly #options: HeartbeatOptions;
+  #unanswered = 0;
+  #answeredAtMs: number;
+  /** `null` unless it runs. */
+  #timer: Timer | null = null;
+
+  constructor(options: HeartbeatOptions) {
+    this.#options = options;
+    this.#answeredAtMs = options.clock.now();
+  }
+
+  start(): void {
+    this.#beat();
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+
+  #beat(): void {
+    const { clock, connection, lease, registered, onAnswer, onUseless } = this.#options;
+    const { incarnation, heartbeatMs, leaseMs, marginMs } = registered;
+    this.#timer = clock.setTimeout(() => this.#beat(), heartbeatMs);
+    // Change to another node if this one is silent, or has not reached a leader for a whole lease.
+    const deafMs = clock.now() - connection.heardAtMs;
+    if (deafMs > leaseMs / 2 || clock.now() - this.#answeredAtMs > leaseMs) {
+      onUseless();
+      return;
+    }
+    if (this.#unanswered >= MAX_BEATS_UNANSWERED) return;
+    const sentAt = lease.moment();
+    this.#unanswered++;
+    const answered = (answer: BrokerAnswers['heartbeat']): void => {
+      if (this.#timer === null) return;
+      this.#unanswered--;
+      this.#answeredAtMs = clock.now();
+      lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
+      onAnswer(answer);
+    };
+    const refused = (error: unknown): void => {
+      if (this.#timer === null) return;
+      this.#unanswered--;
+      const code = error instanceof EvenkeelError ? error.code : null;
+      if (code === 'must_register' || code === 'stale_incarnation') onUseless();
+    };
+    // The two callbacks are separate, so that an error thrown by a handler does not count as a refusal.
+    unawaited(connection.request('heartbeat', { incarnation }, leaseMs).then(answered, refused));
+  }
+}

@@ -1,0 +1,112 @@
+import type { Clock } from '../../raft/index.ts';
+import { delaysShutdown, MAX_STOPPING_MS } from '../../placement/model/shutdown.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { BrokerView } from './broker-view.ts';
+
+/** Below the 30 s after which Kubernetes kills a process, ms. */
+const DEFAULT_TIMEOUT_MS = 20_000;
+/** How long a broker tries to tell the cluster that its lease has ended, ms. It covers an election. */
+const FAREWELL_MS = 3_000;
+const LOOK_MS = 10;
+const RETRY_MS = 100;
+
+/** The limit of a controlled shutdown. */
+export interface CloseOptions {
+  /** How long the hand-over may take: 0 to 300,000 ms, by default 20,000. Ending the lease takes up to 3 s more. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** How a controlled shutdown went. */
+export interface Closed {
+  /** The shards that the broker still led at the end. They fail over if another copy is in sync. */
+  readonly stillLed: readonly string[];
+  /** Whether the cluster has confirmed the end of the lease. If not, it may wait for its expiry. */
+  readonly leaseEnded: boolean;
+}
+
+/** What a shutdown uses of the broker's client. */
+interface Session {
+  readonly view: BrokerView;
+  readonly incarnation: number | null;
+  readonly isReady: boolean;
+  hasLease(): boolean;
+}
+
+/** The two waits of a controlled shutdown (docs/protocol.md). Each repeats its request, and has a time limit. */
+export class Shutdown {
+  readonly #id: string;
+  readonly #session: Session;
+  readonly #clock: Clock;
+
+  constructor(id: string, session: Session, clock: Clock) {
+    this.#id = id;
+    this.#session = session;
+    this.#clock = clock;
+  }
+
+  /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
+  async handOver(
+    announce: () => Promise<unknown>,
+    { timeoutMs = DEFAULT_TIMEOUT_MS }: CloseOptions,
+  ): Promise<string[]> {
+    if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
+      throw new EvenkeelError(
+        'invalid_argument',
+        `timeoutMs must be 0 to ${MAX_STOPPING_MS}, not ${timeoutMs}`,
+      );
+    }
+    const session = this.#session;
+    const { view } = session;
+    const isAnnounced = (): boolean => {
+      const row = view.brokers.get(this.#id);
+      return row?.shutdown === 'stopping' && row.incarnation === session.incarnation;
+    };
+    await this.#repeat(
+      async () => (isAnnounced() ? null : announce()),
+      () => this.#isCutOff || (isAnnounced() && !this.#isNeeded()),
+      timeoutMs,
+    );
+    return [...view.assignments.values()]
+      .filter(({ leader }) => leader === this.#id)
+      .map(({ shard }) => shard);
+  }
+
+  /** Gives the lease up, and then tells the cluster. Returns whether the cluster has answered. */
+  async endLease(lease: { giveUp(): void }, tell: () => Promise<unknown>): Promise<boolean> {
+    const limitMs = this.#isCutOff ? 0 : FAREWELL_MS;
+    lease.giveUp();
+    let isTold = false;
+    await this.#repeat(
+      () => tell().then(() => (isTold = true)),
+      () => isTold || this.#session.incarnation === null,
+      limitMs,
+    );
+    return isTold;
+  }
+
+  /** Without a connection and a lease, the broker serves nothing and can tell nobody. */
+  get #isCutOff(): boolean {
+    return !this.#session.isReady && !this.#session.hasLease();
+  }
+
+  #isNeeded(): boolean {
+    const { assignments, brokers } = this.#session.view;
+    for (const row of assignments.values()) if (delaysShutdown(row, this.#id, brokers)) return true;
+    return false;
+  }
+
+  /** Sends one request at a time until `isDone` or the limit. A request that hangs does not extend the limit. */
+  async #repeat(send: () => Promise<unknown>, isDone: () => boolean, limitMs: number): Promise<void> {
+    const clock = this.#clock;
+    const untilMs = clock.now() + limitMs;
+    let sendAtMs = -Infinity;
+    const rest = (): void => void (sendAtMs = clock.now() + RETRY_MS);
+    while (!isDone() && clock.now() < untilMs) {
+      if (clock.now() >= sendAtMs) {
+        sendAtMs = Infinity;
+        send().then(rest, rest);
+      }
+      await new Promise<void>((resolve) => clock.setTimeout(resolve, LOOK_MS));
+    }
+  }
+}

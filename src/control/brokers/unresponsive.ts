@@ -1,0 +1,133 @@
+import { isServing, policyInForce, type Assignment } from '../../../placement/index.ts';
+import type { AssignmentRow, StateView } from '../../state/index.ts';
+import type { Liveness } from './liveness.ts';
+import type { ReportBook } from './reports.ts';
+import type { BrokerTimings } from './timings.ts';
+
+/** A broker is unresponsive after this many missed deadlines, or after one if it says that its disk has failed. */
+const MOST_MISSES = 3;
+/** Misses are forgotten after this many periods without another. */
+const FORGET_AFTER_PERIODS = 60;
+
+type Duty = 'confirm' | 'drain';
+
+/** A broker that has missed deadlines, with their number for each duty since it last did that duty. */
+export interface Suspect extends Record<Duty, number> {
+  readonly broker: string;
+  readonly incarnation: number;
+  lastAtMs: number;
+  /** Whether `takeDue` has seen the last miss. */
+  isJudged: boolean;
+  /** Why it was not evicted, although it is unresponsive. */
+  spared: string | null;
+}
+
+/**
+ * Finds leaders that send heartbeats but do not confirm or drain their shards. A broker misses at most one deadline in a
+ * period of `fenceTimeoutMs`, however many shards wait, so one short stall never evicts it. Times are cluster time, ms.
+ */
+export class Unresponsive {
+  readonly #state: StateView;
+  readonly #liveness: Liveness;
+  readonly #reports: ReportBook;
+  readonly #timings: BrokerTimings;
+  readonly #suspects = new Map<string, Suspect>();
+
+  constructor(state: StateView, liveness: Liveness, reports: ReportBook, timings: BrokerTimings) {
+    this.#state = state;
+    this.#liveness = liveness;
+    this.#reports = reports;
+    this.#timings = timings;
+  }
+
+  /** The unresponsive brokers that were not evicted. */
+  get spared(): { broker: string; why: string }[] {
+    return [...this.#suspects.values()].flatMap(({ broker, spared: why }) =>
+      why === null ? [] : [{ broker, why }],
+    );
+  }
+
+  /** The broker has done a duty for some shard, even if too late: it is slow at worst. */
+  responded(broker: string, duty: Duty): void {
+    const suspect = this.#suspects.get(broker);
+    if (suspect === undefined) return;
+    suspect[duty] = 0;
+    if (suspect.confirm + suspect.drain === 0) this.#suspects.delete(broker);
+  }
+
+  /** Counts a miss if this write gives up waiting for the shard's leader. */
+  changed(before: AssignmentRow, after: Assignment, nowMs: number): void {
+    if (after.failedMoves <= before.failedMoves || after.epoch === before.epoch) return;
+    if (before.state === 'assigning') this.#miss(before, 'confirm', nowMs);
+    if (before.state === 'draining' && !before.drained && !this.#waitedForCopy(before))
+      this.#miss(before, 'drain', nowMs);
+  }
+
+  /**
+   * Returns the brokers to evict now, each once for each miss.
+   *
+   * @param overdue the shards that have waited too long for their confirmation
+   */
+  takeDue(overdue: Iterable<string>, nowMs: number): Suspect[] {
+    const { brokers, assignments } = this.#state;
+    for (const { broker, incarnation, lastAtMs } of this.#suspects.values()) {
+      const row = brokers.get(broker);
+      const isOld = nowMs - lastAtMs > FORGET_AFTER_PERIODS * this.#periodMs;
+      if (isOld || row?.incarnation !== incarnation || !isServing(row)) this.#suspects.delete(broker);
+    }
+    for (const shard of overdue) {
+      const row = assignments.get(shard);
+      if (row !== undefined) this.#miss(row, 'confirm', nowMs);
+    }
+    return [...this.#suspects.values()].filter((suspect) => this.#judge(suspect, nowMs));
+  }
+
+  get #periodMs(): number {
+    return Math.max(this.#state.policy.fenceTimeoutMs, this.#timings.leaseMs);
+  }
+
+  #judge(suspect: Suspect, nowMs: number): boolean {
+    const most = this.#state.brokers.get(suspect.broker)?.disk === 'failed' ? 1 : MOST_MISSES;
+    if (suspect.isJudged || suspect.confirm + suspect.drain < most) return false;
+    suspect.isJudged = true;
+    const other = [...this.#suspects.values()].find(
+      (each) => each !== suspect && nowMs - each.lastAtMs < MOST_MISSES * this.#periodMs,
+    );
+    if (!policyInForce(this.#state.policy).evictUnresponsive) suspect.spared = 'evictUnresponsive is off';
+    else if (other !== undefined)
+      suspect.spared = `${other.broker} is late too, so the cause may lie elsewhere`;
+    else return true;
+    return false;
+  }
+
+  #miss({ leader: broker, inSync }: Assignment, duty: Duty, nowMs: number): void {
+    const row = this.#state.brokers.get(broker);
+    if (row === undefined || !inSync.includes(broker) || !this.#liveness.sessionLives(row)) return;
+    const { incarnation } = row;
+    const suspect = this.#suspects.get(broker) ?? {
+      broker,
+      incarnation,
+      confirm: 0,
+      drain: 0,
+      lastAtMs: -Infinity,
+      isJudged: false,
+      spared: null,
+    };
+    if (nowMs - suspect.lastAtMs < this.#periodMs) return;
+    suspect[duty]++;
+    suspect.lastAtMs = nowMs;
+    suspect.isJudged = false;
+    this.#suspects.set(broker, suspect);
+  }
+
+  /** A fenced leader is not to blame if it has reported since the fence, and a copy was behind or silent. */
+  #waitedForCopy({ shard, epoch, leader, inSync, move }: Assignment): boolean {
+    const report = this.#reports.offsets(shard);
+    if (report === null || report.generation < epoch) return false;
+    return [...inSync, move?.to ?? leader].some((id) => {
+      const row = this.#state.brokers.get(id);
+      const isHeard = row !== undefined && this.#liveness.sessionLives(row);
+      return id !== leader && (!isHeard || report.followers[id] !== report.leaderOffset);
+    });
+  }
+}

@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest';
+import { brokersToForget } from '../../../src/control/brokers/forget.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
+import { LoadedWorld } from '../../support/loaded-world.ts';
+
+const evict = (w: LoadedWorld, broker: string, force = false) =>
+  w.ask('broker.evict', { broker, force, request: null }, 5_000);
+
+describe('an eviction', () => {
+  it('replaces a running broker once its lease is over, and keeps it out until it is readmitted', async () => {
+    const w = await LoadedWorld.start(3, { shards: 6, replicationFactor: 2 });
+    w.startLoad(200);
+    expect(await evict(w, 'b1')).toMatchObject({ loss: null });
+    await w.run(6_400);
+    expect(w.of('b1').broker.hasLease).toBe(false);
+    // It goes on copying, and no leader takes it back into the in-sync set.
+    expect(w.rows.filter(({ inSync }) => inSync.includes('b1')).map(({ leader }) => leader)).toEqual([
+      'b1',
+      'b1',
+    ]);
+    await w.until('its copies are replaced', () => !w.state.copies.has('b1'), 5_000);
+    await w.verify();
+    w.quorum.elect('n2');
+    await w.run(30_000);
+    const { appliedIndex } = w.state;
+    await w.run(30_000);
+    expect(w.state.appliedIndex).toBe(appliedIndex);
+    expect(brokersToForget(w.state, 2 ** 40, DEFAULT_BROKER_TIMINGS)).toEqual([]);
+    await w.write({ type: 'readmitBroker', broker: 'b1' });
+    await w.until('it leads again', () => w.ledBy('b1').length === 2);
+    expect(w.row('b1').starts).toBe(2);
+  });
+
+  it('refuses a registration that was proposed before it', async () => {
+    const w = await LoadedWorld.start(2, { replicationFactor: 2 });
+    await evict(w, 'b1');
+    const broker = {
+      id: 'b1',
+      zone: null,
+      addresses: {},
+      maxShards: null,
+      weight: 1,
+      labels: {},
+      storeId: null,
+      starts: null,
+    };
+    await expect(w.write({ type: 'registerBroker', broker })).rejects.toMatchObject({ code: 'evicted' });
+  });
+
+  it('of a last copy in sync needs force, names the shards, and is undone without loss', async () => {
+    const w = await LoadedWorld.start(1, { shards: 12 });
+    w.add('b2');
+    w.startLoad(1_000);
+    const loss = /^b1 has the last copy in sync of stream:s\/0, .*s\/9 and 2 more: no broker serves/;
+    await expect(evict(w, 'b1')).rejects.toThrow(loss);
+    await w.run(5_000);
+    expect(w.of('b1').broker.hasLease).toBe(true);
+    expect((await evict(w, 'b1', true)).loss).toMatch(loss);
+    await w.run(30_000);
+    expect(w.ledBy('b1')).toHaveLength(12);
+    await w.write({ type: 'readmitBroker', broker: 'b1' });
+    await w.verify();
+  });
+
+  it.each([
+    ['evicted', (w: LoadedWorld) => evict(w, 'b2')],
+    ['not heard', (w: LoadedWorld) => w.settled(w.of('b2').broker.stop()).then(() => w.run(100))],
+    [
+      'without a disk',
+      (w: LoadedWorld) =>
+        w.write({ type: 'setCondition', broker: 'b2', incarnation: w.row('b2').incarnation, disk: 'failed' }),
+    ],
+  ])('does not rely on a copy whose broker is %s', async (_, harm) => {
+    const w = await LoadedWorld.start(2, { shards: 2, replicationFactor: 2 });
+    await harm(w);
+    await expect(evict(w, 'b1')).rejects.toThrow('last copy in sync of stream:s/0, stream:s/1');
+  });
+
+  it('is refused if it takes a shard below minInSync, and for an unknown broker', async () => {
+    const w = await LoadedWorld.start(3, { replicationFactor: 3, minInSync: 2 });
+    await evict(w, 'b1');
+    await expect(evict(w, 'b2')).rejects.toThrow('b2 is needed for the minInSync of stream:s/0');
+    await expect(evict(w, 'b9')).rejects.toMatchObject({ code: 'not_found' });
+  });
+
+  it('makes a report stale that would bring the broker back in sync', async () => {
+    const w = await LoadedWorld.start(2, { replicationFactor: 2 });
+    const { shard, leader, replicas, generation } = w.rows[0]!;
+    w.of(leader).line.swallowed = new Set(['report']);
+    const report = (at: number, inSync: readonly string[]) =>
+      w.write({
+        type: 'report',
+        broker: leader,
+        incarnation: w.row(leader).incarnation,
+        shards: [{ shard, generation: at, inSync, drained: false }],
+      });
+    await report(generation, [leader]);
+    await evict(w, replicas[1]!);
+    expect(await report(generation + 1, replicas)).toMatchObject({ value: [{ result: 'stale' }] });
+  });
+});
