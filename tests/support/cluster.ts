@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-export const MAIN = join(ROOT, 'dist', 'src', 'main.js');
+/** The binary. A benchmark sets `TEST_MAIN` to measure another build. */
+export const MAIN = process.env['TEST_MAIN'] ?? join(ROOT, 'dist', 'src', 'main.js');
 /** The flags for Node in the first line of the binary. */
 export const NODE_FLAGS: readonly string[] = /^#!.* node (.*)$/m
   .exec(readFileSync(join(ROOT, 'src', 'main.ts'), 'utf8'))![1]!

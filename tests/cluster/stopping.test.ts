@@ -1,0 +1,65 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { until } from '../support/cluster.ts';
+import { BROKERS, StoppingRig } from '../support/stopping-rig.ts';
+
+const FLAGS = ['--heartbeat-ms', '500', '--lease-ms', '3500', '--expiry-ms', '4000', '--margin-ms', '300'];
+
+describe('reference brokers under load', () => {
+  let rig: StoppingRig;
+  beforeAll(async () => {
+    rig = await StoppingRig.start(4, { nodes: 1, flags: FLAGS });
+    await rig.rpc('placement.policy.set', { settleMs: 0, evictUnresponsive: false });
+  }, 120_000);
+  afterAll(() => rig.stop());
+
+  const ledBy = async (id: string) => (await rig.rows()).filter(({ leader }) => leader === id);
+  const health = async () => JSON.stringify(await rig.rpc('cluster.health'));
+  const metric = (line: RegExp) =>
+    until(String(line), async () =>
+      line.test(await (await fetch(`http://${rig.cluster.address(0)}/metrics`)).text()),
+    );
+
+  it('restart one after the other without a lost record, a new copy or a wait for a lease', async () => {
+    const copies = await rig.copiesMadeBy(async () => {
+      for (const id of BROKERS) {
+        expect(await rig.process(id).kill('SIGTERM')).toEqual({ code: 0, signal: null });
+        expect(await ledBy(id)).toEqual([]);
+        expect(await rig.rpc('broker.show', { id })).toMatchObject({ broker: { shutdown: 'stopped' } });
+        await rig.load.progress(2);
+        await rig.startBroker(id);
+      }
+      await rig.inSync();
+    });
+    expect([copies, await rig.verify()]).toEqual([0, []]);
+  });
+
+  it('refuse appends below minInSync, and take them again once the copy is back', async () => {
+    await rig.rpc('resource.alter', { name: 's', minInSync: 3 });
+    await rig.process('b1').kill('SIGTERM');
+    const { shard } = (await rig.rows()).find(({ replicas }) => replicas.includes('b1'))!;
+    const { code, stderr } = await rig.cluster.cli('broker', 'append', shard, 'x');
+    expect([code, stderr]).toEqual([5, expect.stringContaining('too_few_in_sync')]);
+    expect(await health()).toContain('and 2 more have too few copies in sync');
+    await metric(/^evenkeel_placement_below_min_in_sync\S* 3$/m);
+    await rig.startBroker('b1');
+    expect(await rig.verify()).toEqual([]);
+    await rig.rpc('resource.alter', { name: 's', minInSync: 2 });
+  });
+
+  it('report a disk that hangs, and lose no record when an operator evicts and readmits its broker', async () => {
+    await rig.inSync();
+    const { leader: id } = (await rig.rows())[0]!;
+    rig.hangDisk(id);
+    await until('the report', async () => /reports a (slow|failed) disk/.test(await health()));
+    await metric(/^evenkeel_broker_disk_health\S* [12]$/m);
+    expect(await rig.cluster.cli('broker', 'evict', id, '--yes', '--wait')).toMatchObject({ code: 0 });
+    expect([await ledBy(id), await rig.verify()]).toEqual([[], []]);
+    expect(await health()).toContain(`evenkeel broker readmit ${id}`);
+    await metric(/^evenkeel_broker_evicted\S* 1$/m);
+    await rig.process(id).kill();
+    rig.spawn(id);
+    await until('its refusal', async () => rig.process(id).stderr.includes('was evicted by an operator'));
+    expect(await rig.cluster.cli('broker', 'readmit', id, '--wait')).toMatchObject({ code: 0 });
+    expect(await rig.verify()).toEqual([]);
+  });
+});
