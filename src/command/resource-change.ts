@@ -1,4 +1,4 @@
-import { patched, resourceKey, resourceRow, resourceSettings, type Resource } from '../../placement/index.ts';
+import { patched, patchLabels, resourceKey, resourceRow, resourceSettings, type Resource } from '../../placement/index.ts';
 import { canonicalValue, type ResourceRow, type StateView } from '../state/index.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { invalid, type Refusal } from './problem.ts';
@@ -17,8 +17,7 @@ export function creating(resource: Resource): ResourceChange {
 
 /** Changes the settings in the patch, and keeps the others. */
 export function altering(before: ResourceRow, patch: ResourcePatch): ResourceChange {
-  const merged = Object.entries({ ...before.labels, ...patch.labels });
-  const labels = Object.fromEntries(merged.filter((pair): pair is [string, string] => pair[1] !== null));
+  const labels = patchLabels(before.labels, patch.labels ?? {});
   return { action: 'alter', before, after: withoutUnused({ ...before, ...patch, labels }) };
 }
 

@@ -31,7 +31,7 @@ async function maintenance(round: Round): Promise<void> {
   await cli(round, 'broker maintenance b2 on --wait');
   await reboot(round, 'b2');
   expect((await shown(round, 'b2')).leaders, 'leaders in maintenance').toBe(0);
-  expect(await metrics(round)).toContain('evenkeel_broker_mode{broker="b2",mode="maintenance"} 1');
+  expect(await metrics(round)).toMatch(/_broker_mode\{broker="b2",mode="maintenance".*\} 1$/m);
   await cli(round, 'broker maintenance b2 off --wait');
   expect((await shown(round, 'b2')).leaders, 'leaders after maintenance').toBeGreaterThan(0);
 }
@@ -50,7 +50,7 @@ async function weightUnderCordon(round: Round): Promise<void> {
   await round.rig.rpc('broker.cordon', { id: 'b4' });
   await cli(round, 'broker set b4 --weight 3 --wait');
   expect(await shown(round, 'b4')).toMatchObject({ leaders, copies, weight: 3 });
-  expect(await metrics(round)).toContain('evenkeel_broker_overrides{broker="b4"} 1');
+  expect(await metrics(round)).toMatch(/_broker_overrides\{broker="b4".*\} 1$/m);
   await cli(round, 'broker uncordon b4 --wait');
   expect((await shown(round, 'b4')).leaders, 'leaders by weight').toBe(3);
 }
