@@ -1,4 +1,11 @@
-import { patched, patchLabels, resourceKey, resourceRow, resourceSettings, type Resource } from '../../placement/index.ts';
+import {
+  patched,
+  patchLabels,
+  resourceKey,
+  resourceRow,
+  resourceSettings,
+  type Resource,
+} from '../../placement/index.ts';
 import { canonicalValue, type ResourceRow, type StateView } from '../state/index.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { invalid, type Refusal } from './problem.ts';

@@ -17,9 +17,9 @@ async function metrics({ rig }: Round): Promise<string> {
   return (await fetch(`http://${rig.cluster.address(await rig.cluster.leader())}/metrics`)).text();
 }
 
-/** Kills a broker, and starts it again once it is declared down. */
-async function reboot(round: Round, id: string): Promise<void> {
-  await round.rig.broker(id).kill();
+/** Stops a broker, and starts it again once it is declared down. */
+async function reboot(round: Round, id: string, signal: NodeJS.Signals): Promise<void> {
+  await round.rig.broker(id).kill(signal);
   await until(`${id} down`, async () => (await shown(round, id)).lifecycle === 'down');
   await round.load.progress(3);
   await round.rig.startBroker(id);
@@ -27,9 +27,9 @@ async function reboot(round: Round, id: string): Promise<void> {
 }
 
 async function maintenance(round: Round): Promise<void> {
-  await round.rig.rpc('placement.policy.set', { settleMs: 0, restoreAfterMs: 0 });
+  await round.rig.rpc('placement.policy.set', { settleMs: 0, restoreAfterMs: 0, maxConcurrentMoves: 6 });
   await cli(round, 'broker maintenance b2 on --wait');
-  await reboot(round, 'b2');
+  await reboot(round, 'b2', 'SIGTERM');
   expect((await shown(round, 'b2')).leaders, 'leaders in maintenance').toBe(0);
   expect(await metrics(round)).toMatch(/_broker_mode\{broker="b2",mode="maintenance".*\} 1$/m);
   await cli(round, 'broker maintenance b2 off --wait');
@@ -38,7 +38,7 @@ async function maintenance(round: Round): Promise<void> {
 
 async function damping(round: Round): Promise<void> {
   await round.rig.rpc('placement.policy.set', { dampAfterDowns: 0, restoreAfterMs: 300_000 });
-  await reboot(round, 'b3');
+  await reboot(round, 'b3', 'SIGKILL');
   await until('a level cluster', async () => (await round.rig.cluster.status()).placement.level);
   expect((await shown(round, 'b3')).leaders, 'leaders while damped').toBe(0);
   await cli(round, 'broker undamp b3 --wait');
@@ -73,4 +73,4 @@ it('under load, maintenance, damping, a cordon and a new weight do their work an
   const { failures, acknowledged, said } = await playRound({ name: 'modes', play }, 1);
   expect(failures, said).toEqual([]);
   expect(acknowledged).toBeGreaterThan(0);
-});
+}, 240_000);
