@@ -174,7 +174,30 @@ export {
   type Facts,
   type MoveRequest,
   type OperatorAnswer,
+  operatorCancelAll,
+  stopWait,
+  type Cancellations,
 } from './walk/index.ts';
+export {
+  DEFAULT_PAUSE_MS,
+  nextPauseEndMs,
+  pauseFields,
+  scopeFields,
+  stopFields,
+  stopRow,
+  stopsAfter,
+  stopsAfterLayout,
+  stopsAt,
+  stopsRenamed,
+  stopText,
+  tooManyStops,
+  withCancellation,
+  withPause,
+  type PauseChange,
+  type Scope,
+  type Stop,
+  type StoppedMoves,
+} from './model/index.ts';
 export { Planner } from './planner.ts';
 export { plan } from './plan.ts';
 export { explainShard, type Explanation } from './explain.ts';

@@ -1,6 +1,7 @@
 import { levelsOf, reasons, type Reasons } from './layout/index.ts';
 import {
   compareShards,
+  stopText,
   WAITS,
   writeStep,
   type Levels,
@@ -11,7 +12,7 @@ import {
   type Step,
 } from './model/index.ts';
 import { Planner } from './planner.ts';
-import { Cluster, obstacleTo, Pass, type Entry } from './walk/index.ts';
+import { Cluster, obstacleTo, Pass, stopWait, type Entry } from './walk/index.ts';
 
 /** A plan with more steps gives new shards their rule only. */
 const MOST_EXPLAINED = 5_000;
@@ -37,6 +38,8 @@ export function plan(snapshot: Snapshot, reports: Reports): Plan {
     const waitsFor = (): PlannedMove['state'] =>
       preview !== null && preview.queue !== queue ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
     const state = entry.index < 0 ? 'in_flight' : starts(pass, entry) ? 'starts' : waitsFor();
+    const stop = entry.index < 0 ? undefined : pass.stopped.by(entry);
+    if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
     if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
     return { ...move, state, why: (explainer ??= reasons(snapshot)).why(move) };
   });

@@ -85,6 +85,7 @@ export class Planner {
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     const atMs = dueAtMs(events, policy);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
+    const stops = pass.stopped.count(queue);
     const result = {
       decided: answer?.decided ?? null,
       steps: pass.steps,
@@ -92,6 +93,7 @@ export class Planner {
       findings: memo.findings,
       left: { ...queue.left },
       hold,
+      ...(stops.length > 0 && { stops }),
       pending: events.length === 0 ? null : { because: causesOf(pass), atMs },
       minimumLeaderMoves: events.length === 0 ? minimumLeft(pass, header, queue) : null,
       nextDeadlineMs: pass.nextDeadlineMs,

@@ -66,6 +66,7 @@ const LIGHT = [
   'placement/model/policy.ts',
   'placement/model/resource.ts',
   'placement/model/shutdown.ts',
+  'placement/model/stop.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',
   'src/command/names.ts',

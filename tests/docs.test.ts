@@ -10,6 +10,7 @@ import {
   moveFields,
   policyFields,
   resourceFields,
+  stopFields,
 } from '../placement/model/index.ts';
 import { parseClusterFile } from '../src/cluster-file/index.ts';
 import { layers } from '../scripts/import-rules.ts';
@@ -49,6 +50,7 @@ describe('docs/cluster-file.md', () => {
     ['Failures', failureFields],
     ['Aims', aimFields],
     ['Layout', layoutFields],
+    ['Stops', stopFields],
     ['Policy', policyFields],
   ] as const;
 

@@ -8,6 +8,7 @@ import { policyRow, type Policy } from './policy.ts';
 import { resourceRow, type Resource } from './resource.ts';
 import { withAim } from './route.ts';
 import type { Snapshot } from './snapshot.ts';
+import { stopRow, type Stop } from './stop.ts';
 
 /**
  * A whole cluster as one JSON document, with every field present and in a fixed order (docs/cluster-file.md).
@@ -21,6 +22,8 @@ export interface ClusterFile {
   readonly assignments: readonly Assignment[];
   /** The layout that the aims in the rows belong to. A file without one gets one when it is planned. */
   readonly layout?: LayoutHeader;
+  /** Pauses of brokers and resources, and cancellations. */
+  readonly stops?: readonly Stop[];
   readonly policy: Policy;
 }
 
@@ -32,8 +35,9 @@ export function clusterFile(rows: {
   readonly policy: Policy;
   readonly timeMs?: number | undefined;
   readonly layout?: LayoutHeader | undefined;
+  readonly stops?: readonly Stop[] | undefined;
 }): ClusterFile {
-  const { timeMs, layout } = rows;
+  const { timeMs, layout, stops = [] } = rows;
   return {
     version: 1,
     ...(timeMs === undefined ? {} : { timeMs }),
@@ -45,6 +49,7 @@ export function clusterFile(rows: {
       .sort((a, b) => compareShards(a.shard, b.shard))
       .map((row) => assignmentRow(withAim(row, layout && row.aim))),
     ...(layout === undefined ? {} : { layout: layoutRow(layout) }),
+    ...(stops.length > 0 && { stops: stops.map(stopRow) }),
     policy: policyRow(rows.policy),
   };
 }

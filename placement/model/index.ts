@@ -23,6 +23,7 @@ export * from './route.ts';
 export * from './snapshot.ts';
 export * from './step.ts';
 export * from './plan.ts';
+export * from './stop.ts';
 export * from './write.ts';
 export * from './slots.ts';
 export * from './failures.ts';

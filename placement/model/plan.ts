@@ -1,11 +1,16 @@
 import type { Cause } from './event.ts';
 import type { DecidedLayout, LayoutHeader } from './layout.ts';
 import type { Step } from './step.ts';
+import type { StoppedMoves } from './stop.ts';
 
 /** What a move of the layout may wait for. The codes are stable. */
 export const WAITS = {
   paused:
     'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
+  broker_paused: 'an operator has paused the moves of a broker that takes part',
+  resource_paused: 'an operator has paused the moves of its resource',
+  cancelled:
+    'an operator has cancelled it: it waits for a change of the cluster, or for `evenkeel placement rebalance`',
   settling: 'a new layout follows once no event has come for settleMs',
   awaits_approval: 'moves that only improve balance wait for `evenkeel placement approve <layout>`',
   slot: 'the slots are in use (maxConcurrentMoves, maxConcurrentHandovers, maxMovesPerBroker)',
@@ -103,6 +108,8 @@ export interface PassResult {
   /** Leaderships and copies include those in flight. `optional` and `needed` count moves that have not started. */
   readonly left: Readonly<Record<'leaderMoves' | 'copies' | 'optional' | 'needed', number>>;
   readonly hold: Hold | null;
+  /** Each pause and cancellation with the moves that wait for it. Absent if there is none. */
+  readonly stops?: readonly StoppedMoves[];
   /** The events that wait for a layout, and the cluster time (ms) at which they get it; `null` if none does. */
   readonly pending: { readonly because: readonly Cause[]; readonly atMs: number } | null;
   /** The proven minimum of the leadership moves that are left; `null` if it cannot be proven. */

@@ -39,6 +39,16 @@ export class MoveSlots {
     this.#count(move, -1);
   }
 
+  /** Returns the slots as they are once a move has ended. */
+  without(move: SlotUse): MoveSlots {
+    const slots = new MoveSlots();
+    slots.#copies = this.#copies;
+    slots.#handovers = this.#handovers;
+    for (const [broker, count] of this.#perBroker) slots.#perBroker.set(broker, count);
+    slots.remove(move);
+    return slots;
+  }
+
   /** Whether the policy allows another move like this now. */
   allows({ copied, from, to, reason }: SlotUse, policy: Policy): boolean {
     if (!copied && reason === 'shutdown' && this.#handovers < SHUTDOWN_HANDOVERS) return true;

@@ -4,6 +4,7 @@ import type { PendingEvent } from './event.ts';
 import type { LayoutHeader } from './layout.ts';
 import type { Policy } from './policy.ts';
 import type { Resource } from './resource.ts';
+import type { Stop } from './stop.ts';
 
 /** The state that the planner reads. The order of rows does not matter. All times are cluster time, ms. */
 export interface Snapshot {
@@ -18,6 +19,8 @@ export interface Snapshot {
   readonly layout: LayoutHeader | null;
   /** The events since that layout, the oldest first. */
   readonly events: readonly PendingEvent[];
+  /** The pauses and cancellations in force. Default: none. */
+  readonly stops?: readonly Stop[];
 }
 
 /** What leaders have reported to this Raft leader. Only its memory has it. */

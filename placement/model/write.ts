@@ -117,7 +117,8 @@ function illegalChange(
   if (
     current.move &&
     next.move &&
-    (current.move.to !== next.move.to || current.move.role !== next.move.role)
+    (current.move.to !== next.move.to || current.move.role !== next.move.role) &&
+    !replacesMove(current, step)
   ) {
     return `a move to ${current.move.to} is in flight`;
   }
@@ -128,6 +129,12 @@ function illegalChange(
   // Only the shard's leader knows which copies are in sync, so a planned step may only remove some.
   const raised = next.inSync.find((broker) => !current.inSync.includes(broker));
   return raised === undefined ? null : `${raised} is declared in sync, which only the leader can report`;
+}
+
+/** Only an operator may put a move to another broker in the place of one in flight. */
+function replacesMove({ move }: Assignment, { step, next }: DecidedStep): boolean {
+  const starts = step === 'stage' || step === 'join';
+  return starts && move !== null && next.move?.reason === 'operator' && next.move.to !== move.to;
 }
 
 /** Every newly named broker needs a condition, and all conditions must still hold. */
@@ -224,8 +231,9 @@ function noSlot(
   { slots, policy }: WriteContext,
 ): WriteRefusal | null {
   const { move } = step.next;
-  if (move === null || current?.move) return null;
-  const reason = slots.refusal(move, policy);
+  const replaced = current?.move;
+  if (move === null || replaced?.to === move.to) return null;
+  const reason = (replaced ? slots.without(replaced) : slots).refusal(move, policy);
   return reason === null ? null : { code: 'limit_exceeded', detail: `${step.shard}: ${reason}` };
 }
 

@@ -13,6 +13,9 @@ import {
   refusalOf,
   resourceKey,
   stepEvent,
+  stopsAfter,
+  stopsAfterLayout,
+  stopsAt,
   synced,
   withAim,
   withEvent,
@@ -28,6 +31,7 @@ import {
   type ShardReport,
   type Snapshot,
   type Step,
+  type Stop,
 } from '../model/index.ts';
 import { Cluster } from '../walk/index.ts';
 
@@ -67,6 +71,7 @@ export class SimCluster extends Cluster {
     super();
     const firstRegisteredAtMs = file.brokers.length > 0 ? LONG_AGO_MS : null;
     this.facts = { policy: file.policy, firstRegisteredAtMs, layout: file.layout ?? null, events: [] };
+    this.stops = file.stops ?? [];
     this.#timeMs = file.timeMs;
     this.nowMs = file.timeMs ?? 0;
     for (const broker of file.brokers) {
@@ -86,11 +91,19 @@ export class SimCluster extends Cluster {
     return this.nowMs - (this.#timeMs ?? 0);
   }
 
+  get stops(): readonly Stop[] {
+    return this.facts.stops ?? [];
+  }
+
+  set stops(stops: readonly Stop[]) {
+    this.facts = { ...this.facts, stops };
+  }
+
   /** Notes an event for the next layout. `null` is none. */
   note(cause: Cause | null): void {
     if (cause === null) return;
     const events = withEvent(this.facts.events, { serial: ++this.#events, atMs: this.nowMs, cause });
-    this.facts = { ...this.facts, events };
+    this.facts = { ...this.facts, events, stops: stopsAfter(this.stops, cause) };
   }
 
   putBroker(broker: Broker): void {
@@ -134,6 +147,7 @@ export class SimCluster extends Cluster {
     const events = this.facts.events.filter(({ serial }) => serial > answers);
     this.facts = { ...this.facts, layout: header, events };
     if (!isNew) return;
+    this.stops = stopsAfterLayout(this.stops, header.because);
     const byShard = new Map(aims.map(({ shard, ...aim }) => [shard, aim]));
     for (const row of this.assignments.values()) {
       const next = withAim(row, byShard.get(row.shard));
@@ -169,9 +183,10 @@ export class SimCluster extends Cluster {
     this.#arrivals.set(shard, arrivals.set(broker, pass));
   }
 
-  /** Begins a pass: modes that are over end, and copies that are due come into sync. */
+  /** Begins a pass: modes and pauses that are over end, and copies that are due come into sync. */
   beginPass(): void {
     this.pass++;
+    this.stops = stopsAt(this.stops, this.nowMs);
     for (const broker of afterEndedModes(this.brokers.values(), this.nowMs)) this.putBroker(broker);
     for (const shard of [...this.#arrivals.keys()].sort(compareShards)) {
       for (const [broker, pass] of this.#arrivals.get(shard) ?? []) {
@@ -231,8 +246,9 @@ export class SimCluster extends Cluster {
     const row = byHand ? withAim(written, undefined) : written;
     this.note(stepEvent(current, row, step.step, byHand));
     this.put(row);
-    if (row.move === null) this.#forgetMove(row);
-    else if (row.move.to !== current?.move?.to) this.#noteMove(row, row.move);
+    const isSame = row.move !== null && row.move.to === current?.move?.to;
+    if (!isSame) this.#forgetMove(row);
+    if (!isSame && row.move !== null) this.#noteMove(row, row.move);
     this.#confirm(row.shard);
     return finished;
   }
@@ -241,6 +257,7 @@ export class SimCluster extends Cluster {
     return clusterFile({
       layout: layoutToExport(this.facts, !this.queue.isEmpty),
       timeMs: this.#timeMs === undefined ? undefined : this.nowMs,
+      stops: this.stops,
       brokers: this.brokers.values(),
       resources: this.resources.values(),
       assignments: this.assignments.values(),

@@ -17,23 +17,36 @@ import {
   resourceKey,
   shardKey,
   splitShard,
+  stopsRenamed,
+  tooManyStops,
   verdictRefusal,
+  withCancellation,
   withDrain,
   withFreeId,
   withMode,
   withoutCondition,
   withoutOptional,
   withOverride,
+  withPause,
   type Assignment,
   type Broker,
   type ModeChange,
   type Override,
+  type PauseChange,
   type Policy,
   type Resource,
   type ResourceSettings,
+  type Scope,
   type Step,
+  type Stop,
 } from '../model/index.ts';
-import { operatorCancel, operatorMove, type MoveRequest, type OperatorAnswer } from '../walk/index.ts';
+import {
+  operatorCancel,
+  operatorCancelAll,
+  operatorMove,
+  type MoveRequest,
+  type OperatorAnswer,
+} from '../walk/index.ts';
 import type { SimCluster } from './cluster.ts';
 import { depart, putGone, type DepartureAction } from './departures.ts';
 
@@ -64,6 +77,8 @@ export type SimAction =
   | ({ readonly type: 'move' } & MoveRequest)
   | DepartureAction
   | { readonly type: 'cancel'; readonly shard: string }
+  | ({ readonly type: 'cancelAll' } & Scope)
+  | ({ readonly type: 'pause' } & PauseChange)
   | { readonly type: 'inSync'; readonly shard: string; readonly inSync: readonly string[] };
 
 /** The cluster cannot take this event in its present state. */
@@ -87,9 +102,18 @@ export function applyAction(cluster: SimCluster, action: SimAction): readonly St
     );
   }
   if (action.type === 'cancel') {
-    return rowsOf(cluster, action.shard).map(({ shard }) =>
-      carryOut(cluster, operatorCancel(cluster.snapshot(), cluster.reports(), shard)),
-    );
+    return rowsOf(cluster, action.shard).map(({ shard }) => {
+      const step = carryOut(cluster, operatorCancel(cluster.snapshot(), cluster.reports(), shard));
+      const scope = { scope: 'shard', name: shard } as const;
+      setStops(cluster, scope, withCancellation(cluster.stops, scope));
+      return step;
+    });
+  }
+  if (action.type === 'cancelAll') {
+    setStops(cluster, action, withCancellation(cluster.stops, action));
+    const { steps } = operatorCancelAll(cluster.snapshot(), cluster.reports(), action);
+    for (const step of steps) cluster.carryOut(step);
+    return steps;
   }
   applyChange(cluster, action);
   return [];
@@ -97,7 +121,7 @@ export function applyAction(cluster: SimCluster, action: SimAction): readonly St
 
 function applyChange(
   cluster: SimCluster,
-  action: Exclude<SimAction, { readonly type: 'move' | 'cancel' }>,
+  action: Exclude<SimAction, { readonly type: 'move' | 'cancel' | 'cancelAll' }>,
 ): void {
   switch (action.type) {
     case 'join':
@@ -139,6 +163,8 @@ function applyChange(
       return action.verb === 'rebalance'
         ? cluster.note({ event: 'rebalance' })
         : judgeLayout(cluster, action.verb);
+    case 'pause':
+      return setStops(cluster, action, withPause(cluster.stops, action, cluster.nowMs));
     case 'inSync':
       for (const row of rowsOf(cluster, action.shard)) setInSync(cluster, row, action.inSync);
   }
@@ -148,6 +174,14 @@ function carryOut(cluster: SimCluster, answer: OperatorAnswer): Step {
   if ('refused' in answer) throw new EventRefused(answer.refused);
   cluster.carryOut(answer.step);
   return answer.step;
+}
+
+function setStops(cluster: SimCluster, { scope, name }: Scope, stops: readonly Stop[]): void {
+  if (scope === 'broker') brokerOf(cluster, name);
+  if (scope === 'resource') resourceAt(cluster, name);
+  const tooMany = tooManyStops(stops);
+  if (tooMany !== null) throw new EventRefused(tooMany);
+  cluster.stops = stops;
 }
 
 function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void {
@@ -259,6 +293,7 @@ function rename(cluster: SimCluster, from: string, name: string): void {
   for (let number = 0; number < resource.shards; number++)
     cluster.rekey(`${from}/${number}`, `${key}/${number}`);
   cluster.setResource(from, undefined);
+  cluster.stops = stopsRenamed(cluster.stops, { from, to: key });
   cluster.note({ event: 'resource_renamed', resource: key });
 }
 

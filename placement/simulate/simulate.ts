@@ -1,5 +1,6 @@
 import {
   nextModeEndMs,
+  nextPauseEndMs,
   type ClusterFile,
   type Findings,
   type LayoutHeader,
@@ -165,13 +166,14 @@ function runPhase(
       // A proof holds for the phase only if no leadership moved before it, or if it confirms the earlier proof.
       minimum = left !== null && (made === 0 || made + left === minimum) ? made + left : null;
     }
+    const { stops } = cluster;
     if (decided !== null) cluster.adopt(decided);
     for (const step of steps) {
       const finished = cluster.carryOut(step);
       if (finished !== null) run.moves.push(finished);
       run.steps.push(printed(step, run.passes));
     }
-    const isBusy = steps.length > 0 || cluster.awaitsCopies;
+    const isBusy = steps.length > 0 || cluster.awaitsCopies || cluster.stops !== stops;
     if (finishShutdowns(cluster, { isLate: !isBusy }) || isBusy) continue;
     const nextDeadlineMs = nextStopMs(cluster, result.nextDeadlineMs, untilMs);
     if (nextDeadlineMs === null) return ended('settled');
@@ -187,13 +189,17 @@ function runPhase(
 }
 
 /**
- * The time of the next pass; `null` if the cluster has converged. That includes the end of damping. Maintenance and
- * cordons are what the caller wants to see, so they end only if the clock passes them for another reason.
+ * The time of the next pass; `null` if the cluster has converged. That includes the end of damping. Maintenance, pauses
+ * and cordons are what the caller wants to see, so they end only if the clock passes them for another reason.
  */
-function nextStopMs({ brokers }: SimCluster, deadlineMs: number | null, untilMs: number): number | null {
+function nextStopMs(
+  { brokers, stops }: SimCluster,
+  deadlineMs: number | null,
+  untilMs: number,
+): number | null {
   const awaitedMs = Math.min(deadlineMs ?? Infinity, nextModeEndMs(brokers.values(), ['damping']));
   const reachedMs = Math.min(awaitedMs, untilMs);
-  const endMs = nextModeEndMs(brokers.values());
+  const endMs = Math.min(nextModeEndMs(brokers.values()), nextPauseEndMs(stops));
   if (endMs < reachedMs && reachedMs < Infinity) return endMs;
   return awaitedMs === Infinity ? null : awaitedMs;
 }

@@ -25,6 +25,7 @@ export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
     const [via] = free
       .filter((id) => !row.replicas.includes(id) && !pass.failures(row).some(({ to }) => to === id))
       .filter((id) => pass.mayHold(row, id) && zones(id) >= Math.min(2, zonesOf(row.replicas, brokers)))
+      .filter((to) => pass.stopped.by({ ...entry, to }) === undefined)
       .sort((a, b) => zones(b) - zones(a) || compareStrings(a, b));
     if (via === undefined) continue;
     const detail = `${entry.to} is in a ring of full brokers: it goes by way of ${via}, which costs one more copy`;

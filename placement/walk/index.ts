@@ -7,3 +7,4 @@ export { mayLead, place, promote, vacancies } from './promote.ts';
 export { Queue, type Entry } from './queue.ts';
 export { obstacleTo, startMoves } from './start.ts';
 export { handOverForShutdown } from './shutdown.ts';
+export { stopWait } from './stopped.ts';

@@ -1,11 +1,14 @@
 import {
   BY_HAND,
   whyNoNewCopies,
+  scopeFinder,
   withAim,
   zonesOf,
   type Assignment,
+  type Move,
   type MoveRole,
   type Reports,
+  type Scope,
   type Snapshot,
   type Step,
 } from '../model/index.ts';
@@ -22,6 +25,8 @@ export interface MoveRequest {
   /** For a follower move: the broker whose copy leaves. `null`: no copy leaves, or it is a leader move. */
   readonly from: string | null;
   readonly to: string;
+  /** Whether it takes the place of a move in flight. Default: it is refused then. */
+  readonly replace?: boolean;
 }
 
 /**
@@ -37,7 +42,7 @@ export type OperatorAnswer =
  * paused. The shard loses its aim, and the next layout starts from the move's end.
  */
 export function operatorMove(snapshot: Snapshot, reports: Reports, request: MoveRequest): OperatorAnswer {
-  const { shard, role, to } = request;
+  const { shard, to } = request;
   const cluster = new Cluster(snapshot);
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   if (!cluster.hasShard(shard)) return { refused: `no shard named ${shard}` };
@@ -45,6 +50,31 @@ export function operatorMove(snapshot: Snapshot, reports: Reports, request: Move
   if (unknown !== undefined) return { refused: `no broker named ${unknown}` };
   const row = cluster.assignments.get(shard);
   if (row === undefined) return { refused: `${shard}: it is not placed yet` };
+  return request.replace === true && row.move !== null
+    ? replace(pass, row, row.move, request)
+    : start(pass, row, request);
+}
+
+/** Cancels a move and starts another in one write, so that no other move takes its slot in between. */
+function replace(pass: Pass, row: Assignment, move: Move, request: MoveRequest): OperatorAnswer {
+  const { cluster, nowMs, reports } = pass;
+  if (move.to === request.to) return { refused: `${row.shard}: its move already goes to ${move.to}` };
+  const cancelled = cancel(pass, row, move);
+  if ('refused' in cancelled) return cancelled;
+  const between = pass.written.get(row.shard) ?? row;
+  cluster.setAssignment(row.shard, between);
+  const started = start(new Pass(cluster, nowMs, reports), between, request);
+  if ('refused' in started) return started;
+  const { expect, opensEpoch, requires } = cancelled.step;
+  return {
+    ...started,
+    step: { ...started.step, expect, opensEpoch, requires: [...requires, ...started.step.requires] },
+  };
+}
+
+function start(pass: Pass, row: Assignment, request: MoveRequest): OperatorAnswer {
+  const { cluster } = pass;
+  const { shard, role, to } = request;
   const from = role === 'leader' ? row.leader : request.from;
   const copied = cluster.resourceOf(shard).durable && !row.inSync.includes(to);
   const refused = moveRefusal(pass, row, request) ?? pass.slots.refusal({ copied, from, to }, pass.policy);
@@ -66,7 +96,7 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
   const { cluster } = pass;
   const { leader, replicas, move } = row;
   const hasCopy = replicas.includes(to);
-  if (move !== null) return `a ${move.role} move to ${move.to} is in flight`;
+  if (move !== null) return `a ${move.role} move to ${move.to} is in flight: cancel or replace it`;
   if (!cluster.leaderServes(row)) return `its leader ${leader} (${pass.lifecycle(leader)}) does not serve it`;
   if (!pass.isLive(to)) return `${to} is ${pass.lifecycle(to)}, not live`;
   const bar = whyNoNewCopies(cluster.brokers.get(to));
@@ -95,7 +125,33 @@ export function operatorCancel(snapshot: Snapshot, reports: Reports, shard: stri
   if (!cluster.hasShard(shard)) return { refused: `no shard named ${shard}` };
   const row = cluster.assignments.get(shard);
   if (!row?.move) return { refused: `${shard} has no move in flight, so there is nothing to cancel` };
-  const { move, leader } = row;
+  return cancel(pass, row, row.move);
+}
+
+/** The steps that cancel some moves, and the moves that cannot be cancelled now. */
+export interface Cancellations {
+  readonly steps: readonly Step[];
+  readonly refused: readonly { readonly shard: string; readonly detail: string }[];
+}
+
+/** Decides the cancellation of every move in flight within a scope, each as `operatorCancel` does. */
+export function operatorCancelAll(snapshot: Snapshot, reports: Reports, scope: Scope): Cancellations {
+  const assignments = snapshot.assignments.filter(({ move }) => move !== null);
+  const pass = new Pass(new Cluster({ ...snapshot, assignments }), snapshot.nowMs, reports);
+  const covering = scopeFinder([scope]);
+  const refused = pass.cluster.moving.flatMap((row) => {
+    const { shard, move } = row;
+    // A broker that stops would leave its shards unserved.
+    if (move === null || move.reason === 'shutdown' || covering(shard, move) === undefined) return [];
+    const answer = cancel(pass, row, move);
+    return 'refused' in answer ? [{ shard, detail: answer.refused }] : [];
+  });
+  return { steps: pass.steps, refused };
+}
+
+function cancel(pass: Pass, row: Assignment, move: Move): OperatorAnswer {
+  const { cluster } = pass;
+  const { shard, leader } = row;
   const fenced = `${shard} is fenced and ${leader}, which led it,`;
   if (move.step === 'fenced' && !cluster.leaderServes(row)) {
     return { refused: `${fenced} is ${pass.lifecycle(leader)}: no broker could serve it` };

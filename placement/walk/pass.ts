@@ -17,6 +17,7 @@ import {
   type Why,
 } from '../model/index.ts';
 import type { Cluster } from './cluster.ts';
+import { Stopped } from './stopped.ts';
 
 /** A step without the parts that follow from its row. */
 type StepFacts = Pick<Step, 'step' | 'why'> & Partial<Pick<Step, 'copies' | 'opensEpoch' | 'requires'>>;
@@ -32,6 +33,7 @@ export class Pass {
   readonly nowMs: number;
   readonly reports: Reports;
   readonly policy: Policy;
+  readonly stopped: Stopped;
   readonly steps: Step[] = [];
   /** By shard: the rows that the steps make, except new ones without an aim. A shard has at most one step in a pass. */
   readonly written = new Map<string, Assignment>();
@@ -46,6 +48,7 @@ export class Pass {
     this.nowMs = nowMs;
     this.reports = reports;
     this.policy = cluster.facts.policy;
+    this.stopped = new Stopped(cluster.facts.stops);
     for (const { move } of cluster.moving) if (move !== null) this.slots.add(move);
   }
 

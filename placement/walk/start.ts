@@ -12,6 +12,7 @@ import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
 import type { Entry, Queue } from './queue.ts';
+import { stopWait } from './stopped.ts';
 
 /**
  * Starts the moves that slots and capacity allow, in the order of the queue.
@@ -77,6 +78,8 @@ function freeCapacity(pass: Pass, queue: Queue, blocked: Entry[]): boolean {
 /** What a move waits for; `null` if it may start now. */
 export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | null {
   const { row, role, from, to, drops, copied, adds } = entry;
+  const stop = pass.stopped.by(entry);
+  if (stop !== undefined) return stopWait(stop);
   if (hold === 'paused' || (hold !== null && isOptional(entry.reason))) return hold;
   if (to !== null && !pass.slots.allows({ copied, from, to }, pass.policy)) return 'slot';
   const isLater = role === 'follower' ? from === row.leader : !adds && !row.replicas.includes(to ?? '');

@@ -1,4 +1,4 @@
-import { afterEndedModes, modeRefusal, withMode, withOverride } from '../../placement/index.ts';
+import { afterEndedModes, modeRefusal, stopsAt, withMode, withOverride } from '../../placement/index.ts';
 import { labelsProblem, type Command } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { unknownBroker } from './broker.ts';
@@ -19,6 +19,7 @@ export function setMode(state: ClusterState, change: Of<'setMode'>): Outcome {
 }
 
 export function* endModes(state: ClusterState): Sliced<Outcome> {
+  state.setStops(stopsAt(state.stops, state.timeMs));
   for (const row of afterEndedModes(state.brokers.values(), state.timeMs)) {
     state.putBroker(row);
     yield;

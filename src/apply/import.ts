@@ -3,6 +3,7 @@ import {
   MAX_KEPT_COUNTER,
   MAX_STAGED_BYTES,
   protectionRefusal,
+  stopsProblem,
   type ClusterRows,
   type Command,
 } from '../command/index.ts';
@@ -38,7 +39,7 @@ export function abortImport(state: ClusterState, { importId }: Of<'abortImport'>
 
 /** Replaces the state by the staged parts. All checks come before the first write, so it writes all or nothing. */
 export function* importCommit(state: ClusterState, command: Of<'importCommit'>): Sliced<Outcome> {
-  const { importId, parts: count, overwrite } = command;
+  const { importId, parts: count, overwrite, stops = [] } = command;
   const parts = state.imports.collect(importId, count);
   if (parts === null) {
     return refuse(
@@ -62,7 +63,7 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
     // There may be a million rows: `concat` is much faster than `flatMap`.
     assignments: new Array<Assignment>().concat(...parts.map((part) => part.assignments)),
   };
-  const problem = yield* clusterProblems(rows);
+  const problem = (yield* clusterProblems(rows)) ?? stopsProblem(rows, stops);
   if (problem !== null) return refuse(problem.code, problem.message);
   const times = new ImportedTimes(yield* fileTime(rows, command.timeMs), state.timeMs);
   state.imports.drop(importId);
@@ -71,6 +72,8 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
   // One event stands for all that the rows have caused.
   state.answerEvents(state.appliedIndex);
   state.noteEvent({ event: 'imported' });
+  if (stops.length > 0)
+    state.setStops(stops.map((stop) => ({ ...stop, untilMs: stop.untilMs && times.at(stop.untilMs) })));
   const { brokers, resources, assignments } = rows;
   return done({ brokers: brokers.length, resources: resources.length, assignments: assignments.length });
 }

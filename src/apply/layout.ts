@@ -1,5 +1,6 @@
 import {
   malformedAim,
+  stopsAfterLayout,
   verdictRefusal,
   withAim,
   withoutOptional,
@@ -61,6 +62,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
     yield;
   }
   state.setLayout({ ...header, revision: state.appliedIndex });
+  state.setStops(stopsAfterLayout(state.stops, header.because));
   return done({ id });
 }
 

@@ -24,6 +24,7 @@ import { renameResource } from './rename.ts';
 import { abandonShard, changeResources } from './resource.ts';
 import { confirm, report, setCondition } from './report.ts';
 import { once, openSession } from './session.ts';
+import { cancelMoves, setPause } from './stop.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
 import { liveView } from './view.ts';
 import { evictBroker, readmitBroker } from './eviction.ts';
@@ -174,6 +175,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'applyResources':
     case 'importCommit':
       return Infinity;
+    case 'setPause':
+    case 'cancelMoves':
     case 'approveLayout':
     case 'rebalance':
     case 'setDrain':
@@ -273,6 +276,10 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* discardLayout(state, command);
     case 'rebalance':
       return rebalance(state);
+    case 'setPause':
+      return setPause(state, command);
+    case 'cancelMoves':
+      return cancelMoves(state, command);
     case 'report':
       return yield* report(state, command);
     case 'confirm':

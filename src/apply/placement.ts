@@ -1,4 +1,13 @@
-import { BY_HAND, refusalOf, stepEvent, withAim, writeStep, type Assignment } from '../../placement/index.ts';
+import {
+  BY_HAND,
+  refusalOf,
+  stepEvent,
+  tooManyStops,
+  withAim,
+  withCancellation,
+  writeStep,
+  type Assignment,
+} from '../../placement/index.ts';
 import {
   MAX_DETAIL_CHARS,
   MAX_PLACED_STATE_BYTES,
@@ -10,7 +19,7 @@ import {
 } from '../command/index.ts';
 import type { AssignmentRow, ClusterState, Decision, Served } from '../state/index.ts';
 import { cut } from './cut.ts';
-import { done, type Outcome, type Sliced } from './outcome.ts';
+import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
 
@@ -19,6 +28,11 @@ export function* placement(
   state: ClusterState,
   command: Extract<Command, { type: 'placement' }>,
 ): Sliced<Outcome> {
+  const { cancels } = command;
+  const stops =
+    cancels === undefined ? null : withCancellation(state.stops, { scope: 'shard', name: cancels });
+  const tooMany = stops && tooManyStops(stops);
+  if (tooMany !== null) return refuse('limit_exceeded', tooMany);
   const results: RowResult[] = [];
   for (const row of command.rows) {
     const written = writeRow(state, row);
@@ -26,6 +40,7 @@ export function* placement(
     results.push(written);
     yield;
   }
+  if (stops !== null && results[0]?.result === 'accepted') state.setStops(stops);
   return done(results);
 }
 

@@ -1,4 +1,4 @@
-import { renamed, resourceKey, shardKey } from '../../placement/index.ts';
+import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/index.ts';
 import { namedResource, type Command } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
@@ -31,6 +31,7 @@ export function* renameResource(
     }
     yield;
   }
+  state.setStops(stopsRenamed(state.stops, { from: resourceKey(before), to: key }));
   return done({ resource: key });
 }
 

@@ -42,6 +42,9 @@ export function liveView(current: () => StateView): StateView {
     get layout() {
       return current().layout;
     },
+    get stops() {
+      return current().stops;
+    },
     get events() {
       return current().events;
     },

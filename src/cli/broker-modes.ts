@@ -1,7 +1,6 @@
 import { Argument, InvalidArgumentError } from 'commander';
 import { isServing, type Mode } from '../../placement/model/broker.ts';
 import { DEFAULT_MODE_MS, MODE_WORDS, modeChangeFields } from '../../placement/model/modes.ts';
-import { WAITS } from '../../placement/model/plan.ts';
 import { EvenkeelError } from '../errors.ts';
 import { exactDuration } from '../platform/durations.ts';
 import { ledAloneText } from '../views/broker-modes.ts';
@@ -11,7 +10,7 @@ import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { counted } from './output.ts';
-import { isPaused } from './paused.ts';
+import { warnOfPauses } from './paused.ts';
 import { waitUntil, withWait, type WaitOptions } from './wait.ts';
 import { waitingReasons } from './waiting-reasons.ts';
 
@@ -92,12 +91,11 @@ async function begin(
 
 async function beginMaintenance(session: Session, id: string, options: ModeOptions): Promise<void> {
   const { client, environment } = session;
-  const paused = await isPaused(client);
   const { ledAlone } = (await client.call('broker.show', { id })).broker;
   await begin(session, id, 'maintenance', options);
   if (ledAlone.count > 0) environment.note(`warning: ${ledAloneText(id, ledAlone)}\n`);
   if (options.wait === true) await waitUntilInForce(session, id, 'maintenance');
-  else if (paused) environment.note(`warning: ${WAITS.paused}\n`);
+  else await warnOfPauses(session);
 }
 
 /** Waits until no move goes to the broker. In maintenance it must also lead nothing. */

@@ -61,9 +61,12 @@ function statusText(
   ].join('\n');
 }
 
-function placementText({ paused, level, leaderMovesLeft, movesInFlight }: PlacementStatus): string {
+function placementText({ paused, level, leaderMovesLeft, movesInFlight, stops }: PlacementStatus): string {
   const levelText = level === null ? 'level unknown' : level ? 'level' : 'not level';
   const left = leaderMovesLeft === null ? 'unknown' : String(leaderMovesLeft);
-  const pausedText = paused ? `  ${paint('warning', 'paused')}` : '';
+  const pausedText =
+    paused || stops !== undefined
+      ? `  ${paint('warning', paused ? 'paused' : 'has pauses or cancellations')}`
+      : '';
   return `placement ${levelText}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
 }

@@ -1,11 +1,10 @@
-import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient } from '../client/index.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { progressText } from './layout.ts';
 import { counted } from './output.ts';
-import { isPaused } from './paused.ts';
+import { warnOfPauses } from './paused.ts';
 import { listShards } from './shard.ts';
 import { waitUntil, withWait, type WaitOptions } from './wait.ts';
 import { waitingReasons } from './waiting-reasons.ts';
@@ -17,10 +16,9 @@ export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
     .printsNames()
     .example('broker drain b2 --wait', 'broker drain b2 --wait-timeout 10m');
   clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
-    const paused = await isPaused(session.client);
     session.done(`draining ${id}`, await session.client.call('broker.drain', { id }), [id]);
     if (wait === true) await waitUntilEmpty(session, id, 'the drain continues');
-    else if (paused) environment.note(`warning: ${WAITS.paused}\n`);
+    else await warnOfPauses(session);
   });
 }
 

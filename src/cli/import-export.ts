@@ -99,12 +99,19 @@ export async function importCluster(
 ): Promise<Readonly<Record<string, unknown>>> {
   const { importId, maxPartBytes } = await client.call('import.begin');
   const parts = splitParts(cluster, maxPartBytes);
-  const { policy, timeMs = null } = cluster;
+  const { policy, stops, timeMs = null } = cluster;
   try {
     for (const [part, rows] of parts.entries()) {
       await client.call('import.part', { importId, part, ...rows });
     }
-    return await client.call('import.commit', { importId, parts: parts.length, timeMs, policy, overwrite });
+    return await client.call('import.commit', {
+      importId,
+      parts: parts.length,
+      timeMs,
+      policy,
+      stops,
+      overwrite,
+    });
   } catch (error) {
     // If the abort fails too, the parts expire. If the commit did take effect, there is nothing to abort.
     await client.call('import.abort', { importId }).catch(() => undefined);

@@ -1,3 +1,4 @@
+import { stopText } from '../../placement/model/stop.ts';
 import type { AdminResult } from '../client/index.ts';
 import { durationText } from '../views/duration.ts';
 import { parseCount } from './arguments.ts';
@@ -77,6 +78,8 @@ function statusText(status: Status, withBar: boolean): string {
   if (pending !== null)
     lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because)})`);
   lines.push(...status.waiting.map(({ reason, count, detail }) => `${count} waiting, ${reason}: ${detail}`));
+  for (const { leftMs, ...stop } of status.stops ?? [])
+    lines.push(`${leftMs === null ? '' : `for ${durationText(leftMs)} more, `}${stopText(stop)}`);
   if (layout?.discarded === true) lines.push('`evenkeel placement rebalance` makes a new layout');
   if (layout !== null && status.level && status.waiting.length === 0)
     lines.push('every shard is in its place');

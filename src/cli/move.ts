@@ -11,6 +11,7 @@ import { clusterCommand, viewCommand, type Session } from './cluster-command.ts'
 import type { CliCommand } from './command.ts';
 import { waitUntil, withWait, type Progress, type WaitOptions } from './wait.ts';
 import { withPause } from './paused.ts';
+import { addCancel } from './stop.ts';
 
 const columnsAt = (nowMs: number | null): Column<MoveItem>[] => [
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -34,6 +35,7 @@ interface StartOptions extends WaitOptions {
   readonly role?: MoveRole;
   readonly from?: string;
   readonly to: string;
+  readonly replace?: boolean;
   readonly dryRun?: boolean;
   readonly expectedGeneration?: number;
 }
@@ -58,6 +60,7 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
       .addOption(new Option('--role <role>', 'what moves').choices(['leader', 'follower']).default('leader'))
       .option('--from <broker>', 'broker whose copy moves (required for a follower)')
       .requiredOption('--to <broker>', 'broker that gets it')
+      .option('--replace', 'cancel the move in flight, if the shard has one')
       .addOption(
         new Option('--dry-run', 'show what would happen, but change nothing').conflicts([
           'wait',
@@ -67,8 +70,8 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
     environment,
     async (session, options: StartOptions, [shard = '']) => {
-      const { role, from, to, dryRun, expectedGeneration } = options;
-      const params = { shard, role, from, to, dryRun, expectedGeneration };
+      const { role, from, to, replace, dryRun, expectedGeneration } = options;
+      const params = { shard, role, from, to, replace, dryRun, expectedGeneration };
       const answer = await session.client.call('move.start', params);
       if (options.wait !== true) return session.show({ data: answer, text: () => startedText(answer) });
       session.done(startedText(answer), answer);
@@ -78,18 +81,7 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
       });
     },
   );
-  clusterCommand(
-    noun
-      .command('cancel <shard>')
-      .description('cancel the move of a shard')
-      .example('move cancel orders/3')
-      .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
-    environment,
-    async ({ client, done }, { expectedGeneration }: { expectedGeneration?: number }, [shard = '']) => {
-      const answer = await client.call('move.cancel', { shard, expectedGeneration });
-      done(`${answer.shard}: ${answer.detail}`, answer);
-    },
-  );
+  addCancel(noun, environment);
 }
 
 function startedText(started: AdminResult<'move.start'>): string {

@@ -2,12 +2,13 @@ import type { Levels } from '../../placement/index.ts';
 import type { ReplicationRow } from '../views/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { pairsText, resourceText, table, type Column } from './output.ts';
-import { clusterCommand, viewCommand } from './cluster-command.ts';
+import { viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import { addLayout } from './layout.ts';
 import { planText } from './plan-text.ts';
 import { addPolicy } from './policy.ts';
 import { withPause } from './paused.ts';
+import { addPause } from './stop.ts';
 
 export function definePlacement(noun: CliCommand, environment: CliEnvironment): void {
   viewCommand(
@@ -34,16 +35,7 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
     },
   );
   addLayout(noun, environment);
-  clusterCommand(
-    noun.command('pause').description('pause drains, rebalancing and restores').example('placement pause'),
-    environment,
-    async ({ client, done }) => done('paused', await client.call('placement.pause')),
-  );
-  clusterCommand(
-    noun.command('resume').description('end a pause').example('placement resume'),
-    environment,
-    async ({ client, done }) => done('resumed', await client.call('placement.resume')),
-  );
+  addPause(noun, environment);
   addPolicy(noun, environment);
 }
 

@@ -41,6 +41,7 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'member.replace': true,
   'member.update': true,
   'move.cancel': true,
+  'move.cancelAll': true,
   'move.start': true,
   'placement.approve': true,
   'placement.discard': true,

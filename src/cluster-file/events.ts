@@ -2,6 +2,7 @@ import { z } from 'zod';
 import {
   clusterFile,
   DEFAULT_MODE_MS,
+  DEFAULT_PAUSE_MS,
   DEFAULT_POLICY,
   DISK_HEALTHS,
   KINDS,
@@ -13,6 +14,7 @@ import {
   resourceSettings,
   type Broker,
   type Mode,
+  type PauseChange,
   type Resource,
   type SimAction,
   type SimEvent,
@@ -25,6 +27,7 @@ import {
   notAShard,
   parseResource,
   parseShard,
+  pauseProblem,
   policyProblem,
   quote,
   resourceNameProblem,
@@ -53,6 +56,7 @@ const modeSchema = z.preprocess(
   (value) => (typeof value === 'string' ? { id: value } : value),
   z.strictObject({ id, forMs: z.int().optional(), reason: z.string().default('') }),
 );
+const scope = z.strictObject({ broker: id.optional(), resource: z.string().optional() });
 
 /** The schema of the value of each kind of event. */
 const ACTIONS = {
@@ -85,8 +89,12 @@ const ACTIONS = {
     to: id,
     role: z.enum(MOVE_ROLES).default('leader'),
     from: id.nullable().default(null),
+    replace: z.boolean().default(false),
   }),
   cancel: z.string(),
+  cancelAll: scope,
+  pause: scope.extend({ forMs: z.int().default(DEFAULT_PAUSE_MS), reason: z.string().default('') }),
+  resume: scope,
   placement: z.enum(['approve', 'discard', 'rebalance']),
   inSync: z.strictObject({ shard: z.string(), inSync: z.array(id) }),
 };
@@ -191,10 +199,26 @@ const READERS: Record<ActionName, Reader> = {
     return { type: 'setPolicy', patch: withoutProblem(patch, name, policyProblem(patch)) };
   },
   move: (value, name) => {
-    const { shard, to, role, from } = checked(ACTIONS.move, value, name);
-    return { type: 'move', shard: shardsIn(shard, name), to, role, from };
+    const { shard, to, role, from, replace } = checked(ACTIONS.move, value, name);
+    return { type: 'move', shard: shardsIn(shard, name), to, role, from, ...(replace && { replace }) };
   },
   cancel: (value, name) => ({ type: 'cancel', shard: shardsIn(checked(ACTIONS.cancel, value, name), name) }),
+  cancelAll: (value, name) => {
+    const given = checked(scope, value, name);
+    if (Object.keys(given).length === 0) return { type: 'cancelAll', scope: 'all', name: '' };
+    return { type: 'cancelAll', ...scopeIn(given, name) };
+  },
+  pause: (value, name) => {
+    const { forMs, reason, ...given } = checked(ACTIONS.pause, value, name);
+    const change = { ...scopeIn(given, name), forMs, reason };
+    return { type: 'pause', ...withoutProblem(change, name, pauseProblem(change)) };
+  },
+  resume: (value, name) => ({
+    type: 'pause',
+    ...scopeIn(checked(scope, value, name), name),
+    forMs: null,
+    reason: '',
+  }),
   placement: (value, name) => ({ type: 'placement', verb: checked(ACTIONS.placement, value, name) }),
   inSync: (value, name) => {
     const { shard, inSync } = checked(ACTIONS.inSync, value, name);
@@ -243,6 +267,16 @@ function resourceIn(text: string, name: string): string {
   if (resource === null)
     throw invalid(name, `${quote(text)} is not a resource: write <kind>:<name>, such as stream:orders`);
   return resourceKey(resource);
+}
+
+function scopeIn(
+  { broker, resource }: z.output<typeof scope>,
+  name: string,
+): Pick<PauseChange, 'scope' | 'name'> {
+  if (broker !== undefined && resource === undefined) return { scope: 'broker', name: broker };
+  if (broker === undefined && resource !== undefined)
+    return { scope: 'resource', name: resourceIn(resource, name) };
+  throw invalid(name, 'give either a broker or a resource');
 }
 
 /** Returns the key of a shard, or `<resource>/*` for all shards of a resource. */

@@ -25,12 +25,13 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     resources: [...state.resources.values()],
     assignments: [],
     policy: state.policy,
+    stops: state.stops,
   };
   const layout = layoutToExport(
     standing,
     yield* some(taken, ({ aim, move }) => aim !== undefined || move !== null),
   );
-  const timed = rows.brokers.some(isSilent) || (yield* some(taken, isTimed));
+  const timed = rows.brokers.some(isSilent) || rows.stops.length > 0 || (yield* some(taken, isTimed));
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
   const assignments: Assignment[] = [];
   for (const row of yield* inShardOrder(taken)) {

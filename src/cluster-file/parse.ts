@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { clusterFile, type ClusterFile } from '../../placement/index.ts';
-import { clusterProblem, policyProblem, quote } from '../command/index.ts';
+import { clusterProblem, policyProblem, quote, stopsProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
 import { aimsProblem } from './aims.ts';
@@ -33,7 +33,8 @@ export function readClusterFile(
 ): ClusterFile {
   const given = checked(clusterFileSchema, json, name);
   const file = fresh ? clusterFile({ ...given, layout: undefined }) : given;
-  const problem = clusterProblem(file) ?? policyProblem(file.policy) ?? aimsProblem(file);
+  const problem =
+    clusterProblem(file) ?? policyProblem(file.policy) ?? aimsProblem(file) ?? stopsProblem(file, file.stops);
   if (problem !== null) throw new EvenkeelError(problem.code, `${name}: ${problem.message}`);
   return clusterFile(file);
 }

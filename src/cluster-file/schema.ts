@@ -8,6 +8,7 @@ import {
   moveFields,
   policyFields,
   resourceFields,
+  stopFields,
   type Assignment,
   type Broker,
   type FieldTable,
@@ -104,6 +105,7 @@ export const clusterFileSchema = z.strictObject({
   assignments: z.array(assignmentSchema).default([]),
   policy: policyPatchSchema.default({}).transform((patch): Policy => ({ ...DEFAULT_POLICY, ...patch })),
   layout: z.strictObject(fileFields(layoutFields)).optional(),
+  stops: z.array(z.strictObject(fileFields(stopFields))).optional(),
   phase: ignored,
   phaseOf: ignored,
 });

@@ -7,11 +7,14 @@ import {
   modeChangeFields,
   overrideFields,
   patchOf,
+  pauseFields,
   policyFields,
   registrationFields,
   resourceFields,
   resourceSettings,
+  scopeFields,
   stepFields,
+  stopFields,
   type FieldTable,
   type RowOf,
 } from '../../placement/index.ts';
@@ -126,7 +129,7 @@ export const COMMANDS = {
   readmitBroker: { broker },
   setDrain: { broker, drain: flag },
   setMode: modeChangeFields,
-  /** Removes the modes of all brokers that are over at the time of the entry. */
+  /** Removes the modes of brokers, and the pauses, that are over at the time of the entry. */
   endModes: {},
   overrideBroker: { broker, change: { type: 'record', of: overrideFields } },
   /** With an `incarnation`, removes only that one, and only if it is down or has left. Null: removes any. */
@@ -144,7 +147,11 @@ export const COMMANDS = {
     unchangedSince,
   },
   /** Decided assignments, at most 500 rows and 256 KiB per entry. Each row is written or refused on its own. */
-  placement: { rows: { type: 'list', of: { type: 'record', of: placementFields } } },
+  placement: {
+    rows: { type: 'list', of: { type: 'record', of: placementFields } },
+    /** A shard whose move an operator cancels by these rows. If they are written, it does not start again. */
+    cancels: { ...shard, optional: true },
+  },
   /** One part of a layout, within the limits of a placement entry. Only the last has `last` (`DecidedLayout`). */
   layout: {
     ...layoutPartFields,
@@ -158,6 +165,8 @@ export const COMMANDS = {
   /** `null`: whichever layout stands. */
   discardLayout: { id: { ...counter, nullable: true } },
   rebalance: {},
+  setPause: pauseFields,
+  cancelMoves: { ...scopeFields, scope: { type: 'oneOf', of: ['all', 'broker', 'resource'] } },
   report: {
     broker,
     incarnation: counter,
@@ -185,6 +194,7 @@ export const COMMANDS = {
     timeMs: { ...counter, nullable: true },
     policy: { type: 'record', of: policyFields },
     overwrite: flag,
+    stops: { type: 'list', of: { type: 'record', of: stopFields }, optional: true },
   },
   /** Discards the parts of the import. */
   abortImport: { importId: text },

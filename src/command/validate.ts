@@ -23,7 +23,9 @@ import * as limits from './limits.ts';
 import { idProblem, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';
 import { rulesProblem } from './placement-rules.ts';
 import { invalid, over, type Problem } from './problem.ts';
+import { reasonProblem } from './reason.ts';
 import { selectorProblem } from './selector.ts';
+import { pauseProblem } from './stops.ts';
 import type { Command, Selection } from './types.ts';
 
 /** Checks a command by itself, before it is proposed and again when it is applied. Returns null if it is valid. */
@@ -61,6 +63,8 @@ export function commandProblem(command: Command): Problem | null {
     case 'report':
     case 'confirm':
       return tooMany(`shards of a ${command.type}`, command.shards.length, limits.MAX_REPORT_SHARDS);
+    case 'setPause':
+      return pauseProblem(command);
     case 'setPolicy':
       return policyProblem(command.patch);
     case 'abandonShard':
@@ -79,6 +83,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'useTokens':
       return tooMany('tokens of an entry', command.ids.length, limits.MAX_TOKENS_PER_ENTRY);
     case 'revokeToken':
+    case 'cancelMoves':
     case 'approveLayout':
     case 'discardLayout':
     case 'rebalance':
@@ -122,14 +127,7 @@ export function brokerProblem(
 
 function modeProblem(change: ModeChange): Problem | null {
   const what = `${change.mode} of ${change.broker}:`;
-  return fieldLimitProblem(what, modeChangeFields, change) ?? modeReasonProblem(what, change.reason);
-}
-
-function modeReasonProblem(what: string, reason = ''): Problem | null {
-  return (
-    tooMany(`${what} bytes of the reason`, Buffer.byteLength(reason), limits.MAX_MODE_REASON_BYTES) ??
-    wrap(textProblem(`${what} reason`, reason))
-  );
+  return fieldLimitProblem(what, modeChangeFields, change) ?? reasonProblem(what, change.reason);
 }
 
 function overrideProblem(id: string, { unset = [], ...set }: Override): Problem | null {
@@ -151,7 +149,7 @@ export function brokerRowProblem(broker: Broker): Problem | null {
     brokerProblem(broker) ??
     fieldLimitProblem(`broker ${id}:`, brokerFields, broker) ??
     brokerProblem({ id, ...registered }) ??
-    firstProblem(MODES, (mode) => modeReasonProblem(`${mode} of ${id}:`, broker[mode]?.reason))
+    firstProblem(MODES, (mode) => reasonProblem(`${mode} of ${id}:`, broker[mode]?.reason))
   );
 }
 

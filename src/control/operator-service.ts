@@ -11,6 +11,7 @@ import type {
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, noneNamed, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
+import { cancelAll } from './cancel-all.ts';
 import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
@@ -39,6 +40,7 @@ export function serveOperators(
   node.serve('placement.plan', async () => leaderTerm().passes.planNow());
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
+  node.serve('move.cancelAll', async (params) => cancelAll(leaderTerm(), state, params));
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
   node.serve('broker.evict', async ({ broker, force, request, by }) => {
@@ -64,6 +66,7 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),
     nowMs: leaderTerm.nowMs(),
     ...(spared.length > 0 && { spared }),
+    ...(plan?.stops && { stops: plan.stops }),
     blocked: blocked(leaderTerm),
     stuck: leaderTerm.inactive.longerThan(state.policy.fenceTimeoutMs),
     unheard,
@@ -98,11 +101,11 @@ function findBroker(state: StateView, id: string): void {
 }
 
 async function startMove(leaderTerm: LeaderTerm, state: StateView, params: MoveParams): Promise<MoveAnswer> {
-  const { shard, role, from, to, dryRun } = params;
+  const { shard, role, from, to, replace = false, dryRun } = params;
   findShard(state, shard);
   findBroker(state, to);
   if (from !== null) findBroker(state, from);
-  const answer = await leaderTerm.passes.ask('move', { shard, role, from, to });
+  const answer = await leaderTerm.passes.ask('move', { shard, role, from, to, replace });
   if (from !== null && 'step' in answer && answer.step.from !== from) {
     throw new EvenkeelError('refused', `${shard}: ${answer.step.from} leads it, not ${from}`);
   }
@@ -145,7 +148,7 @@ async function carryOut(
   const row = rowOf(step, state);
   if (row === null) throw new EvenkeelError('not_found', `the resource of ${shard} was just deleted`);
   const { revision, value } = await leaderTerm.propose(
-    { type: 'placement', rows: [row] },
+    { type: 'placement', rows: [row], ...(name === 'abandon' && { cancels: shard }) },
     request ?? undefined,
     by,
   );

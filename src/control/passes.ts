@@ -89,7 +89,8 @@ export class Passes {
   get timeLeftMs(): number | null {
     const plan = this.#last?.plan;
     const isHeld = plan?.hold !== null && plan?.left.optional !== 0;
-    if (plan?.pending !== null || isHeld) return null;
+    const isStopped = plan?.stops?.some(({ needed, optional }) => needed + optional > 0) === true;
+    if (plan?.pending !== null || isHeld || isStopped) return null;
     const nowMs = this.#options.nowMs();
     const [leadersMs, copiesMs] = [this.#paces.leaderMoves.leftMs(nowMs), this.#paces.copies.leftMs(nowMs)];
     // Hand-overs run beside the copies, and some wait for them.

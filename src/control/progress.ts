@@ -1,4 +1,4 @@
-import { WAITS } from '../../placement/index.ts';
+import { stopWait, WAITS } from '../../placement/index.ts';
 import type { PlacementProgress, PlacementStatus } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { LeaderTerm } from './leader-term.ts';
@@ -20,6 +20,7 @@ export function statusOf(leaderTerm: LeaderTerm, state: StateView): PlacementSta
     level,
     leaderMovesLeft: last?.plan.minimumLeaderMoves ?? null,
     movesInFlight,
+    ...(state.stops.length > 0 && { stops: state.stops.length }),
   };
 }
 
@@ -46,15 +47,35 @@ export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Prom
     copies: part('copies'),
     movesInFlight,
     waiting: waitingOf(plan),
+    ...(plan.stops && {
+      stops: plan.stops.map((stop) => ({
+        ...stop,
+        leftMs: stop.untilMs && Math.max(0, stop.untilMs - leaderTerm.nowMs()),
+      })),
+    }),
     timeLeftMs: leaderTerm.passes.timeLeftMs,
   };
 }
 
-function waitingOf({ left, hold, waiting, unplaceable }: PlanSummary): PlacementProgress['waiting'] {
+function waitingOf({
+  left: all,
+  hold,
+  stops = [],
+  waiting,
+  unplaceable,
+}: PlanSummary): PlacementProgress['waiting'] {
+  const left = { ...all };
+  const stopped = new Map<keyof typeof WAITS, number>();
+  for (const stop of stops.filter(({ needed, optional }) => needed + optional > 0)) {
+    left.needed -= stop.needed;
+    left.optional -= stop.optional;
+    stopped.set(stopWait(stop), (stopped.get(stopWait(stop)) ?? 0) + stop.needed + stop.optional);
+  }
   const held = hold === null ? 0 : left.optional + (hold === 'paused' ? left.needed : 0);
   const queued = left.optional + left.needed - held;
   return [
     ...(hold !== null && held > 0 ? [{ reason: hold, count: held, detail: WAITS[hold] }] : []),
+    ...Array.from(stopped, ([reason, count]) => ({ reason, count, detail: WAITS[reason] })),
     ...(queued > 0
       ? [{ reason: 'queued', count: queued, detail: 'moves start as slots and capacity become free' }]
       : []),

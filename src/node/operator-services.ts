@@ -1,11 +1,13 @@
 import type {
   Assignment,
+  Cancellations,
   Cause,
   LayoutHeader,
   MoveRequest,
   Plan,
   PlannedMove,
   Step,
+  StoppedMoves,
 } from '../../placement/index.ts';
 import type { RequestRef } from '../command/index.ts';
 import type { Decision } from '../state/index.ts';
@@ -30,6 +32,16 @@ export interface MoveParams extends ShardParams, MoveRequest {
 export interface EvictParams extends Pick<ShardParams, 'request' | 'by'> {
   readonly broker: string;
   readonly force: boolean;
+}
+
+export interface CancelAllParams extends Pick<ShardParams, 'request' | 'by'> {
+  readonly scope: 'all' | 'broker' | 'resource';
+  readonly name: string;
+}
+
+export interface CancelAllAnswer extends Pick<Cancellations, 'refused'> {
+  readonly revision: number;
+  readonly cancelled: readonly string[];
 }
 
 export interface MoveAnswer {
@@ -76,6 +88,8 @@ export interface PlacementStatus {
   /** `null`: not known yet, or no minimum can be proven (a cap binds, a copy is out of sync). */
   readonly leaderMovesLeft: number | null;
   readonly movesInFlight: number;
+  /** How many pauses of brokers and resources, and cancellations, there are. Absent: none. */
+  readonly stops?: number;
 }
 
 /** How far the walk to the layout has come. `placement.status` of the admin RPC describes the fields. */
@@ -86,6 +100,7 @@ export interface PlacementProgress extends Pick<PlacementStatus, 'paused' | 'mov
   readonly leaderMoves: { readonly done: number; readonly total: number };
   readonly copies: { readonly done: number; readonly total: number };
   readonly waiting: readonly { readonly reason: string; readonly count: number; readonly detail: string }[];
+  readonly stops?: readonly (StoppedMoves & { readonly leftMs: number | null })[];
   readonly timeLeftMs: number | null;
 }
 
@@ -101,6 +116,8 @@ export interface Concerns {
   readonly downAfterMs: number;
   /** Present if brokers are unresponsive and were not evicted, with the reason. */
   readonly spared?: readonly { readonly broker: string; readonly why: string }[];
+  /** Present while an operator has paused or cancelled some moves. */
+  readonly stops?: readonly StoppedMoves[];
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
 }
@@ -140,6 +157,7 @@ export interface OperatorServices {
   'cluster.time': (params: NoParams) => Promise<number>;
   'move.start': (params: MoveParams) => Promise<MoveAnswer>;
   'move.cancel': (params: ShardParams) => Promise<MoveAnswer & { readonly detail: string }>;
+  'move.cancelAll': (params: CancelAllParams) => Promise<CancelAllAnswer>;
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
   'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
   'broker.evict': (

@@ -1,7 +1,7 @@
 import { BrokerFaults } from './broker-faults.ts';
 import type { SimCluster } from './cluster.ts';
 import type { PlacementView } from './kit.ts';
-import { operate } from './operator-faults.ts';
+import { operate, revertsOf } from './operator-faults.ts';
 import { isBrokerAction, isMemberAction, isOperatorAction, isTopologyAction } from './action-kinds.ts';
 import { beginDiskFault, isDiskAction } from './disk-faults.ts';
 import {
@@ -37,7 +37,7 @@ export class FaultInjector {
   readonly #drained = new Set<string>();
   readonly #clients: FaultClients;
   readonly #brokers: BrokerFaults;
-  #policyChanged = false;
+  readonly #operated = new Set<OperatorAction['type']>();
   #hasImported = false;
   #healed = false;
 
@@ -81,7 +81,7 @@ export class FaultInjector {
   }
 
   #operate(action: OperatorAction): void {
-    if (action.type === 'policy') this.#policyChanged = true;
+    this.#operated.add(action.type);
     const cluster = this.#cluster;
     operate(action, {
       ask: (request) =>
@@ -130,14 +130,13 @@ export class FaultInjector {
     return this.#hasImported;
   }
 
-  /** What an operator reverts once everything is healed: drains and a changed policy. */
+  /** What an operator reverts once everything is healed: drains, cancellations and a changed policy. */
   get toTakeBack(): readonly ((placement: PlacementView, deadlineMs: number) => Promise<void>)[] {
     const steps = [...this.#drained].map(
       (broker) => (placement: PlacementView, deadlineMs: number) =>
         placement.setDrain(broker, false, deadlineMs),
     );
-    if (!this.#policyChanged) return steps;
-    return [...steps, (placement, deadlineMs) => placement.setPolicy(null, deadlineMs)];
+    return [...steps, ...revertsOf(this.#operated)];
   }
 
   /** Starts the second phase: the core is healed and has no more faults. */

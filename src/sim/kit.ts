@@ -85,6 +85,7 @@ export interface PlacementView {
   ledBy(broker: string): string[];
   setPolicy(changes: Readonly<Record<string, number>> | null, deadlineMs: number): Promise<void>;
   cancelMoves(deadlineMs: number): Promise<void>;
+  rebalance(deadlineMs: number): Promise<void>;
   handOver(shard: string, to: string, deadlineMs: number): Promise<void>;
   /** Exports the cluster and imports it over itself, with all times shifted by `byMs`. */
   reimport(byMs: number, deadlineMs: number): Promise<void>;

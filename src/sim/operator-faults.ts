@@ -50,3 +50,13 @@ export function operate(action: OperatorAction, host: OperatorHost): void {
       );
   }
 }
+
+type Revert = (placement: PlacementView, deadlineMs: number) => Promise<void>;
+
+/** Returns the requests that end what these actions may have left behind. */
+export function revertsOf(done: ReadonlySet<OperatorAction['type']>): Revert[] {
+  const reverts: Revert[] = [];
+  if (done.has('policy')) reverts.push((placement, deadlineMs) => placement.setPolicy(null, deadlineMs));
+  if (done.has('cancelMoves')) reverts.push((placement, deadlineMs) => placement.rebalance(deadlineMs));
+  return reverts;
+}

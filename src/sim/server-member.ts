@@ -21,6 +21,7 @@ import { checkConditions } from './condition-checks.ts';
 import type { CopyChecks, RunningBroker } from './copy-checks.ts';
 import { brokerNet } from './broker-net.ts';
 import { SHARDS } from './draw-brokers.ts';
+import { cancelMoves, rebalance } from './cancel-moves.ts';
 import { reimport } from './reimport.ts';
 import { byId, rename } from './renames.ts';
 import { RowChecks } from './row-checks.ts';
@@ -287,11 +288,11 @@ class ServerMember implements Member, PlacementView {
   }
 
   async cancelMoves(deadlineMs: number): Promise<void> {
-    const { state } = this.#node;
-    for (const { shard } of [...state.moving.values()]) {
-      const params = { shard, expectedGeneration: null, request: null };
-      await this.#node.askLeader('move.cancel', params, deadlineMs);
-    }
+    await cancelMoves(this.#node, deadlineMs);
+  }
+
+  async rebalance(deadlineMs: number): Promise<void> {
+    await rebalance(this.#node, deadlineMs);
   }
 
   async handOver(id: string, to: string, deadlineMs: number): Promise<void> {

@@ -5,14 +5,17 @@ import {
   resourceEvent,
   resourceKey,
   splitShard,
+  stopsAfter,
   withEvent,
   type Cause,
   type LayoutHeader,
   type PendingEvent,
   type Policy,
+  type Stop,
 } from '../../placement/index.ts';
+import { CopyIndex } from './copy-index.ts';
 import { hashRow, StateHash } from './hash.ts';
-import { EMPTY_HEADER, HEADER_BYTES, type Header } from './header.ts';
+import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
 import { History } from './history.ts';
 import {
   canonicalAssignment,
@@ -25,7 +28,6 @@ import { PreviousRows } from './previous-rows.ts';
 import { ResourceIds } from './resource-ids.ts';
 import { Sessions } from './sessions.ts';
 import { ShardMap, type ShardRows } from './shard-map.ts';
-import { ShardSet } from './shard-set.ts';
 import { StagedImports, type StagedImport } from './staged-imports.ts';
 import { ShardTable, Table } from './table.ts';
 import type { TokenRow } from './tokens.ts';
@@ -47,7 +49,6 @@ type MutableHeader = { -readonly [K in keyof Header]: Header[K] };
 /** The view that readers have while an entry is half applied. */
 interface FrozenState {
   readonly view: StateView;
-  readonly copies: PreviousRows<string, number>;
   readonly moving: PreviousRows<string, AssignmentRow>;
 }
 
@@ -72,8 +73,7 @@ export class ClusterState implements StateView {
   /** The rows with an aim. */
   readonly aimed = new ShardMap<AssignmentRow>();
   readonly slots = new MoveSlots();
-  readonly #shardsOn = new Map<string, ShardSet>();
-  readonly #copies = new Map<string, number>();
+  readonly #copies = new CopyIndex();
   readonly #moving = new Map<string, AssignmentRow>();
   #shardCount = 0;
   readonly #header: MutableHeader = { ...EMPTY_HEADER };
@@ -106,7 +106,7 @@ export class ClusterState implements StateView {
     return this.#assignments.rows;
   }
   get copies(): ReadonlyMap<string, number> {
-    return this.#copies;
+    return this.#copies.counts;
   }
   get moving(): ReadonlyMap<string, AssignmentRow> {
     return this.#moving;
@@ -132,6 +132,9 @@ export class ClusterState implements StateView {
   get events(): readonly PendingEvent[] {
     return this.#header.events;
   }
+  get stops(): readonly Stop[] {
+    return this.#header.stops;
+  }
   get hashAt(): { readonly index: number; readonly hash: string } {
     return this.#header.hashAt;
   }
@@ -140,7 +143,8 @@ export class ClusterState implements StateView {
   get bytes(): number {
     const tables = this.#brokers.bytes + this.#resources.bytes + this.#assignments.bytes;
     const staged = this.imports.bytes + this.layoutParts.bytes;
-    return HEADER_BYTES + tables + this.sessions.bytes + staged + this.tokenTable.bytes + this.history.bytes;
+    const header = HEADER_BYTES + this.stops.length * STOP_BYTES;
+    return header + tables + this.sessions.bytes + staged + this.tokenTable.bytes + this.history.bytes;
   }
 
   /** Number of shards that are not placed yet. */
@@ -164,7 +168,7 @@ export class ClusterState implements StateView {
 
   /** Returns the shards with a copy on this broker, including staged and joining ones, in no order. */
   shardsOn(broker: string): Iterable<string> {
-    return this.#shardsOn.get(broker) ?? [];
+    return this.#copies.shardsOn(broker);
   }
 
   /** The state as readers see it: without the entry that `freeze` was called for. */
@@ -179,7 +183,6 @@ export class ClusterState implements StateView {
   /** Call this before `begin` if the entry is applied in several slices. Readers see none of it until its `end`. */
   freeze(): void {
     const { incarnationFloor: _internal, ...counters } = this.#header;
-    const copies = new PreviousRows(this.#copies);
     const moving = new PreviousRows(this.#moving);
     const view: StateView = {
       ...counters,
@@ -192,10 +195,10 @@ export class ClusterState implements StateView {
       resources: this.#resources.freeze(),
       keysById: this.#ids.freeze(),
       assignments: this.#assignments.freeze(),
-      copies,
+      copies: this.#copies.freeze(),
       moving,
     };
-    this.#frozen = { view, copies, moving };
+    this.#frozen = { view, moving };
   }
 
   /** Starts to apply the entry at `index`, which must be the next one. Cluster time never goes back. */
@@ -292,10 +295,16 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'layout', layout });
   }
 
+  setStops(stops: readonly Stop[]): void {
+    if (stops !== this.stops) this.#changed({ kind: 'stops', stops, previous: this.stops });
+    this.#header.stops = stops;
+  }
+
   /** Notes an event that asks for a layout; `null` is none. Its serial is the index of the entry. */
   noteEvent(cause: Cause | null): void {
     if (cause === null) return;
     this.#header.events = withEvent(this.events, { serial: this.appliedIndex, atMs: this.timeMs, cause });
+    this.setStops(stopsAfter(this.stops, cause));
   }
 
   /** Forgets the events up to a serial. Later ones came while their layout was being made. */
@@ -334,6 +343,7 @@ export class ClusterState implements StateView {
     if (this.#frozen === null) return;
     this.#frozen = null;
     this.#brokers.release();
+    this.#copies.release();
     this.#resources.release();
     this.#ids.release();
     this.#assignments.release();
@@ -349,32 +359,11 @@ export class ClusterState implements StateView {
     const shard = (row ?? previous)?.shard ?? '';
     const now = row?.replicas ?? [];
     const before = previous?.replicas ?? [];
-    for (const broker of before) if (!now.includes(broker)) this.#removeCopy(broker, shard);
-    for (const broker of now) if (!before.includes(broker)) this.#addCopy(broker, shard);
+    for (const broker of before) if (!now.includes(broker)) this.#copies.remove(broker, shard);
+    for (const broker of now) if (!before.includes(broker)) this.#copies.add(broker, shard);
     this.#tallyMove(shard, row, previous);
     if (row?.aim !== undefined) this.aimed.set(shard, row);
     else if (previous?.aim !== undefined) this.aimed.delete(shard);
-  }
-
-  #addCopy(broker: string, shard: string): void {
-    const shards = this.#shardsOn.get(broker) ?? new ShardSet();
-    this.#shardsOn.set(broker, shards);
-    shards.add(shard);
-    this.#countCopies(broker, (this.#copies.get(broker) ?? 0) + 1);
-  }
-
-  #removeCopy(broker: string, shard: string): void {
-    this.#shardsOn.get(broker)?.delete(shard);
-    this.#countCopies(broker, (this.#copies.get(broker) ?? 0) - 1);
-  }
-
-  #countCopies(broker: string, count: number): void {
-    this.#frozen?.copies.keep(broker, this.#copies.get(broker));
-    if (count > 0) this.#copies.set(broker, count);
-    else {
-      this.#copies.delete(broker);
-      this.#shardsOn.delete(broker);
-    }
   }
 
   #tallyMove(shard: string, row: AssignmentRow | null, previous: AssignmentRow | null): void {

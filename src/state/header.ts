@@ -1,7 +1,15 @@
-import { DEFAULT_POLICY, type LayoutHeader, type PendingEvent, type Policy } from '../../placement/index.ts';
+import {
+  DEFAULT_POLICY,
+  type LayoutHeader,
+  type PendingEvent,
+  type Policy,
+  type Stop,
+} from '../../placement/index.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */
 export const HEADER_BYTES = 65_536;
+/** The most bytes that each pause or cancellation adds to that. */
+export const STOP_BYTES = 1_024;
 
 /** The single values of the state. */
 export interface Header {
@@ -14,6 +22,7 @@ export interface Header {
   readonly maxGeneration: number;
   readonly layout: LayoutHeader | null;
   readonly events: readonly PendingEvent[];
+  readonly stops: readonly Stop[];
   /** The highest incarnation of any removed broker. A broker that is new to the state starts above it. */
   readonly incarnationFloor: number;
   readonly hashAt: { readonly index: number; readonly hash: string };
@@ -29,6 +38,7 @@ export const EMPTY_HEADER: Header = {
   maxGeneration: 0,
   layout: null,
   events: [],
+  stops: [],
   incarnationFloor: 0,
   hashAt: { index: 0, hash: '0000000000000000' },
 };

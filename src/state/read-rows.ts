@@ -5,6 +5,7 @@ import {
   pendingFields,
   policyFields,
   resourceFields,
+  stopFields,
 } from '../../placement/index.ts';
 import { columnReaderOf } from './columns.ts';
 import { historyFields } from './history-row.ts';
@@ -29,3 +30,4 @@ export const readTokenRow = readerOf(tokenRowFields);
 export const readAssignmentBlock = columnReaderOf(assignmentRowFields);
 export const readAssignmentRow = readerOf(assignmentRowFields);
 export const readHistoryRow = readerOf(historyFields);
+export const readStop = readerOf(stopFields);

@@ -1,4 +1,11 @@
-import { compareStrings, inOrder, policyFields, type FieldTable, type RowOf } from '../../placement/index.ts';
+import {
+  compareStrings,
+  inOrder,
+  policyFields,
+  stopRow,
+  type FieldTable,
+  type RowOf,
+} from '../../placement/index.ts';
 import type { Plain } from './hash.ts';
 import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from './types.ts';
 
@@ -17,17 +24,19 @@ const canonicalPolicy = canonical(policyFields);
 type Nested = 'policy' | 'layout' | 'events';
 
 /** Returns the state's header with its nested values in canonical form. */
-export function canonicalHeader<Header extends Pick<StateView, Nested>>({
+export function canonicalHeader<Header extends Pick<StateView, Nested | 'stops'>>({
   policy,
   layout,
   events,
+  stops,
   ...rest
-}: Header): Omit<Header, Nested> & Record<Nested, Plain> {
+}: Header): Omit<Header, Nested | 'stops'> & Record<Nested, Plain> {
   return {
     ...rest,
     policy: canonicalPolicy(policy),
     layout: canonicalValue(layout),
     events: canonicalValue(events),
+    ...(stops.length > 0 && { stops: stops.map(stopRow) }),
   };
 }
 

@@ -15,6 +15,7 @@ import {
   readPolicy,
   readResource,
   readResourceRow,
+  readStop,
   readTokenRow,
 } from './read-rows.ts';
 import { readResult } from './result.ts';
@@ -147,6 +148,7 @@ function readHeader(f: Fields): Header {
     maxGeneration: f.integer('maxGeneration'),
     layout: f.nullable('layout', (key) => f.read(key, readLayout)),
     events: f.list('events', readEvent),
+    stops: f.has('stops') ? f.list('stops', readStop) : [],
     incarnationFloor: f.integer('incarnationFloor'),
     hashAt: { index: hashAt.integer('index'), hash: hashAt.string('hash') },
   };

@@ -11,6 +11,7 @@ import {
   type PendingEvent,
   type Policy,
   type RowOf,
+  type Stop,
 } from '../../placement/index.ts';
 import type { ErrorCode } from '../errors.ts';
 import type { HistoryView } from './history.ts';
@@ -142,6 +143,8 @@ export interface StateView {
   readonly layout: LayoutHeader | null;
   /** The events that no layout has answered yet, the oldest first. */
   readonly events: readonly PendingEvent[];
+  /** The pauses of brokers and resources, and the cancellations, the oldest first. */
+  readonly stops: readonly Stop[];
   /** The size of all rows in MessagePack. A snapshot has at most this size. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */
@@ -174,6 +177,7 @@ export type Change =
   | { readonly kind: 'brokerRemoved'; readonly id: string }
   | { readonly kind: 'resource'; readonly resource: ResourceRow; readonly previous?: ResourceRow | undefined }
   | { readonly kind: 'resourceRemoved'; readonly resource: string; readonly renamedTo?: string }
+  | { readonly kind: 'stops'; readonly stops: readonly Stop[]; readonly previous?: readonly Stop[] }
   | { readonly kind: 'layout'; readonly layout: LayoutHeader }
   | { readonly kind: 'policy'; readonly policy: Policy; readonly previous?: Policy };
 

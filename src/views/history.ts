@@ -24,8 +24,20 @@ export function filterHistory(rows: readonly HistoryRow[], filter: HistoryFilter
   );
 }
 
+/** Follows a resource back through its renames. Each is a pair of events: of the old name, then of the new one. */
 function ofResource(rows: readonly HistoryRow[], key: string | undefined): readonly HistoryRow[] {
-  return key === undefined ? rows : rows.filter(({ resource }) => resource === key);
+  if (key === undefined) return rows;
+  const found: HistoryRow[] = [];
+  let name: string | null = key;
+  for (let i = rows.length - 1; i >= 0; i--) {
+    const [earlier, row] = [rows[i - 1], rows[i]];
+    if (row?.resource !== name) continue;
+    found.push(row);
+    if (row.event !== 'resource_renamed' || earlier?.revision !== row.revision) continue;
+    name = earlier.resource;
+    i--;
+  }
+  return found.reverse();
 }
 
 /** Returns the event from which on none was dropped, or `null` if none ever was. */

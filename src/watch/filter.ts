@@ -37,6 +37,7 @@ export function filterChanges(changes: readonly Change[], filter: WatchFilter): 
       case 'resource':
       case 'resourceRemoved':
       case 'layout':
+      case 'stops':
       case 'policy':
         return false;
     }

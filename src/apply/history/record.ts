@@ -4,8 +4,9 @@ import type { ClusterState, HistoryRow } from '../../state/index.ts';
 import { cut } from '../cut.ts';
 import type { Sliced } from '../outcome.ts';
 import { FINDS_PER_WRITE } from '../row.ts';
-import type { Fact, Recorder } from './fact.ts';
+import type { Applied, Fact, Recorder } from './fact.ts';
 import { RECORDERS } from './recorders.ts';
+import { stopChanges } from './stops.ts';
 
 /** One more event, `omitted`, counts what an entry did beyond this. */
 export const MAX_EVENTS_PER_ENTRY = 500;
@@ -33,7 +34,7 @@ export function* record(
   const recorder = RECORDERS[command.type] as Recorder<Command['type']> | null;
   // An entry without wall time is older than the history. Some members have it in a snapshot, so none may record it.
   if (wallMs === undefined || recorder === null || changes.length === 0) return [];
-  const groups = yield* grouped(recorder({ command, value, changes, state }));
+  const groups = yield* grouped(factsOf(recorder, { command, value, changes, state }));
   const rows = groups.map(({ fact, resource, shards }, i) => ({
     id: history.lastId + 1 + i,
     revision,
@@ -49,6 +50,12 @@ export function* record(
   }));
   for (const row of rows) history.add(row);
   return rows;
+}
+
+function* factsOf<T extends Command['type']>(recorder: Recorder<T>, applied: Applied<T>): Iterable<Fact> {
+  yield* recorder(applied);
+  // Stops only change their name with their resource.
+  if (applied.command.type !== 'renameResource') yield* stopChanges(applied);
 }
 
 function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {

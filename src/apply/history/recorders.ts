@@ -4,6 +4,9 @@ import type { Recorder } from './fact.ts';
 import { rowChanges } from './rows.ts';
 import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
 
+/** `record` adds the changes of pauses and cancellations to the facts of every command. */
+const onlyStops = (): [] => [];
+
 /**
  * How each command appears in the history; `null`: it does not. The texts are part of the state and its hash, so
  * the members of a cluster must agree on them.
@@ -32,6 +35,8 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   ],
   setPolicy: rowChanges,
   placement: stepsTaken,
+  setPause: onlyStops,
+  cancelMoves: onlyStops,
   report: syncChanges,
   layout: layoutMade,
   approveLayout: ({ command }) => [{ event: 'layout_approved', detail: `layout ${command.id}` }],

@@ -1,16 +1,9 @@
-import {
-  brokerSettings,
-  isServing,
-  policyFields,
-  resourceFields,
-  resourceKey,
-} from '../../../placement/index.ts';
-import { brokerRowFields, type BrokerRow } from '../../state/index.ts';
+import { policyFields, resourceFields, resourceKey } from '../../../placement/index.ts';
+import { brokerFacts } from './brokers.ts';
 import { differences } from './differences.ts';
 import type { Applied, Fact } from './fact.ts';
 
-const { kind: _kind, name: _name, ...resourceValues } = resourceFields;
-const ofBroker = differences({ ...brokerSettings, labels: brokerRowFields.labels });
+const { kind: _kind, name: _name, id: _id, ...resourceValues } = resourceFields;
 const ofResource = differences(resourceValues);
 const ofPolicy = differences(policyFields);
 
@@ -34,25 +27,4 @@ export function* rowChanges({ changes, state }: Pick<Applied<never>, 'changes' |
       if (detail !== '') yield { event: 'policy_changed', detail };
     }
   }
-}
-
-function* brokerFacts(before: BrokerRow | undefined, after: BrokerRow, nowMs: number): Iterable<Fact> {
-  const settings = ofBroker(before, after);
-  if (before === undefined) {
-    yield { event: 'broker_joined', detail: settings };
-    return;
-  }
-  const detail = `incarnation ${after.incarnation}`;
-  if (before.incarnation !== after.incarnation) {
-    const hasCopies = before.imported || (after.storeId !== null && after.storeId === before.storeId);
-    yield { event: 'broker_registered', detail: hasCopies ? detail : `${detail}, with no copy in sync` };
-  } else if (before.lifecycle !== after.lifecycle && !isServing(after)) {
-    const because = `it was silent for ${nowMs - (after.downSinceMs ?? nowMs)} ms`;
-    yield after.lifecycle === 'down'
-      ? { event: 'broker_down', detail, because }
-      : { event: 'broker_left', detail };
-  }
-  if (before.drain !== after.drain)
-    yield { event: after.drain ? 'broker_drained' : 'broker_undrained', detail: '' };
-  if (settings !== '') yield { event: 'broker_changed', detail: settings };
 }

@@ -1,19 +1,29 @@
 import { BY_HAND } from '../../../placement/index.ts';
 import type { PlacementRow, RowResult } from '../../command/index.ts';
+import type { Change } from '../../state/index.ts';
 import type { Applied, Fact } from './fact.ts';
 
 /** Records the steps that were accepted. A fence is left out: a cut-over or an abandonment follows it. */
-export function* stepsTaken({ command, value, state }: Applied<'placement'>): Iterable<Fact> {
+export function* stepsTaken({ command, value, changes, state }: Applied<'placement'>): Iterable<Fact> {
   const results = value as readonly RowResult[];
   for (const [i, row] of command.rows.entries()) {
     const { shard, step, from, to, drops } = row;
     if (results[i]?.result !== 'accepted' || step === 'fence') continue;
+    if (row.rule === BY_HAND && step !== 'abandon') yield* replacedMove(row, changes);
     // Without their brokers, the new shards of an entry become one event for each resource.
     if (step === 'place') yield { event: 'shards_placed', shard, detail: '' };
     else {
       const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
       yield { shard, brokers, detail: wayOf(row), ...decisionOf(row, state.layout?.id) };
     }
+  }
+}
+
+function* replacedMove({ shard }: PlacementRow, changes: readonly Change[]): Iterable<Fact> {
+  for (const change of changes) {
+    if (change.kind !== 'assignment' || change.previous?.shard !== shard || !change.previous.move) continue;
+    const { to } = change.previous.move;
+    yield { event: 'move_cancelled', shard, brokers: [to], detail: `the move to ${to} is replaced` };
   }
 }
 

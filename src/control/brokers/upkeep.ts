@@ -1,4 +1,4 @@
-import { nextModeEndMs } from '../../../placement/index.ts';
+import { nextModeEndMs, nextPauseEndMs } from '../../../placement/index.ts';
 import type { Timer } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -80,8 +80,8 @@ export class BrokerUpkeep {
   }
 
   #endModes(): void {
-    const { brokers, timeMs } = this.#options.node.state;
-    const endMs = nextModeEndMs(brokers.values());
+    const { brokers, stops, timeMs } = this.#options.node.state;
+    const endMs = Math.min(nextModeEndMs(brokers.values()), nextPauseEndMs(stops));
     if (this.#isEndingModes || endMs === Infinity) return;
     if (this.#leaderTerm.nowMs() < Math.min(endMs, timeMs + KEEP_TIME_MS)) return;
     this.#isEndingModes = true;

@@ -3,16 +3,19 @@ import {
   Cluster,
   explainShard,
   operatorCancel,
+  operatorCancelAll,
   operatorMove,
   plan,
   Planner,
   type AimRow,
+  type Cancellations,
   type Explanation,
   type Facts,
   type MoveRequest,
   type OperatorAnswer,
   type Plan,
   type Reports,
+  type Scope,
   type Snapshot,
   type Step,
 } from '../../../placement/index.ts';
@@ -43,6 +46,7 @@ export interface OpenPlan {
 export interface PlannerAnswers {
   move: OperatorAnswer;
   cancel: OperatorAnswer;
+  cancelAll: Cancellations;
   /** Why the shard may not be abandoned; `null` if it may. */
   abandon: string | null;
   /** `null` if the shard does not exist. */
@@ -53,6 +57,7 @@ export interface PlannerAnswers {
 export interface PlannerSubjects {
   move: MoveRequest;
   cancel: string;
+  cancelAll: Scope;
   abandon: string;
   explain: string;
 }
@@ -72,6 +77,8 @@ export function answerQuestion(
       return operatorMove(snapshot, reports, question.subject);
     case 'cancel':
       return operatorCancel(snapshot, reports, question.subject);
+    case 'cancelAll':
+      return operatorCancelAll(snapshot, reports, question.subject);
     case 'abandon':
       return abandonRefusal(snapshot, reports, question.subject);
     case 'explain':
@@ -110,8 +117,8 @@ export interface PlannerHost {
   close(): Promise<void>;
 }
 
-export function factsOf({ policy, firstRegisteredAtMs, layout, events }: StateView): Facts {
-  return { policy, firstRegisteredAtMs, layout, events };
+export function factsOf({ policy, firstRegisteredAtMs, layout, events, stops }: StateView): Facts {
+  return { policy, firstRegisteredAtMs, layout, events, stops };
 }
 
 /** Returns the planner's input from this node's state. */

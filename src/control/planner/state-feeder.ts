@@ -107,6 +107,7 @@ export class StateFeeder {
         this.#assignments.add(change.shard);
         return;
       case 'layout':
+      case 'stops':
       case 'policy':
     }
   }

@@ -1,7 +1,24 @@
 import { gauge } from '../metric.ts';
 
+const URGENCIES = ['needed', 'optional'] as const;
+
 export const PLACEMENT_METRICS = [
   gauge('placement_paused', '1 if placement is paused', ({ node }) => Number(node.state.policy.paused)),
+  gauge(
+    'placement_stops',
+    'Pauses of brokers and resources, and cancellations',
+    ({ node }) => node.state.stops.map(({ kind }) => [{ kind }, 1]),
+    { kind: ['paused', 'cancelled'] },
+  ),
+  gauge(
+    'placement_stopped_moves',
+    'Moves that wait for the end of these. Drains and restores are needed. Only the leader counts them',
+    ({ control }) =>
+      (control.lastPlan?.plan.stops ?? []).flatMap((stop) =>
+        URGENCIES.map((urgency) => [{ urgency }, stop[urgency]] as const),
+      ),
+    { urgency: URGENCIES },
+  ),
   gauge(
     'placement_leaderless',
     'Shards without a serving leader, including shards not placed yet',

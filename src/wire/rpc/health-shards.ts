@@ -14,8 +14,9 @@ import {
   sumReplication,
 } from '../../views/index.ts';
 import { modeChecks } from './health-modes.ts';
-import { counterSchema } from './schemas.ts';
 import { conditionChecks } from './health-conditions.ts';
+import { stopChecks } from './health-stops.ts';
+import { counterSchema, stoppedMovesSchema } from './schemas.ts';
 
 /** How many failed moves in a row of one shard count as a problem. */
 const FAILING_MOVES = 2;
@@ -33,6 +34,7 @@ export const concernsSchema = z.object({
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
   spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
   downAfterMs: z.number(),
+  stops: z.array(stoppedMovesSchema).exactOptional(),
   unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
 }) satisfies z.ZodType<Concerns>;
 
@@ -64,6 +66,7 @@ export async function shardChecks(
     ...modeChecks(state, await countLoads(state, clock), known?.nowMs ?? null),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
+    ...stopChecks(known),
     placementCheck(concerns),
   ];
 }

@@ -12,6 +12,7 @@ import {
   resourceFields,
   resourceSettings,
   stepFields,
+  stopFields,
 } from '../../../placement/index.ts';
 import { inputSchemas, rowSchema, type ValueSchemas } from '../../cluster-file/index.ts';
 import {
@@ -101,3 +102,8 @@ export const resourcePatchParams = {
   ...rowSchema(resourceSettings, VALUES).partial().shape,
   labels: labelPatchSchema.optional().describe('labels to set; `null` removes one'),
 };
+export const stopSchema = rowSchema(stopFields, VALUES).meta({ id: 'Stop' });
+export const stoppedMovesSchema = stopSchema.extend({
+  needed: counterSchema.describe('the moves of drains and restores that wait for its end'),
+  optional: counterSchema.describe('the other moves that wait for its end'),
+});

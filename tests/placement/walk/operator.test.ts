@@ -199,3 +199,36 @@ describe('explainShard', () => {
     expect(explainShard(at(row), NO_REPORTS, 'stream:s/0')?.place[0]).toContain(`b1 leads and ${text}`);
   });
 });
+
+describe("an operator's replacement of a move", () => {
+  const moving = { replicas: ['b1', 'b2', 'b3'], inSync: ['b1', 'b2'], move: MOVE };
+  const fenced = { ...moving, state: 'draining', move: { ...MOVE, step: 'fenced' } } as const;
+  const replaced = (fields: Partial<Assignment>, to: string, reports = NO_REPORTS) =>
+    operatorMove(at(fields, { rows: [...ROWS, broker('b6')] }), reports, request({ to, replace: true }));
+
+  it('is one step that drops the old destination and takes its slot', () => {
+    expect(replaced(moving, 'b6')).toMatchObject({
+      step: { step: 'stage', expect: 5, opensEpoch: false, next: { replicas: ['b1', 'b2', 'b6'] } },
+    });
+  });
+
+  it('ends a fence by a new epoch of the same leader', () => {
+    const requires = [{ broker: 'b1' }, { broker: 'b2' }];
+    expect(replaced(fenced, 'b2')).toMatchObject({
+      step: {
+        opensEpoch: true,
+        requires,
+        next: { leader: 'b1', state: 'assigning', move: { step: 'staged' } },
+      },
+    });
+  });
+
+  it('is refused if either half is, or if the destination is the same', () => {
+    const silent = { ...NO_REPORTS, unheard: new Set(['b1']) };
+    expect([replaced(fenced, 'b2', silent), replaced(moving, 'b5'), replaced(moving, 'b3')]).toEqual(
+      ['was not heard', 'b5 is down', 'already goes to b3'].map((text) => ({
+        refused: expect.stringContaining(text),
+      })),
+    );
+  });
+});

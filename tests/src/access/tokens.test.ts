@@ -219,3 +219,17 @@ it('the audit log has each write and each denial, and audit.tail merges the node
   const { text } = await http(cluster.address(2), 'GET /metrics', ann);
   expect(text).toContain('evenkeel_audit_routine_requests_total{type="report",node="n3"} 1\n');
 });
+
+it('the history names the principal through every node, and has nothing of tokens', async () => {
+  const { token } = await cluster.token('bea', 'operate');
+  for (const node of [0, 1, 2]) {
+    await cluster.client(token, node).call('resource.create', { name: `told-${node}`, shards: 1 });
+    await cluster.client(token, node).call('move.cancelAll');
+  }
+  const { items } = await cluster.admin.call('history.list');
+  const own = items.filter(({ event, by }) => by === 'token:bea' && event !== 'cancellation_ended');
+  expect(own.map(({ event }) => event)).toEqual(
+    [0, 1, 2].flatMap(() => ['resource_created', 'cancellation_began']),
+  );
+  expect(JSON.stringify(items)).not.toContain(token.slice(4, 20));
+});

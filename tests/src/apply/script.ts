@@ -78,6 +78,7 @@ export function runScript(
   const sessions: number[] = [];
   for (const [i, drawn] of script.entries()) {
     h.timeMs += drawn.c;
+    h.stamp = { wallMs: 1.8e12 + h.timeMs };
     if (drawn.action === 'noop') {
       h.append('noop', new Uint8Array());
       after(null, null);

@@ -47,6 +47,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
     }),
   ],
   import: [answerOf('import.commit'), answerOf('import.list'), answerOf('import.abort')],
+  'move cancel': [answerOf('move.cancel'), answerOf('move.cancelAll')],
   'move list': [answerOf('move.list').extend({ paused })],
   'placement levels': [answerOf('placement.levels').extend({ paused })],
   'placement policy': [answerOf('placement.policy.get'), answerOf('placement.policy.set').extend({ price })],

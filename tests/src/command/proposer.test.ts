@@ -201,6 +201,13 @@ describe('a proposer on another member', () => {
     expect(decodeCommand(here[0]?.data ?? new Uint8Array()).timeMs).toBe(1_234);
   });
 
+  it('has its wall time replaced by that of the leader, which keeps the principal', async () => {
+    await clock.advance(70);
+    const envelope = { version: 1, timeMs: 1, wallMs: 5, by: 'token:ann', request: null, inTerm: null };
+    await proposerOf('n1').accept(encodeCommand({ ...envelope, command: OPEN }), 500);
+    expect(decodeCommand(here[0]!.data)).toMatchObject({ wallMs: clock.wallNow(), by: 'token:ann' });
+  });
+
   it('reports a lost response as outcome unknown and sends nothing again', async () => {
     answerThere = () => Promise.reject(new EvenkeelError('outcome_unknown', 'lost', { outcome: 'unknown' }));
     await expect(codeOf(proposerOf('n2').propose(OPEN, { deadlineMs: 500 }))).resolves.toBe(

@@ -50,6 +50,9 @@ const placementStatus = z.object({
     .nullable()
     .describe('the minimum of leadership moves still needed; `null` if unknown'),
   movesInFlight: counterSchema.describe('moves that have started and not ended'),
+  stops: counterSchema
+    .exactOptional()
+    .describe('how many pauses of brokers and resources, and cancellations, there are, if any'),
 }) satisfies z.ZodType<PlacementStatus>;
 
 /** Registers the service that other members call for their `cluster.status`. */

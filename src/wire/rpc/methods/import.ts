@@ -11,6 +11,7 @@ import {
   layoutSchema,
   policySchema,
   resourceRowSchema,
+  stopSchema,
 } from '../schemas.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
@@ -117,12 +118,21 @@ const commit = defineWrite({
       .default(null)
       .describe('the cluster time at which the file was exported'),
     policy: policySchema.describe('the policy of the file'),
+    stops: z.array(stopSchema).readonly().optional().describe('the pauses and cancellations of the file'),
     overwrite: z.boolean().default(false).describe('replace a cluster that is not empty'),
   },
   answer: {},
   http: { verb: 'POST', path: '/imports/{importId}/commit' },
-  async handler(context, { importId: id, parts, timeMs, policy, overwrite }) {
-    const command = { type: 'importCommit', importId: id, parts, timeMs, policy, overwrite } as const;
+  async handler(context, { importId: id, parts, timeMs, policy, stops, overwrite }) {
+    const command = {
+      type: 'importCommit',
+      importId: id,
+      parts,
+      timeMs,
+      policy,
+      overwrite,
+      ...(stops && { stops }),
+    } as const;
     const { revision } = await context.propose(command);
     return { revision };
   },

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { defineRead, defineWrite } from '../method.ts';
 import { waitSchema } from '../plan-schemas.ts';
-import { causesSchema, counterSchema, layoutSchema } from '../schemas.ts';
+import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas.ts';
 
 const progress = z.object({
   done: counterSchema.describe('how many have finished'),
@@ -32,6 +32,15 @@ const status = defineRead({
       .array(waitSchema.extend({ count: counterSchema.describe('how many moves or shards') }))
       .readonly()
       .describe('what waits, by reason'),
+    stops: z
+      .array(
+        stoppedMovesSchema.extend({
+          leftMs: counterSchema.nullable().describe('the time until a pause ends'),
+        }),
+      )
+      .readonly()
+      .optional()
+      .describe('the pauses of brokers and resources, and the cancellations, if there are any'),
     timeLeftMs: counterSchema
       .nullable()
       .describe(

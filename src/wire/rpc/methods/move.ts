@@ -72,6 +72,10 @@ const start = defineWrite({
     role: z.enum(['leader', 'follower']).default('leader').describe('what to move: the leadership or a copy'),
     from: idSchema.optional().describe('the broker whose copy moves; required for a follower'),
     to: idSchema.describe('the destination'),
+    replace: z
+      .boolean()
+      .default(false)
+      .describe('cancel the move in flight, if there is one, in the same write'),
     dryRun: z.boolean().default(false).describe('decide, but write nothing'),
     expectedGeneration: generationSchema
       .optional()
@@ -79,7 +83,7 @@ const start = defineWrite({
   },
   answer: moveAnswer,
   http: { verb: 'POST', path: '/shard-moves' },
-  async handler(context, { shard, role, from, to, dryRun, expectedGeneration }) {
+  async handler(context, { shard, role, from, to, replace, dryRun, expectedGeneration }) {
     if (role === 'follower' && from === undefined) {
       const message = 'move.start: "from" is required for a follower: give the broker whose copy moves';
       throw new EvenkeelError('invalid_argument', message);
@@ -89,6 +93,7 @@ const start = defineWrite({
       role,
       from: from ?? null,
       to,
+      ...(replace && { replace }),
       dryRun,
       expectedGeneration: expectedGeneration ?? null,
       request: context.request,

@@ -3,7 +3,7 @@ import type { Policy } from '../../../../placement/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { countLevels, countReplication, countRules, inSlices, MoveCount } from '../../../views/index.ts';
-import { causesSchema, counterSchema, layoutSchema, policySchema } from '../schemas.ts';
+import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import {
   conflictRowSchema,
@@ -14,6 +14,7 @@ import {
   waitingRowSchema,
 } from '../plan-schemas.ts';
 import { LAYOUT_METHODS } from './layout.ts';
+import { STOP_METHODS } from './stop.ts';
 
 const counts = z.record(z.string(), counterSchema);
 const levelsAnswer = {
@@ -162,26 +163,6 @@ async function tryPolicy(
   return { policy };
 }
 
-const pause = defineWrite({
-  role: 'operate',
-  name: 'placement.pause',
-  summary: 'Pauses drains, rebalancing and restores; new shards are still placed and lost leaders replaced',
-  params: {},
-  answer: {},
-  http: { verb: 'POST', path: '/placement/pause' },
-  handler: (context) => setPolicy(context, { paused: true }, null),
-});
-
-const resume = defineWrite({
-  role: 'operate',
-  name: 'placement.resume',
-  summary: 'Ends a pause',
-  params: {},
-  answer: {},
-  http: { verb: 'POST', path: '/placement/resume' },
-  handler: (context) => setPolicy(context, { paused: false }, null),
-});
-
 const getPolicy = defineRead({
   role: 'view',
   name: 'placement.policy.get',
@@ -190,9 +171,17 @@ const getPolicy = defineRead({
   answer: {
     policy: policySchema.describe('the placement policy'),
     policyRevision: counterSchema.describe('the revision of its last change'),
+    stops: z
+      .array(stopSchema)
+      .optional()
+      .describe('the pauses of brokers and resources, and the cancellations, if there are any'),
   },
   http: { verb: 'GET', path: '/placement/policy' },
-  handler: ({ node: { state } }) => ({ policy: state.policy, policyRevision: state.policyRevision }),
+  handler: ({ node: { state } }) => ({
+    policy: state.policy,
+    policyRevision: state.policyRevision,
+    ...(state.stops.length > 0 && { stops: state.stops }),
+  }),
 });
 
 const changeable = policySchema.partial().shape;
@@ -231,8 +220,7 @@ export const PLACEMENT_METHODS = [
   replication,
   plan,
   ...LAYOUT_METHODS,
-  pause,
-  resume,
+  ...STOP_METHODS,
   getPolicy,
   changePolicy,
 ];

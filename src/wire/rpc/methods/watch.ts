@@ -210,6 +210,7 @@ class Watch implements OpenWatch {
     const head: Change[] = [
       { kind: 'policy', policy: state.policy },
       ...(state.layout === null ? [] : [{ kind: 'layout', layout: state.layout } as const]),
+      ...(state.stops.length === 0 ? [] : [{ kind: 'stops', stops: state.stops } as const]),
       ...Array.from(state.brokers.values(), (broker) => ({ kind: 'broker', broker }) as const),
       ...Array.from(state.resources.values(), (resource) => ({ kind: 'resource', resource }) as const),
     ];
@@ -269,6 +270,8 @@ function changeFields(change: Change): object {
         shard: change.shard,
         ...(change.renamedTo && { renamedTo: change.renamedTo }),
       };
+    case 'stops':
+      return { kind: change.kind, stops: change.stops };
     case 'policy':
       return { kind: change.kind, policy: change.policy };
     case 'brokerRemoved':

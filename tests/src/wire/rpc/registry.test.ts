@@ -50,6 +50,7 @@ beforeAll(async () => {
     zonesAfter: 1,
   };
   admin.node.serve('move.start', async () => ({ ...move, revision: 77 }));
+  admin.node.serve('move.cancelAll', async () => ({ cancelled: [], refused: [], revision: 78 }));
   admin.node.serve('move.cancel', async () => ({ ...move, detail: 'the move is undone', revision: 78 }));
   const place = ['b1 leads'];
   const explained = {
@@ -110,6 +111,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'shard.abandon': { shard: 'cache:kv/0', expectedGeneration: 4 },
   'move.list': {},
   'move.start': { shard: 'orders/0', role: 'follower', from: 'b2', to: 'b3' },
+  'move.cancelAll': { broker: 'b1' },
   'move.cancel': { shard: 'orders/0' },
   'placement.levels': {},
   'placement.replication': {},

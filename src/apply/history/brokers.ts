@@ -1,0 +1,48 @@
+import { isServing, MODES, overridableFields } from '../../../placement/index.ts';
+import type { BrokerRow } from '../../state/index.ts';
+import { differences } from './differences.ts';
+import type { Fact } from './fact.ts';
+import { ending, lasting } from './times.ts';
+
+const ofSettings = differences(overridableFields);
+
+/** Tells what one write did to a broker, at a cluster time in ms. */
+export function* brokerFacts(before: BrokerRow | undefined, after: BrokerRow, nowMs: number): Iterable<Fact> {
+  if (before === undefined) {
+    yield { event: 'broker_joined', detail: ofSettings(before, after) };
+    return;
+  }
+  yield* processFacts(before, after, nowMs);
+  if (before.drain !== after.drain)
+    yield { event: after.drain ? 'broker_drained' : 'broker_undrained', detail: '' };
+  for (const mode of MODES) {
+    const [was, is] = [before[mode], after[mode]];
+    if (is !== undefined && is.untilMs !== was?.untilMs)
+      yield { event: `${mode}_began`, ...lasting(is, nowMs) };
+    if (is === undefined && was !== undefined) yield { event: `${mode}_ended`, ...ending(was, nowMs) };
+  }
+  const overrides = overridden(before) === overridden(after) ? '' : `overrides: ${overridden(after)}`;
+  const detail = [ofSettings(before, after), overrides].filter((part) => part !== '').join('; ');
+  if (detail !== '') yield { event: 'broker_changed', detail };
+}
+
+function* processFacts(before: BrokerRow, after: BrokerRow, nowMs: number): Iterable<Fact> {
+  const detail = `incarnation ${after.incarnation}`;
+  if (before.incarnation !== after.incarnation) {
+    const hasCopies = before.imported || (after.storeId !== null && after.storeId === before.storeId);
+    yield { event: 'broker_registered', detail: hasCopies ? detail : `${detail}, with no copy in sync` };
+  } else if (before.lifecycle !== after.lifecycle && !isServing(after)) {
+    const because = `it was silent for ${nowMs - (after.downSinceMs ?? nowMs)} ms`;
+    yield after.lifecycle === 'down'
+      ? { event: 'broker_down', detail, because }
+      : { event: 'broker_left', detail };
+  }
+}
+
+function overridden({ registered = {} }: BrokerRow): string {
+  return (
+    Object.keys(overridableFields)
+      .filter((key) => key in registered)
+      .join(' ') || 'none'
+  );
+}

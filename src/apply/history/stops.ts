@@ -1,0 +1,34 @@
+import type { Stop } from '../../../placement/index.ts';
+import type { Applied, Fact } from './fact.ts';
+import { ending, lasting } from './times.ts';
+
+/** Records the pauses and cancellations that began or ended. Any command may end some. */
+export function* stopChanges({ changes, state }: Pick<Applied<never>, 'changes' | 'state'>): Iterable<Fact> {
+  for (const change of changes) {
+    if (change.kind !== 'stops') continue;
+    const { stops, previous = [] } = change;
+    const [before, after] = [new Set(previous), new Set(stops)];
+    const begun = stops.filter((stop) => !before.has(stop));
+    // The cancellation of one shard is told by its `move_cancelled`.
+    for (const stop of begun) if (stop.scope !== 'shard') yield beginOf(stop, state.timeMs);
+    // Those that go now are prolonged, or covered by the new one.
+    if (begun.length > 0) continue;
+    for (const stop of previous) if (!after.has(stop)) yield endOf(stop, state.timeMs);
+  }
+}
+
+function beginOf(stop: Stop, nowMs: number): Fact {
+  const { untilMs, reason } = stop;
+  if (untilMs === null) return { ...subjectOf(stop), event: 'cancellation_began', detail: 'all moves' };
+  return { ...subjectOf(stop), event: 'pause_began', ...lasting({ untilMs, reason }, nowMs) };
+}
+
+function endOf(stop: Stop, nowMs: number): Fact {
+  const event = stop.kind === 'paused' ? 'pause_ended' : 'cancellation_ended';
+  return { ...subjectOf(stop), event, ...ending(stop, nowMs) };
+}
+
+function subjectOf({ scope, name }: Stop): Partial<Fact> {
+  if (scope === 'all') return {};
+  return scope === 'broker' ? { brokers: [name] } : { [scope]: name };
+}

@@ -1,0 +1,28 @@
+import { tooManyStops, withCancellation, withPause, type Scope, type Stop } from '../../placement/index.ts';
+import type { Command } from '../command/index.ts';
+import { noneNamed, noResource } from '../errors.ts';
+import type { ClusterState } from '../state/index.ts';
+import { done, refuse, type Outcome } from './outcome.ts';
+
+type Of<T extends Command['type']> = Extract<Command, { type: T }>;
+
+/** Begins, prolongs or ends the pause of a broker or resource. */
+export function setPause(state: ClusterState, command: Of<'setPause'>): Outcome {
+  return setStops(state, command, withPause(state.stops, command, state.timeMs));
+}
+
+/** Keeps the moves of a scope from starting. The Raft leader then ends those in flight. */
+export function cancelMoves(state: ClusterState, command: Of<'cancelMoves'>): Outcome {
+  return setStops(state, command, withCancellation(state.stops, command));
+}
+
+/** It also works while the state is full: an operator must always be able to stop moves. */
+function setStops(state: ClusterState, { scope, name }: Scope, stops: readonly Stop[]): Outcome {
+  if (scope === 'broker' && !state.brokers.has(name)) return refuse('not_found', noneNamed('broker', name));
+  if (scope === 'resource' && !state.resources.has(name))
+    return refuse('not_found', noResource(name).message);
+  const tooMany = tooManyStops(stops);
+  if (tooMany !== null) return refuse('limit_exceeded', tooMany);
+  state.setStops(stops);
+  return done({});
+}

@@ -1,0 +1,148 @@
+import { Option } from 'commander';
+import { resourceKey } from '../../placement/model/names.ts';
+import { DEFAULT_PAUSE_MS, scopeFinder, type Scope } from '../../placement/model/stop.ts';
+import { EvenkeelError } from '../errors.ts';
+import { exactDuration } from '../platform/durations.ts';
+import { parseCount, parseDuration, resourceArgument } from './arguments.ts';
+import { clusterCommand, type Session } from './cluster-command.ts';
+import type { CliCommand } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
+import { counted } from './output.ts';
+import { warnOfPauses } from './paused.ts';
+import { waitUntil, withWait, type WaitOptions } from './wait.ts';
+
+interface ScopeOptions {
+  readonly broker?: string;
+  readonly resource?: string;
+}
+
+function withScope(command: CliCommand): CliCommand {
+  return command
+    .addOption(new Option('--broker <broker>', 'only moves from and to this broker').conflicts('resource'))
+    .option('--resource <resource>', 'only moves of this resource, such as orders or cache:kv');
+}
+
+function scopeOf({ broker, resource }: ScopeOptions): Scope {
+  if (resource !== undefined)
+    return { scope: 'resource', name: resourceKey(resourceArgument(resource, undefined)) };
+  return broker === undefined ? { scope: 'all', name: '' } : { scope: 'broker', name: broker };
+}
+
+/** Adds `placement pause` and `resume`. */
+export function addPause(noun: CliCommand, environment: CliEnvironment): void {
+  clusterCommand(
+    withWait(withScope(noun.command('pause')), 'the moves in flight have finished')
+      .description('pause drains, rebalancing and restores')
+      .option(
+        '--for <duration>',
+        `how long a broker or resource is paused (${exactDuration(DEFAULT_PAUSE_MS)})`,
+        parseDuration,
+      )
+      .option('--reason <text>', 'why that broker or resource is paused')
+      .example('placement pause', 'placement pause --resource orders --for 2h --reason sale'),
+    environment,
+    async (session, options: ScopeOptions & WaitOptions & { for?: number; reason?: string }) => {
+      const { broker, resource, for: forMs, reason } = options;
+      const answer = await session.client.call('placement.pause', { broker, resource, forMs, reason });
+      const name = broker ?? resource;
+      session.done(
+        name === undefined
+          ? 'paused'
+          : `paused the moves of ${name} for ${exactDuration(forMs ?? DEFAULT_PAUSE_MS)}`,
+        answer,
+      );
+      if (options.wait === true) await untilStill(session, scopeOf(options));
+    },
+  );
+  clusterCommand(
+    withScope(noun.command('resume'))
+      .description('end a pause')
+      .example('placement resume', 'placement resume --broker b2'),
+    environment,
+    async ({ client, done }, { broker, resource }: ScopeOptions) => {
+      done('resumed', await client.call('placement.resume', { broker, resource }));
+      await warnOfPauses({ client, environment });
+    },
+  );
+}
+
+function untilStill(session: Session, scope: Scope): Promise<void> {
+  const covering = scopeFinder([scope]);
+  return waitUntil(session, {
+    async check() {
+      // It returns after the passes that began before the pause.
+      await session.client.call('placement.status');
+      const { items } = await session.client.call('move.list');
+      const left = items.filter((move) => covering(move.shard, move) !== undefined).length;
+      return { done: left === 0, text: `${counted(left, 'move')} in flight`, left };
+    },
+    afterwards: 'the pause stays',
+  });
+}
+
+interface CancelOptions extends ScopeOptions, WaitOptions {
+  readonly all?: true;
+  readonly expectedGeneration?: number;
+}
+
+/** Adds `move cancel`. */
+export function addCancel(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('cancel [shard]')
+    .description('cancel moves until the cluster changes or you ask for a rebalance')
+    .example('move cancel orders/3', 'move cancel --all', 'move cancel --all --broker b2')
+    .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount)
+    .addOption(
+      new Option('--all', 'cancel the moves in flight and those to come').conflicts('expectedGeneration'),
+    );
+  clusterCommand(
+    withWait(withScope(command), 'the shards are served'),
+    environment,
+    async (session, options: CancelOptions, [shard]) => {
+      const { all, broker, resource } = options;
+      if (shard === undefined ? all !== true : (all ?? broker ?? resource) !== undefined)
+        throw new EvenkeelError(
+          'usage',
+          'give either a shard, or --all with or without --broker or --resource',
+        );
+      const shards = await (shard === undefined
+        ? cancelAll(session, options)
+        : cancelOne(session, shard, options));
+      if (options.wait === true) await untilServed(session, new Set(shards));
+    },
+  );
+}
+
+async function cancelOne(
+  { client, done }: Session,
+  shard: string,
+  { expectedGeneration }: CancelOptions,
+): Promise<string[]> {
+  const answer = await client.call('move.cancel', { shard, expectedGeneration });
+  done(`${answer.shard}: ${answer.detail}`, answer);
+  return [answer.shard];
+}
+
+async function cancelAll({ client, done }: Session, { broker, resource }: ScopeOptions): Promise<string[]> {
+  const answer = await client.call('move.cancelAll', { broker, resource });
+  const { cancelled, refused } = answer;
+  const until = 'until the cluster changes or you run `evenkeel placement rebalance`';
+  done(`cancelled ${counted(cancelled.length, 'move')} in flight, and those to come ${until}`, answer);
+  if (refused.length === 0) return cancelled;
+  const message = `${counted(refused.length, 'move')} could not be cancelled: ${refused[0]?.detail}`;
+  throw new EvenkeelError('refused', message, { cancelled, refused });
+}
+
+function untilServed(session: Session, waiting: Set<string>): Promise<void> {
+  return waitUntil(session, {
+    async check() {
+      for (const shard of waiting) {
+        const { assignment } = await session.client.call('shard.show', { shard });
+        if (assignment.state === 'active') waiting.delete(shard);
+      }
+      const left = waiting.size;
+      return { done: left === 0, text: left === 0 ? '' : `${counted(left, 'shard')} not served yet`, left };
+    },
+    afterwards: 'the moves stay cancelled',
+  });
+}

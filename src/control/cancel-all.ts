@@ -1,0 +1,49 @@
+import { compareShards } from '../../placement/index.ts';
+import type { PlacementRow, RowResult } from '../command/index.ts';
+import type { CancelAllAnswer, CancelAllParams } from '../node/index.ts';
+import type { StateView } from '../state/index.ts';
+import type { LeaderTerm } from './leader-term.ts';
+import { RowBatcher, rowOf } from './placement-rows.ts';
+
+/** A step is refused if its move has just advanced. A move has fewer steps than this. */
+const MOST_ROUNDS = 5;
+
+/** Cancels the moves of a scope: first those to come, so that none takes a freed slot, then those in flight. */
+export async function cancelAll(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { request, by, ...scope }: CancelAllParams,
+): Promise<CancelAllAnswer> {
+  await leaderTerm.propose({ type: 'cancelMoves', ...scope }, request ?? undefined, by);
+  // A pass that began before that entry may still start moves.
+  await leaderTerm.passes.current();
+  const cancelled: string[] = [];
+  for (let round = 1; ; round++) {
+    const { steps, refused } = await leaderTerm.passes.ask('cancelAll', scope);
+    const rows = steps.flatMap((step) => rowOf(step, state) ?? []);
+    const results = await write(leaderTerm, rows, by);
+    const failed = results.filter(({ result }) => result !== 'accepted');
+    for (const { shard, result } of results) if (result === 'accepted') cancelled.push(shard);
+    if (failed.length > 0 && round < MOST_ROUNDS) continue;
+    return {
+      revision: state.revision,
+      cancelled: cancelled.sort(compareShards),
+      refused: [...refused, ...failed].map(({ shard, detail }) => ({ shard, detail })),
+    };
+  }
+}
+
+async function write(
+  leaderTerm: LeaderTerm,
+  all: readonly PlacementRow[],
+  by: string | undefined,
+): Promise<RowResult[]> {
+  const batcher = new RowBatcher<PlacementRow>(Buffer.byteLength(by ?? ''));
+  const results: RowResult[] = [];
+  for (const rows of [...all.map((row) => batcher.add(row)), batcher.flush()]) {
+    if (rows === null) continue;
+    const { value } = await leaderTerm.propose({ type: 'placement', rows }, undefined, by);
+    results.push(...(value as readonly RowResult[]));
+  }
+  return results;
+}

@@ -1,0 +1,89 @@
+import { beforeEach, expect, it } from 'vitest';
+import { MAX_EVENTS_PER_ENTRY, MAX_NAMED, MAX_TEXT_CHARS } from '../../../../src/apply/history/record.ts';
+import { COMMAND_VERSION, encodeCommand, type Command } from '../../../../src/command/index.ts';
+import { assignment, decided, importedBroker, replicated } from '../../../support/rows.ts';
+import { Harness, importOf } from '../harness.ts';
+
+const DRAIN = { type: 'setDrain', broker: 'b1', drain: true } as const;
+const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
+
+let h: Harness;
+beforeEach(() => {
+  h = new Harness();
+  for (const id of ['b1', 'b2']) h.register(id);
+  h.create('s', { shards: 500 });
+  h.stamp = { wallMs: 1.8e12, by: 'token:ann' };
+});
+
+it('an event has the times and the principal of its entry, and entries without wall time leave none', () => {
+  h.timeMs = 7;
+  const { revision } = h.do(DRAIN);
+  expect(h.state.history.list()).toMatchObject([
+    { id: 1, revision, timeMs: 7, wallMs: 1.8e12, by: 'token:ann' },
+  ]);
+});
+
+it('a retry, a refusal and a command without effect leave no event', () => {
+  const { session } = h.ok({ type: 'openSession' }) as { session: number };
+  const place: Command = {
+    type: 'placement',
+    rows: [h.row({ next: decided(['b1']) }), h.row({ shard: 'stream:s/1', next: decided(['b9']) })],
+  };
+  for (const _ of range(2)) h.do(place, { session, n: 1 });
+  h.refused({ ...DRAIN, broker: 'b9' });
+  h.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: false } });
+  expect(h.state.history.list()).toMatchObject([{ event: 'shards_placed', shards: [0] }]);
+});
+
+it('new shards share events', () => {
+  h.ok({
+    type: 'placement',
+    rows: range(250).map((n) => h.row({ shard: `stream:s/${n}`, next: decided([`b${1 + (n % 2)}`]) })),
+  });
+  expect(h.state.history.list().map(({ shards }) => shards.length)).toEqual([MAX_NAMED, MAX_NAMED, 50]);
+});
+
+it('a long text is cut between characters, and the value of a label is not kept', () => {
+  h.stamp.by = `x${'😀'.repeat(MAX_TEXT_CHARS)}`;
+  h.create('t', { labels: { password: 'hunter2' } });
+  expect(h.state.history.list()[0]?.by).toHaveLength(MAX_TEXT_CHARS - 1);
+  expect(JSON.stringify(h.state.history.list())).not.toContain('hunter2');
+});
+
+it('a long entry counts the events that it omits, and shows none before its end', () => {
+  const names = range(3_000).map((n) => `r${n}`);
+  const assignments = names.map((name) => assignment(`stream:${name}/0`, ['b1', 'b2']));
+  const rows = {
+    brokers: [importedBroker('b1'), importedBroker('b2')],
+    resources: names.map((name) => replicated(name)),
+    assignments,
+  };
+  for (const command of importOf(rows, { overwrite: true })) h.ok(command);
+  const { incarnation } = h.register('b1');
+  const shards = h.state.assignments
+    .list()
+    .map(({ shard, generation }) => ({ shard, generation, inSync: ['b1'], drained: false }));
+  const command = { type: 'report', broker: 'b1', incarnation, shards } as const;
+  const data = encodeCommand({
+    version: COMMAND_VERSION,
+    timeMs: 0,
+    wallMs: 1,
+    request: null,
+    inTerm: null,
+    command,
+  });
+  const entry = { index: h.state.appliedIndex + 1, term: 1, kind: 'command', data } as const;
+  while (h.machine.apply([entry]).length === 0) expect(h.state.history.size).toBe(2);
+  expect(h.state.history.size).toBe(2 + MAX_EVENTS_PER_ENTRY + 1);
+  expect(h.state.history.list().at(-1)).toMatchObject({
+    event: 'omitted',
+    detail: expect.stringMatching(/^2500 more/),
+  });
+});
+
+it('the history does not use up the bytes that the state may have', () => {
+  Object.assign(h.stamp, { maxStateBytes: h.state.bytes + 500 * 400 + 2_000 });
+  for (const n of range(100)) h.ok({ ...DRAIN, drain: n % 2 === 0 });
+  expect(h.do({ type: 'createResource', resource: replicated('t') }).ok).toBe(true);
+  expect(h.refused({ type: 'createResource', resource: replicated('u', 9) }).code).toBe('limit_exceeded');
+});
