@@ -10,6 +10,10 @@ export const HISTORY_TOPICS = {
     'broker_undrained',
     'broker_down',
     'broker_left',
+    'broker_stopping',
+    'broker_stopped',
+    'broker_evicted',
+    'broker_readmitted',
     'broker_removed',
   ],
   modes: [

@@ -1,5 +1,6 @@
 import { isServing, MODES, overridableFields } from '../../../placement/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
+import { departureFact } from './departures.ts';
 import { differences } from './differences.ts';
 import type { Fact } from './fact.ts';
 import { ending, lasting } from './times.ts';
@@ -28,9 +29,12 @@ export function* brokerFacts(before: BrokerRow | undefined, after: BrokerRow, no
 
 function* processFacts(before: BrokerRow, after: BrokerRow, nowMs: number): Iterable<Fact> {
   const detail = `incarnation ${after.incarnation}`;
+  const departure = departureFact(before, after);
   if (before.incarnation !== after.incarnation) {
     const hasCopies = before.imported || (after.storeId !== null && after.storeId === before.storeId);
     yield { event: 'broker_registered', detail: hasCopies ? detail : `${detail}, with no copy in sync` };
+  } else if (departure !== null) {
+    yield departure;
   } else if (before.lifecycle !== after.lifecycle && !isServing(after)) {
     const because = `it was silent for ${nowMs - (after.downSinceMs ?? nowMs)} ms`;
     yield after.lifecycle === 'down'
