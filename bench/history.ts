@@ -1,4 +1,4 @@
-// The CPU time that the history adds to applying entries: `npx tsx bench/history.ts`.
+// The CPU time that the history adds to applying entries: `npm run bench:history`.
 import type { Entry } from '../raft/index.ts';
 import { Harness } from '../tests/src/apply/harness.ts';
 import { applyAll } from '../tests/support/apply-all.ts';

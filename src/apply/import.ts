@@ -67,6 +67,8 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
   if (problem !== null) return refuse(problem.code, problem.message);
   const times = new ImportedTimes(yield* fileTime(rows, command.timeMs), state.timeMs);
   state.imports.drop(importId);
+  // All at once, or the history would list their ends in the order of a map.
+  if (state.stops.length > 0) state.setStops([]);
   yield* replace(state, rows, times);
   state.setPolicy(command.policy);
   // One event stands for all that the rows have caused.

@@ -24,7 +24,8 @@ export function differences(table: FieldTable): (before: object | undefined, aft
 
 function changeOf(field: Field, was: unknown, is: unknown, isNew: boolean): string {
   if (field.type === 'map') return changedKeys((was ?? {}) as Values, (is ?? {}) as Values);
-  const [from, to] = [textOf(was), textOf(is)];
+  const absent = field.type === 'boolean' ? false : null;
+  const [from, to] = [textOf(was ?? absent), textOf(is ?? absent)];
   if (from === to) return '';
   return isNew ? to : `${from} -> ${to}`;
 }

@@ -1,4 +1,4 @@
-import { policyFields, resourceFields, resourceKey } from '../../../placement/index.ts';
+import { policyFields, policyInForce, resourceFields, resourceKey } from '../../../placement/index.ts';
 import { brokerFacts } from './brokers.ts';
 import { differences } from './differences.ts';
 import type { Applied, Fact } from './fact.ts';
@@ -23,7 +23,10 @@ export function* rowChanges({ changes, state }: Pick<Applied<never>, 'changes' |
     } else if (change.kind === 'resourceRemoved') {
       yield { event: 'resource_deleted', resource: change.resource, detail: '' };
     } else if (change.kind === 'policy') {
-      const detail = ofPolicy(change.previous, change.policy);
+      const detail = ofPolicy(
+        change.previous && policyInForce(change.previous),
+        policyInForce(change.policy),
+      );
       if (detail !== '') yield { event: 'policy_changed', detail };
     }
   }

@@ -5,6 +5,7 @@ import { BROKER } from './broker.ts';
 import { CLI } from './cli.ts';
 import { CLIENT } from './client.ts';
 import { CONTROL } from './control.ts';
+import { HISTORY } from './history.ts';
 import { LAYOUT } from './layout.ts';
 import { LOG } from './log.ts';
 import { PLACEMENT } from './placement.ts';
@@ -25,6 +26,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   control: CONTROL,
   apply: APPLY,
   state: STATE,
+  history: HISTORY,
   log: LOG,
   wire: WIRE,
   access: ACCESS,

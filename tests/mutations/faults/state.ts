@@ -10,8 +10,8 @@ export const STATE: readonly Fault[] = [
   },
   {
     what: 'readers see the copy counts of a half applied entry',
-    file: 'src/state/cluster-state.ts',
-    find: 'this.#frozen?.copies.keep(broker, this.#copies.get(broker));',
+    file: 'src/state/copy-index.ts',
+    find: 'this.#frozen?.keep(broker, before);',
     replace: '',
     tests: ['tests/src/apply/slices.test.ts'],
   },
@@ -39,8 +39,8 @@ export const STATE: readonly Fault[] = [
   {
     what: "a forwarded command keeps the follower's time",
     file: 'src/command/proposer.ts',
-    find: 'encodeCommand({ ...envelope, ...this.#limit, timeMs: this.#timeMs() })',
-    replace: 'encodeCommand(envelope)',
+    find: '...this.#limit,\n      timeMs: this.#timeMs(),',
+    replace: '...this.#limit,',
     tests: ['tests/src/command/proposer.test.ts'],
   },
   {

@@ -3,6 +3,7 @@ import {
   abandonRefusal,
   explainShard,
   operatorCancel,
+  operatorCancelAll,
   operatorMove,
   type Assignment,
   type Broker,
@@ -118,6 +119,18 @@ describe("an operator's move", () => {
 
 describe("an operator's cancellation", () => {
   const moving = { replicas: ['b1', 'b2', 'b3'], inSync: ['b1', 'b2'] };
+
+  it('of all moves leaves a shutdown alone, and names a move that cannot be undone', () => {
+    const silent = { ...NO_REPORTS, unheard: new Set(['b1']) };
+    const answer = (reason: Move['reason']) =>
+      operatorCancelAll(
+        at({ ...moving, state: 'draining', move: { ...MOVE, step: 'fenced', reason } }),
+        silent,
+        { scope: 'broker', name: 'b3' },
+      );
+    expect(answer('shutdown')).toEqual({ steps: [], refused: [] });
+    expect(answer('drain')).toMatchObject({ steps: [], refused: [{ shard: 'stream:s/0' }] });
+  });
 
   it('drops the destination before the fence', () => {
     const answer = operatorCancel(at({ ...moving, move: MOVE }), NO_REPORTS, 'stream:s/0');

@@ -87,3 +87,20 @@ it('the history does not use up the bytes that the state may have', () => {
   expect(h.do({ type: 'createResource', resource: replicated('t') }).ok).toBe(true);
   expect(h.refused({ type: 'createResource', resource: replicated('u', 9) }).code).toBe('limit_exceeded');
 });
+
+it.each<[string, Command[]]>([
+  ['an import', importOf({}, { overwrite: true })],
+  [
+    'pruning',
+    [{ type: 'applyResources', resources: [], prune: { kind: null, selector: null }, unchangedSince: null }],
+  ],
+])('%s leaves the same events on a member that got its rows in the order of a snapshot', (_, commands) => {
+  for (const name of ['z', 'a']) {
+    h.create(name);
+    h.ok({ type: 'setPause', scope: 'resource', name: `stream:${name}`, forMs: 1, reason: '' });
+  }
+  const restored = Object.assign(new Harness(), { stamp: h.stamp });
+  restored.machine.restore(h.machine.snapshot(), h.state.appliedIndex);
+  for (const member of [h, restored]) for (const command of commands) member.ok(command);
+  expect(restored.state.history.list()).toEqual(h.state.history.list());
+});

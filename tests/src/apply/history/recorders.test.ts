@@ -1,0 +1,132 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { HISTORY_EVENTS } from '../../../../src/state/index.ts';
+import { decided, layoutHeader, replicated, staged } from '../../../support/rows.ts';
+import { Harness } from '../harness.ts';
+
+const S = { kind: 'stream', name: 's', expectedRevision: null } as const;
+
+/** Returns the events of a script. They are hashed: members that word an entry differently have different states. */
+function told(script: (h: Harness) => void): string {
+  const h = new Harness();
+  for (const id of ['b1', 'b2']) h.register(id);
+  h.create('s');
+  h.stamp = { wallMs: 1 };
+  script(h);
+  const lines = h.state.history
+    .list()
+    .map(({ event, brokers, resource, shards, detail, because }) =>
+      [event, brokers.join(), resource, shards.join(), detail, because].filter(Boolean).join(' | '),
+    );
+  return lines.join('\n');
+}
+
+it('the life of a broker is told in these words', () => {
+  const text = told((h) => {
+    const broker = 'b3';
+    h.register(broker, { zone: 'a', labels: { disk: 'ssd' } });
+    h.ok({ type: 'overrideBroker', broker, change: { weight: 2, labels: { disk: null, rack: '1' } } });
+    h.ok({ type: 'overrideBroker', broker, change: { unset: ['weight', 'labels'] } });
+    h.ok({ type: 'setMode', broker, mode: 'maintenance', forMs: 60_000, reason: 'kernel' });
+    h.ok({ type: 'setMode', broker, mode: 'cordon', forMs: 90_000, reason: '' });
+    h.timeMs = 60_000;
+    h.ok({ type: 'endModes' });
+    h.ok({ type: 'setMode', broker, mode: 'cordon', forMs: null, reason: '' });
+    for (const incarnation of [1, 2]) {
+      h.ok({
+        type: 'setLifecycle',
+        broker,
+        incarnation,
+        lifecycle: 'down',
+        silentSinceMs: 54_000,
+        unplanned: true,
+      });
+      h.register(broker, { storeId: 'new' });
+    }
+    h.ok({ type: 'setDrain', broker, drain: true });
+    h.ok({ type: 'removeBroker', broker, incarnation: null });
+  });
+  expect(text).toMatchInlineSnapshot(`
+    "broker_joined | b3 | zone a, weight 1, labels +disk
+    broker_changed | b3 | weight 1 -> 2, labels +rack -disk; overrides: weight labels
+    broker_changed | b3 | weight 2 -> 1, labels +disk -rack; overrides: none
+    maintenance_began | b3 | for 1 min | kernel
+    cordon_began | b3 | for 90 s
+    maintenance_ended | b3 | its time is over
+    cordon_ended | b3
+    broker_down | b3 | incarnation 1 | it was silent for 6000 ms
+    broker_registered | b3 | incarnation 2, with no copy in sync
+    broker_changed | b3 | zone a -> none, labels -disk
+    broker_down | b3 | incarnation 2 | it was silent for 6000 ms
+    broker_registered | b3 | incarnation 3
+    damping_began | b3 | for 2 min | it went down 2 times
+    broker_drained | b3
+    broker_removed | b3"
+  `);
+});
+
+it('changes of resources and the policy are told in these words', () => {
+  const text = told((h) => {
+    const all = { selection: { kind: null, selector: null }, unchangedSince: null };
+    h.ok({ type: 'setPause', scope: 'resource', name: 'stream:s', forMs: 1_000, reason: '' });
+    h.ok({ type: 'cancelMoves', scope: 'all', name: '' });
+    h.ok({ type: 'alterResource', ...S, shards: 2, minInSync: 2, protected: true });
+    h.ok({ type: 'renameResource', ...S, to: 't' });
+    h.ok({ type: 'applyResources', resources: [replicated('s')], prune: null, unchangedSince: null });
+    h.ok({ type: 'alterResources', ...all, patch: { replicationFactor: 3, protected: false } });
+    h.ok({ type: 'deleteResources', ...all });
+    h.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true, maxMovesPerBroker: 2 } });
+    h.ok({ type: 'setPolicy', expectedRevision: null, patch: { evictUnresponsive: false } });
+  });
+  expect(text).toMatchInlineSnapshot(`
+    "pause_began | stream:s | for 1 s
+    cancellation_began | all moves
+    resource_changed | stream:s | shards 1 -> 2, minInSync none -> 2, protected false -> true
+    cancellation_ended
+    resource_renamed | stream:s | to t
+    resource_renamed | stream:t | from s
+    resource_created | stream:s | shards 1, replicationFactor 2
+    resource_changed | stream:s | replicationFactor 2 -> 3
+    resource_changed | stream:t | replicationFactor 2 -> 3, protected true -> false
+    resource_deleted | stream:s
+    resource_deleted | stream:t
+    pause_ended | stream:t
+    policy_changed | maxMovesPerBroker none -> 2, paused false -> true
+    policy_changed | evictUnresponsive true -> false"
+  `);
+});
+
+it('the life of a shard is told in these words', () => {
+  const text = told((h) => {
+    const rest = decided(['b1', 'b2'], { state: 'active' });
+    const way = { from: 'b1', to: 'b2', reason: 'drain' } as const;
+    h.place({ next: rest });
+    for (const inSync of [['b1'], ['b1', 'b2']]) h.report('b1', [{ inSync }]);
+    const header = layoutHeader({ because: [{ event: 'broker_drained', broker: 'b1' }] });
+    for (const expiresAtMs of [5, 6])
+      h.ok({ type: 'layout', part: 0, aims: [], last: { header: { ...header, expiresAtMs }, answers: 99 } });
+    h.place({ ...way, next: { ...rest, move: staged() } });
+    h.place({ ...way, step: 'abandon', next: rest });
+    h.place({ ...way, rule: 'operator', next: { ...rest, move: staged() } });
+    h.place({ ...way, step: 'cutOver', opensEpoch: true, next: decided(['b2', 'b1']) });
+    h.place({ step: 'promote', from: 'b2', opensEpoch: true, next: rest });
+    h.place({ step: 'drop', reason: 'surplus', to: null, drops: 'b2', next: decided(['b1']) });
+  });
+  expect(text).toMatchInlineSnapshot(`
+    "shards_placed | stream:s | 0
+    out_of_sync | b2 | stream:s | 0 | the copy on b2, as b1 reports
+    in_sync | b2 | stream:s | 0 | the copy on b2, as b1 reports
+    layout_made | b1 | layout 1: leader moves 0, copies 0 | broker_drained b1
+    move_started | b1,b2 | stream:s | 0 | leader b1 -> b2 | drain, layout 1: by the test
+    move_abandoned | b1,b2 | stream:s | 0 | leader b1 -> b2 | by the test
+    move_started | b1,b2 | stream:s | 0 | leader b1 -> b2
+    move_finished | b1,b2 | stream:s | 0 | leader b1 -> b2
+    leader_promoted | b2,b1 | stream:s | 0 | leader b2 -> b1 | by the test
+    copy_dropped | b2 | stream:s | 0 | b2 drops its copy | surplus, layout 1: by the test"
+  `);
+});
+
+it('docs/history.md names every event', () => {
+  const page = readFileSync(new URL('../../../../docs/history.md', import.meta.url), 'utf8');
+  expect(HISTORY_EVENTS.filter((event) => !page.includes(`\`${event}\``))).toEqual([]);
+});
