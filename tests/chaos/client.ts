@@ -8,6 +8,8 @@ const RETRY_MS = 50;
 
 /** Asks the broker that leads a shard. After any failure it looks up the leader again. */
 export class ShardClient {
+  /** By id: the present name of a shard that may be renamed. Brokers are asked for it by its id. */
+  readonly names = new Map<string, string>();
   readonly #cluster: Cluster;
   readonly #links = new Map<string, DataLink>();
   readonly #leaders = new Map<string, string>();
@@ -42,7 +44,7 @@ export class ShardClient {
     request: object,
     taken: (answer: Answer, by: string) => void,
   ): Promise<Answer | null> {
-    const address = this.#leaders.get(shard) ?? (await this.#leaderOf(shard));
+    const address = this.#leaders.get(shard) ?? (await this.#leaderOf(this.names.get(shard) ?? shard));
     if (address === null) return null;
     this.#leaders.set(shard, address);
     return new Promise((resolve) => {
@@ -52,7 +54,7 @@ export class ShardClient {
         resolve(answer);
       };
       this.#link(address).ask(
-        { ...request, shard },
+        { ...request, [this.names.has(shard) ? 'shardId' : 'shard']: shard },
         (answer) => {
           if (answer['type'] !== 'error') taken(answer, address);
           settle(answer);

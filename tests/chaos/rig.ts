@@ -43,12 +43,16 @@ export class Rig {
   /** Every broker process that was started, to print its output after a failure. */
   readonly #started: { readonly id: string; readonly process: Process }[] = [];
 
-  private constructor(cluster: Cluster) {
+  /** By broker: more options of `broker run`. */
+  readonly flags: Record<string, readonly string[]>;
+
+  private constructor(cluster: Cluster, flags: Rig['flags']) {
+    this.flags = flags;
     this.cluster = cluster;
   }
 
-  static async start(): Promise<Rig> {
-    const rig = new Rig(await Cluster.start({ flags: FLAGS }));
+  static async start(flags: Rig['flags'] = {}): Promise<Rig> {
+    const rig = new Rig(await Cluster.start({ flags: FLAGS }), flags);
     try {
       await rig.#fill();
     } catch (error) {
@@ -102,6 +106,7 @@ export class Rig {
       [
         ...['broker', 'run', '--id', id, '--cluster-id', this.cluster.clusterId, '--log-level', 'info'],
         ...['--data-dir', options.directory, '--listen', `127.0.0.1:${options.port}`],
+        ...(this.flags[id] ?? []),
       ],
       { NODE_OPTIONS: `--import ${REDIRECT}`, TEST_LINKS: JSON.stringify(Object.fromEntries(links)) },
     );

@@ -10,6 +10,7 @@ import { LAYOUT } from './layout.ts';
 import { LOG } from './log.ts';
 import { PLACEMENT } from './placement.ts';
 import { RAFT } from './raft.ts';
+import { RESOURCES } from './resources.ts';
 import { STATE } from './state.ts';
 import { WALK } from './walk.ts';
 import { TLS } from './tls.ts';
@@ -25,6 +26,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   client: CLIENT,
   control: CONTROL,
   apply: APPLY,
+  resources: RESOURCES,
   state: STATE,
   history: HISTORY,
   log: LOG,
