@@ -1,7 +1,12 @@
-import { NONE } from '../sets.ts';
+import { NONE, Sets } from '../sets.ts';
 import type { Network } from './network.ts';
 import type { Potentials } from './potentials.ts';
 import { isFree } from './problem.ts';
+
+/** A search tries this many usual seats of a broker. If others lead further, the next phase offers them. */
+const PATIENCE = 32;
+/** A prime. Seats this far apart belong to different resources, whose cells fill independently. */
+const STRIDE = 1_000_003;
 
 /**
  * Finds augmenting paths of tight arcs, and moves seats along them. Node `b` is a broker, and node `width + c`
@@ -17,13 +22,18 @@ export class Paths {
   readonly #reachedIn: Int32Array;
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
-  /** By broker: its promising seats, including some that have left, and whose turn it is. */
+  /** By broker: the seats that it could give at the start, and how many searches have drawn from them. */
+  readonly #stock: Sets;
+  readonly #draws: Int32Array;
+  /** By broker: its seats among `Potentials.offers`, including some that have left, and whose turn it is. */
   #offers: number[][] = [];
   #turns: number[] = [];
   #queue: number[] = [];
   /** The brokers that the last turn reached. */
   #arrivals: number[] = [];
   #phase = 0;
+  /** Whether the open resource is flat. */
+  #isFlat = false;
 
   constructor(network: Network, potentials: Potentials) {
     const nodes = network.width + network.cellOf.length;
@@ -32,17 +42,26 @@ export class Paths {
     this.#reachedIn = new Int32Array(nodes);
     this.#via = new Int32Array(nodes);
     this.#untried = new Int32Array(nodes);
+    const { seats, pinned } = network.problem;
+    const first = new Int32Array(network.width + 1);
+    network.total.forEach((count, b) => (first[b + 1] = first[b]! + count));
+    this.#draws = new Int32Array(network.width);
+    this.#stock = new Sets(first);
+    for (let s = 0; s < seats.end.length; s++) {
+      for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
+        if (pinned[seat] === 0) this.#stock.add(seats.broker[seat]!, seat);
+      }
+    }
   }
 
   /** Forgets the dead ends. Call it when the potentials have changed. */
   beginPhase(): void {
     const { alone, width, problem } = this.#network;
-    const { promising } = this.#potentials;
     this.#phase++;
     if (alone !== NONE) return;
     this.#offers = Array.from({ length: width }, () => []);
-    for (let seat = 0; seat < promising.length; seat++) {
-      if (promising[seat] === 1) this.#offers[problem.seats.broker[seat]!]!.push(seat);
+    for (const seats of this.#potentials.offers) {
+      for (const seat of seats) this.#offers[problem.seats.broker[seat]!]!.push(seat);
     }
     // Brokers begin at different resources. Otherwise all would offer seats for the same few cells.
     this.#turns = this.#offers.map((seats, b) => Math.floor((seats.length * b) / width));
@@ -86,34 +105,47 @@ export class Paths {
 
   #reachBroker(b: number, via: number): void {
     const { alone, count } = this.#network;
-    this.#reach(b, via, alone === NONE ? this.#offers[b]!.length : Math.min(1, count[b]!));
+    this.#reach(b, via, alone === NONE ? this.#offers[b]!.length + this.#patience(b) : Math.min(1, count[b]!));
     this.#arrivals.push(b);
+  }
+
+  #patience(b: number): number {
+    return this.#potentials.hasUsualArcs(b) ? Math.min(PATIENCE, this.#stock.size(b)) : 0;
   }
 
   #turnOfBroker(b: number): void {
     const network = this.#network;
-    const { broker, cell: cells } = this.#potentials;
     while (this.#untried[b]!-- > 0) {
       const cell = network.alone === NONE ? network.cellOf[this.#nextOffer(b)]! : network.cell[b]!;
-      if (network.brokerOf[cell] !== b || this.isReached(network.width + cell)) continue;
-      const count = network.seatsOfCell.size[cell]!;
-      const major = broker.major[b]! - network.cellStep(network.resourceOf[cell]!, b, count - 1);
-      if (cells.compare(cell, major, broker.minor[b]!) !== 0) continue;
-      this.#reach(network.width + cell, NONE, count);
+      if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell)) continue;
+      this.#reach(network.width + cell, NONE, network.seatsOfCell.size[cell]!);
       if (this.#turnOfCell(cell)) return;
     }
   }
 
+  /** Whether the arc from its broker to a cell is tight. */
+  #mayGive(cell: number): boolean {
+    const network = this.#network;
+    const { broker, cell: cells, flat } = this.#potentials;
+    const r = network.resourceOf[cell]!;
+    const b = network.brokerOf[cell]!;
+    const step = network.cellStep(r, b, network.seatsOfCell.size[cell]! - 1);
+    return flat[r] === 1 ? step === 0 : cells.compare(cell, broker.major[b]! - step, broker.minor[b]!) === 0;
+  }
+
   #nextOffer(b: number): number {
-    return this.#offers[b]![this.#turns[b]!++ % this.#offers[b]!.length]!;
+    const offers = this.#offers[b]!;
+    if (this.#untried[b]! < offers.length) return offers[this.#turns[b]!++ % offers.length]!;
+    const { first, broker: seats } = this.#stock;
+    return seats[first[b]! + (((this.#draws[b]!++ + b) * STRIDE) % this.#stock.size(b))]!;
   }
 
   /** Returns whether the cell had a seat to try. */
   #turnOfCell(cell: number): boolean {
-    const { width, seatsOfCell } = this.#network;
+    const { width, seatsOfCell, resourceOf } = this.#network;
     while (this.#untried[width + cell]!-- > 0) {
       const seat = seatsOfCell.turn(cell);
-      if (this.#potentials.promising[seat] === 0) continue;
+      if (!this.#potentials.isPromising(resourceOf[cell]!, seat)) continue;
       this.#trySeat(seat, cell);
       return true;
     }
@@ -123,34 +155,45 @@ export class Paths {
   #trySeat(seat: number, cell: number): void {
     const network = this.#network;
     const { costs, groups, groupOf, known } = network.problem;
+    const { broker, flat } = this.#potentials;
     const [s, r, from] = [network.shardOf[seat]!, network.resourceOf[cell]!, network.brokerOf[cell]!];
     network.open(r);
     costs.select(s);
-    const startMinor = this.#potentials.cell.minor[cell]! - costs.at(from);
+    this.#isFlat = flat[r] === 1;
+    const startMinor = this.#minorAt(from) - costs.at(from);
     for (let group = 0; group < groups.length; group++) {
-      const major = this.#potentials.cell.major[cell]! + costs.shift(groupOf[from]!, group);
+      const major = this.#majorAt(from) + costs.shift(groupOf[from]!, group);
       const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
       const least = minor + costs.stranger(group);
-      for (const b of groups[group]!) if (this.#minorAt(b) >= least) this.#tryArc(seat, b, major, minor);
+      if (!this.#isFlat || broker.highest.compare(group, major, least) >= 0) {
+        for (const b of groups[group]!) if (this.#minorAt(b) >= least) this.#tryArc(seat, b, major, minor);
+      }
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         if (groupOf[known.broker[i]!] === group) this.#tryArc(seat, known.broker[i]!, major, minor);
       }
     }
   }
 
-  /** The minor potential of a broker's cell of the open resource. */
+  /** The potential of a broker's cell of the open resource. This part needs a cell with a seat. */
+  #majorAt(b: number): number {
+    const { broker, cell } = this.#potentials;
+    return this.#isFlat ? broker.major[b]! : cell.major[this.#network.cell[b]!]!;
+  }
+
   #minorAt(b: number): number {
-    const cell = this.#network.cell[b]!;
+    const cell = this.#isFlat ? NONE : this.#network.cell[b]!;
     return cell === NONE ? this.#potentials.broker.minor[b]! : this.#potentials.cell.minor[cell]!;
   }
 
   #tryArc(seat: number, b: number, major: number, minorBefore: number): void {
     const network = this.#network;
-    const { broker, cell: cells } = this.#potentials;
+    const { broker } = this.#potentials;
     const cell = network.cell[b]!;
     if (this.isReached(cell === NONE ? b : network.width + cell)) return;
+    // A broker that is reached chooses itself which of its cells to try.
+    if (this.isReached(b) && this.#mayGive(cell)) return;
     const onward = major + network.cellStep(network.resourceOf[network.cellOf[seat]!]!, b, network.count[b]!);
-    if (cell === NONE ? onward !== broker.major[b] : major !== cells.major[cell]) return;
+    if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
     const minor = minorBefore + network.problem.costs.at(b);
     if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[seat]!, b)) return;
     if (cell !== NONE) this.#reach(network.width + cell, seat, network.count[b]!);
@@ -175,7 +218,7 @@ export class Paths {
       const [s, cell] = [network.shardOf[seat]!, network.cellOf[seat]!];
       const step = network.cellStep(network.resourceOf[cell]!, to, 0);
       if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);
-      this.#potentials.shardChanged(s);
+      this.#potentials.shardChanged(network.resourceOf[cell]!, s);
     }
   }
 }

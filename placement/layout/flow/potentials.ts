@@ -1,86 +1,137 @@
 import { NONE } from '../sets.ts';
+import { Bounds, Heights } from './bounds.ts';
 import type { Network } from './network.ts';
-import { CostTable, isFree, isLess } from './problem.ts';
+import { CostTable, isFree } from './problem.ts';
 
 /**
  * Shortest distances in the residual network, by Bellman-Ford, one resource at a time. An arc is *tight* if
  * it costs exactly the difference of the potentials at its ends. Moving seats along tight arcs keeps the flow
  * the cheapest one for its totals.
+ *
+ * A resource is *flat* if it is balanced and none of its seats offers a shorter way from broker to broker. Its
+ * cells then have the potentials of their brokers, and need no search.
  */
 export class Potentials {
-  readonly broker: CostTable;
-  /** An empty cell has no entry: its arc to its broker counts as tight. */
+  readonly broker: Heights;
+  /** For resources that are not flat. An empty cell has no entry: its arc to its broker counts as tight. */
   readonly cell: CostTable;
-  /** By seat: 0 if none of its arcs is tight. */
-  readonly promising: Uint8Array;
+  /** By resource. */
+  readonly flat: Uint8Array;
+  readonly #mayBeUnbalanced: Uint8Array;
+  /** By resource: the seats that may have a tight arc which usual seats lack. */
+  readonly #rare: number[][];
+  /** The seats that lowered a potential. They connect every broker with its source. */
+  #tree: number[] = [];
+  /** By seat of a resource that is not flat: 0 if none of its arcs is tight. */
+  readonly #promising: Uint8Array;
   readonly #network: Network;
+  readonly #bounds: Bounds;
   /** By broker: its cell of the open resource, and the last round that lowered it. */
-  readonly #open: CostTable;
+  readonly #open: Heights;
   readonly #loweredIn: Int32Array;
   readonly #lowered: number[] = [];
-  /** By group: at least its highest entry of `#open`. An offer that is not lower skips the whole group. */
-  readonly #highest: CostTable;
-  #highestMajor = 0;
-  /**
-   * By seat, until its shard changes: lower bounds of the minor cost within its group and of the major cost out
-   * of it. They let most seats pass without a look at their shard.
-   */
-  readonly #least: CostTable;
+  #usualMayGain = true;
   #round = 0;
   #lastLowered = 0;
 
-  constructor(network: Network) {
+  /** @param unbalanced The resources with a cell outside floor and ceiling. */
+  constructor(network: Network, unbalanced: readonly number[]) {
+    const { problem, width, cellOf } = network;
     this.#network = network;
-    this.broker = new CostTable(network.width);
-    this.cell = new CostTable(network.cellOf.length);
-    this.promising = new Uint8Array(network.cellOf.length);
-    this.#open = new CostTable(network.width);
-    this.#least = new CostTable(network.cellOf.length);
-    this.#least.major.fill(-Infinity);
-    this.#loweredIn = new Int32Array(network.width);
-    this.#highest = new CostTable(network.problem.groups.length);
+    this.#bounds = new Bounds(problem);
+    this.broker = new Heights(problem);
+    this.cell = new CostTable(cellOf.length);
+    this.flat = new Uint8Array(problem.shares.length);
+    this.#mayBeUnbalanced = this.flat.slice();
+ for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
+    this.#rare = problem.shares.map(() => []);
+    this.#promising = new Uint8Array(cellOf.length);
+    this.#open = new Heights(problem);
+    this.#loweredIn = new Int32Array(width);
+  }
+
+  /** The seats that a search for paths must try. */
+  get offers(): readonly (readonly number[])[] {
+    return [...this.#rare, this.#tree];
   }
 
   /** Lowers the entries of `broker`, which the caller has set, until no arc offers a shorter way. */
   compute(): void {
-    const { alone, problem, width } = this.#network;
-    const resources = alone === NONE ? problem.shares.length : 1;
-    for (let i = 0, unchanged = 0; unchanged < resources; i++) {
+    const { alone, width } = this.#network;
+    const resources = this.flat.length;
+    this.#tree = [];
+    if (alone !== NONE) return void this.#relaxResource(alone);
+    this.#survey();
+    for (let i = 0, unchanged = 0; unchanged < resources; i++, unchanged++) {
       if (i > resources * (width + 1)) throw new Error('the flow has a negative cycle');
-      unchanged = this.#relaxResource(alone === NONE ? i % resources : alone) ? 1 : unchanged + 1;
+      const r = i % resources;
+      this.flat[r] = Number(this.#isFlat(r));
+      if (this.flat[r] === 1 || !this.#relaxResource(r)) continue;
+      this.#survey();
+      unchanged = 0;
     }
   }
 
+  /** False only if no arc of the seat is tight. */
+  isPromising(r: number, seat: number): boolean {
+    if (this.flat[r] === 0) return this.#promising[seat] === 1;
+    const { shardOf, problem } = this.#network;
+    const [s, from] = [shardOf[seat]!, problem.seats.broker[seat]!];
+    this.#bounds.isUsual(s);
+    return problem.pinned[seat] === 0 && (this.#bounds.strangerGain(this.broker, from, s) >= 0 || this.#bounds.knownGain(this.broker, from, s) >= 0);
+  }
+
+  /** Whether the usual seats of a broker may have tight arcs. */
+  hasUsualArcs(b: number): boolean {
+    return this.#bounds.strangerGain(this.broker, b) >= 0;
+  }
+
   /** Forgets what is known about the arcs of a shard. */
-  shardChanged(s: number): void {
+  shardChanged(r: number, s: number): void {
     const { seats, pinned } = this.#network.problem;
-    for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-      this.promising[seat] = 1 - pinned[seat]!;
-      this.#least.major[seat] = -Infinity;
+    for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) this.#promising[seat] = 1 - pinned[seat]!;
+    this.#bounds.forget(s);
+    this.#mayBeUnbalanced[r] = 1 - this.flat[r]!;
+  }
+
+  #survey(): void {
+    this.broker.survey();
+    this.#usualMayGain = this.#network.total.some((seats, b) => seats > 0 && this.#bounds.strangerGain(this.broker, b) > 0);
+  }
+
+  #isFlat(r: number): boolean {
+    if (this.#mayBeUnbalanced[r] === 1) return false;
+    const { firstShard, seats, pinned } = this.#network.problem;
+    const bounds = this.#bounds;
+    const rare = (this.#rare[r] = []);
+    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
+      if (bounds.isUsual(s) && !this.#usualMayGain && !bounds.hasKnownArcs(s)) continue;
+      for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
+        if (pinned[seat] === 0 && this.#visit(this.broker, s, seat, rare) > 0) return false;
+      }
     }
+    return true;
   }
 
   /** Returns whether the potential of a broker fell. */
   #relaxResource(r: number): boolean {
     const network = this.#network;
-    const { count, width, problem } = network;
+    const { count, width } = network;
+    const { firstShard, seats, pinned } = network.problem;
     const open = this.#open;
-    network.open(r);
-    open.major.set(this.broker.major);
-    open.minor.set(this.broker.minor);
-    const { floor, ceiling } = problem.shares[r]!;
-    for (let b = 0; b < width; b++) {
-      const last = Math.max(0, count[b]! - 1);
-      if (last < floor[b]! || last >= ceiling[b]!) open.major[b]! -= network.cellStep(r, b, last);
-    }
-    this.#highestMajor = -Infinity;
-    for (let group = 0; group < problem.groups.length; group++) {
-      this.#highestMajor = Math.max(this.#highestMajor, this.#findHighest(group));
-    }
+    const rare = (this.#rare[r] = []);
+    this.#openCells(r);
     this.#loweredIn.fill((this.#lastLowered = 0));
     for (this.#round = 1; this.#round <= this.#lastLowered + 1; this.#round++) {
       if (this.#round > width + 1) throw new Error('the flow of a resource has a negative cycle');
-      for (let s = problem.firstShard[r]!; s < problem.firstShard[r + 1]!; s++) this.#relaxShard(s);
+      for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
+        for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
+          if (pinned[seat] === 1 || this.#loweredIn[seats.broker[seat]!]! < this.#round - 1) continue;
+          const gain = this.#visit(open, s, seat, rare);
+          this.#promising[seat] = Number(gain >= 0);
+          if (gain > 0) this.#tree.push(seat);
+        }
+      }
     }
     for (let i = network.cellsOfResource.size[r]!; i > 0; i--) {
       const cell = network.cellsOfResource.turn(r);
@@ -88,94 +139,82 @@ export class Potentials {
     }
     let fell = false;
     for (const b of this.#lowered.splice(0)) {
-      const major = open.major[b]! + network.cellStep(r, b, count[b]!);
-      if (this.broker.compare(b, major, open.minor[b]!) <= 0) continue;
-      this.broker.set(b, major, open.minor[b]!);
-      fell = true;
+      if (this.broker.lower(b, open.major[b]! + network.cellStep(r, b, count[b]!), open.minor[b]!)) fell = true;
     }
     return fell;
   }
 
-  #relaxShard(s: number): void {
-    const { seats, pinned, groupOf } = this.#network.problem;
-    const { major, minor } = this.#open;
-    for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-      const from = seats.broker[seat]!;
-      if (pinned[seat] === 1 || this.#loweredIn[from]! < this.#round - 1) continue;
-      const slack = this.#highest.compare(
-        groupOf[from]!,
-        major[from]!,
-        minor[from]! + this.#least.minor[seat]!,
-      );
-      const lowersNothing = slack <= 0 && major[from]! + this.#least.major[seat]! > this.#highestMajor;
-      this.promising[seat] = (lowersNothing ? slack === 0 : this.#relaxSeat(s, seat, from)) ? 1 : 0;
+  /** Starts each cell of a resource at its distance by way of its broker. */
+  #openCells(r: number): void {
+    const network = this.#network;
+    const { count, width } = network;
+    const { floor, ceiling } = network.problem.shares[r]!;
+    const open = this.#open;
+    network.open(r);
+    open.major.set(this.broker.major);
+    open.minor.set(this.broker.minor);
+    this.#mayBeUnbalanced[r] = 0;
+    for (let b = 0; b < width; b++) {
+      const last = Math.max(0, count[b]! - 1);
+      if (last >= floor[b]! && last < ceiling[b]!) continue;
+      open.major[b]! -= network.cellStep(r, b, last);
+      if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) this.#mayBeUnbalanced[r] = 1;
     }
+    open.survey();
   }
 
-  /** Returns whether an arc of the seat may be tight. */
-  #relaxSeat(s: number, seat: number, from: number): boolean {
+  /** Returns the highest gain of the seat's arcs, or 0 if one may be tight. Reads the shard only if it must. */
+  #visit(heights: Heights, s: number, seat: number, rare: number[]): number {
+    const from = this.#network.problem.seats.broker[seat]!;
+    const isUsual = this.#bounds.isUsual(s);
+    const known = this.#bounds.knownGain(heights, from, s);
+    const bound = Math.max(known, this.#bounds.strangerGain(heights, from, s));
+    const gain = bound > 0 ? this.#relaxSeat(heights, s, from) : bound;
+    if (gain >= 0 && (!isUsual || known >= 0 || bound > 0)) rare.push(seat);
+    return gain;
+  }
+
+  #relaxSeat(heights: Heights, s: number, from: number): number {
     const { problem } = this.#network;
     const { costs, groups, groupOf, known, seats } = problem;
     const own = groupOf[from]!;
-    const startMajor = this.#open.major[from]!;
     costs.select(s);
-    const here = costs.at(from);
-    const startMinor = this.#open.minor[from]! - here;
-    let leastOut = Infinity;
-    let promising = false;
+    const startMajor = heights.major[from]!;
+    const startMinor = heights.minor[from]! - costs.at(from);
+    let gain = -1;
     for (let group = 0; group < groups.length; group++) {
-      if (groups[group]!.length === 0) continue;
       const major = startMajor + costs.shift(own, group);
-      if (group !== own) leastOut = Math.min(leastOut, major - startMajor);
-      if (major > this.#highest.major[group]!) continue;
+      if (major > heights.highest.major[group]!) continue;
       const minor = startMinor + costs.shiftMinor(own, group);
       const least = minor + costs.stranger(group);
-      const slack = this.#highest.compare(group, major, least);
-      if (slack < 0 || least === Infinity) continue;
-      promising = true;
-      if (slack === 0) continue;
+      const bound = heights.highest.compare(group, major, least);
+      if (bound < 0 || least === Infinity) continue;
+      gain = Math.max(gain, 0);
+      if (bound === 0) continue;
       for (const b of groups[group]!) {
-        if (this.#open.compare(b, major, least) > 0 && isFree(problem, s, b)) this.#offer(b, major, minor);
+        if (heights.compare(b, major, least) > 0 && isFree(problem, s, b)) gain = Math.max(gain, this.#relaxArc(heights, b, major, minor));
       }
-      this.#findHighest(group);
+      if (heights === this.#open) heights.survey(group);
     }
     for (let i = known.first[s]!; i < known.end[s]!; i++) {
       const b = known.broker[i]!;
       if (seats.has(s, b)) continue;
-      leastOut = -Infinity;
       const major = startMajor + costs.shift(own, groupOf[b]!);
-      if (this.#offer(b, major, startMinor + costs.shiftMinor(own, groupOf[b]!))) promising = true;
+      gain = Math.max(gain, this.#relaxArc(heights, b, major, startMinor + costs.shiftMinor(own, groupOf[b]!)));
     }
-    this.#least.set(seat, leastOut, costs.stranger(own) - here);
-    return promising;
+    return gain;
   }
 
-  /** Relaxes the arc to a broker's cell. Returns whether it is tight afterwards. */
-  #offer(b: number, major: number, minorBefore: number): boolean {
+  /** Returns the gain. It lowers only cells: the way on to a broker may cost more. */
+  #relaxArc(heights: Heights, b: number, major: number, minorBefore: number): number {
     const minor = minorBefore + this.#network.problem.costs.at(b);
-    if (minor === Infinity) return false;
-    const slack = this.#open.compare(b, major, minor);
-    if (slack > 0) {
-      this.#open.set(b, major, minor);
+    const gain = minor === Infinity ? -1 : heights.compare(b, major, minor);
+    if (gain > 0 && heights === this.#open) {
+      heights.set(b, major, minor);
       if (this.#loweredIn[b] === 0) this.#lowered.push(b);
       this.#loweredIn[b] = this.#round;
       if (this.#network.count[b]! > 0) this.#lastLowered = this.#round;
     }
-    return slack >= 0;
-  }
-
-  /** Returns the major part. */
-  #findHighest(group: number): number {
-    const { major, minor } = this.#open;
-    const members = this.#network.problem.groups[group]!;
-    let topMajor = -Infinity;
-    let topMinor = 0;
-    for (let i = 0; i < members.length; i++) {
-      if (!isLess(topMajor, topMinor, major[members[i]!]!, minor[members[i]!]!)) continue;
-      topMajor = major[members[i]!]!;
-      topMinor = minor[members[i]!]!;
-    }
-    this.#highest.set(group, topMajor, topMinor);
-    return topMajor;
+    return gain;
   }
 }

@@ -77,10 +77,20 @@ export class CostTable {
     this.minor[i] = minor;
   }
 
+  /** Keeps the lower cost, and returns whether that is the given one. An infinite `minor` is no cost at all. */
+  lower(i: number, major: number, minor: number): boolean {
+    const falls = minor < Infinity && isLess(major, minor, this.major[i]!, this.minor[i]!);
+    if (falls) this.set(i, major, minor);
+    return falls;
+  }
+
+  raise(i: number, major: number, minor: number): void {
+    if (isLess(this.major[i]!, this.minor[i]!, major, minor)) this.set(i, major, minor);
+  }
+
   /** Negative if entry `i` is below the given cost, 0 if it is equal. */
   compare(i: number, major: number, minor: number): number {
-    const difference = this.major[i]! - major;
-    return difference === 0 ? this.minor[i]! - minor : difference;
+    return this.major[i] === major ? this.minor[i]! - minor : this.major[i]! - major;
   }
 }
 

@@ -18,7 +18,7 @@ export function solve(problem: Problem): void {
     problem.totalStep(b, count - 1) <= 0 &&
     problem.totalStep(b, count) >= 0;
   if (unbalanced.length === 0 && total.every(isBalanced)) return;
-  const balancer = new Balancer(new Network(problem));
+  const balancer = new Balancer(new Network(problem), unbalanced);
   for (const r of unbalanced) balancer.balance(r);
   balancer.balance(NONE);
 }
@@ -33,9 +33,9 @@ class Balancer {
   readonly #give: CostTable;
   readonly #take: CostTable;
 
-  constructor(network: Network) {
+  constructor(network: Network, unbalanced: readonly number[]) {
     this.#network = network;
-    this.#potentials = new Potentials(network);
+    this.#potentials = new Potentials(network, unbalanced);
     this.#paths = new Paths(network, this.#potentials);
     this.#brokers = [...network.total.keys()];
     this.#give = new CostTable(network.width);
