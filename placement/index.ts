@@ -100,6 +100,7 @@ export {
   withFreeId,
   withMode,
   withoutCondition,
+  WITHOUT_LAYOUT,
   withoutCopy,
   withoutOptional,
   withOverride,
@@ -198,6 +199,7 @@ export {
   type Stop,
   type StoppedMoves,
 } from './model/index.ts';
+export { failover } from './failover.ts';
 export { Planner } from './planner.ts';
 export { plan } from './plan.ts';
 export { explainShard, type Explanation } from './explain.ts';

@@ -1,3 +1,4 @@
+export { Brokers } from './brokers.ts';
 export { layout } from './layout.ts';
 export { Balance, levelsOf } from './levels.ts';
 export { PLACED, reasons, type Reasons } from './reasons.ts';

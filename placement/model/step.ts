@@ -18,6 +18,8 @@ export type StepName = (typeof STEPS)[number];
 
 /** The rule of steps that an operator requests. */
 export const BY_HAND = 'operator';
+/** The rule of promotions that could not wait for a layout. */
+export const WITHOUT_LAYOUT = 'without_layout';
 
 const broker = { type: 'id' } as const;
 const { leader, replicas, inSync, state, failedMoves, failures, move } = assignmentFields;

@@ -5,6 +5,7 @@ import {
   tooManyStops,
   withAim,
   withCancellation,
+  WITHOUT_LAYOUT,
   writeStep,
   type Assignment,
 } from '../../placement/index.ts';
@@ -72,6 +73,8 @@ function writeRow(state: ClusterState, row: PlacementRow): RowResult {
   const written = writeStep(current, row, state);
   const next = byHand ? withAim(written, undefined) : written;
   state.noteEvent(stepEvent(current, next, row.step, byHand));
+  // A layout that is being made counts on its own promotions.
+  if (row.rule === WITHOUT_LAYOUT) state.noteEvent({ event: 'leader_needed', shard });
   state.putAssignment({
     ...next,
     drained: current !== undefined && current.drained && keepsDrained(current, next),

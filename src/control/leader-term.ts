@@ -5,8 +5,9 @@ import { unawaited } from '../platform/unawaited.ts';
 import { Confirmations } from './brokers/confirmations.ts';
 import { InactiveShards } from './brokers/inactive-shards.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
+import { Failover } from './failover.ts';
 import type { ControlOptions } from './options.ts';
-import { Passes, type PassStats } from './passes.ts';
+import { Passes, type PassesOptions, type PassStats } from './passes.ts';
 import { ReportBook } from './brokers/reports.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
@@ -34,6 +35,7 @@ export class LeaderTerm {
   readonly reports: ReportBook;
   readonly rounds: QuorumRounds;
   readonly passes: Passes;
+  readonly failover: Failover;
   readonly inactive: InactiveShards;
   readonly unresponsive: Unresponsive;
   /** Shards with a move in flight. */
@@ -56,7 +58,7 @@ export class LeaderTerm {
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
     this.rounds = new QuorumRounds(() => node.confirmLeadership(timings.leaseMs));
-    this.passes = new Passes({
+    const writing: PassesOptions = {
       clock,
       state: node.state,
       host: options.planner,
@@ -70,7 +72,9 @@ export class LeaderTerm {
           unconfirmed: this.overdue(nowMs),
         }),
       propose: async (command) => (await this.propose(command)).value,
-    });
+    };
+    this.passes = new Passes(writing);
+    this.failover = new Failover(writing);
   }
 
   get isOver(): boolean {
@@ -96,6 +100,7 @@ export class LeaderTerm {
     this.#closed = true;
     this.#unsubscribe();
     this.passes.close();
+    this.failover.close();
   }
 
   nextSession(): { term: number; n: number } {
@@ -219,6 +224,7 @@ export class LeaderTerm {
     for (const [shard, row] of node.state.moving) this.moving.set(shard, row);
     const { assignments } = node.state;
     unawaited(this.inactive.scan(assignments.list(), (shard) => node.state.assignments.get(shard)));
+    this.failover.rescan();
     this.confirmations.begin(node.state);
     this.#unsubscribe = node.feed.subscribe(
       node.state.revision,
@@ -240,6 +246,7 @@ export class LeaderTerm {
       const row = change.assignment;
       this.inactive.note(row);
       if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
+      this.failover.note(row);
       this.confirmations.note(row, this.nowMs());
       if (row.move === null) this.moving.delete(row.shard);
       else this.moving.set(row.shard, row);

@@ -62,7 +62,9 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const { spared } = leaderTerm.unresponsive;
   const { plan, layout } = leaderTerm.passes.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
+  const { trouble } = leaderTerm.passes;
   return {
+    ...(trouble && { planner: trouble }),
     ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),
     nowMs: leaderTerm.nowMs(),
     ...(spared.length > 0 && { spared }),

@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../raft/index.ts';
 import type { LayoutHeader, Plan, Reports } from '../../placement/index.ts';
 import type { RowResult } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import type { Concerns } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import type { OpenPlan, PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects } from './planner/host.ts';
@@ -14,6 +15,8 @@ import { entriesOf, type LayoutCommand, type PlacementCommand } from './placemen
 const ENTRIES_IN_FLIGHT = 4;
 /** Writing more steps than this takes too long for a caller to wait for the next pass. */
 const LONG_PASS_STEPS = 5_000;
+/** A planner that takes longer for one plan counts as stuck, ms. */
+const STUCK_AFTER_MS = 60_000;
 
 export interface PassesOptions {
   readonly clock: Clock;
@@ -72,6 +75,9 @@ export class Passes {
   #timer: Timer | null = null;
   #notBeforeMs = 0;
   #last: LastPlan | null = null;
+  /** Since when the passes fail, and when the plan in hand was asked for; ms on this node's clock. */
+  #failing: { readonly sinceMs: number; readonly error: string } | null = null;
+  #askedAtMs = Infinity;
   readonly #paces = { leaderMoves: new Pace(), copies: new Pace() };
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
@@ -83,6 +89,14 @@ export class Passes {
   /** The plan of the last pass; `null` before the first. */
   get last(): LastPlan | null {
     return this.#last;
+  }
+
+  /** Why no pass is being written; `undefined` if the planner works. */
+  get trouble(): Concerns['planner'] {
+    const nowMs = this.#options.clock.now();
+    if (this.#failing !== null) return { forMs: nowMs - this.#failing.sinceMs, error: this.#failing.error };
+    const forMs = nowMs - this.#askedAtMs;
+    return forMs > STUCK_AFTER_MS ? { forMs, error: null } : undefined;
   }
 
   /** The time until the layout is reached at the pace of the last moves, ms; `null` if that is not known. */
@@ -176,6 +190,7 @@ export class Passes {
       const beganAtMs = clock.now();
       try {
         const { planned, accepted } = await this.#pass();
+        this.#failing = null;
         stats.passes++;
         stats.lastPassMs = clock.now() - beganAtMs;
         // If every row was refused, wait one interval for the state to change. Else rest as long as planning took.
@@ -184,6 +199,8 @@ export class Passes {
       } catch (error) {
         this.#changed = true;
         stats.failedPasses++;
+        const [firstLine = ''] = (error instanceof Error ? error.message : String(error)).split('\n');
+        this.#failing = { sinceMs: this.#failing?.sinceMs ?? beganAtMs, error: firstLine };
         for (const resolve of this.#waiters.splice(0)) resolve();
         this.#notBeforeMs = clock.now() + state.policy.passIntervalMs;
         if (!this.#isClosed())
@@ -206,10 +223,12 @@ export class Passes {
   async #pass(): Promise<{ planned: number; accepted: number }> {
     const { state, host, log } = this.#options;
     let { revision, layout } = state;
+    this.#askedAtMs = this.#options.clock.now();
     const open = await host.plan(() => {
       ({ revision, layout } = state);
       return this.#input();
     });
+    this.#askedAtMs = Infinity;
     const { summary } = open;
     const planned = summary.steps;
     if (this.#closed) return { planned, accepted: 0 };
@@ -247,7 +266,7 @@ export class Passes {
       const job: Promise<void> = this.#options
         .propose(command)
         .then((value) => {
-          if (command.type === 'placement') this.#count(command, value as readonly RowResult[], totals);
+          if (command.type === 'placement') countRows(this.#options, command, value as readonly RowResult[], totals);
         })
         .catch((error: unknown) => void failures.push(error))
         .finally(() => inFlight.delete(job));
@@ -270,23 +289,6 @@ export class Passes {
     return totals;
   }
 
-  #count(command: PlacementCommand, results: readonly RowResult[], totals: Totals): void {
-    const { stats, log } = this.#options;
-    command.rows.forEach((row, i) => {
-      const result = results[i];
-      if (result === undefined) throw new Error(`${row.shard}: the entry was applied without its result`);
-      if (result.result === 'accepted') {
-        totals.accepted++;
-        increment(stats.accepted, `${row.step}/${row.reason}`);
-        return;
-      }
-      totals.refused++;
-      increment(stats.refused, result.result);
-      const { shard, step } = row;
-      log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
-    });
-  }
-
   readonly #input = (): PlanInput => {
     const nowMs = this.#options.nowMs();
     return { nowMs, reports: this.#options.reports(nowMs) };
@@ -302,6 +304,23 @@ interface Totals {
   accepted: number;
   refused: number;
 }
+
+/** Adds the results of an entry to the metrics and to `totals`, and logs each refusal. */
+export function countRows({ stats, log }: Pick<PassesOptions, 'stats' | 'log'>, command: PlacementCommand, results: readonly RowResult[], totals: Totals): void {
+    command.rows.forEach((row, i) => {
+      const result = results[i];
+      if (result === undefined) throw new Error(`${row.shard}: the entry was applied without its result`);
+      if (result.result === 'accepted') {
+        totals.accepted++;
+        increment(stats.accepted, `${row.step}/${row.reason}`);
+        return;
+      }
+      totals.refused++;
+      increment(stats.refused, result.result);
+      const { shard, step } = row;
+      log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
+    });
+  }
 
 function increment(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);

@@ -1,4 +1,4 @@
-import { splitShard, type AimRow, type DecidedLayout, type Step } from '../../placement/index.ts';
+import { splitShard, WITHOUT_LAYOUT, type AimRow, type DecidedLayout, type Step } from '../../placement/index.ts';
 import { MAX_PLACEMENT_ENTRY_BYTES, type Command, type PlacementRow } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { OpenPlan } from './planner/host.ts';
@@ -41,13 +41,14 @@ export async function* entriesOf(
  * Yields the entries that write a plan, in the order of its steps. Reads the next slice only when an entry needs
  * rows.
  */
-async function* stepEntriesOf(
-  slices: AsyncIterable<readonly Step[]>,
+export async function* stepEntriesOf(
+  slices: AsyncIterable<readonly Step[]> | Iterable<readonly Step[]>,
   state: StateView,
 ): AsyncGenerator<PlacementCommand, void> {
   const batcher = new RowBatcher<PlacementRow>();
   for await (const slice of slices) {
     for (const step of slice) {
+      if (isOvertaken(step, state)) continue;
       const row = rowOf(step, state);
       // The resource may have been deleted since the plan was made: skip its steps.
       const full = row === null ? null : batcher.add(row);
@@ -56,6 +57,12 @@ async function* stepEntriesOf(
   }
   const rest = batcher.flush();
   if (rest !== null) yield { type: 'placement', rows: rest };
+}
+
+/** Whether a promotion comes too late, because the shard got a leader without a layout meanwhile. */
+function isOvertaken({ step, shard, from }: Step, state: StateView): boolean {
+  const row = step === 'promote' ? state.assignments.get(shard) : undefined;
+  return row?.decision?.rule === WITHOUT_LAYOUT && row.leader !== from;
 }
 
 /** Yields the entries that write a layout. The last has the header. */

@@ -118,6 +118,8 @@ export interface Concerns {
   readonly spared?: readonly { readonly broker: string; readonly why: string }[];
   /** Present while an operator has paused or cancelled some moves. */
   readonly stops?: readonly StoppedMoves[];
+  /** Present while passes fail with this error, or with `null` while the planner is stuck. */
+  readonly planner?: { readonly forMs: number; readonly error: string | null };
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
 }

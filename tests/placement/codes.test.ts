@@ -24,6 +24,7 @@ const UNMET: readonly string[] = [
   'reason operator',
   'rule draining_last_choice',
   'rule last_choice',
+  'rule without_layout',
   'rule constraint',
   'rule leads_nothing',
   'rule leader_zone',

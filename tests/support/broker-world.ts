@@ -1,7 +1,7 @@
 import { Broker, type BrokerOptions } from '../../src/broker/index.ts';
 import type { BrokerClientOptions } from '../../src/client/index.ts';
 import type { Command } from '../../src/command/index.ts';
-import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner } from '../../src/control/index.ts';
+import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../src/control/index.ts';
 import { SimDisk, SimNetwork, SimProcess, SimWorld } from '../../src/sim/index.ts';
 import { ClusterState } from '../../src/state/index.ts';
 import { createBrokerSurface, type BrokerSurface } from '../../src/wire/index.ts';
@@ -54,14 +54,14 @@ export class BrokerWorld {
   }
 
   /** Starts a node that serves `/broker` at `<id>:1`. */
-  async node(id: string): Promise<WorldNode> {
+  async node(id: string, planner?: PlannerHost): Promise<WorldNode> {
     const process = this.process(id);
     const node = this.quorum.join(id, process.clock);
     const control = new Control({
       node,
       clock: process.clock,
       timings: DEFAULT_BROKER_TIMINGS,
-      planner: new InlinePlanner(this.#plans ? node.state : EMPTY_STATE),
+      planner: planner ?? new InlinePlanner(this.#plans ? node.state : EMPTY_STATE),
       log: QUIET,
     });
     control.start();

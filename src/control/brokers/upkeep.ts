@@ -1,6 +1,7 @@
 import { nextModeEndMs, nextPauseEndMs } from '../../../placement/index.ts';
 import type { Timer } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { unawaited } from '../../platform/unawaited.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';
@@ -120,6 +121,7 @@ export class BrokerUpkeep {
       this.#silence = silence;
       passes.wake();
     }
+    unawaited(this.#leaderTerm.failover.tick(overdue));
     for (const [shard, served] of overdue) if (served === 'never') this.#placeAgain(shard);
     for (const suspect of this.#leaderTerm.unresponsive.takeDue(overdue.keys(), nowMs)) this.#evict(suspect);
   }

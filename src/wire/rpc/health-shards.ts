@@ -35,6 +35,7 @@ export const concernsSchema = z.object({
   spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
   downAfterMs: z.number(),
   stops: z.array(stoppedMovesSchema).exactOptional(),
+  planner: z.object({ forMs: z.number(), error: z.string().nullable() }).exactOptional(),
   unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
 }) satisfies z.ZodType<Concerns>;
 
@@ -212,11 +213,17 @@ function pausedCheck(state: StateView, resourcesOutOfLevel: number): Check {
   return { name, ok: false, detail };
 }
 
-/** Reports shards that wait for free capacity or for a broker: an operator has to provide one. */
+/** Reports a planner in trouble, and shards that wait until an operator provides free capacity or a broker. */
 function placementCheck(concerns: Concerns | string): Check {
   const name = 'placement';
   if (typeof concerns === 'string')
     return { name, ok: false, detail: `the Raft leader did not report on placement: ${concerns}` };
+  if (concerns.planner !== undefined) {
+    const { forMs, error } = concerns.planner;
+    const what = error === null ? `the planner has not answered for ${durationText(forMs)}` : `placement passes have failed for ${durationText(forMs)} (${error})`;
+    const advice = "see the Raft leader's log, and keep the output of evenkeel export for a bug report";
+    return { name, ok: false, detail: `${what}: lost leaders are replaced, but nothing is placed or moved; ${advice}` };
+  }
   const { reasons, example } = concerns.blocked;
   if (example === null && concerns.unapproved !== undefined) {
     const { layout, moves } = concerns.unapproved;

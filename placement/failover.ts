@@ -1,0 +1,32 @@
+import { Brokers } from './layout/index.ts';
+import { compareShards, hashHigh, scoreLane, WITHOUT_LAYOUT } from './model/index.ts';
+import type { Reports, Snapshot, Step } from './model/index.ts';
+import { advanceMove, byRule, Cluster, mayLead, Pass, promote, vacancies } from './walk/index.ts';
+
+const WHY = byRule(WITHOUT_LAYOUT, 'it had no leader, and no layout came in time; the next one balances');
+
+/**
+ * Returns the steps that let shards serve again without a layout: promotions of existing copies, and the ends of
+ * fences. They are as safe as those of a pass, but only roughly balanced.
+ *
+ * @param snapshot All brokers, but only the shards in question and their resources.
+ */
+export function failover(snapshot: Snapshot, reports: Reports): readonly Step[] {
+  const cluster = new Cluster(snapshot);
+  const pass = new Pass(cluster, snapshot.nowMs, reports);
+  const promoted = new Map<string, number>();
+  for (const row of [...vacancies(pass).values()].sort((a, b) => compareShards(a.shard, b.shard))) {
+    const able = row.replicas.filter((id) => mayLead(pass, row, id)).map((id) => cluster.brokers.get(id)!);
+    if (able.length === 0) continue;
+    const pool = new Brokers(able).poolOf(cluster.resourceOf(row.shard), pass.policy);
+    const load = (b: number): number => pool.id(b) === row.aim?.leader ? 0 : ((promoted.get(pool.id(b)) ?? 0) + 1) / pool.weight[b]!;
+    const score = (b: number): number => scoreLane(hashHigh(row.shard), pool.hash[b]!);
+    const to = pool.id(pool.best([...able.keys()]).sort((a, b) => load(a) - load(b) || score(b) - score(a))[0]!);
+    promote(pass, row, { to, keeps: row.replicas }, WHY);
+    promoted.set(to, (promoted.get(to) ?? 0) + 1);
+  }
+  for (const row of cluster.moving) {
+    if (row.state === 'draining' && !pass.written.has(row.shard)) advanceMove(pass, row);
+  }
+  return pass.steps;
+}

@@ -1,0 +1,107 @@
+import { describe, expect, it } from 'vitest';
+import { LAYOUT_PATIENCE_MS } from '../../../src/control/failover.ts';
+import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
+import { shardChecks } from '../../../src/wire/rpc/health-shards.ts';
+import { BrokerWorld } from '../../support/broker-world.ts';
+import { resource } from '../../support/rows.ts';
+
+const SHARDS = 24;
+const BOUND_MS = LAYOUT_PATIENCE_MS + DEFAULT_BROKER_TIMINGS.heartbeatMs;
+
+/** Four brokers that serve, and a planner that the test can spoil. A slow plan is as old as its delay. */
+async function started() {
+  const w = new BrokerWorld({});
+  const { view } = w.quorum.machine;
+  const fault = { kind: 'none', when: (): boolean => true, end: (): void => {} };
+  class Spoiled extends InlinePlanner {
+    override plan: PlannerHost['plan'] = async (input) => {
+      const kind = fault.when() ? fault.kind : 'none';
+      if (kind === 'throws') throw new Error('the flow has a negative cycle\n    at solve');
+      const open = await super.plan(input);
+      if (kind === 'is slow') await new Promise<void>((resolve) => (fault.end = resolve));
+      return open;
+    };
+  }
+  const { node, control, process } = await w.node('n1', new Spoiled(view));
+  await w.node('n2', new Spoiled(view));
+  w.quorum.elect('n1');
+  const [victim] = ['b1', 'b2', 'b3', 'b4'].map((id) => w.broker(id));
+  await w.write({ type: 'createResource', resource: resource('orders', SHARDS, { replicationFactor: 3 }) });
+  const rows = () => view.assignments.list();
+  const allServe = () => rows().filter(({ state }) => state === 'active').length === SHARDS;
+  await w.until('all shards are served', allServe);
+  await w.run(20_000);
+  const isDown = () => view.brokers.get('b1')?.lifecycle === 'down';
+  return {
+    ...{ w, view, fault, control, node, rows, allServe, isDown },
+    led: (id: string) => rows().filter(({ leader }) => leader === id).length,
+    hasty: () => rows().filter(({ decision }) => decision?.rule === 'without_layout').length,
+    async kill() {
+      victim?.process.kill();
+      await w.until('b1 is down', isDown);
+    },
+    async health() {
+      const concerns = await w.settled(node.askLeader('cluster.concerns', {}, 1_000));
+      const checks = await w.settled(shardChecks(view, process.clock, concerns));
+      return checks.find(({ name }) => name === 'placement');
+    },
+  };
+}
+
+describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
+  it.each(['before', 'after'])('from %s a loss, shards get leaders in time, and end level later', async (from) => {
+    const { w, view, fault, kill, led, hasty, allServe, isDown, control } = await started();
+    Object.assign(fault, { kind }, from === 'after' && { when: isDown });
+    await kill();
+    await w.run(LAYOUT_PATIENCE_MS - 1);
+    expect(led('b1')).toBe(6);
+    await w.until('b1 leads nothing', () => led('b1') === 0 && allServe(), BOUND_MS - LAYOUT_PATIENCE_MS);
+    expect(hasty()).toBe(6);
+    expect(Math.max(...['b2', 'b3', 'b4'].map(led))).toBeLessThanOrEqual(9);
+    fault.kind = 'none';
+    fault.end();
+    await w.run(30_000);
+    expect(view.layout?.because.map(({ event }) => event)).toContain('leader_needed');
+    expect(['b2', 'b3', 'b4'].map(led)).toEqual([8, 8, 8]);
+    expect([...control.stats.refused]).toEqual([]);
+  });
+
+  it('a new Raft leader finds the shards that lost their leader before its term', async () => {
+    const { w, fault, kill, led } = await started();
+    fault.kind = kind;
+    await kill();
+    w.quorum.elect('n2');
+    await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS);
+  });
+
+  it('a fenced shard is cut over', async () => {
+    const { w, fault, rows, led, allServe } = await started();
+    const isFenced = () => rows().some(({ state }) => state === 'draining');
+    Object.assign(fault, { kind, when: isFenced });
+    w.broker('b5');
+    await w.until('a leader is fenced', isFenced);
+    await w.until('b5 serves the shard', () => led('b5') === 1 && allServe(), BOUND_MS);
+  });
+
+  it('health says so, until a pass succeeds', async () => {
+    const { w, fault, kill, health } = await started();
+    fault.kind = kind;
+    await kill();
+    expect(await health()).toMatchObject({ ok: kind === 'is slow' });
+    await w.run(60_000);
+    const says = kind === 'throws' ? /have failed for .* \(the flow has a negative cycle\)/ : /has not answered for/;
+    expect(await health()).toMatchObject({ ok: false, detail: expect.stringMatching(says) as string });
+    fault.kind = 'none';
+    fault.end();
+    await w.run(2_000);
+    expect(await health()).toMatchObject({ ok: true });
+  });
+});
+
+it('a layout that comes in time chooses every new leader', async () => {
+  const { w, kill, led, hasty } = await started();
+  await kill();
+  await w.until('b1 leads nothing', () => led('b1') === 0, 100);
+  await w.run(2 * BOUND_MS);
+  expect(hasty()).toBe(0);
+});
