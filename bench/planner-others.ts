@@ -1,4 +1,4 @@
-import { hashHigh } from '../placement/model/index.ts';
+import { hashText } from '../placement/model/index.ts';
 import type { Broker, Resource } from '../placement/index.ts';
 
 /** Where a placer puts each shard: broker numbers, the leader first. */
@@ -14,7 +14,7 @@ export function striped(brokers: readonly Broker[], resources: readonly Resource
   const n = order.length;
   const layers: number[][] = [];
   for (const { name, shards, replicationFactor } of resources) {
-    const start = (hashHigh(name) >>> 0) % n;
+    const start = (hashText(name) >>> 0) % n;
     for (let p = 0; p < shards; p++) {
       const shift = Math.floor(p / n) * 3;
       const set: number[] = [];

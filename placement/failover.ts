@@ -1,5 +1,5 @@
 import { Brokers } from './layout/index.ts';
-import { compareShards, hashHigh, scoreLane, WITHOUT_LAYOUT } from './model/index.ts';
+import { compareShards, hashText, scoreOf, WITHOUT_LAYOUT } from './model/index.ts';
 import type { Reports, Snapshot, Step } from './model/index.ts';
 import { advanceMove, byRule, Cluster, mayLead, Pass, promote, vacancies } from './walk/index.ts';
 
@@ -20,7 +20,7 @@ export function failover(snapshot: Snapshot, reports: Reports): readonly Step[] 
     if (able.length === 0) continue;
     const pool = new Brokers(able).poolOf(cluster.resourceOf(row.shard), pass.policy);
     const load = (b: number): number => pool.id(b) === row.aim?.leader ? 0 : ((promoted.get(pool.id(b)) ?? 0) + 1) / pool.weight[b]!;
-    const score = (b: number): number => scoreLane(hashHigh(row.shard), pool.hash[b]!);
+    const score = (b: number): number => scoreOf(hashText(row.shard), pool.hash[b]!);
     const to = pool.id(pool.best([...able.keys()]).sort((a, b) => load(a) - load(b) || score(b) - score(a))[0]!);
     promote(pass, row, { to, keeps: row.replicas }, WHY);
     promoted.set(to, (promoted.get(to) ?? 0) + 1);

@@ -2,7 +2,7 @@ import {
   brokenConstraint,
   compareStrings,
   constraintsRow,
-  hashHigh,
+  hashText,
   isLive,
   isServing,
   mayHold,
@@ -71,7 +71,7 @@ export class Brokers {
     if (this.#index.size !== rows.length) throw new Error('two brokers have the same id');
     this.weight = column((row) => row.weight, 1);
     this.cap = column((row) => row.maxShards ?? NO_CAP, NO_CAP);
-    this.hash = column((row) => hashHigh(row.id), 0);
+    this.hash = column((row) => hashText(row.id), 0);
     this.live = new Uint8Array(column((row) => Number(isLive(row) && mayHold(row, rules)), 0));
     this.serving = new Uint8Array(column((row) => Number(isServing(row)), 0));
     const names = rows.map((row) => row.zone);

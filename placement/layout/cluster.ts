@@ -1,7 +1,7 @@
 import {
-  hashHigh,
+  hashText,
   lostAtMs,
-  scoreLane,
+  scoreOf,
   type Assignment,
   type LayoutHeader,
   type Move,
@@ -131,7 +131,7 @@ export class Cluster {
 
   /** The rendezvous score of a shard on a broker, unsigned 32 bits. */
   score(s: number, b: number): number {
-    return scoreLane((this.#hash[s] ||= hashHigh(this.shards.key(s))), this.brokers.hash[b]!);
+    return scoreOf((this.#hash[s] ||= hashText(this.shards.key(s))), this.brokers.hash[b]!);
   }
 
   expireAt(ms: number): void {

@@ -1,4 +1,4 @@
-import { scoreLane } from '../model/index.ts';
+import { scoreOf } from '../model/index.ts';
 import type { Cluster } from './cluster.ts';
 import type { Places } from './objective.ts';
 import type { Sets } from './sets.ts';
@@ -24,10 +24,10 @@ export function evenPairs(cluster: Cluster, targets: Targets, { leader, copies }
     copies.size(s) * spread.violations(targets.zones[shards.resourceOf[s]!]!);
   for (let i = 0; i < Math.min(MOST.tries, MOST.triesPerShard * fresh.length); i++) {
     const s = fresh[i % fresh.length]!;
-    const t = shards.first[shards.resourceOf[s]!]! + (scoreLane(3 * i, 0) % shards.resource(s).shards);
+    const t = shards.first[shards.resourceOf[s]!]! + (scoreOf(3 * i, 0) % shards.resource(s).shards);
     if (!cluster.isPlacedNow(t)) continue;
-    const x = copies.first[s]! + 1 + (scoreLane(3 * i + 1, 0) % (copies.size(s) - 1));
-    const y = copies.first[t]! + 1 + (scoreLane(3 * i + 2, 0) % (copies.size(t) - 1));
+    const x = copies.first[s]! + 1 + (scoreOf(3 * i + 1, 0) % (copies.size(s) - 1));
+    const y = copies.first[t]! + 1 + (scoreOf(3 * i + 2, 0) % (copies.size(t) - 1));
     const [a, b] = [copies.broker[x]!, copies.broker[y]!];
     if (copies.has(s, b) || copies.has(t, a)) continue;
     const zones = zoneCost(s) + zoneCost(t);
