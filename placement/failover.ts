@@ -19,9 +19,12 @@ export function failover(snapshot: Snapshot, reports: Reports): readonly Step[] 
     const able = row.replicas.filter((id) => mayLead(pass, row, id)).map((id) => cluster.brokers.get(id)!);
     if (able.length === 0) continue;
     const pool = new Brokers(able).poolOf(cluster.resourceOf(row.shard), pass.policy);
-    const load = (b: number): number => pool.id(b) === row.aim?.leader ? 0 : ((promoted.get(pool.id(b)) ?? 0) + 1) / pool.weight[b]!;
+    const load = (b: number): number =>
+      pool.id(b) === row.aim?.leader ? 0 : ((promoted.get(pool.id(b)) ?? 0) + 1) / pool.weight[b]!;
     const score = (b: number): number => scoreOf(hashText(row.shard), pool.hash[b]!);
-    const to = pool.id(pool.best([...able.keys()]).sort((a, b) => load(a) - load(b) || score(b) - score(a))[0]!);
+    const to = pool.id(
+      pool.best([...able.keys()]).sort((a, b) => load(a) - load(b) || score(b) - score(a))[0]!,
+    );
     promote(pass, row, { to, keeps: row.replicas }, WHY);
     promoted.set(to, (promoted.get(to) ?? 0) + 1);
   }

@@ -124,6 +124,7 @@ export class Planner {
     const snapshot = afterSteps(pass);
     const beside = besideStanding(pass, snapshot);
     const made = beside ?? layout(snapshot, pass.reports);
+    if (beside === null) this.#reasons = made.reasons;
     const hasFilled = this.#fill(pass, made, vacant);
     const because = causesOf(pass);
     const isAsked = standing === null || because.some(({ event }) => EVENTS[event].replaces);

@@ -52,6 +52,8 @@ export class Brokers {
   /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
   readonly takes: Uint8Array;
   readonly open: readonly number[];
+  /** `groups`, with only the open brokers and nowhere. */
+  readonly openGroups: readonly (readonly number[])[];
   readonly closed: readonly number[];
   readonly leaderZones: readonly string[];
   /** A shard is led by a broker of the lowest rank that it can reach. */
@@ -90,6 +92,9 @@ export class Brokers {
     for (const b of this.excluded) this.groupOf[b] = SOLO;
     this.takes = this.live.map((live, b) => live & Number(whyNoNewCopies(rows[b]) === null));
     this.open = this.liveList.filter((b) => this.takes[b] === 1);
+    this.openGroups = this.groups.map((group) =>
+      group.filter((b) => this.takes[b] === 1 || b === this.nowhere),
+    );
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
     this.leaderZones = rules.leaderZones ?? [];

@@ -9,6 +9,7 @@ import { wholeSets } from './leaving.ts';
 import { compareObjectives, objectiveOf, type Places } from './objective.ts';
 import { optimum } from './optimum.ts';
 import { evenPairs } from './pairs.ts';
+import { Reasons } from './reasons.ts';
 import { spareCopies } from './rest.ts';
 import { ruleConflictsOf } from './rule-conflicts.ts';
 import { targetsOf, type Targets } from './targets.ts';
@@ -54,6 +55,7 @@ function layoutOf(cluster: Cluster): Layout | null {
   };
   return {
     aims: aimsOf(cluster, targets, outcome),
+    reasons: new Reasons(cluster, targets),
     ...figuresOf(cluster, targets, outcome),
     objective: { before, after },
     unspread: listUnmet(cluster, targets, outcome),

@@ -46,8 +46,10 @@ export function objectiveOf(cluster: Cluster, targets: Targets, { leader, copies
         led[b]!++;
         allLed[b]!++;
       }
-      copies.tally(copied, s, s + 1);
-      copies.tally(allCopied, s, s + 1);
+      for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
+        copied[copies.broker[seat]!]!++;
+        allCopied[copies.broker[seat]!]!++;
+      }
       sum.zones += spread.violations(rule);
       sum.narrowed += Math.max(
         0,

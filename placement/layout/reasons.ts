@@ -56,36 +56,27 @@ interface Asked {
 
 type Counts = Readonly<Record<MoveRole, Int32Array>>;
 
-/** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
-export interface Reasons {
-  /** The rule behind a move, the counts at both ends, and what speaks against other brokers. */
-  why(move: Asked): Why;
-  /** The present placement: a line about the leader, then one for each copy. `null`: there is no such shard. */
-  place(shard: string): readonly string[] | null;
-}
-
-/** Returns the reasons for a snapshot. The first question that needs counts reads all rows. */
+/** Returns the reasons for a snapshot. It reads all rows. */
 export function reasons(snapshot: Snapshot): Reasons {
-  let explainer: Explainer | undefined;
-  return {
-    why: (move) => (explainer ??= new Explainer(snapshot)).why(move),
-    place: (shard) => (explainer ??= new Explainer(snapshot)).place(shard),
-  };
+  const cluster = new Cluster(snapshot);
+  admit(cluster);
+  return new Reasons(cluster, targetsOf(cluster));
 }
 
-class Explainer implements Reasons {
+/** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
+export class Reasons {
   readonly #cluster: Cluster;
   readonly #targets: Targets;
   readonly #totals: Counts;
   readonly #byResource = new Map<number, Counts>();
 
-  constructor(snapshot: Snapshot) {
-    this.#cluster = new Cluster(snapshot);
-    admit(this.#cluster);
-    this.#targets = targetsOf(this.#cluster);
+  constructor(cluster: Cluster, targets: Targets) {
+    this.#cluster = cluster;
+    this.#targets = targets;
     this.#totals = this.#count(0, this.#cluster.shards.count);
   }
 
+  /** The rule behind a move, the counts at both ends, and what speaks against other brokers. */
   why({ shard, role, reason, ...ids }: Asked): Why {
     const { shards, copies } = this.#cluster;
     const s = shards.indexOf(shard);
@@ -125,6 +116,7 @@ class Explainer implements Reasons {
     };
   }
 
+  /** The present placement: a line about the leader, then one for each copy. `null`: there is no such shard. */
   place(shard: string): readonly string[] | null {
     const { shards } = this.#cluster;
     const s = shards.indexOf(shard);

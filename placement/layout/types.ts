@@ -1,4 +1,5 @@
 import type { AimRow, Findings, LayoutHeader } from '../model/index.ts';
+import type { Reasons } from './reasons.ts';
 
 /** Parts 1 to 7 of the objective (`placement/README.md`). Lower is better, and earlier parts count first. */
 export type Objective = readonly [number, number, number, number, number, number, number];
@@ -24,6 +25,7 @@ export interface ShardAim extends AimRow {
 export interface Layout extends Findings {
   /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
   readonly aims: readonly ShardAim[];
+  readonly reasons: Reasons;
   /** Leaderships that move, including those in flight. Promotions and placements are not moves. */
   readonly leaderMoves: number;
   /** Copies still to start. The copies of new shards are empty and do not count. */

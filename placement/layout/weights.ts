@@ -51,7 +51,8 @@ export function commonProblem(
   return {
     firstShard: cluster.shards.first,
     known: cluster.copies,
-    groups: cluster.brokers.groups,
+    groups: cluster.brokers.openGroups,
+    groupsOf: cluster.pools.map((pool) => pool.openGroups),
     groupOf: cluster.brokers.groupOf,
     shares,
     totals,

@@ -266,7 +266,8 @@ export class Passes {
       const job: Promise<void> = this.#options
         .propose(command)
         .then((value) => {
-          if (command.type === 'placement') countRows(this.#options, command, value as readonly RowResult[], totals);
+          if (command.type === 'placement')
+            countRows(this.#options, command, value as readonly RowResult[], totals);
         })
         .catch((error: unknown) => void failures.push(error))
         .finally(() => inFlight.delete(job));
@@ -306,21 +307,26 @@ interface Totals {
 }
 
 /** Adds the results of an entry to the metrics and to `totals`, and logs each refusal. */
-export function countRows({ stats, log }: Pick<PassesOptions, 'stats' | 'log'>, command: PlacementCommand, results: readonly RowResult[], totals: Totals): void {
-    command.rows.forEach((row, i) => {
-      const result = results[i];
-      if (result === undefined) throw new Error(`${row.shard}: the entry was applied without its result`);
-      if (result.result === 'accepted') {
-        totals.accepted++;
-        increment(stats.accepted, `${row.step}/${row.reason}`);
-        return;
-      }
-      totals.refused++;
-      increment(stats.refused, result.result);
-      const { shard, step } = row;
-      log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
-    });
-  }
+export function countRows(
+  { stats, log }: Pick<PassesOptions, 'stats' | 'log'>,
+  command: PlacementCommand,
+  results: readonly RowResult[],
+  totals: Totals,
+): void {
+  command.rows.forEach((row, i) => {
+    const result = results[i];
+    if (result === undefined) throw new Error(`${row.shard}: the entry was applied without its result`);
+    if (result.result === 'accepted') {
+      totals.accepted++;
+      increment(stats.accepted, `${row.step}/${row.reason}`);
+      return;
+    }
+    totals.refused++;
+    increment(stats.refused, result.result);
+    const { shard, step } = row;
+    log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
+  });
+}
 
 function increment(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);

@@ -1,4 +1,10 @@
-import { splitShard, WITHOUT_LAYOUT, type AimRow, type DecidedLayout, type Step } from '../../placement/index.ts';
+import {
+  splitShard,
+  WITHOUT_LAYOUT,
+  type AimRow,
+  type DecidedLayout,
+  type Step,
+} from '../../placement/index.ts';
 import { MAX_PLACEMENT_ENTRY_BYTES, type Command, type PlacementRow } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { OpenPlan } from './planner/host.ts';

@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest';
-import { failover, type Assignment, type Broker, type Reports, type Resource } from '../../placement/index.ts';
+import {
+  failover,
+  type Assignment,
+  type Broker,
+  type Reports,
+  type Resource,
+} from '../../placement/index.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
 
 const MODE = { untilMs: 9_000, reason: '' };
@@ -22,13 +28,19 @@ it.each<[string, Scene, [b2: number, b3: number]]>([
   ['a broker in maintenance comes last', { b2: { maintenance: MODE } }, [0, 6]],
   ['the last choice still leads', { b2: { maintenance: MODE }, row: { inSync: ['b2'] } }, [6, 0]],
   ['a leader zone comes first', { b2: { zone: 'a' }, rules: { leaderZones: ['a'] } }, [6, 0]],
-  ['an aim is kept', { row: { aim: { leader: 'b3', replicas: ['b3', 'b1', 'b2'], reason: 'balance' } } }, [0, 6]],
+  [
+    'an aim is kept',
+    { row: { aim: { leader: 'b3', replicas: ['b3', 'b1', 'b2'], reason: 'balance' } } },
+    [0, 6],
+  ],
   ['an ephemeral shard takes a copy that it has', { rules: { durable: false } }, [3, 3]],
 ])('in a failover without a layout, %s', (_name, { b2, row, rules, reports }, led) => {
   const rows = snapshot({
     brokers: [broker('b1', { lifecycle: 'down' }), broker('b2', b2), broker('b3'), broker('b4')],
     resources: [resource('s', 100, { replicationFactor: 3, ...rules })],
-    assignments: [0, 1, 2, 3, 4, 5].map((n) => assignment(`stream:s/${n}`, ['b1', 'b2', 'b3'], { inSync: ['b2', 'b3'], ...row })),
+    assignments: [0, 1, 2, 3, 4, 5].map((n) =>
+      assignment(`stream:s/${n}`, ['b1', 'b2', 'b3'], { inSync: ['b2', 'b3'], ...row }),
+    ),
   });
   const steps = failover(rows, { ...NO_REPORTS, ...reports });
   expect(['b2', 'b3'].map((id) => steps.filter(({ to }) => to === id).length)).toEqual(led);

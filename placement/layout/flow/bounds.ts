@@ -1,8 +1,15 @@
-import { CostTable, isLess, type Problem } from './problem.ts';
+import { NONE } from '../sets.ts';
+import { CostTable, isLess, type Groups, type Problem } from './problem.ts';
 
 /** The usual bounds are the medians of this many shards. */
 const SAMPLES = 9;
-const [UNMEASURED, USUAL, UNUSUAL] = [0, 1, 2];
+/** The entries of a row of bounds: to a stranger in the seat's group, to one in another, to a known broker. */
+const WITHIN = 0;
+const ACROSS = 1;
+const KNOWN = 2;
+const ENTRIES = 3;
+/** The row of the usual bounds. */
+const USUAL = 0;
 
 /** A potential for each broker, and upper bounds of them. */
 export class Heights extends CostTable {
@@ -10,25 +17,31 @@ export class Heights extends CostTable {
   readonly highest: CostTable;
   /** One entry, for all groups except that of nowhere. */
   readonly top = new CostTable(1);
-  readonly #problem: Problem;
+  /** The brokers that the bounds cover. */
+  groups: Groups;
+  readonly #vacant: number;
 
-  constructor(problem: Problem) {
-    super(problem.groupOf.length);
-    this.#problem = problem;
-    this.highest = new CostTable(problem.groups.length);
+  constructor({ groups, groupOf }: Problem) {
+    super(groupOf.length);
+    this.groups = groups;
+    this.#vacant = groupOf.at(-1)!;
+    this.highest = new CostTable(groups.length);
   }
 
   /** Makes the upper bounds exact: those of one group, or of all. */
   survey(only?: number): void {
-    const { groups, groupOf } = this.#problem;
-    const { highest, top, major, minor } = this;
-    top.set(0, -Infinity, 0);
+    const { highest, top, major, minor, groups } = this;
+    top.set(0, -Number.MAX_VALUE, 0);
     for (let group = 0; group < groups.length; group++) {
-      if (only === undefined || only === group) {
-        highest.set(group, -Infinity, 0);
-        for (const b of groups[group]!) highest.raise(group, major[b]!, minor[b]!);
+      const members = groups[group]!;
+      if (members.length === 0) highest.set(group, -Infinity, 0);
+      else if (only === undefined || only === group) {
+        let best = members[0]!;
+        for (const b of members) if (isLess(major[best]!, minor[best]!, major[b]!, minor[b]!)) best = b;
+        highest.set(group, major[best]!, minor[best]!);
       }
-      if (group !== groupOf[groupOf.length - 1]) top.raise(0, highest.major[group]!, highest.minor[group]!);
+      if (group !== this.#vacant && highest.compare(group, top.major[0]!, top.minor[0]!) > 0)
+        top.set(0, highest.major[group]!, highest.minor[group]!);
     }
   }
 }
@@ -42,79 +55,99 @@ export class Heights extends CostTable {
  */
 export class Bounds {
   readonly #problem: Problem;
-  readonly #kind: Uint8Array;
-  /** To a stranger in the seat's group, to one in another group, and to a known broker. */
-  readonly #within: CostTable;
-  readonly #across: CostTable;
-  readonly #known: CostTable;
-  /** The index of the usual bounds, after those of the shards. */
-  readonly #usual: number;
+  readonly #rows: CostTable;
+  /** By shard: where its row begins; NONE until it is needed. */
+  readonly #rowOf: Int32Array;
+  readonly #vacant: number;
+  #nextRow = ENTRIES;
 
   constructor(problem: Problem) {
-    const shards = (this.#usual = problem.seats.end.length);
+    const shards = problem.seats.end.length;
+    const rows = (this.#rows = new CostTable(ENTRIES * (shards + SAMPLES + 1)));
     this.#problem = problem;
-    this.#kind = new Uint8Array(shards);
-    this.#within = new CostTable(shards + 1);
-    this.#across = new CostTable(shards + 1);
-    this.#known = new CostTable(shards + 1);
-    const sample = Array.from({ length: SAMPLES }, (_, i) => Math.floor((shards * (i + 0.5)) / SAMPLES));
-    for (const s of sample) this.#measure(s);
-    for (const table of [this.#within, this.#across]) {
-      const median = sample.sort((s, t) => table.compare(s, table.major[t]!, table.minor[t]!))[SAMPLES >> 1]!;
-      table.set(shards, table.major[median]!, table.minor[median]!);
+    this.#rowOf = new Int32Array(shards).fill(NONE);
+    this.#vacant = problem.groupOf.at(-1)!;
+    const sample = Array.from({ length: Math.min(shards, SAMPLES) }, (_, i) => ENTRIES * (i + 1));
+    sample.forEach((row, i) => this.#measure(Math.floor((shards * (i + 0.5)) / sample.length), row));
+    for (const entry of [WITHIN, ACROSS, KNOWN]) {
+      const median = sample.sort((a, b) => this.#compare(a, b, entry))[sample.length >> 1] ?? USUAL;
+      rows.set(USUAL + entry, rows.major[median + entry]!, rows.minor[median + entry]!);
     }
   }
 
   /** Call this when a seat of the shard has moved. */
-  forget(s: number): void {
-    this.#kind[s] = UNMEASURED;
+  update(s: number): void {
+    if (this.#rowOf[s]! > USUAL) this.#measure(s, this.#rowOf[s]!);
+    else this.#rowOf[s] = NONE;
   }
 
-  /** Whether no arc of the shard to a stranger is cheaper than usual. Ask this first: it measures the shard. */
-  isUsual(s: number): boolean {
-    if (this.#kind[s] === UNMEASURED) {
-      this.#measure(s);
-      this.#kind[s] = this.#isCheap(this.#within, s) || this.#isCheap(this.#across, s) ? UNUSUAL : USUAL;
-    }
-    return this.#kind[s] === USUAL;
+  /** Whether an arc of the shard to a stranger is cheaper than usual. */
+  isCheap(s: number): boolean {
+    const row = this.rowOf(s);
+    return row !== USUAL && (this.#compare(row, USUAL, WITHIN) < 0 || this.#compare(row, USUAL, ACROSS) < 0);
   }
 
-  hasKnownArcs(s: number): boolean {
-    return this.#known.major[s] !== Infinity;
+  /** The first shard from `from` on that is unusual or has known brokers to go to, or `end`. */
+  skipUsual(from: number, end: number): number {
+    if (this.#rows.major[USUAL + KNOWN] !== Infinity) return from;
+    let s = from;
+    while (s < end && this.rowOf(s) === USUAL) s++;
+    return s;
   }
 
-  /** The sign of this bounds the gains of a seat's arcs to strangers. Without a shard: of any usual seat there. */
-  strangerGain({ major, minor, highest, top }: Heights, from: number, s = this.#usual): number {
+  rowOf(s: number): number {
+    return this.#rowOf[s] === NONE ? (this.#rowOf[s] = this.#newRow(s)) : this.#rowOf[s]!;
+  }
+
+  /** The sign of this bounds the gains of a seat's arcs to strangers. */
+  strangerGain({ major, minor, highest, top }: Heights, from: number, row = USUAL): number {
+    const rows = this.#rows;
     const group = this.#problem.groupOf[from]!;
     return Math.max(
-      highest.compare(group, major[from]! + this.#within.major[s]!, minor[from]! + this.#within.minor[s]!),
-      top.compare(0, major[from]! + this.#across.major[s]!, minor[from]! + this.#across.minor[s]!),
+      highest.compare(
+        group,
+        major[from]! + rows.major[row + WITHIN]!,
+        minor[from]! + rows.minor[row + WITHIN]!,
+      ),
+      top.compare(0, major[from]! + rows.major[row + ACROSS]!, minor[from]! + rows.minor[row + ACROSS]!),
     );
   }
 
   /** The same for its arcs to known brokers. */
   knownGain(heights: Heights, from: number, s: number): number {
-    if (!this.hasKnownArcs(s)) return -1;
     const { known, seats } = this.#problem;
-    const major = heights.major[from]! + this.#known.major[s]!;
-    const minor = heights.minor[from]! + this.#known.minor[s]!;
+    const entry = this.rowOf(s) + KNOWN;
+    const major = heights.major[from]! + this.#rows.major[entry]!;
+    const minor = heights.minor[from]! + this.#rows.minor[entry]!;
     let gain = -1;
-    for (let i = known.first[s]!; i < known.end[s]!; i++) {
-      if (!seats.has(s, known.broker[i]!)) gain = Math.max(gain, heights.compare(known.broker[i]!, major, minor));
+    for (let i = known.first[s]!; major < Infinity && i < known.end[s]!; i++) {
+      const own = heights.compare(known.broker[i]!, major, minor);
+      if (own > gain && !seats.has(s, known.broker[i]!)) gain = own;
     }
     return gain;
   }
 
-  #isCheap({ major, minor }: CostTable, s: number): boolean {
-    return isLess(major[s]!, minor[s]!, major[this.#usual]!, minor[this.#usual]!);
+  #compare(a: number, b: number, entry: number): number {
+    return this.#rows.compare(a + entry, this.#rows.major[b + entry]!, this.#rows.minor[b + entry]!);
   }
 
-  #measure(s: number): void {
+  #newRow(s: number): number {
+    const row = this.#nextRow;
+    this.#measure(s, row);
+    for (let entry = 0; entry < ENTRIES; entry++) {
+      if (this.#compare(row, USUAL, entry) === 0) continue;
+      this.#nextRow += ENTRIES;
+      return row;
+    }
+    return USUAL;
+  }
+
+  #measure(s: number, row: number): void {
     const { seats, pinned, costs, groups, groupOf, known } = this.#problem;
-    this.#within.set(s, Infinity, 0);
-    this.#across.set(s, Infinity, 0);
-    this.#known.set(s, Infinity, 0);
+    const rows = this.#rows;
+    for (let entry = 0; entry < ENTRIES; entry++) rows.set(row + entry, Infinity, 0);
     if (seats.size(s) > 0) costs.select(s);
+    const hasKnown = known.beyond(s, seats) > 0;
     for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
       if (pinned[seat] === 1) continue;
       const own = groupOf[seats.broker[seat]!]!;
@@ -122,15 +155,17 @@ export class Bounds {
       for (let group = 0; group < groups.length; group++) {
         const major = groups[group]!.length === 0 ? Infinity : costs.shift(own, group);
         if (major === Infinity) continue;
-        const table = group === own ? this.#within : this.#across;
+        const entry = row + (group === own ? WITHIN : ACROSS);
         // `Heights.top` does not cover nowhere.
-        if (group === groupOf[groupOf.length - 1]) table.set(s, -Number.MAX_VALUE, 0);
-        if (major <= table.major[s]!) table.lower(s, major, costs.shiftMinor(own, group) + costs.stranger(group) - here);
+        if (group === this.#vacant) rows.set(entry, -Infinity, 0);
+        if (major <= rows.major[entry]!)
+          rows.lower(entry, major, costs.shiftMinor(own, group) + costs.stranger(group) - here);
       }
-      for (let i = known.first[s]!; i < known.end[s]!; i++) {
+      for (let i = known.first[s]!; hasKnown && i < known.end[s]!; i++) {
         const b = known.broker[i]!;
         if (seats.has(s, b)) continue;
-        this.#known.lower(s, costs.shift(own, groupOf[b]!), costs.shiftMinor(own, groupOf[b]!) + costs.at(b) - here);
+        const minor = costs.shiftMinor(own, groupOf[b]!) + costs.at(b) - here;
+        rows.lower(row + KNOWN, costs.shift(own, groupOf[b]!), minor);
       }
     }
   }

@@ -1,6 +1,6 @@
 import { NONE } from '../sets.ts';
 import type { Shares } from '../shares.ts';
-import { isFree, type Problem } from './problem.ts';
+import { isFree, type Groups, type Problem } from './problem.ts';
 
 /** A seat goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
 const CHOICES = 4;
@@ -24,6 +24,7 @@ class Dealer {
   readonly #problem: Problem;
   readonly #count: Int32Array;
   #shares: Shares;
+  #groups: Groups = [];
   /** The best destination for the seat in hand. */
   readonly #best = { broker: NONE, major: 0, minor: 0, cell: 0, total: 0 };
 
@@ -38,6 +39,7 @@ class Dealer {
   dealResource(r: number): boolean {
     const { seats, firstShard, shares } = this.#problem;
     const { floor, ceiling } = (this.#shares = shares[r]!);
+    this.#groups = this.#problem.groupsOf[r]!;
     const count = seats.tally(this.#count.fill(0), firstShard[r], firstShard[r + 1]);
     for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) this.#dealShard(s);
     for (let b = 0; b < count.length; b++) if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) return false;
@@ -67,7 +69,8 @@ class Dealer {
 
   #cheaperThan(s: number, from: number, turn: number): number {
     const problem = this.#problem;
-    const { costs, groups, groupOf, known } = problem;
+    const { costs, groupOf, known } = problem;
+    const groups = this.#groups;
     const best = this.#best;
     best.broker = NONE;
     best.major = 0;
@@ -75,6 +78,7 @@ class Dealer {
     const offset = problem.score(s, turn % groupOf.length) >>> 2;
     for (let group = 0; group < groups.length; group++) {
       const major = costs.shift(groupOf[from]!, group);
+      if (major > best.major) continue;
       const minor = costs.shiftMinor(groupOf[from]!, group);
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;

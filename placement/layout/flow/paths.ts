@@ -105,7 +105,11 @@ export class Paths {
 
   #reachBroker(b: number, via: number): void {
     const { alone, count } = this.#network;
-    this.#reach(b, via, alone === NONE ? this.#offers[b]!.length + this.#patience(b) : Math.min(1, count[b]!));
+    this.#reach(
+      b,
+      via,
+      alone === NONE ? this.#offers[b]!.length + this.#patience(b) : Math.min(1, count[b]!),
+    );
     this.#arrivals.push(b);
   }
 
@@ -117,7 +121,8 @@ export class Paths {
     const network = this.#network;
     while (this.#untried[b]!-- > 0) {
       const cell = network.alone === NONE ? network.cellOf[this.#nextOffer(b)]! : network.cell[b]!;
-      if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell)) continue;
+      if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell))
+        continue;
       this.#reach(network.width + cell, NONE, network.seatsOfCell.size[cell]!);
       if (this.#turnOfCell(cell)) return;
     }
@@ -154,9 +159,10 @@ export class Paths {
 
   #trySeat(seat: number, cell: number): void {
     const network = this.#network;
-    const { costs, groups, groupOf, known } = network.problem;
+    const { costs, groupsOf, groupOf, known } = network.problem;
     const { broker, flat } = this.#potentials;
     const [s, r, from] = [network.shardOf[seat]!, network.resourceOf[cell]!, network.brokerOf[cell]!];
+    const groups = groupsOf[r]!;
     network.open(r);
     costs.select(s);
     this.#isFlat = flat[r] === 1;
@@ -165,7 +171,7 @@ export class Paths {
       const major = this.#majorAt(from) + costs.shift(groupOf[from]!, group);
       const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
       const least = minor + costs.stranger(group);
-      if (!this.#isFlat || broker.highest.compare(group, major, least) >= 0) {
+      if (this.#isFlat ? broker.highest.compare(group, major, least) >= 0 : major + least < Infinity) {
         for (const b of groups[group]!) if (this.#minorAt(b) >= least) this.#tryArc(seat, b, major, minor);
       }
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
@@ -215,10 +221,11 @@ export class Paths {
     for (const { seat, to } of moves.reverse()) {
       network.move(seat, to);
       this.#offers[to]?.push(seat);
-      const [s, cell] = [network.shardOf[seat]!, network.cellOf[seat]!];
+      const cell = network.cellOf[seat]!;
       const step = network.cellStep(network.resourceOf[cell]!, to, 0);
       if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);
-      this.#potentials.shardChanged(network.resourceOf[cell]!, s);
     }
+    for (const { seat } of moves)
+      this.#potentials.shardChanged(network.resourceOf[network.cellOf[seat]!]!, network.shardOf[seat]!);
   }
 }

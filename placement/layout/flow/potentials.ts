@@ -30,7 +30,8 @@ export class Potentials {
   readonly #open: Heights;
   readonly #loweredIn: Int32Array;
   readonly #lowered: number[] = [];
-  #usualMayGain = true;
+  /** The brokers whose usual seats may lower a potential. */
+  #steep: number[] = [];
   #round = 0;
   #lastLowered = 0;
 
@@ -43,7 +44,7 @@ export class Potentials {
     this.cell = new CostTable(cellOf.length);
     this.flat = new Uint8Array(problem.shares.length);
     this.#mayBeUnbalanced = this.flat.slice();
- for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
+    for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
     this.#rare = problem.shares.map(() => []);
     this.#promising = new Uint8Array(cellOf.length);
     this.#open = new Heights(problem);
@@ -61,13 +62,15 @@ export class Potentials {
     const resources = this.flat.length;
     this.#tree = [];
     if (alone !== NONE) return void this.#relaxResource(alone);
-    this.#survey();
+    this.#survey([...this.#network.total.keys()]);
     for (let i = 0, unchanged = 0; unchanged < resources; i++, unchanged++) {
       if (i > resources * (width + 1)) throw new Error('the flow has a negative cycle');
       const r = i % resources;
       this.flat[r] = Number(this.#isFlat(r));
-      if (this.flat[r] === 1 || !this.#relaxResource(r)) continue;
-      this.#survey();
+      if (this.flat[r] === 1) continue;
+      const fallen = this.#relaxResource(r);
+      if (fallen.length === 0) continue;
+      this.#survey([...new Set([...this.#steep, ...fallen])]);
       unchanged = 0;
     }
   }
@@ -77,8 +80,11 @@ export class Potentials {
     if (this.flat[r] === 0) return this.#promising[seat] === 1;
     const { shardOf, problem } = this.#network;
     const [s, from] = [shardOf[seat]!, problem.seats.broker[seat]!];
-    this.#bounds.isUsual(s);
-    return problem.pinned[seat] === 0 && (this.#bounds.strangerGain(this.broker, from, s) >= 0 || this.#bounds.knownGain(this.broker, from, s) >= 0);
+    return (
+      problem.pinned[seat] === 0 &&
+      (this.#bounds.strangerGain(this.broker, from, this.#bounds.rowOf(s)) >= 0 ||
+        this.#bounds.knownGain(this.broker, from, s) >= 0)
+    );
   }
 
   /** Whether the usual seats of a broker may have tight arcs. */
@@ -86,35 +92,47 @@ export class Potentials {
     return this.#bounds.strangerGain(this.broker, b) >= 0;
   }
 
-  /** Forgets what is known about the arcs of a shard. */
+  /** Call this when a seat of the shard has moved. */
   shardChanged(r: number, s: number): void {
     const { seats, pinned } = this.#network.problem;
     for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) this.#promising[seat] = 1 - pinned[seat]!;
-    this.#bounds.forget(s);
+    this.#bounds.update(s);
     this.#mayBeUnbalanced[r] = 1 - this.flat[r]!;
   }
 
-  #survey(): void {
+  #survey(maybeSteep: readonly number[]): void {
     this.broker.survey();
-    this.#usualMayGain = this.#network.total.some((seats, b) => seats > 0 && this.#bounds.strangerGain(this.broker, b) > 0);
+    this.#steep = maybeSteep.filter(
+      (b) => this.#network.total[b]! > 0 && this.#bounds.strangerGain(this.broker, b) > 0,
+    );
   }
 
   #isFlat(r: number): boolean {
     if (this.#mayBeUnbalanced[r] === 1) return false;
-    const { firstShard, seats, pinned } = this.#network.problem;
+    const { firstShard, seats, pinned, groups, groupsOf } = this.#network.problem;
     const bounds = this.#bounds;
-    const rare = (this.#rare[r] = []);
-    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
-      if (bounds.isUsual(s) && !this.#usualMayGain && !bounds.hasKnownArcs(s)) continue;
+    const end = firstShard[r + 1]!;
+    const isCalm = this.#steep.length === 0;
+    if (this.#rare[r]!.length > 0) this.#rare[r] = [];
+    for (let s = firstShard[r]!; s < end; s++) {
+      if (isCalm && (s = bounds.skipUsual(s, end)) === end) break;
       for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-        if (pinned[seat] === 0 && this.#visit(this.broker, s, seat, rare) > 0) return false;
+        if (pinned[seat] === 1) continue;
+        // The cells of a resource that only some brokers accept give tighter bounds.
+        if (
+          !isCalm &&
+          groupsOf[r] !== groups &&
+          bounds.strangerGain(this.broker, seats.broker[seat]!, bounds.rowOf(s)) > 0
+        )
+          return false;
+        if (this.#visit(this.broker, s, seat, this.#rare[r]!) > 0) return false;
       }
     }
     return true;
   }
 
-  /** Returns whether the potential of a broker fell. */
-  #relaxResource(r: number): boolean {
+  /** Returns the brokers whose potential fell. */
+  #relaxResource(r: number): number[] {
     const network = this.#network;
     const { count, width } = network;
     const { firstShard, seats, pinned } = network.problem;
@@ -137,11 +155,11 @@ export class Potentials {
       const cell = network.cellsOfResource.turn(r);
       this.cell.set(cell, open.major[network.brokerOf[cell]!]!, open.minor[network.brokerOf[cell]!]!);
     }
-    let fell = false;
-    for (const b of this.#lowered.splice(0)) {
-      if (this.broker.lower(b, open.major[b]! + network.cellStep(r, b, count[b]!), open.minor[b]!)) fell = true;
-    }
-    return fell;
+    return this.#lowered
+      .splice(0)
+      .filter((b) =>
+        this.broker.lower(b, open.major[b]! + network.cellStep(r, b, count[b]!), open.minor[b]!),
+      );
   }
 
   /** Starts each cell of a resource at its distance by way of its broker. */
@@ -160,23 +178,24 @@ export class Potentials {
       open.major[b]! -= network.cellStep(r, b, last);
       if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) this.#mayBeUnbalanced[r] = 1;
     }
+    open.groups = network.problem.groupsOf[r]!;
     open.survey();
   }
 
   /** Returns the highest gain of the seat's arcs, or 0 if one may be tight. Reads the shard only if it must. */
   #visit(heights: Heights, s: number, seat: number, rare: number[]): number {
     const from = this.#network.problem.seats.broker[seat]!;
-    const isUsual = this.#bounds.isUsual(s);
     const known = this.#bounds.knownGain(heights, from, s);
-    const bound = Math.max(known, this.#bounds.strangerGain(heights, from, s));
+    const bound = Math.max(known, this.#bounds.strangerGain(heights, from, this.#bounds.rowOf(s)));
     const gain = bound > 0 ? this.#relaxSeat(heights, s, from) : bound;
-    if (gain >= 0 && (!isUsual || known >= 0 || bound > 0)) rare.push(seat);
+    if (gain >= 0 && (known >= 0 || bound > 0 || this.#bounds.isCheap(s))) rare.push(seat);
     return gain;
   }
 
   #relaxSeat(heights: Heights, s: number, from: number): number {
     const { problem } = this.#network;
-    const { costs, groups, groupOf, known, seats } = problem;
+    const { costs, groupOf, known, seats } = problem;
+    const { groups } = heights;
     const own = groupOf[from]!;
     costs.select(s);
     const startMajor = heights.major[from]!;
@@ -192,7 +211,8 @@ export class Potentials {
       gain = Math.max(gain, 0);
       if (bound === 0) continue;
       for (const b of groups[group]!) {
-        if (heights.compare(b, major, least) > 0 && isFree(problem, s, b)) gain = Math.max(gain, this.#relaxArc(heights, b, major, minor));
+        if (heights.compare(b, major, least) > 0 && isFree(problem, s, b))
+          gain = Math.max(gain, this.#relaxArc(heights, b, major, minor));
       }
       if (heights === this.#open) heights.survey(group);
     }
@@ -200,7 +220,10 @@ export class Potentials {
       const b = known.broker[i]!;
       if (seats.has(s, b)) continue;
       const major = startMajor + costs.shift(own, groupOf[b]!);
-      gain = Math.max(gain, this.#relaxArc(heights, b, major, startMinor + costs.shiftMinor(own, groupOf[b]!)));
+      gain = Math.max(
+        gain,
+        this.#relaxArc(heights, b, major, startMinor + costs.shiftMinor(own, groupOf[b]!)),
+      );
     }
     return gain;
   }

@@ -1,6 +1,8 @@
 import type { Sets } from '../sets.ts';
 import type { Shares } from '../shares.ts';
 
+export type Groups = readonly (readonly number[])[];
+
 /**
  * Seats to distribute over brokers, as a minimum-cost flow with convex costs:
  *
@@ -20,7 +22,9 @@ export interface Problem {
   /** By shard: the brokers that may cost less than `ShardCosts.stranger`, or are not in `groups`. */
   readonly known: Sets;
   /** The brokers that accept new seats, grouped by zone. */
-  readonly groups: readonly (readonly number[])[];
+  readonly groups: Groups;
+  /** By resource: the same groups, with only the brokers that accept its seats. */
+  readonly groupsOf: readonly Groups[];
   /** By broker, including nowhere. */
   readonly groupOf: Int32Array;
   readonly costs: ShardCosts;
@@ -82,10 +86,6 @@ export class CostTable {
     const falls = minor < Infinity && isLess(major, minor, this.major[i]!, this.minor[i]!);
     if (falls) this.set(i, major, minor);
     return falls;
-  }
-
-  raise(i: number, major: number, minor: number): void {
-    if (isLess(this.major[i]!, this.minor[i]!, major, minor)) this.set(i, major, minor);
   }
 
   /** Negative if entry `i` is below the given cost, 0 if it is equal. */

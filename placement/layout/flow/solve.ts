@@ -49,9 +49,13 @@ class Balancer {
     if (r !== NONE) this.#network.open(r);
     for (const b of this.#brokers) broker.set(b, 0, 0);
     for (const b of this.#brokers) this.#price(b);
-    while (!this.#isOptimal()) {
-      this.#startAtLevels();
-      if (this.#augment() > 0 || this.#isOptimal()) continue;
+    // Each guess that moves nothing makes the next one rarer.
+    for (let misses = 0, pause = 0; !this.#isOptimal();) {
+      if (pause-- <= 0) {
+        this.#startAtLevels();
+        if (this.#augment() > 0 || this.#isOptimal()) continue;
+        pause = 2 * ++misses;
+      }
       this.#startAtCosts();
       if (this.#augment() === 0 && !this.#isOptimal()) throw new Error('the flow missed a path that pays');
     }

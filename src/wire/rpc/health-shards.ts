@@ -220,9 +220,16 @@ function placementCheck(concerns: Concerns | string): Check {
     return { name, ok: false, detail: `the Raft leader did not report on placement: ${concerns}` };
   if (concerns.planner !== undefined) {
     const { forMs, error } = concerns.planner;
-    const what = error === null ? `the planner has not answered for ${durationText(forMs)}` : `placement passes have failed for ${durationText(forMs)} (${error})`;
+    const what =
+      error === null
+        ? `the planner has not answered for ${durationText(forMs)}`
+        : `placement passes have failed for ${durationText(forMs)} (${error})`;
     const advice = "see the Raft leader's log, and keep the output of evenkeel export for a bug report";
-    return { name, ok: false, detail: `${what}: lost leaders are replaced, but nothing is placed or moved; ${advice}` };
+    return {
+      name,
+      ok: false,
+      detail: `${what}: lost leaders are replaced, but nothing is placed or moved; ${advice}`,
+    };
   }
   const { reasons, example } = concerns.blocked;
   if (example === null && concerns.unapproved !== undefined) {

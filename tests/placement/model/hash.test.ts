@@ -30,7 +30,8 @@ const ORDERS = [
 const hex = (lane: number): string => (lane >>> 0).toString(16).padStart(8, '0');
 
 const score = (key: string, broker: string): number => scoreOf(hashText(key), hashText(broker));
-const ranked = (key: string, ids: readonly string[]): string[] => ids.toSorted((a, b) => score(key, b) - score(key, a));
+const ranked = (key: string, ids: readonly string[]): string[] =>
+  ids.toSorted((a, b) => score(key, b) - score(key, a));
 
 describe('rendezvous scores', () => {
   it.each(TEXTS)('hash %j as in every version', (text, hash) => {
@@ -48,6 +49,7 @@ describe('rendezvous scores', () => {
   it('spread first places evenly: over 20,000 shards, each of ten brokers is within 5 %', () => {
     const ids = Array.from({ length: 10 }, (_, i) => `b${i}`);
     const winners = Array.from({ length: 20_000 }, (_, s) => ranked(`stream:orders/${s}`, ids)[0]);
-    for (const id of ids) expect(Math.abs(winners.filter((winner) => winner === id).length - 2_000)).toBeLessThan(100);
+    for (const id of ids)
+      expect(Math.abs(winners.filter((winner) => winner === id).length - 2_000)).toBeLessThan(100);
   });
 });

@@ -49,22 +49,25 @@ async function started() {
 }
 
 describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
-  it.each(['before', 'after'])('from %s a loss, shards get leaders in time, and end level later', async (from) => {
-    const { w, view, fault, kill, led, hasty, allServe, isDown, control } = await started();
-    Object.assign(fault, { kind }, from === 'after' && { when: isDown });
-    await kill();
-    await w.run(LAYOUT_PATIENCE_MS - 1);
-    expect(led('b1')).toBe(6);
-    await w.until('b1 leads nothing', () => led('b1') === 0 && allServe(), BOUND_MS - LAYOUT_PATIENCE_MS);
-    expect(hasty()).toBe(6);
-    expect(Math.max(...['b2', 'b3', 'b4'].map(led))).toBeLessThanOrEqual(9);
-    fault.kind = 'none';
-    fault.end();
-    await w.run(30_000);
-    expect(view.layout?.because.map(({ event }) => event)).toContain('leader_needed');
-    expect(['b2', 'b3', 'b4'].map(led)).toEqual([8, 8, 8]);
-    expect([...control.stats.refused]).toEqual([]);
-  });
+  it.each(['before', 'after'])(
+    'from %s a loss, shards get leaders in time, and end level later',
+    async (from) => {
+      const { w, view, fault, kill, led, hasty, allServe, isDown, control } = await started();
+      Object.assign(fault, { kind }, from === 'after' && { when: isDown });
+      await kill();
+      await w.run(LAYOUT_PATIENCE_MS - 1);
+      expect(led('b1')).toBe(6);
+      await w.until('b1 leads nothing', () => led('b1') === 0 && allServe(), BOUND_MS - LAYOUT_PATIENCE_MS);
+      expect(hasty()).toBe(6);
+      expect(Math.max(...['b2', 'b3', 'b4'].map(led))).toBeLessThanOrEqual(9);
+      fault.kind = 'none';
+      fault.end();
+      await w.run(30_000);
+      expect(view.layout?.because.map(({ event }) => event)).toContain('leader_needed');
+      expect(['b2', 'b3', 'b4'].map(led)).toEqual([8, 8, 8]);
+      expect([...control.stats.refused]).toEqual([]);
+    },
+  );
 
   it('a new Raft leader finds the shards that lost their leader before its term', async () => {
     const { w, fault, kill, led } = await started();
@@ -89,7 +92,8 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     await kill();
     expect(await health()).toMatchObject({ ok: kind === 'is slow' });
     await w.run(60_000);
-    const says = kind === 'throws' ? /have failed for .* \(the flow has a negative cycle\)/ : /has not answered for/;
+    const says =
+      kind === 'throws' ? /have failed for .* \(the flow has a negative cycle\)/ : /has not answered for/;
     expect(await health()).toMatchObject({ ok: false, detail: expect.stringMatching(says) as string });
     fault.kind = 'none';
     fault.end();
