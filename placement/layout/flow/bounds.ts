@@ -118,9 +118,10 @@ export class Bounds {
     const { known, seats } = this.#problem;
     const entry = this.rowOf(s) + KNOWN;
     const major = heights.major[from]! + this.#rows.major[entry]!;
+    if (major === Infinity) return -1;
     const minor = heights.minor[from]! + this.#rows.minor[entry]!;
     let gain = -1;
-    for (let i = known.first[s]!; major < Infinity && i < known.end[s]!; i++) {
+    for (let i = known.first[s]!; i < known.end[s]!; i++) {
       const own = heights.compare(known.broker[i]!, major, minor);
       if (own > gain && !seats.has(s, known.broker[i]!)) gain = own;
     }
@@ -161,7 +162,8 @@ export class Bounds {
         if (major <= rows.major[entry]!)
           rows.lower(entry, major, costs.shiftMinor(own, group) + costs.stranger(group) - here);
       }
-      for (let i = known.first[s]!; hasKnown && i < known.end[s]!; i++) {
+      if (!hasKnown) continue;
+      for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
         if (seats.has(s, b)) continue;
         const minor = costs.shiftMinor(own, groupOf[b]!) + costs.at(b) - here;

@@ -3,8 +3,8 @@ import type { Network } from './network.ts';
 import type { Potentials } from './potentials.ts';
 import { isFree } from './problem.ts';
 
-/** A search tries this many usual seats of a broker. If others lead further, the next phase offers them. */
-const PATIENCE = 32;
+/** The usual seats of a broker that a search tries. If only others lead on, the next phase offers one of them. */
+const PATIENCE = { least: 32, part: 1 / 64 };
 /** A prime. Seats this far apart belong to different resources, whose cells fill independently. */
 const STRIDE = 1_000_003;
 
@@ -114,7 +114,8 @@ export class Paths {
   }
 
   #patience(b: number): number {
-    return this.#potentials.hasUsualArcs(b) ? Math.min(PATIENCE, this.#stock.size(b)) : 0;
+    const seats = this.#potentials.hasUsualArcs(b) ? this.#stock.size(b) : 0;
+    return Math.min(seats, Math.max(PATIENCE.least, Math.floor(seats * PATIENCE.part)));
   }
 
   #turnOfBroker(b: number): void {

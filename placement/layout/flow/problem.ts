@@ -81,7 +81,7 @@ export class CostTable {
     this.minor[i] = minor;
   }
 
-  /** Keeps the lower cost, and returns whether that is the given one. An infinite `minor` is no cost at all. */
+  /** Keeps the lower cost, and returns whether that is the given one. It ignores an infinite `minor`. */
   lower(i: number, major: number, minor: number): boolean {
     const falls = minor < Infinity && isLess(major, minor, this.major[i]!, this.minor[i]!);
     if (falls) this.set(i, major, minor);

@@ -23,6 +23,27 @@ export const LAYOUT: readonly Fault[] = [
     tests: ['tests/placement/layout/flow.test.ts'],
   },
   {
+    what: 'a search does not try the seats that lowered a potential',
+    file: 'placement/layout/flow/potentials.ts',
+    find: 'return [...this.#rare, this.#tree];',
+    replace: 'return [];',
+    tests: ['tests/placement/layout/large.test.ts'],
+  },
+  {
+    what: 'every phase of the flow searches every resource',
+    file: 'placement/layout/flow/potentials.ts',
+    find: 'Number(this.#isFlat(r))',
+    replace: '0',
+    tests: ['tests/placement/layout/large.test.ts'],
+  },
+  {
+    what: 'a layout stands although shards got other leaders while it was made',
+    file: 'src/apply/placement.ts',
+    find: 'row.rule === WITHOUT_LAYOUT',
+    replace: 'false',
+    tests: ['tests/src/control/failover.test.ts'],
+  },
+  {
     what: 'totals are balanced before each resource is',
     file: 'placement/layout/flow/solve.ts',
     find: 'for (const r of unbalanced) balancer.balance(r);',

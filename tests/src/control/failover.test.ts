@@ -36,12 +36,12 @@ async function started() {
     ...{ w, view, fault, control, node, rows, allServe, isDown },
     led: (id: string) => rows().filter(({ leader }) => leader === id).length,
     hasty: () => rows().filter(({ decision }) => decision?.rule === 'without_layout').length,
-    async kill() {
+    kill: async () => {
       victim?.process.kill();
       await w.until('b1 is down', isDown);
     },
-    async health() {
-      const concerns = await w.settled(node.askLeader('cluster.concerns', {}, 1_000));
+    health: async () => {
+      const concerns = await w.settled(node.askLeader('cluster.concerns', {}));
       const checks = await w.settled(shardChecks(view, process.clock, concerns));
       return checks.find(({ name }) => name === 'placement');
     },

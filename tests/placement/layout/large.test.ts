@@ -1,0 +1,64 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { Broker, Snapshot } from '../../../placement/index.ts';
+import { Network } from '../../../placement/layout/flow/network.ts';
+import { layout } from '../../../placement/layout/index.ts';
+import { fewestMoves } from '../oracle.ts';
+import { dice } from '../support/random-cluster.ts';
+import { assignment, broker } from '../support/rows.ts';
+import { RUNS, SEED } from '../support/seed.ts';
+import { cluster, place, racks, withRows } from './support.ts';
+
+/** Clusters in which a search tries only some seats of each broker. */
+
+const streams = (count: number, shards: (i: number) => number, factor: number) =>
+  Array.from({ length: count }, (_, i) => ({ name: `r${i}`, shards: shards(i), factor }));
+
+function joined(from: Snapshot, first: Partial<Broker> = {}): Snapshot {
+  const brokers = from.brokers.map((row, i) => (i === 0 ? { ...row, ...first } : row));
+  return { ...from, brokers: [...brokers, broker('n', { zone: 'B' })] };
+}
+
+afterEach(() => void vi.restoreAllMocks());
+
+describe('a large layout', { timeout: 120_000 * RUNS }, () => {
+  it('finds the only two seats among thousands that can level the totals', () => {
+    const resources = streams(2_000, (i) => (i % 1_000 === 500 ? 1 : 2), 1);
+    const rows = resources.flatMap(({ name, shards }) =>
+      ['b1', 'b2'].slice(0, shards).map((id, n) => assignment(`stream:${name}/${n}`, [id])),
+    );
+    const { aims } = layout(withRows(cluster(racks('--'), resources), rows));
+    expect(aims).toMatchObject([{ shard: expect.stringMatching(/500\/0$/) as string, leader: 'b2' }]);
+  });
+
+  it(`moves the fewest leaders, and then wants nothing (${6 * RUNS} clusters, seed ${SEED})`, () => {
+    for (let seed = SEED; seed < SEED + 6 * RUNS; seed++) {
+      const roll = dice(seed);
+      const zones = Array.from({ length: 6 + roll(8) }, () => 'ABCD'[roll(4)]).join('');
+      const { end } = place(
+        cluster(
+          racks(zones),
+          streams(60, () => 1 + roll(40), 3),
+        ),
+      );
+      const start = joined(end, { weight: 1 + roll(2) });
+      const { made, later } = place(start);
+      const leaders = new Map(end.assignments.map(({ shard, leader }) => [shard, leader]));
+      expect(made.leaderMoves).toBe(fewestMoves(start.brokers, leaders));
+      expect(later).toEqual([]);
+    }
+  });
+
+  it('of 101 brokers in uneven zones searches few resources after the join, and then wants nothing', () => {
+    const { end } = place(
+      cluster(
+        racks(`${'ABC'.repeat(33)}A`),
+        streams(8_000, () => 2, 3),
+      ),
+    );
+    const opened = vi.spyOn(Network.prototype, 'open');
+    layout(joined(end));
+    // Each of the two flows opens every resource once to count it.
+    expect(opened.mock.calls.length - 2 * 8_000).toBeLessThan(3 * 8_000);
+    expect(place(joined(end)).later).toEqual([]);
+  });
+});
