@@ -1,20 +1,27 @@
 /**
  * Judges this planner and that of another build on the same random clusters. Both start each phase from the same rows.
- *   npm run bench:versus -- --other PATH/dist [--clusters 2000] [--seed 0]
+ *   npm run bench:versus -- --other PATH/dist [--clusters 2000] [--seed 0] [--record FILE]
+ * It names on stderr each phase that this planner loses. `--record` saves how the other ends each first phase.
  */
+import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import type * as Placement from '../placement/index.ts';
 import type { ClusterFile, Phase } from '../placement/index.ts';
+import { compareObjectives } from '../placement/layout/objective.ts';
+import { judgeCopies } from '../tests/placement/support/least.ts';
 import {
   copiesOf,
   hasCaps,
+  hasStaleSurplus,
   isByHand,
   leaderMovesOf,
   MAX_PASSES,
-  objectiveAt,
+  needsApproval,
+  rankAt,
   rowsAlone,
+  runApproving,
   runToRest,
   sameFromHalfWay,
   trial,
@@ -28,6 +35,7 @@ const COLUMNS = ['no caps: other', 'no caps: this', 'caps: other', 'caps: this']
 const { values } = parseArgs({
   options: {
     other: { type: 'string' },
+    record: { type: 'string' },
     clusters: { type: 'string', default: '2000' },
     seed: { type: 'string', default: '0' },
   },
@@ -38,19 +46,29 @@ const other = (await import(
 )) as typeof Placement;
 const own = await built<typeof Placement>('placement/index.js');
 const table = new Map<string, (number | undefined)[]>();
+const ends: Record<number, string> = {};
+const [first, clusters] = [Number(values.seed), Number(values.clusters)];
 
-for (let i = 0; i < Number(values.clusters); i++) {
-  trial(Number(values.seed) + i, (start) => {
-    const [theirs, ours] = [run(other, start), run(own, start)];
+for (let seed = first; seed < first + clusters; seed++) {
+  let phases = 0;
+  trial(seed, (start) => {
+    const [theirs, ours] = [run(other, start, false), run(own, start, needsApproval(seed))];
     const column = hasCaps(start) ? 2 : 0;
     const bound = ours.phase.layouts.length === 1 ? ours.phase.layouts[0]?.copiesLowerBound : undefined;
     add(column, figures(start, theirs, ours, bound));
-    add(column + 1, figures(start, ours, theirs, bound));
-    if (i % AGAIN_EVERY === 0 && ours.phase.moves.length > 1 && !isByHand(start))
+    add(column + 1, { ...figures(start, ours, theirs, bound), 'phases with approval': needsApproval(seed) });
+    if (seed % AGAIN_EVERY === 0 && !needsApproval(seed) && ours.phase.moves.length > 1 && !isByHand(start))
       add(column + 1, again(start, ours.phase));
+    if (compareObjectives(ours.objective, theirs.objective) > 0)
+      console.error(
+        `seed ${seed}, phase ${phases}, ${COLUMNS[column + 1]} ${ours.objective.join()}, other ${theirs.objective.join()}`,
+      );
+    if (phases++ === 0 && theirs.objective.some((part) => part > 0)) ends[seed] = theirs.objective.join();
     return ours.phase.cluster;
   });
 }
+if (values.record !== undefined)
+  writeFileSync(values.record, JSON.stringify({ seed: first, clusters, ends }));
 console.log(
   `| ${values.clusters} clusters | ${COLUMNS.join(' | ')} |\n| --- |${' ---: |'.repeat(COLUMNS.length)}`,
 );
@@ -68,15 +86,25 @@ interface Run {
 
 type Figures = Record<string, number | boolean>;
 
-function run({ simulate }: typeof Placement, start: ClusterFile): Run {
+function run(build: typeof Placement, start: ClusterFile, approving: boolean): Run {
   const before = process.cpuUsage();
-  const phase = simulate(start, { events: [], maxPasses: MAX_PASSES }).phases[0]!;
+  const phase = approving
+    ? runApproving(start, build)
+    : build.simulate(start, { events: [], maxPasses: MAX_PASSES }).phases[0]!;
   const { user, system } = process.cpuUsage(before);
-  const objective = [...objectiveAt(start, phase.cluster)];
-  // Under these policies a zone comes before the balance of a resource.
-  if (start.resources.every(({ zonePolicy }) => (zonePolicy ?? start.policy.zonePolicy) !== 'broker'))
-    objective.splice(4, 2, objective[5]!, objective[4]!);
-  return { phase, cpuSeconds: (user + system) / 1e6, objective };
+  return { phase, cpuSeconds: (user + system) / 1e6, objective: rankAt(start, phase.cluster) };
+}
+
+/** Whether further moves would balance these rows better, as a new layout or, without caps, a plain flow finds. */
+function couldBeBetter({ policy }: ClusterFile, phase: Phase): boolean {
+  const end = { ...rowsAlone(phase.cluster), policy };
+  if (compareObjectives(rankAt(end, runToRest(end).cluster), rankAt(end, end)) < 0) return true;
+  try {
+    if (!hasCaps(end)) judgeCopies({ cluster: end });
+    return false;
+  } catch {
+    return true;
+  }
 }
 
 function figures(
@@ -96,10 +124,13 @@ function figures(
     'ends better in part 1': isBetter && differs === 0,
     'ends better in parts 2 or 3': isBetter && (differs === 1 || differs === 2),
     'ends better in parts 4 to 7': isBetter && differs > 2,
+    'a level is off though room allows':
+      !isByHand(start) && objective.slice(1).some((part) => part > 0) && couldBeBetter(start, phase),
     'minimum of leadership moves claimed': phase.minimumLeaderMoves !== null,
     'claimed but not kept':
       phase.minimumLeaderMoves !== null && phase.minimumLeaderMoves !== leaderMovesOf(phase),
     'phases with copies in vain': inVain > 0,
+    'of these, with a surplus copy out of sync': inVain > 0 && hasStaleSurplus(start),
     'equal ends: leaderships moved': differs < 0 && leaderMovesOf(phase),
     'equal ends: copies made': differs < 0 && made,
     'equal ends, one layout: lower bound of copies': isBounded && bound,

@@ -43,6 +43,13 @@ export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Pe
   }
 }
 
+/** Targets that any count of copies meets. Only missing copies, caps and zones are left to cost something. */
+export function withoutBalance(targets: Targets): Targets {
+  const { shares, totals } = targets.copies;
+  const any = { ...totals, floor: totals.floor.map(() => 0), ceiling: totals.ceiling.map(() => NO_CAP) };
+  return { ...targets, copies: { shares: shares.map(() => any), totals: any } };
+}
+
 /** By broker: the placed shards of which it gets a copy. */
 function arrivals(cluster: Cluster, { leader, copies }: Places): number[][] {
   const lists = [...cluster.brokers.live].map((): number[] => []);
@@ -67,7 +74,7 @@ export function fitsToday(cluster: Cluster, { leader, copies }: Places): boolean
 
 /**
  * Places the new shards in today's free capacity, as near to `wanted` as it allows, and adds them to the
- * cluster. Those with several copies may move on from there.
+ * cluster. They may move on from there.
  */
 export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): void {
   const { leader, copies: seats } = wanted;

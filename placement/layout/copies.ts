@@ -14,6 +14,8 @@ export interface CopyTerms {
   readonly leader: Int32Array;
   /** Whether the shard's leader is merely preferred for a copy. Default: it must have one. */
   readonly isLoose?: (s: number) => boolean;
+  /** Whether that preference is worth several copies made. It still yields to balance. */
+  readonly insists?: boolean;
   /** Brokers that take no new copies. */
   readonly closed?: ReadonlySet<number>;
   /** Whether to leave every copy where it is, without a flow. */
@@ -98,6 +100,8 @@ class CopyCosts implements ShardCosts {
   #isNew = false;
   #arriving = NONE;
   #preferred = NONE;
+  /** For a copy on the preferred leader, in units of `Minor.preference`. */
+  readonly #bonus: number;
 
   constructor(cluster: Cluster, targets: Targets, terms: CopyTerms & { seats: Sets; minor: Minor }) {
     this.#cluster = cluster;
@@ -105,6 +109,7 @@ class CopyCosts implements ShardCosts {
     this.#terms = terms;
     this.#seats = terms.seats;
     this.#minor = terms.minor;
+    this.#bonus = terms.insists === true ? (8 * terms.minor.copy) / terms.minor.preference : PREFER.leader;
     this.#spread = new Spread(cluster);
     this.#mostVacant = cluster.state.map((_, s) => this.#spread.read(terms.seats, s).inGroup[VACANT]!);
   }
@@ -135,7 +140,7 @@ class CopyCosts implements ShardCosts {
     const s = this.#s;
     if (this.#pool.takes[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
     const { scored, copy, preference } = this.#minor;
-    const bonus = b === this.#preferred ? PREFER.leader : b === this.#arriving ? PREFER.arriving : 0;
+    const bonus = b === this.#preferred ? this.#bonus : b === this.#arriving ? PREFER.arriving : 0;
     if (this.#isNew) return -bonus * preference;
     const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
     const seat = cluster.copies.seatOf(s, b);
@@ -149,7 +154,7 @@ class CopyCosts implements ShardCosts {
   stranger(group: number): number {
     if (group === VACANT) return 0;
     const { copy, preference } = this.#minor;
-    return (this.#isNew ? 0 : copy) - (this.#preferred === NONE ? 0 : PREFER.leader * preference);
+    return (this.#isNew ? 0 : copy) - (this.#preferred === NONE ? 0 : this.#bonus * preference);
   }
 
   shift(from: number, to: number): number {

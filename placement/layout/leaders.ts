@@ -17,7 +17,7 @@ export type Penalty = (s: number, b: number) => number;
  * @returns By shard: its leader at the end; NONE if it is idle.
  */
 export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penalty): Int32Array {
-  const start = cluster.leader;
+  const start = cluster.leader.map((b, s) => (b !== NONE && penalty(s, b) === Infinity ? NONE : b));
   // Promotions and placements start vacant, so that the solver deals them out.
   const problem = leaderProblem(
     cluster,
@@ -28,7 +28,7 @@ export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penal
   for (const [s, { reason, role }] of cluster.moves)
     if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
   solve(problem);
-  return start.map((today, s) => {
+  return cluster.leader.map((today, s) => {
     const b = problem.seats.broker[s]!;
     if (cluster.state[s] === IDLE) return NONE;
     return b === cluster.brokers.nowhere ? (cluster.successors.get(s)?.[0] ?? today) : b;
@@ -157,11 +157,12 @@ class LeaderCosts implements ShardCosts {
     return 0;
   }
 
-  /** The only copy of a new shard stays. A broker that is catching up will soon need no copy to lead. */
+  /** The only copy of a new shard pushes no other off a full broker. A broker that is catching up will soon need no copy to lead. */
   #mayCopyTo(b: number): boolean {
     const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
     const canWait = catchingUp[b] === 1 && this.#pool.live[leader[this.#s]!] === 1;
-    const stays = shards.rows[this.#s] === undefined && this.#spread.live === 1;
+    const isNewLog = shards.rows[this.#s] === undefined && shards.resource(this.#s).durable;
+    const stays = isNewLog && this.#spread.live === 1 && this.#cluster.free[b] === 0;
     return !stays && !canWait && !failures.shuns(b) && !this.#isSpared(brokers.groupOf[b]!);
   }
 

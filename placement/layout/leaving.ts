@@ -77,5 +77,8 @@ function wholeSet(
     while (left.length > 0 && set.length < factor)
       set.push(left.sort((a, b) => crowding(a) - crowding(b)).shift()!);
   }
-  return set;
+  // A new leader takes the place of an awaited copy. The shard must not lose that copy's zone meanwhile.
+  const span = (list: number[]): number => new Set(list.map((b) => brokers.zone[b])).size;
+  const narrows = !levels && !today.includes(set[0]!) && span(set) < Math.min(span(today), span(wanted));
+  return narrows && wanted.length === factor && wanted.includes(set[0]!) ? wanted : set;
 }

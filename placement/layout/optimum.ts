@@ -1,7 +1,10 @@
-import { chooseWithinCaps, fitsToday, placeToday } from './caps.ts';
+import { chooseWithinCaps, fitsInTheEnd, fitsToday, placeToday, withoutBalance } from './caps.ts';
 import type { Cluster } from './cluster.ts';
-import { chooseCopies } from './copies.ts';
+import { chooseCopies, type CopyTerms } from './copies.ts';
 import { copiesMade, leadersMoved } from './figures.ts';
+import type { Penalty } from './leaders.ts';
+import { onlyWaits } from './leaving.ts';
+import { NONE } from './sets.ts';
 import { compareObjectives, objectiveOf, type Places } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { minorFor } from './weights.ts';
@@ -12,37 +15,115 @@ const MOST_TRIES = 4;
 const MOST_SHARDS = 600;
 
 /**
- * Finds the leaders and the copies on live brokers. Each flow is exact, but many choices of leaders are
- * equally good, and some suit the copies better. A flow of copies that ignores leaders shows what could be
- * gained; leaders that it leaves without a copy then cost more in another try.
+ * Finds the leaders and the copies on live brokers. Each flow is exact, but a leader needs a copy, and some
+ * leaders suit the copies better than others. A flow of copies that may ignore leaders shows what could be gained.
  */
 export function optimum(cluster: Cluster, targets: Targets): Places {
-  let best = chooseWithinCaps(cluster, targets, () => 0);
-  if (!fitsToday(cluster, best)) {
-    placeToday(cluster, targets, best);
-    best = chooseWithinCaps(cluster, targets, () => 0);
+  let search = new Search(cluster, targets);
+  if (!fitsToday(cluster, search.best)) {
+    placeToday(cluster, targets, search.best);
+    search = new Search(cluster, targets);
   }
-  if (!minorFor(cluster, cluster.shards.count).scored) return best;
-  const rank = (places: Places): number[] => [
-    ...objectiveOf(cluster, targets, places).toSpliced(3, 0, leadersMoved(cluster, places)),
-    copiesMade(cluster, places),
-  ];
-  const mostTries = Math.min(MOST_TRIES, Math.floor(MOST_SHARDS / cluster.shards.count));
-  const width = cluster.brokers.nowhere;
-  const penalties = new Uint8Array(cluster.shards.count * width);
-  for (let tries = 0, { leader } = best; tries < mostTries; tries++) {
-    const isLoose = (s: number): boolean => leader[s] !== cluster.leader[s];
-    if (leader.every((b, s) => b === cluster.leader[s])) break;
-    const copies = chooseCopies(cluster, targets, { leader, isLoose });
-    if (compareObjectives(rank({ leader, copies }), rank(best)) >= 0) break;
-    leader.forEach((b, s) => b >= 0 && !copies.has(s, b) && penalties[s * width + b]!++);
-    const next = chooseWithinCaps(
-      cluster,
-      targets,
-      (s, b) => penalties[s * width + b]! + (copies.has(s, b) ? 0 : 2),
-    );
-    if (fitsToday(cluster, next) && compareObjectives(rank(next), rank(best)) < 0) best = next;
-    leader = next.leader;
+  if (!minorFor(cluster, cluster.shards.count).scored) return search.best;
+  search.saveCopies();
+  search.balanceCopies();
+  return search.best;
+}
+
+/** The best leaders and copies so far. */
+class Search {
+  best: Places;
+  readonly #cluster: Cluster;
+  readonly #targets: Targets;
+  /** Forbids the leaders that would cost some shard a copy. */
+  #bar: Penalty = () => 0;
+
+  constructor(cluster: Cluster, targets: Targets) {
+    this.#cluster = cluster;
+    this.#targets = targets;
+    this.best = chooseWithinCaps(cluster, targets, this.#bar);
+    if (targets.cap.some((most) => most < cluster.shards.count)) this.#completeSets();
   }
-  return best;
+
+  /** Tries other destinations for the leaderships that move anyway. */
+  saveCopies(): void {
+    const today = this.#cluster.leader;
+    this.#steer((leader) => ({ leader, isLoose: (s) => leader[s] !== today[s] }));
+  }
+
+  /** If leaders keep the copies from balance, tries to move other leaderships instead. */
+  balanceCopies(): void {
+    const objective = objectiveOf(this.#cluster, this.#targets, this.best);
+    if (objective.slice(3).every((part) => part === 0)) return;
+    this.#steer((leader) => this.#insisting(leader));
+    // Leaders that end uneven claim no minimum, so more of them may move.
+    if (objective[1] + objective[2] === 0) return;
+    const ideal = this.#ideal(this.#targets, this.#insisting(this.best.leader));
+    if (this.#isBetter(ideal)) this.#attempt((s, b) => (ideal.copies.has(s, b) ? 0 : Infinity));
+  }
+
+  /** A missing copy is worse than uneven leaders, so a full broker leads only shards that it can afford to have. */
+  #completeSets(): void {
+    const [cluster, targets] = [this.#cluster, this.#targets];
+    const { leader, copies } = this.best;
+    if (fitsInTheEnd(cluster, targets, this.best) || onlyWaits(cluster, leader)) return;
+    const counts = copies.tally(cluster.brokers.counts());
+    const terms = this.#insisting(leader, (b) => counts[b]! >= targets.cap[b]!);
+    const ideal = this.#ideal(withoutBalance(targets), terms);
+    const total = ideal.copies.tally(cluster.brokers.counts());
+    // Brokers that are not full may become so. The second attempt rules that out.
+    for (const room of [1, Infinity]) {
+      if (this.#rank(ideal)[0]! >= this.#rank(this.best)[0]!) return;
+      this.#bar = (s, b) => (ideal.copies.has(s, b) || total[b]! + room <= targets.cap[b]! ? 0 : Infinity);
+      this.#attempt(() => 0);
+    }
+  }
+
+  /** Leaders that the flow of these terms leaves without a copy cost more in each further attempt. */
+  #steer(termsOf: (leader: Int32Array) => CopyTerms): void {
+    const { shards, brokers, leader: today } = this.#cluster;
+    const mostTries = Math.min(MOST_TRIES, Math.floor(MOST_SHARDS / shards.count));
+    const width = brokers.nowhere;
+    const penalties = new Uint8Array(shards.count * width);
+    for (let tries = 0, { leader } = this.best; tries < mostTries; tries++) {
+      if (leader.every((b, s) => b === today[s])) return;
+      const { copies } = this.#ideal(this.#targets, termsOf(leader));
+      if (!this.#isBetter({ leader, copies })) return;
+      leader.forEach((b, s) => b !== NONE && !copies.has(s, b) && penalties[s * width + b]!++);
+      leader = this.#attempt((s, b) => penalties[s * width + b]! + (copies.has(s, b) ? 0 : 2)).leader;
+    }
+  }
+
+  /** Terms under which a leader loses its copy only for the objective's sake. One that is on its way keeps it. */
+  #insisting(leader: Int32Array, mayLose = (_b: number): boolean => true): CopyTerms {
+    const { moves } = this.#cluster;
+    return { leader, insists: true, isLoose: (s) => mayLose(leader[s]!) && moves.get(s)?.role !== 'leader' };
+  }
+
+  #ideal(targets: Targets, terms: CopyTerms): Places {
+    return { leader: terms.leader, copies: chooseCopies(this.#cluster, targets, terms) };
+  }
+
+  #attempt(penalty: Penalty): Places {
+    const cluster = this.#cluster;
+    const next = chooseWithinCaps(cluster, this.#targets, (s, b) => this.#bar(s, b) + penalty(s, b));
+    const fits = fitsToday(cluster, next) || !fitsToday(cluster, this.best);
+    const leadsAll = next.leader.every((b, s) => b !== NONE || this.best.leader[s] === NONE);
+    if (fits && leadsAll && this.#isBetter(next)) this.best = next;
+    return next;
+  }
+
+  #isBetter(places: Places): boolean {
+    return compareObjectives(this.#rank(places), this.#rank(this.best)) < 0;
+  }
+
+  /** Leaders that end even move as rarely as is proven possible, whatever the copies would gain. */
+  #rank(places: Places): number[] {
+    const objective = objectiveOf(this.#cluster, this.#targets, places);
+    const at = objective[1] + objective[2] === 0 ? 3 : objective.length;
+    return [
+      ...objective.toSpliced(at, 0, leadersMoved(this.#cluster, places)),
+      copiesMade(this.#cluster, places),
+    ];
+  }
 }

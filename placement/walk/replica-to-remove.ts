@@ -16,12 +16,14 @@ import type { Pass } from './pass.ts';
 export function dropAtCutOver(
   pass: Pass,
   row: Assignment,
-  { to, drops }: Pick<Move, 'to' | 'drops'>,
+  { to, drops, copied }: Pick<Move, 'to' | 'drops'> & { readonly copied?: boolean },
 ): string | null {
   const { cluster } = pass;
   const resource = cluster.resourceOf(row.shard);
   const others = row.replicas.filter((id) => id !== to);
   if (others.length < resource.replicationFactor) return null;
+  // This move added no copy, so the layout chooses which one is surplus.
+  if (drops === null && copied === false && resource.durable) return null;
   const isFit = (id: string): boolean => pass.mayHold(row, id) && row.inSync.includes(id);
   const { aim } = row;
   // Dropping another copy than the route says might leave the shard in one zone.

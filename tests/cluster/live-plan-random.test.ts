@@ -60,11 +60,13 @@ class Seen {
     this.counts[what] = (this.counts[what] ?? 0) + (is ? 1 : 0);
   }
 
-  judge({ revision, plan: live, file }: Moment): void {
+  judge(moment: Moment): void {
+    const { revision, plan: live, file } = moment;
     // An export has no events, so it cannot show that the leader is answering one, such as a change of `inSync`.
     if (file.layout !== undefined && !isDeepStrictEqual(live.layout, file.layout)) return;
     const planned = planOf(file);
-    if (improvesOn(live, planned, file)) return;
+    if (improvesOn(live, planned, file))
+      return this.judge({ ...moment, file: { ...file, layout: live.layout! } });
     const [online, offline] = [comparable(live, file), comparable(planned, file, live)];
     // Comparing by text first, because a structural comparison of equal plans is slow.
     if (!isDeepStrictEqual(online, offline)) expect(online, `revision ${revision}`).toEqual(offline);

@@ -1,7 +1,8 @@
+import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
-import { Cluster } from '../../placement/layout/cluster.ts';
+import { compareObjectives } from '../../placement/layout/objective.ts';
 import { fewestMoves } from './oracle.ts';
 import {
   changesOfPart2,
@@ -18,10 +19,14 @@ import { RUNS, SEED } from './support/seed.ts';
 import {
   copiesOf,
   hasCaps,
+  hasStaleSurplus,
   isByHand,
   leaderMovesOf,
   MAX_PASSES,
+  needsApproval,
+  rankAt,
   rowsAlone,
+  runApproving,
   runToRest,
   sameFromHalfWay,
   trial,
@@ -30,12 +35,24 @@ import {
 const TIMEOUT_MS = 240_000;
 
 /** Judges every phase of random clusters. */
-function holds(name: string, clusters: number, judge: (start: ClusterFile, phase: Phase) => void): void {
+function holds(
+  name: string,
+  clusters: number,
+  judge: (start: ClusterFile, phase: Phase) => void,
+  approving = (_seed: number): boolean => false,
+): void {
   it(`${name} (${clusters * RUNS} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS * RUNS }, () => {
     const faults: string[] = [];
     for (let seed = SEED; seed < SEED + clusters * RUNS && faults.length < 20; seed++) {
+      let phases = 0;
       trial(seed, (start) => {
-        const phase = runToRest(start);
+        const phase = approving(seed) ? runApproving(start) : runToRest(start);
+        if (
+          phases++ === 0 &&
+          !(hasCaps(start) && KNOWN_WORSE.has(seed)) &&
+          endsWorseThanBefore(seed, start, phase)
+        )
+          faults.push(`seed ${seed}: planning pass by pass ended better`);
         try {
           judge(start, phase);
         } catch (error) {
@@ -48,10 +65,24 @@ function holds(name: string, clusters: number, judge: (start: ClusterFile, phase
   });
 }
 
-/** Such a copy is dropped for safety, even where a later layout will want one. */
-function hasStaleSurplus(file: ClusterFile): boolean {
-  return new Cluster(snapshot(file)).stale.size > 0;
+/**
+ * By seed: the objective at which the planner before layouts left the first phase, unless that is all zeros.
+ * `bench/versus.ts --record` wrote it.
+ */
+const BEFORE = JSON.parse(readFileSync(new URL('support/pass-by-pass.json', import.meta.url), 'utf8')) as {
+  seed: number;
+  clusters: number;
+  ends: Record<number, string>;
+};
+
+function endsWorseThanBefore(seed: number, start: ClusterFile, phase: Phase): boolean {
+  if (seed < BEFORE.seed || seed >= BEFORE.seed + BEFORE.clusters) return false;
+  const before = (BEFORE.ends[seed] ?? '0,0,0,0,0,0,0').split(',').map(Number);
+  return compareObjectives(rankAt(start, phase.cluster), before) > 0;
 }
+
+/** Clusters with caps that end worse, for the reasons in `layout/limits.test.ts`. */
+const KNOWN_WORSE = new Set([19848, 19893, 20270, 20623, 21122, 21222]);
 
 it(
   `one planner that meets events while others settle or a restore waits ends balanced (${200 * RUNS} clusters, seed ${SEED})`,
@@ -99,8 +130,8 @@ describe('after any events a random cluster', () => {
       // A move by hand stands against balance, and a ring of full brokers takes a detour or waits.
       if (isByHand(start)) return;
       judgeHandOvers(phase);
-      if (hasCaps(start) || hasStaleSurplus(start)) return;
-      expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
+      if (hasCaps(start)) return;
+      if (!hasStaleSurplus(start)) expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
       expect(runToRest(rowsAlone(phase.cluster)).steps, 'simulated again').toEqual([]);
       judgeCopies(phase);
       const live = start.brokers.filter(({ lifecycle }) => lifecycle === 'live').map(({ id }) => id);
@@ -113,6 +144,7 @@ describe('after any events a random cluster', () => {
       expect(Math.max(...changesOfPart2(start, phase)), 'part 2 on the way').toBeLessThanOrEqual(0);
       expect(phase.minimumLeaderMoves).toBe(fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)));
     },
+    needsApproval,
   );
 
   holds(

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import {
   EventRefused,
+  isOptional,
+  Planner,
   simulate,
   type ClusterFile,
   type Phase,
@@ -22,6 +24,51 @@ export const MAX_PASSES = 4_000;
 /** Simulates a cluster until it is at rest, or for some passes. */
 export function runToRest(file: ClusterFile, maxPasses = MAX_PASSES): Phase {
   return simulate(file, { events: [], maxPasses }).phases[0]!;
+}
+
+/** One cluster in four has an operator who approves its layouts. */
+export function needsApproval(seed: number): boolean {
+  return seed % 4 === 3;
+}
+
+/**
+ * Like `runToRest` under `approval: rebalance`. The operator approves a layout once nothing else moves.
+ *
+ * @throws {Error} If an optional move starts before that, unless a drain or restore needs it.
+ */
+export function runApproving(file: ClusterFile, build = { simulate, Planner }): Phase {
+  const asking = { ...file, policy: { ...file.policy, approval: 'rebalance' as const } };
+  const [phase] = build.simulate(asking, { events: [], maxPasses: MAX_PASSES }, (rows) => {
+    const planner = new build.Planner(rows);
+    let approves = false;
+    const pass: Planner['pass'] = (nowMs, reports) => {
+      if (approves) rows.facts = { ...rows.facts, layout: { ...rows.facts.layout!, approved: true } };
+      const result = planner.pass(nowMs, reports);
+      const waits = (result.decided?.header ?? rows.facts.layout)?.approved === false;
+      for (const { step, shard, reason, why } of waits ? result.steps : []) {
+        const isNeeded = !isOptional(reason) || ['frees_capacity', 'detour'].includes(why.rule);
+        if (['stage', 'join'].includes(step) && !isNeeded) throw new Error(`${shard} moves without approval`);
+      }
+      approves = waits && result.left.optional > 0 && result.steps.length + rows.moving.length === 0;
+      return approves ? { ...result, nextDeadlineMs: nowMs + 1 } : result;
+    };
+    return { pass };
+  }).phases;
+  return { ...phase!, cluster: { ...phase!.cluster, policy: file.policy } };
+}
+
+/** Such a copy is dropped for safety, even where the next layout will want one. */
+export function hasStaleSurplus(file: ClusterFile): boolean {
+  return new Cluster(new SimCluster(file).snapshot()).stale.size > 0;
+}
+
+/** `objectiveAt` in the order that counts: under `zone` and `majority` a zone comes before the balance of a resource. */
+export function rankAt(start: ClusterFile, end: ClusterFile): readonly number[] {
+  const parts = objectiveAt(start, end);
+  const isStrict = start.resources.every(
+    ({ zonePolicy }) => (zonePolicy ?? start.policy.zonePolicy) !== 'broker',
+  );
+  return isStrict ? parts.toSpliced(4, 2, parts[5], parts[4]) : parts;
 }
 
 /** The cluster without its layout, as if a planner saw it for the first time. */

@@ -27,7 +27,8 @@ describe('the plan of a running cluster', () => {
         ephemeral: true,
         skewed: true,
       };
-      let [steps, improved] = [0, 0];
+      let steps = 0;
+      const improved = new Set();
       await fc.assert(
         fc.asyncProperty(
           randomCluster(troubled),
@@ -36,11 +37,11 @@ describe('the plan of a running cluster', () => {
             const live = new Live(start, timeMs);
             for (let pass = 0; pass < MAX_PASSES; pass++) {
               const planned = await live.plan();
-              const file = parseClusterFile(JSON.stringify(live.export()));
-              const offline = planFile(file);
+              let file = parseClusterFile(JSON.stringify(live.export()));
+              let offline = planFile(file);
               if (improvesOn(planned, offline, file)) {
-                improved++;
-                break;
+                improved.add(start);
+                offline = planFile((file = { ...file, layout: live.h.state.layout! }));
               }
               expect(comparable(offline, file, planned)).toEqual(comparable(planned, file));
               steps += planned.steps.length;
@@ -52,7 +53,7 @@ describe('the plan of a running cluster', () => {
         ),
         { seed: SEED, numRuns: CLUSTERS },
       );
-      expect(improved).toBeLessThanOrEqual(0.025 * CLUSTERS);
+      expect(improved.size).toBeLessThanOrEqual(0.025 * CLUSTERS);
       expect(steps).toBeGreaterThan(1_000);
     },
   );
