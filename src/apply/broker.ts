@@ -157,10 +157,12 @@ export function* silenceCopies(
   const { broker } = command;
   const unheard = new Set(command.unheard);
   const isServing = servingIn(state);
+  const stays = (id: string): boolean => isServing(id) && state.brokers.get(id)?.shutdown === undefined;
   for (const assignment of yield* rowsOn(state, broker)) {
     const acknowledges = (id: string): boolean =>
       id === assignment.leader && isServing(id) && !unheard.has(id);
-    const change = silenced(assignment, broker, acknowledges);
+    // If all its brokers stop, any copy may lead the shard after their restart.
+    const change = assignment.replicas.some(stays) ? silenced(assignment, broker, acknowledges) : null;
     if (change !== null) rewrite(state, assignment, change);
     else if (mayStillCopy && !assignment.inSync.includes(broker)) rewrite(state, assignment, {});
     yield;

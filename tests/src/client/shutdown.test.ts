@@ -100,13 +100,13 @@ describe('a controlled shutdown', () => {
     await w.verify();
   });
 
-  it('of all brokers at once ends at once, and they serve again after their restart', async () => {
+  it('of all brokers at once ends at once, and every shard is served again though one of them does not return', async () => {
     const w = await LoadedWorld.start(3, TWO_COPIES);
     w.startLoad(50);
     await w.run(200);
     const ids = ['b1', 'b2', 'b3'];
     await w.settled(Promise.all(ids.map((id) => w.of(id).broker.close())), 500);
-    for (const id of ids) w.add(id);
+    for (const id of ids.slice(1)) w.add(id);
     await w.verify();
   });
 
