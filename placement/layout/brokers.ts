@@ -101,7 +101,7 @@ export class Brokers {
     this.rank = column((row, b) => {
       if (whyLeadsNothing(row) !== null) return RANK.barred;
       if (this.takes[b] === 0) return this.live[b] === 1 ? RANK.cordoned : RANK.leaving;
-      return whyNoNewLeaders(row) === null ? this.zoneRank(b) : RANK.damped;
+      return this.openRank(b);
     }, RANK.leaving);
     this.leading = this.best(this.open);
   }
@@ -121,10 +121,15 @@ export class Brokers {
     return at < 0 ? this.leaderZones.length : at;
   }
 
+  /** The rank that a broker has while it is open. */
+  openRank(b: number): number {
+    return this.rows[b]!.damping === undefined ? this.zoneRank(b) : RANK.damped;
+  }
+
   /** Those of the brokers that have the lowest rank. */
-  best(among: readonly number[]): number[] {
-    const lowest = among.reduce((low, b) => Math.min(low, this.rank[b]!), Infinity);
-    return among.filter((b) => this.rank[b] === lowest);
+  best(among: readonly number[], rankOf = (b: number) => this.rank[b]!): number[] {
+    const lowest = among.reduce((low, b) => Math.min(low, rankOf(b)), Infinity);
+    return among.filter((b) => rankOf(b) === lowest);
   }
 
   /** Whether a leadership may move. A cordoned broker keeps its own, and a damped one only relieves a worse rank. */

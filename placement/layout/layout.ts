@@ -2,17 +2,17 @@ import type { Snapshot } from '../model/index.ts';
 import { admit, reserve } from './admission.ts';
 import { aimsOf, firstLeaders } from './aims.ts';
 import { fitsInTheEnd } from './caps.ts';
-import { Cluster, IDLE, type LateReports } from './cluster.ts';
+import { Cluster, type LateReports } from './cluster.ts';
 import { conflictsOf } from './conflicts.ts';
 import { figuresOf } from './figures.ts';
 import { wholeSets } from './leaving.ts';
-import { compareObjectives, objectiveOf, type Places } from './objective.ts';
-import { optimum } from './optimum.ts';
+import { besideMisplaced, misplacedAboveCaps } from './misplaced.ts';
+import { compareObjectives, objectiveOf } from './objective.ts';
 import { evenPairs } from './pairs.ts';
 import { Reasons } from './reasons.ts';
 import { spareCopies } from './rest.ts';
 import { ruleConflictsOf } from './rule-conflicts.ts';
-import { targetsOf, type Targets } from './targets.ts';
+import { targetsOf } from './targets.ts';
 import type { Layout } from './types.ts';
 import { listUnmet } from './unmet.ts';
 
@@ -43,6 +43,8 @@ function layoutOf(cluster: Cluster): Layout | null {
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, planned)) return null;
   evenPairs(cluster, targets, planned);
   const whole = { leader: planned.leader, copies: wholeSets(cluster, targets, planned) };
+  if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
+    return null;
   const reached = objectiveOf(cluster, targets, whole);
   // Nothing moves for the sake of parts 8 to 11 alone.
   const [{ leader, copies }, after] =
@@ -65,25 +67,4 @@ function layoutOf(cluster: Cluster): Layout | null {
     sparesCopies: cluster.sparesCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };
-}
-
-/** A copy that breaks a constraint and has nowhere to go takes capacity, but no seat of the flow. Its broker gets fewer. */
-function besideMisplaced(cluster: Cluster, targets: Targets, taken = cluster.brokers.counts()): Places {
-  const less = (most: Int32Array): Int32Array => most.map((count, b) => Math.max(0, count - taken[b]!));
-  const planned = optimum(cluster, { ...targets, cap: less(targets.cap), wall: less(targets.wall) });
-  if (cluster.pools.every(({ excluded }) => excluded.length === 0)) return planned;
-  const { brokers, state } = cluster;
-  const [sets, stuck] = [wholeSets(cluster, targets, planned), brokers.counts()];
-  const total = sets.tally(brokers.counts());
-  state.forEach((own, s) => {
-    for (const b of sets.of(s))
-      if (own !== IDLE && total[b]! > brokers.cap[b]!)
-        stuck[b]! += brokers.live[b]! - cluster.pool(s).live[b]!;
-  });
-  if (stuck.every((count, b) => count <= taken[b]!)) return planned;
-  return besideMisplaced(
-    cluster,
-    targets,
-    stuck.map((count, b) => Math.max(count, taken[b]!)),
-  );
 }

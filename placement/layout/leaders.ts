@@ -166,6 +166,7 @@ class LeaderCosts implements ShardCosts {
     return !stays && !canWait && !failures.shuns(b) && !this.#isSpared(brokers.groupOf[b]!);
   }
 
+  /** No later move would make up for a copy in a full zone, so that is spared too while another zone has room. */
   #isSpared(group: number): boolean {
     if (!this.#spares) return false;
     const { copies, shards, awaited } = this.#cluster;
@@ -173,9 +174,10 @@ class LeaderCosts implements ShardCosts {
     let kept = this.#spread.live;
     for (let seat = copies.first[this.#s]!; seat < copies.end[this.#s]!; seat++)
       kept += awaited[copies.broker[seat]!]!;
-    return (
-      kept >= shards.resource(this.#s).replicationFactor || this.#spread.inGroup[group]! >= limit[group]!
-    );
+    if (kept >= shards.resource(this.#s).replicationFactor) return true;
+    const { open, groupOf } = this.#pool;
+    const hasRoom = (zone: number): boolean => this.#spread.inGroup[zone]! < limit[zone]!;
+    return !hasRoom(group) && open.some((b) => hasRoom(groupOf[b]!) && !copies.has(this.#s, b));
   }
 
   /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */

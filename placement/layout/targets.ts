@@ -96,9 +96,10 @@ function cordoned({ closed, rank }: Brokers): number[] {
 
 /** The shares as they would be without cordons. */
 function usualLeaders(pool: Brokers, count: number): Shares {
-  const { leading, rank } = pool;
-  const peers = cordoned(pool).filter((b) => pool.zoneRank(b) === rank[leading[0]!]);
-  return pool.sharesAmong([...leading, ...peers], count);
+  return pool.sharesAmong(
+    pool.best([...pool.leading, ...cordoned(pool)], (b) => pool.openRank(b)),
+    count,
+  );
 }
 
 function leaderTarget({ brokers, pools }: Cluster, counted: readonly Counted[]): Target {

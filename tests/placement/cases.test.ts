@@ -16,7 +16,9 @@ interface Case {
 
 const read = (file: string): Case[] =>
   JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as Case[];
-const CASES = ['cases/cases.json', 'cases/copies-kept.json', 'cases/own.json'].flatMap(read);
+const CASES = ['cases/cases.json', 'cases/copies-kept.json', 'cases/own.json', 'cases/pools.json'].flatMap(
+  read,
+);
 const MAX_PASSES = 3_000;
 
 type Counts = Record<string, number>;
@@ -145,7 +147,10 @@ function run({ cluster, events }: Case): { file: ClusterFile; phases: readonly P
 describe('layouts that broke other systems', () => {
   it.each(CASES.map((row) => [row.id, row.why, row] as const))('%s: %s', (_id, _why, row) => {
     const { file, phases } = run(row);
-    phases.forEach((phase, i) => judgeCalm(phases[i - 1]?.cluster ?? file, phase));
+    // The next event may come while a restore still waits.
+    const isCutShort = (i: number): boolean =>
+      row.checks.some(({ phase, settled }) => phase === i && settled === false);
+    phases.forEach((phase, i) => isCutShort(i) || judgeCalm(phases[i - 1]?.cluster ?? file, phase));
     for (const { phase: number, note: _note, ...wanted } of row.checks) {
       const i = number ?? phases.length - 1;
       const phase = phases[i];

@@ -20,14 +20,11 @@ function documented(): Map<string, Set<string>> {
 
 /** Codes that none of these clusters produces. Other tests cover them. */
 const UNMET: readonly string[] = [
-  'reason constraint',
   'reason operator',
   'rule draining_last_choice',
   'rule last_choice',
   'rule without_layout',
-  'rule constraint',
   'rule leads_nothing',
-  'rule leader_zone',
   'rule frees_capacity',
   'rule destination_renewed',
   'rule copy_returned',
@@ -53,7 +50,7 @@ interface Case {
   readonly events?: unknown;
 }
 
-const cases = ['cases/cases.json', 'cases/own.json'].flatMap(
+const cases = ['cases/cases.json', 'cases/own.json', 'cases/pools.json'].flatMap(
   (file) => JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as Case[],
 );
 

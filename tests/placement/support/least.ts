@@ -14,13 +14,16 @@ const [RESOURCE, NARROWED] = [1e9, 1e6];
  * written out. A follower opens a zone, or doubles up as often as the shard does today; under `broker` it may
  * also cost the shard a zone.
  */
-function least({ brokers, shards, state, leader, copies }: Cluster, targets: Targets): number {
+function least(cluster: Cluster, targets: Targets): number {
+  const { brokers, shards, state, leader, copies, pools } = cluster;
+  const stays = (s: number, b: number): boolean =>
+    cluster.pool(s).live[b] === 1 && copies.has(s, b) && (leader[s] === b || brokers.takes[b] === 0);
   const flow = new Flow();
   const [source, sink] = [flow.node(), flow.node()];
   const led = [...state.keys()].filter((s) => state[s] === LED);
   let fixed = 0;
   const convex = (b: number, to: number, of: number[], shares: Shares, weight: number): number => {
-    const [node, leads] = [flow.node(), of.filter((s) => leader[s] === b).length];
+    const [node, leads] = [flow.node(), of.filter((s) => stays(s, b)).length];
     const cost = (count: number): number => weight * outside(shares, b, count) ** 2;
     fixed += cost(leads);
     for (let count = leads; count < of.length; count++) flow.arc(node, to, 1, cost(count + 1) - cost(count));
@@ -34,15 +37,22 @@ function least({ brokers, shards, state, leader, copies }: Cluster, targets: Tar
     );
     for (const s of own) {
       const [shard, doubled] = [flow.node(), flow.node()];
-      flow.arc(source, shard, copies.of(s).filter((b) => b !== leader[s] && brokers.live[b] === 1).length, 0);
-      flow.arc(shard, doubled, targets.mayDouble[s]!, 0);
+      const { takes, zones } = pools[r]!;
+      const takenIn = (members: readonly number[]): number => members.filter((b) => stays(s, b)).length;
+      flow.arc(source, shard, copies.of(s).filter((b) => b !== leader[s] && takes[b] === 1).length, 0);
+      flow.arc(
+        shard,
+        doubled,
+        zones.reduce((left, zone) => left - Math.max(0, takenIn(zone) - 1), targets.mayDouble[s]!),
+        0,
+      );
       if (policy === 'broker') flow.arc(shard, doubled, Infinity, NARROWED);
-      for (const members of brokers.zones) {
-        const [into, inside, taken] = [flow.node(), flow.node(), Number(members.includes(leader[s]!))];
+      for (const members of zones) {
+        const [into, inside, taken] = [flow.node(), flow.node(), takenIn(members)];
         flow.arc(shard, into, 1 - taken, 0);
         flow.arc(doubled, into, Infinity, 0);
         flow.arc(into, inside, limit[brokers.groupOf[members[0]!]!]! - taken, 0);
-        for (const b of members) if (b !== leader[s]) flow.arc(inside, cells.get(b)!, 1, 0);
+        for (const b of members) if (b !== leader[s] && takes[b] === 1) flow.arc(inside, cells.get(b)!, 1, 0);
       }
     }
   });
