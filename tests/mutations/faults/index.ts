@@ -9,6 +9,7 @@ import { HISTORY } from './history.ts';
 import { LAYOUT } from './layout.ts';
 import { LOG } from './log.ts';
 import { PLACEMENT } from './placement.ts';
+import { POOLS } from './pools.ts';
 import { RAFT } from './raft.ts';
 import { RESOURCES } from './resources.ts';
 import { STATE } from './state.ts';
@@ -36,6 +37,7 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   cli: CLI,
   layout: LAYOUT,
   walk: WALK,
+  pools: POOLS,
   raft: RAFT,
   placement: PLACEMENT,
   'round-4': ROUND_4,

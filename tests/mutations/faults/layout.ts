@@ -101,8 +101,8 @@ export const LAYOUT: readonly Fault[] = [
   },
   {
     what: 'no layout follows when a lost copy has to be replaced',
-    file: 'placement/layout/leaving.ts',
-    find: 'cluster.expireAt(dueMs);',
+    file: 'placement/layout/cluster.ts',
+    find: 'if (dueMs > snapshot.nowMs) this.expireAt(dueMs);',
     replace: '',
     tests: ['tests/placement/layout/layout.test.ts'],
   },

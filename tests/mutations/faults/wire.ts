@@ -103,9 +103,9 @@ export const WIRE: readonly Fault[] = [
   },
   {
     what: 'a resource with too many leaders on one broker counts as level',
-    file: 'src/views/levels.ts',
-    find: 'return led >= (floor[number] ?? 0) && led <= (ceiling[number] ?? 0);',
-    replace: 'return led >= (floor[number] ?? 0);',
+    file: 'placement/layout/levels.ts',
+    find: 'outside(shares, b, n) > 0',
+    replace: 'n < shares.floor[b]!',
     tests: ['tests/src/views/levels.test.ts', 'tests/src/wire/http/server.test.ts'],
   },
   {
