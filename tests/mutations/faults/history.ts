@@ -28,6 +28,6 @@ export const HISTORY: readonly Fault[] = [
     file: 'src/control/cancel-all.ts',
     find: 'MOST_ROUNDS = 5',
     replace: 'MOST_ROUNDS = 1',
-    tests: ['tests/src/cli/stop.test.ts'],
+    tests: ['tests/src/control/operator-service.test.ts'],
   },
 ];

@@ -272,6 +272,22 @@ describe("operators' requests to the leader", () => {
       });
     });
 
+    it('move.cancelAll: the destination registers again, and the cancellation is decided again', async () => {
+      const to = stranger();
+      await start({ to });
+      const leader = w.quorum.leader!;
+      const propose = leader.propose.bind(leader);
+      let tries = 0;
+      leader.propose = async (command, options) => {
+        if (command.type === 'placement' && options.by === 'ann' && ++tries === 1)
+          await propose(again(to), options);
+        return propose(command, options);
+      };
+      const answer = await ask('move.cancelAll', { scope: 'all', name: '', request: null, by: 'ann' });
+      expect(answer).toMatchObject({ cancelled: expect.arrayContaining([shard]), refused: [] });
+      expect(tries).toBe(2);
+    });
+
     it('shard.abandon: the shard has changed, even if it could still be abandoned', async () => {
       const holders = [...(row()?.replicas ?? [])];
       for (const id of holders) brokers.get(id)?.process.kill();
