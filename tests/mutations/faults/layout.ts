@@ -120,4 +120,25 @@ export const LAYOUT: readonly Fault[] = [
     replace: 'admit(cluster);',
     tests: ['tests/placement/layout/layout.test.ts'],
   },
+  {
+    what: 'even leaders cost a shard a copy',
+    file: 'placement/layout/optimum.ts',
+    find: 'this.#completeSets();',
+    replace: 'return;',
+    tests: ['tests/placement/layout/limits.test.ts'],
+  },
+  {
+    what: 'no other leadership is tried for the balance of copies',
+    file: 'placement/layout/optimum.ts',
+    find: 'search.balanceCopies();',
+    replace: '',
+    tests: ['tests/placement/layout/limits.test.ts'],
+  },
+  {
+    what: "a new leader costs a shard a down broker's zone",
+    file: 'placement/layout/leaving.ts',
+    find: '? wanted : set',
+    replace: '? set : set',
+    tests: ['tests/placement/layout/limits.test.ts'],
+  },
 ];

@@ -99,4 +99,18 @@ export const WALK: readonly Fault[] = [
     replace: '',
     tests: ['tests/src/cluster-file/aims.test.ts'],
   },
+  {
+    what: 'totals are balanced before resources on the way',
+    file: 'placement/walk/queue.ts',
+    find: 'Number(isForTotals(a)) - Number(isForTotals(b)) ||',
+    replace: '',
+    tests: ['tests/placement/walk/start.test.ts'],
+  },
+  {
+    what: 'a stalled leader is blamed on its destinations',
+    file: 'placement/model/failures.ts',
+    find: '(takers.get(from)?.size ?? 0) >',
+    replace: '0 >',
+    tests: ['tests/placement/walk/failures.test.ts'],
+  },
 ];
