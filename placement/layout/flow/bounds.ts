@@ -81,10 +81,10 @@ export class Bounds {
     else this.#rowOf[s] = NONE;
   }
 
-  /** Whether an arc of the shard to a stranger is cheaper than usual. */
+  /** Whether an arc of the shard is cheaper than usual. */
   isCheap(s: number): boolean {
     const row = this.rowOf(s);
-    return row !== USUAL && (this.#compare(row, USUAL, WITHIN) < 0 || this.#compare(row, USUAL, ACROSS) < 0);
+    return row !== USUAL && [WITHIN, ACROSS, KNOWN].some((entry) => this.#compare(row, USUAL, entry) < 0);
   }
 
   /** The first shard from `from` on that is unusual or has known brokers to go to, or `end`. */

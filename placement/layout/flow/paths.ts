@@ -1,12 +1,8 @@
-import { NONE, Sets } from '../sets.ts';
+import { NONE } from '../sets.ts';
 import type { Network } from './network.ts';
+import { Offers } from './offers.ts';
 import type { Potentials } from './potentials.ts';
 import { isFree } from './problem.ts';
-
-/** The usual seats of a broker that a search tries. If only others lead on, the next phase offers one of them. */
-const PATIENCE = { least: 32, part: 1 / 64 };
-/** A prime. Seats this far apart belong to different resources, whose cells fill independently. */
-const STRIDE = 1_000_003;
 
 /**
  * Finds augmenting paths of tight arcs, and moves seats along them. Node `b` is a broker, and node `width + c`
@@ -22,12 +18,7 @@ export class Paths {
   readonly #reachedIn: Int32Array;
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
-  /** By broker: the seats that it could give at the start, and how many searches have drawn from them. */
-  readonly #stock: Sets;
-  readonly #draws: Int32Array;
-  /** By broker: its seats among `Potentials.offers`, including some that have left, and whose turn it is. */
-  #offers: number[][] = [];
-  #turns: number[] = [];
+  readonly #offers: Offers;
   #queue: number[] = [];
   /** The brokers that the last turn reached. */
   #arrivals: number[] = [];
@@ -42,29 +33,13 @@ export class Paths {
     this.#reachedIn = new Int32Array(nodes);
     this.#via = new Int32Array(nodes);
     this.#untried = new Int32Array(nodes);
-    const { seats, pinned } = network.problem;
-    const first = new Int32Array(network.width + 1);
-    network.total.forEach((count, b) => (first[b + 1] = first[b]! + count));
-    this.#draws = new Int32Array(network.width);
-    this.#stock = new Sets(first);
-    for (let s = 0; s < seats.end.length; s++) {
-      for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-        if (pinned[seat] === 0) this.#stock.add(seats.broker[seat]!, seat);
-      }
-    }
+    this.#offers = new Offers(network, potentials);
   }
 
   /** Forgets the dead ends. Call it when the potentials have changed. */
   beginPhase(): void {
-    const { alone, width, problem } = this.#network;
     this.#phase++;
-    if (alone !== NONE) return;
-    this.#offers = Array.from({ length: width }, () => []);
-    for (const seats of this.#potentials.offers) {
-      for (const seat of seats) this.#offers[problem.seats.broker[seat]!]!.push(seat);
-    }
-    // Brokers begin at different resources. Otherwise all would offer seats for the same few cells.
-    this.#turns = this.#offers.map((seats, b) => Math.floor((seats.length * b) / width));
+    if (this.#network.alone === NONE) this.#offers.collect();
   }
 
   /** Between searches: whether a failed search of this phase has passed the node. */
@@ -105,23 +80,15 @@ export class Paths {
 
   #reachBroker(b: number, via: number): void {
     const { alone, count } = this.#network;
-    this.#reach(
-      b,
-      via,
-      alone === NONE ? this.#offers[b]!.length + this.#patience(b) : Math.min(1, count[b]!),
-    );
+    this.#reach(b, via, alone === NONE ? this.#offers.count(b) : Math.min(1, count[b]!));
     this.#arrivals.push(b);
-  }
-
-  #patience(b: number): number {
-    const seats = this.#potentials.hasUsualArcs(b) ? this.#stock.size(b) : 0;
-    return Math.min(seats, Math.max(PATIENCE.least, Math.floor(seats * PATIENCE.part)));
   }
 
   #turnOfBroker(b: number): void {
     const network = this.#network;
     while (this.#untried[b]!-- > 0) {
-      const cell = network.alone === NONE ? network.cellOf[this.#nextOffer(b)]! : network.cell[b]!;
+      const cell =
+        network.alone === NONE ? network.cellOf[this.#offers.draw(b, this.#untried[b]!)]! : network.cell[b]!;
       if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell))
         continue;
       this.#reach(network.width + cell, NONE, network.seatsOfCell.size[cell]!);
@@ -137,13 +104,6 @@ export class Paths {
     const b = network.brokerOf[cell]!;
     const step = network.cellStep(r, b, network.seatsOfCell.size[cell]! - 1);
     return flat[r] === 1 ? step === 0 : cells.compare(cell, broker.major[b]! - step, broker.minor[b]!) === 0;
-  }
-
-  #nextOffer(b: number): number {
-    const offers = this.#offers[b]!;
-    if (this.#untried[b]! < offers.length) return offers[this.#turns[b]!++ % offers.length]!;
-    const { first, broker: seats } = this.#stock;
-    return seats[first[b]! + (((this.#draws[b]!++ + b) * STRIDE) % this.#stock.size(b))]!;
   }
 
   /** Returns whether the cell had a seat to try. */
@@ -221,7 +181,7 @@ export class Paths {
     // The giver goes first, so that no cell on the way is ever empty and loses its potential.
     for (const { seat, to } of moves.reverse()) {
       network.move(seat, to);
-      this.#offers[to]?.push(seat);
+      this.#offers.add(seat);
       const cell = network.cellOf[seat]!;
       const step = network.cellStep(network.resourceOf[cell]!, to, 0);
       if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);

@@ -18,14 +18,14 @@ export class Potentials {
   /** By resource. */
   readonly flat: Uint8Array;
   readonly #mayBeUnbalanced: Uint8Array;
-  /** By resource: the seats that may have a tight arc which usual seats lack. */
-  readonly #rare: number[][];
+  /** By resource: the seats that may have a tight arc, unless that is a usual one to a stranger. */
+  readonly notable: number[][];
   /** The seats that lowered a potential. They connect every broker with its source. */
-  #tree: number[] = [];
+  tree: number[] = [];
   /** By seat of a resource that is not flat: 0 if none of its arcs is tight. */
   readonly #promising: Uint8Array;
   readonly #network: Network;
-  readonly #bounds: Bounds;
+  readonly bounds: Bounds;
   /** By broker: its cell of the open resource, and the last round that lowered it. */
   readonly #open: Heights;
   readonly #loweredIn: Int32Array;
@@ -39,28 +39,23 @@ export class Potentials {
   constructor(network: Network, unbalanced: readonly number[]) {
     const { problem, width, cellOf } = network;
     this.#network = network;
-    this.#bounds = new Bounds(problem);
+    this.bounds = new Bounds(problem);
     this.broker = new Heights(problem);
     this.cell = new CostTable(cellOf.length);
     this.flat = new Uint8Array(problem.shares.length);
     this.#mayBeUnbalanced = this.flat.slice();
     for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
-    this.#rare = problem.shares.map(() => []);
+    this.notable = problem.shares.map(() => []);
     this.#promising = new Uint8Array(cellOf.length);
     this.#open = new Heights(problem);
     this.#loweredIn = new Int32Array(width);
-  }
-
-  /** The seats that a search for paths must try. */
-  get offers(): readonly (readonly number[])[] {
-    return [...this.#rare, this.#tree];
   }
 
   /** Lowers the entries of `broker`, which the caller has set, until no arc offers a shorter way. */
   compute(): void {
     const { alone, width } = this.#network;
     const resources = this.flat.length;
-    this.#tree = [];
+    this.tree = [];
     if (alone !== NONE) return void this.#relaxResource(alone);
     this.#survey([...this.#network.total.keys()]);
     for (let i = 0, unchanged = 0; unchanged < resources; i++, unchanged++) {
@@ -82,38 +77,33 @@ export class Potentials {
     const [s, from] = [shardOf[seat]!, problem.seats.broker[seat]!];
     return (
       problem.pinned[seat] === 0 &&
-      (this.#bounds.strangerGain(this.broker, from, this.#bounds.rowOf(s)) >= 0 ||
-        this.#bounds.knownGain(this.broker, from, s) >= 0)
+      (this.bounds.strangerGain(this.broker, from, this.bounds.rowOf(s)) >= 0 ||
+        this.bounds.knownGain(this.broker, from, s) >= 0)
     );
-  }
-
-  /** Whether the usual seats of a broker may have tight arcs. */
-  hasUsualArcs(b: number): boolean {
-    return this.#bounds.strangerGain(this.broker, b) >= 0;
   }
 
   /** Call this when a seat of the shard has moved. */
   shardChanged(r: number, s: number): void {
     const { seats, pinned } = this.#network.problem;
     for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) this.#promising[seat] = 1 - pinned[seat]!;
-    this.#bounds.update(s);
+    this.bounds.update(s);
     this.#mayBeUnbalanced[r] = 1 - this.flat[r]!;
   }
 
   #survey(maybeSteep: readonly number[]): void {
     this.broker.survey();
     this.#steep = maybeSteep.filter(
-      (b) => this.#network.total[b]! > 0 && this.#bounds.strangerGain(this.broker, b) > 0,
+      (b) => this.#network.total[b]! > 0 && this.bounds.strangerGain(this.broker, b) > 0,
     );
   }
 
   #isFlat(r: number): boolean {
     if (this.#mayBeUnbalanced[r] === 1) return false;
     const { firstShard, seats, pinned, groups, groupsOf } = this.#network.problem;
-    const bounds = this.#bounds;
+    const bounds = this.bounds;
     const end = firstShard[r + 1]!;
     const isCalm = this.#steep.length === 0;
-    if (this.#rare[r]!.length > 0) this.#rare[r] = [];
+    if (this.notable[r]!.length > 0) this.notable[r] = [];
     for (let s = firstShard[r]!; s < end; s++) {
       if (isCalm && (s = bounds.skipUsual(s, end)) === end) break;
       for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
@@ -125,7 +115,7 @@ export class Potentials {
           bounds.strangerGain(this.broker, seats.broker[seat]!, bounds.rowOf(s)) > 0
         )
           return false;
-        if (this.#visit(this.broker, s, seat, this.#rare[r]!) > 0) return false;
+        if (this.#visit(this.broker, s, seat, this.notable[r]!) > 0) return false;
       }
     }
     return true;
@@ -137,7 +127,7 @@ export class Potentials {
     const { count, width } = network;
     const { firstShard, seats, pinned } = network.problem;
     const open = this.#open;
-    const rare = (this.#rare[r] = []);
+    const notable = (this.notable[r] = []);
     this.#openCells(r);
     this.#loweredIn.fill((this.#lastLowered = 0));
     for (this.#round = 1; this.#round <= this.#lastLowered + 1; this.#round++) {
@@ -145,9 +135,9 @@ export class Potentials {
       for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
         for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
           if (pinned[seat] === 1 || this.#loweredIn[seats.broker[seat]!]! < this.#round - 1) continue;
-          const gain = this.#visit(open, s, seat, rare);
+          const gain = this.#visit(open, s, seat, notable);
           this.#promising[seat] = Number(gain >= 0);
-          if (gain > 0) this.#tree.push(seat);
+          if (gain > 0) this.tree.push(seat);
         }
       }
     }
@@ -183,12 +173,12 @@ export class Potentials {
   }
 
   /** Returns the highest gain of the seat's arcs, or 0 if one may be tight. Reads the shard only if it must. */
-  #visit(heights: Heights, s: number, seat: number, rare: number[]): number {
+  #visit(heights: Heights, s: number, seat: number, notable: number[]): number {
     const from = this.#network.problem.seats.broker[seat]!;
-    const known = this.#bounds.knownGain(heights, from, s);
-    const bound = Math.max(known, this.#bounds.strangerGain(heights, from, this.#bounds.rowOf(s)));
+    const known = this.bounds.knownGain(heights, from, s);
+    const bound = Math.max(known, this.bounds.strangerGain(heights, from, this.bounds.rowOf(s)));
     const gain = bound > 0 ? this.#relaxSeat(heights, s, from) : bound;
-    if (gain >= 0 && (known >= 0 || bound > 0 || this.#bounds.isCheap(s))) rare.push(seat);
+    if (gain >= 0 && (known >= 0 || bound > 0 || this.bounds.isCheap(s))) notable.push(seat);
     return gain;
   }
 

@@ -24,9 +24,9 @@ export const LAYOUT: readonly Fault[] = [
   },
   {
     what: 'a search does not try the seats that lowered a potential',
-    file: 'placement/layout/flow/potentials.ts',
-    find: 'return [...this.#rare, this.#tree];',
-    replace: 'return [];',
+    file: 'placement/layout/flow/offers.ts',
+    find: 'for (const seat of tree) this.add(seat);',
+    replace: '',
     tests: ['tests/placement/layout/large.test.ts'],
   },
   {
