@@ -23,10 +23,10 @@ export const LAYOUT: readonly Fault[] = [
     tests: ['tests/placement/layout/flow.test.ts'],
   },
   {
-    what: 'a search does not try the seats that lowered a potential',
+    what: 'a search tries only a sample, and not the seats that the potentials name',
     file: 'placement/layout/flow/offers.ts',
-    find: 'for (const seat of tree) this.add(seat);',
-    replace: '',
+    find: 'this.#usual.map(() => []);',
+    replace: 'this.#usual.map(() => []);\n    return;',
     tests: ['tests/placement/layout/large.test.ts'],
   },
   {
