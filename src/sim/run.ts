@@ -374,12 +374,8 @@ class Run {
       cluster.service.lookAtTime(nowMs, leader?.clusterTimeMs ?? null);
       const isWell = (broker: string): boolean => cluster.isWell(broker);
       const shards = leader?.shards ?? null;
-      fences.look({
-        nowMs,
-        shards,
-        isWell,
-        linkOf: (from, to) => JSON.stringify(cluster.network.link(from, to)),
-      });
+      const linkOf = (from: string, to: string): string => JSON.stringify(cluster.network.link(from, to));
+      fences.look({ nowMs, shards, isWell, linkOf });
       const owed = shards?.filter((row) => !isExcused(row, cluster)) ?? null;
       const toTry = cluster.service.look({ nowMs, shards: owed, isWell });
       if (toTry.length > 0) await client.appendOnce(toTry, `try ${round}`);

@@ -114,8 +114,8 @@ export const APPLY: readonly Fault[] = [
   {
     what: 'a committed import stays staged',
     file: 'src/apply/import.ts',
-    find: 'state.imports.drop(importId);\n  yield* replace',
-    replace: 'yield* replace',
+    find: 'state.imports.drop(importId);\n  // All at once',
+    replace: '// All at once',
     tests: ['tests/src/apply/size.test.ts'],
   },
   {

@@ -79,8 +79,8 @@ export const CONTROL: readonly Fault[] = [
   {
     what: 'a drained broker is removed automatically, together with its drain',
     file: 'src/control/brokers/forget.ts',
-    find: 'if (isGone && !row.drain &&',
-    replace: 'if (isGone &&',
+    find: 'row.drain || (row.maintenance',
+    replace: '(row.maintenance',
     tests: ['tests/src/control/brokers/forget.test.ts'],
   },
   {

@@ -67,8 +67,8 @@ export const WALK: readonly Fault[] = [
   {
     what: 'a new layout inherits the approval of the old one',
     file: 'placement/answer.ts',
-    find: "policy.approval === 'none'",
-    replace: "policy.approval === 'none' || standing?.approved === true",
+    find: "approved: policy.approval === 'none'",
+    replace: "approved: policy.approval === 'none' || standing?.approved === true",
     tests: ['tests/src/control/planner/layouts.test.ts'],
   },
   {

@@ -181,8 +181,8 @@ export const WIRE: readonly Fault[] = [
   {
     what: 'health says that copies of a broker that has left wait for it',
     file: 'src/wire/rpc/health-shards.ts',
-    find: "lifecycle === 'left' ? 0 : state.policy.restoreAfterMs - sinceMs",
-    replace: 'state.policy.restoreAfterMs - sinceMs',
+    find: 'replacedAtMs(row, state.policy)',
+    replace: "replacedAtMs({ ...row, lifecycle: 'down' }, state.policy)",
     tests: ['tests/src/cli/commands.test.ts', 'tests/src/wire/http/server.test.ts'],
   },
   {
