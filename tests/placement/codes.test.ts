@@ -95,6 +95,8 @@ describe('codes', () => {
       fc.property(randomCluster(shape), (file) => run(file)),
       { numRuns: 300, seed: 19_507 },
     );
+    // A ring of full brokers, which takes a detour, is too rare for these.
+    for (const file of fc.sample(randomCluster(shape), { numRuns: 1, seed: 2_625 })) run(file);
   });
 
   it('in the README all occur, except those that need time, reports or an operator', () => {
