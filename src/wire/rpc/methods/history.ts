@@ -66,13 +66,15 @@ const list = defineRead({
 function checkNames(
   state: StateView,
   rows: readonly HistoryRow[],
-  { broker, resource, shard }: HistoryFilter,
+  { broker, resource, shard, by }: HistoryFilter,
 ): void {
   const isUnseen = (filter: HistoryFilter): boolean => filterHistory(rows, filter).length === 0;
   if (broker !== undefined && !state.brokers.has(broker) && isUnseen({ broker }))
     throw new EvenkeelError('not_found', noneNamed('broker', broker));
   if (resource !== undefined && !state.resources.has(resource) && isUnseen({ resource }))
     throw noResource(resource);
+  if (by !== undefined && isUnseen({ by }))
+    throw new EvenkeelError('not_found', 'no event names that principal; give one as the history shows it');
   if (shard === undefined) return;
   const { resource: key, number } = splitShard(shard);
   const exists = number < (state.resources.get(key)?.shards ?? 0);
