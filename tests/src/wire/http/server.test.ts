@@ -99,7 +99,7 @@ describe('/v1', () => {
   it('the API returns 405 and the verbs that a path takes', async () => {
     const response = await fetch(`${admin.url}/v1/brokers/b1`, { method: 'POST' });
     expect(response.status).toBe(405);
-    expect(response.headers.get('allow')).toBe('GET, DELETE');
+    expect(response.headers.get('allow')).toBe('GET, DELETE, PATCH');
   });
 
   it('the API refuses a body that is too large, not JSON or of another content type', async () => {
