@@ -85,7 +85,7 @@ export class AdminClient {
       ? await this.#write(method, given, expiresAt)
       : await this.#retry({ method, params: given, expiresAt });
     // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
-    return answer as AdminResult<M>;
+    return answer;
   }
 
   /** Closes the connection. A later call opens another. */

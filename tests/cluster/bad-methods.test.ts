@@ -22,7 +22,7 @@ const NEVER: Readonly<Record<string, readonly unknown[]>> = {
 /** Codes of errors that the caller caused and that change nothing. */
 const REFUSALS = ['invalid_argument', 'limit_exceeded'];
 
-const property = z.object({ type: z.string().optional() });
+const property = z.object({ type: z.union([z.string(), z.array(z.string())]).optional() });
 const shape = z.object({
   properties: z.record(z.string(), property.extend({ anyOf: z.array(property).optional() })),
 });
@@ -31,7 +31,7 @@ const shape = z.object({
 const properties = (method: RpcMethod): { param: string; type: string; nullable: boolean }[] => {
   const schema = shape.parse(z.toJSONSchema(method.params, { io: 'input', metadata: z.registry() }));
   return Object.entries(schema.properties).map(([param, { type, anyOf = [] }]) => {
-    const types = [type, ...anyOf.map((each) => each.type)].filter((each) => each !== undefined);
+    const types = [type, ...anyOf.map((each) => each.type)].flat().filter((each) => each !== undefined);
     return { param, type: types.find((each) => each !== 'null') ?? '', nullable: types.includes('null') };
   });
 };

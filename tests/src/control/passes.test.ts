@@ -118,6 +118,8 @@ class World {
 describe('a pass that reads its plan in slices', () => {
   let w: World;
   const shards = (rows: readonly { readonly shard: string }[]) => rows.map(({ shard }) => shard);
+  // A full plan explains each placement at more length than a pass does.
+  const decisions = (steps: readonly Step[]) => steps.map(({ why: _why, ...step }) => step);
 
   beforeEach(async () => {
     w = new World();
@@ -141,7 +143,7 @@ describe('a pass that reads its plan in slices', () => {
     expect(w.taken).toBeGreaterThan(0);
     expect(w.taken).toBeLessThanOrEqual(MOST_STEPS_TAKEN);
     expect(w.passes.last?.plan).toBe(w.summary);
-    expect((await w.passes.planNow()).steps).toEqual(w.steps);
+    expect(decisions((await w.passes.planNow()).steps)).toEqual(decisions(w.steps));
     w.answer();
     await w.run(50);
     expect(shards(w.written)).toEqual(shards(w.steps));
@@ -202,7 +204,7 @@ describe('a pass that reads its plan in slices', () => {
     const { state } = w.fixture;
     const { revision } = state;
     w.onPlanned = () => w.fixture.write({ type: 'setDrain', broker: 'b00', drain: true });
-    expect(await w.passes.planNow()).toMatchObject({ revision, steps: w.steps });
+    expect(await w.passes.planNow()).toMatchObject({ revision, steps: decisions(w.steps) });
     expect(state.revision).toBeGreaterThan(revision);
   });
 });

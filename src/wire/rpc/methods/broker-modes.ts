@@ -21,7 +21,12 @@ const beginParams = (mode: keyof typeof DEFAULT_MODE_MS) => ({
     .max(max)
     .default(DEFAULT_MODE_MS[mode])
     .describe('how long it lasts from now, even if it is on already'),
-  reason: z.string().optional().describe(`why, for people; at most ${MAX_MODE_REASON_BYTES} bytes`),
+  reason: z
+    .string()
+    .min(1)
+    .max(MAX_MODE_REASON_BYTES)
+    .optional()
+    .describe(`why, for people; at most ${MAX_MODE_REASON_BYTES} bytes`),
 });
 
 const answer = { wasOn: z.boolean().describe('whether the broker was in this mode before the call') };

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { DEFAULT_PAUSE_MS, pauseFields, type PauseChange } from '../../../../placement/index.ts';
+import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { defineWrite, type Answer, type RpcContext } from '../method.ts';
 import { idSchema, resourceKeySchema, shardSchema } from '../schemas.ts';
@@ -47,7 +48,12 @@ const pause = defineWrite({
       .max(pauseFields.forMs.max)
       .optional()
       .describe('how long the pause of a broker or resource lasts from now; a day by default'),
-    reason: z.string().optional().describe('why that broker or resource is paused, for other operators'),
+    reason: z
+      .string()
+      .min(1)
+      .max(MAX_MODE_REASON_BYTES)
+      .optional()
+      .describe('why that broker or resource is paused, for other operators'),
   },
   answer: {},
   http: { verb: 'POST', path: '/placement/pause' },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Timer } from '../../../../../raft/index.ts';
 import { Activity, type ControlNode } from '../../../../../src/node/index.ts';
-import { ClusterState, type Change } from '../../../../../src/state/index.ts';
+import { ShardMap, type Change } from '../../../../../src/state/index.ts';
 import { ChangeRing } from '../../../../../src/watch/index.ts';
 import { REPLAY_PER_TURN } from '../../../../../src/watch/replay.ts';
 import { noQuota } from '../../../../../src/access/quota.ts';
@@ -65,7 +65,14 @@ class TimedClock extends StepClock {
 }
 
 function nodeOf(ring: ChangeRing): ControlNode {
-  const state = new ClusterState();
+  const state = {
+    revision: 0,
+    resources: new Map(),
+    brokers: new Map(),
+    assignments: new ShardMap(),
+    keysById: new Map(),
+    stops: [],
+  };
   return { feed: ring, state, activity: new Activity() } as unknown as ControlNode;
 }
 
