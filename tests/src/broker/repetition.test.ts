@@ -16,6 +16,8 @@ class Cluster {
   async start(): Promise<void> {
     for (const id of NODES) await this.w.node(id);
     this.w.quorum.elect('n1');
+    // Damping makes each further down cost more, on purpose.
+    await this.w.write({ type: 'setPolicy', expectedRevision: null, patch: { dampForMs: 0 } });
     for (const id of BROKERS) this.brokers.set(id, this.w.broker(id));
     await this.w.write({ type: 'createResource', resource: replicated('orders', SHARDS) });
     await this.balanced();
