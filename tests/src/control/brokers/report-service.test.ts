@@ -14,6 +14,7 @@ function leader({ affectsPlan = false } = {}) {
   const leaderTerm = {
     nowMs: () => 0,
     liveness: { heard: () => true },
+    unresponsive: { responded: () => {} },
     reports: { note: () => affectsPlan },
     passes: { wake: () => void planner.woken++ },
     propose: async (command: Command) => {
@@ -29,6 +30,7 @@ function stateWith(row: { readonly drained: boolean }): StateView {
   return {
     brokers: new Map([['b1', { id: 'b1', incarnation: 1, lifecycle: 'live' }]]),
     assignments: new Map([[SHARD, assignment]]),
+    keysById: new Map(),
     policy: DEFAULT_POLICY,
   } as unknown as StateView;
 }
