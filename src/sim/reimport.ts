@@ -2,6 +2,9 @@ import { modesOf, type Assignment, type Broker } from '../../placement/index.ts'
 import { exportCluster } from '../cluster-file/index.ts';
 import type { LocalNode } from '../node/index.ts';
 
+/** The time that a healed cluster gets to finish an import, ms. */
+export const IMPORT_MS = 3_000;
+
 /**
  * Exports a cluster and imports it over itself, as `evenkeel export` and `import --overwrite` do, with all
  * times shifted by `byMs`.

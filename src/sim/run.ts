@@ -12,6 +12,7 @@ import { History, type SimOperationRecord } from './history.ts';
 import { ANY_LEADER, type SimPlan } from './plan.ts';
 import type { SimRandom } from './random.ts';
 import { RecordClient } from './record-client.ts';
+import { IMPORT_MS } from './reimport.ts';
 import { PROBE, Witness } from './witness.ts';
 import { SimWorld } from './world.ts';
 import { isExcused } from './departures.ts';
@@ -118,6 +119,8 @@ class Run {
     const clients = [...this.#startClients(), ...this.#startRecordClients()];
     await world.run({ untilMs: faultsEndMs });
     faults.heal();
+    // An import that is still under way would delete the probe's stream, which its file may lack.
+    if (faults.hasImported) await world.run({ untilMs: world.nowMs + IMPORT_MS });
     await this.#progress();
     const leaders = this.#cluster.checks.leaderCount;
     if (this.#plan.brokers.length > 0) this.#guard(this.#giveUpLost());
