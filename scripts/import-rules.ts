@@ -69,6 +69,7 @@ const LIGHT = [
   'placement/model/stop.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',
+  'src/protocol/admin.ts',
   'src/command/names.ts',
   'src/views/broker-modes.ts',
   'src/views/duration.ts',

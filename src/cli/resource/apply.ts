@@ -1,7 +1,7 @@
 import { resourceKey } from '../../../placement/model/names.ts';
 import type { ListedResource } from '../../cluster-file/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { MAX_RPC_MESSAGE_BYTES } from '../../protocol/index.ts';
+import { MAX_RPC_MESSAGE_BYTES } from '../../protocol/admin.ts';
 import { clusterCommand } from '../cluster-command.ts';
 import type { CliCommand } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
