@@ -13,6 +13,7 @@ export class DevCluster {
   readonly #dev = new Process(['dev', '--secure', '--brokers', '4', '--port', '0']);
   #endpoints: string[] = [];
   #secrets = '';
+  #firstResources: string[] | undefined;
   client!: AdminClient;
   /** The variables that `dev` tells its user to export. */
   env: Record<string, string> = {};
@@ -45,16 +46,25 @@ export class DevCluster {
       .replaceAll(/127\.0\.0\.1:740([1-3])/g, (usual, n) => this.#endpoints[Number(n) - 1] ?? usual);
   }
 
-  /** Ends the pauses and drains of the last page, and waits until the cluster is level and healthy. */
+  /** Deletes the resources of the last page, ends what it did to brokers and the policy, and waits until the cluster is level and healthy. */
   async reset(): Promise<void> {
     const { client } = this;
     await client.call('placement.policy.set', { ...DEFAULT_POLICY, ...QUICK });
-    for (const { id, drain } of (await client.call('broker.list')).items) {
+    const resources = (await client.call('resource.list')).items;
+    this.#firstResources ??= resources.map(({ name }) => name);
+    for (const { kind, name } of resources) {
+      if (!this.#firstResources.includes(name)) await client.call('resource.delete', { kind, name });
+    }
+    for (const { id, drain, maintenance } of (await client.call('broker.list')).items) {
       if (drain) await client.call('broker.undrain', { id });
+      if (maintenance !== undefined) await client.call('broker.endMaintenance', { id });
+      await client.call('broker.set', { id, unset: ['zone', 'maxShards', 'weight', 'labels'] });
     }
     await until('a level and healthy cluster', async () => {
       const { placement } = await client.call('cluster.status');
-      return placement.level === true && (await client.call('cluster.health')).healthy;
+      const health = await client.call('cluster.health');
+      if (placement.level === true && health.healthy) return true;
+      throw new Error(JSON.stringify({ placement, health }));
     });
   }
 
