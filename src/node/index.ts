@@ -4,7 +4,7 @@ export type * from './services.ts';
 export { findGroup, readGroup } from './bootstrap.ts';
 export { ClusterTime } from './cluster-time.ts';
 export type { ControlNode, GroupMember, Leadership, RaftStatusView, WaitingMember } from './control-node.ts';
-export { DiskWatch, type DiskStatus } from './disk-watch.ts';
+export { DiskWatch, LOOK_EVERY_MS, type DiskStatus } from './disk-watch.ts';
 export { FrontDoor, type Surfaces } from './front-door.ts';
 export { LocalNode } from './local-node.ts';
 export {

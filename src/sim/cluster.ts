@@ -36,7 +36,7 @@ export class SimCluster {
   readonly service: ServiceChecks;
   /** Messages between nodes since the start, by sender. */
   readonly sent = new Map<string, number>();
-  readonly #appends = new AppendChecks();
+  readonly #appends = new AppendChecks((from, to) => this.network.keepsOrder(from, to));
   /** A node that lost its disk and does not vote yet. */
   #lostMember: string | null = null;
   readonly #hosts = new Map<string, Host>();

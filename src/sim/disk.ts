@@ -90,6 +90,7 @@ export class SimDisk {
   readonly #random: SimRandom;
   #failNext = false;
   #idleAtMs = 0;
+  #faultyUntilMs = 0;
   /** Stores with a failed write since they were opened, and what happens to later writes. */
   readonly #broken = new Map<string, 'fails' | 'forgets'>();
 
@@ -113,7 +114,13 @@ export class SimDisk {
   /** Whether the disk has no fault that a process could notice. */
   get isWell(): boolean {
     const { syncMaxMs, readMaxMs, full, failPart } = this.faults;
+    if (this.world.nowMs < this.#faultyUntilMs) return false;
     return !full && !this.#failNext && failPart === 0 && syncMaxMs <= WELL_MS && readMaxMs <= WELL_MS;
+  }
+
+  /** When the last write ends that began on a slow disk, or that fails. */
+  get faultyUntilMs(): number {
+    return this.#faultyUntilMs;
   }
 
   /** Makes the next write or sync fail. */
@@ -259,6 +266,8 @@ export class SimDisk {
         this.#idleAtMs = Math.max(this.#idleAtMs, world.nowMs) + tookMs;
       }
       const dueMs = sync ? this.#idleAtMs - world.nowMs : SYSTEM_CALL_MS;
+      if (fails || faults.syncMaxMs > WELL_MS)
+        this.#faultyUntilMs = Math.max(this.#faultyUntilMs, world.nowMs + dueMs);
       world.schedule(dueMs, this.#labels.sync, () => {
         if (!process.alive) return;
         if (fails) {

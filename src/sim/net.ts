@@ -117,6 +117,12 @@ export class SimNetwork {
     return isFast && isSafe && this.#between(from, to).every(({ busyUntilMs }) => busyUntilMs <= soonMs);
   }
 
+  /** Whether this link neither reorders nor doubles frames. */
+  keepsOrder(from: string, to: string): boolean {
+    const { reorderPart, duplicatePart } = this.link(from, to);
+    return reorderPart === 0 && duplicatePart === 0;
+  }
+
   /** Breaks every connection between two hosts. */
   breakConnections(a: string, b: string): void {
     for (const socket of this.#between(a, b)) socket.break();

@@ -2,17 +2,16 @@ import { SimClient } from './client.ts';
 import type { StoredCopies } from './copy-checks.ts';
 import { SimCluster } from './cluster.ts';
 import type { Member, PlacementView, SimKit } from './kit.ts';
-import { CatchUpChecks, catchUpView } from './catch-up-checks.ts';
 import { KEYS } from './draw-actions.ts';
-import { TOPOLOGIES } from './draw-topologies.ts';
-import { ElectionChecks, electionView } from './election-checks.ts';
 import { FaultInjector } from './faults.ts';
 import { FenceChecks } from './fence-checks.ts';
+import { disksHealedAtMs, leaderStaysFromMs } from './healing.ts';
 import { History, type SimOperationRecord } from './history.ts';
 import { ANY_LEADER, type SimPlan } from './plan.ts';
 import type { SimRandom } from './random.ts';
 import { RecordClient } from './record-client.ts';
 import { IMPORT_MS } from './reimport.ts';
+import { watchMembers } from './watch-members.ts';
 import { PROBE, Witness } from './witness.ts';
 import { SimWorld } from './world.ts';
 import { isExcused } from './departures.ts';
@@ -41,15 +40,10 @@ const AIMED_SHARDS = 2;
 const AIMED_APPENDS = 20;
 const AIMED_EVERY_MS = 80;
 const AIMED_READ_EACH = 4;
-const BOUNDS_EVERY_MS = 1_000;
 /** How often the checks look for two leaders of one shard. */
 const SERVING_EVERY_MS = 50;
-/** How often the checks look for a leader with a quorum. */
-const ELECTIONS_EVERY_MS = 50;
 /** How often the checks look for shards without service. */
 const SERVICE_EVERY_MS = 1_000;
-/** The most messages that a member may send in a virtual second. */
-const MAX_MESSAGES_PER_SECOND = 10_000;
 
 export interface SimOptions {
   readonly kit: SimKit;
@@ -114,14 +108,16 @@ class Run {
       onBroker: (broker) => this.#appendAt(broker),
     });
     this.#cluster.startAll();
-    this.#watchBounds();
+    this.#watch();
     this.#guard(witness.prepare());
     const clients = [...this.#startClients(), ...this.#startRecordClients()];
     await world.run({ untilMs: faultsEndMs });
     faults.heal();
     // An import that is still under way would delete the probe's stream, which its file may lack.
     if (faults.hasImported) await world.run({ untilMs: world.nowMs + IMPORT_MS });
+    await world.run({ untilMs: disksHealedAtMs(this.#cluster) });
     await this.#progress();
+    await world.run({ untilMs: leaderStaysFromMs(this.#cluster) });
     const leaders = this.#cluster.checks.leaderCount;
     if (this.#plan.brokers.length > 0) this.#guard(this.#giveUpLost());
     const idle = (): boolean => clients.every((client) => client.done);
@@ -336,33 +332,11 @@ class Run {
     );
   }
 
-  #watchBounds(): void {
-    const before = new Map<string, number>();
-    const catchUp = new CatchUpChecks();
-    const look = (): void => {
-      catchUp.look(catchUpView(this.#cluster));
-      for (const id of this.#plan.members) {
-        this.#cluster.member(id)?.checkBounds();
-        const sent = this.#cluster.sent.get(id) ?? 0;
-        const rate = ((sent - (before.get(id) ?? 0)) * 1_000) / BOUNDS_EVERY_MS;
-        before.set(id, sent);
-        if (rate > MAX_MESSAGES_PER_SECOND) throw new Error(`bound: ${id} sends ${rate} messages a second`);
-      }
-      this.#world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
-    };
-    this.#world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
-    // With other faults, messages of a dead leader may wait on a slow link for seconds.
-    if (this.#plan.faults.some((fault) => TOPOLOGIES.includes(fault))) {
-      this.#watchElections(new ElectionChecks(this.#plan.settings.electionTimeoutMs));
-    }
+  #watch(): void {
+    watchMembers(this.#cluster);
     if (this.#plan.brokers.length === 0) return;
     this.#watchServing();
     this.#guard(this.#watchService());
-  }
-
-  #watchElections(checks: ElectionChecks): void {
-    checks.look(electionView(this.#cluster));
-    this.#world.schedule(ELECTIONS_EVERY_MS, 'elections', () => this.#watchElections(checks));
   }
 
   /** Runs until the end of the run. */

@@ -20,7 +20,7 @@ const append = (prevIndex: number, entries: number): Message => ({
 
 describe('AppendChecks', () => {
   it('the same entries sent over and over', () => {
-    const checks = new AppendChecks();
+    const checks = new AppendChecks(() => true);
     for (let i = 0; i < 8; i++) checks.sent('n1', [append(4, 2)], i);
     expect(() => checks.sent('n1', [append(4, 2)], 9)).toThrow(
       'bound: n1 sends n2 the entries after 4 9 times in 1000 ms',
@@ -28,8 +28,14 @@ describe('AppendChecks', () => {
   });
 
   it('bears probes without entries, other entries, and repetition over a longer time', () => {
-    const checks = new AppendChecks();
+    const checks = new AppendChecks(() => true);
     for (let i = 0; i < 50; i++) checks.sent('n1', [append(4, 0), append(i, 1)], i);
     for (let i = 0; i < 50; i++) checks.sent('n1', [append(4, 1)], i * 200);
+  });
+
+  it('bears more repetitions on a link that reorders frames, but not endless ones', () => {
+    const checks = new AppendChecks(() => false);
+    for (let i = 0; i < 32; i++) checks.sent('n1', [append(4, 2)], i);
+    expect(() => checks.sent('n1', [append(4, 2)], 33)).toThrow('33 times');
   });
 });

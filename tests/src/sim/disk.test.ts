@@ -228,4 +228,20 @@ describe('SimDisk', () => {
     machine.boot();
     expect(await machine.rows(await machine.open())).toEqual([]);
   });
+
+  it.each([{ syncMinMs: 900, syncMaxMs: 900 }, { full: true }])(
+    'is not well until a write that began with %o has ended',
+    async (fault) => {
+      const machine = new Machine(1);
+      const { disk } = machine;
+      const store = await machine.open();
+      const healthy = { ...disk.faults };
+      Object.assign(disk.faults, fault);
+      const written = store.write([put('a', '1')]).catch(() => undefined);
+      disk.heal(healthy);
+      expect(disk.isWell).toBe(false);
+      await machine.done(written);
+      expect(disk.isWell).toBe(true);
+    },
+  );
 });

@@ -1,0 +1,38 @@
+import type { SimCluster } from './cluster.ts';
+import { CatchUpChecks, catchUpView } from './catch-up-checks.ts';
+import { TOPOLOGIES } from './draw-topologies.ts';
+import { ElectionChecks, electionView } from './election-checks.ts';
+
+const BOUNDS_EVERY_MS = 1_000;
+/** How often the checks look for a leader with a quorum. */
+const ELECTIONS_EVERY_MS = 50;
+/** The most messages that a member may send in a virtual second. */
+const MAX_MESSAGES_PER_SECOND = 10_000;
+
+/** Checks for the whole run that members keep their limits, catch up and elect a leader. */
+export function watchMembers(cluster: SimCluster): void {
+  const { world, plan } = cluster;
+  const before = new Map<string, number>();
+  const catchUp = new CatchUpChecks();
+  const look = (): void => {
+    catchUp.look(catchUpView(cluster));
+    for (const id of plan.members) {
+      cluster.member(id)?.checkBounds();
+      const sent = cluster.sent.get(id) ?? 0;
+      const rate = ((sent - (before.get(id) ?? 0)) * 1_000) / BOUNDS_EVERY_MS;
+      before.set(id, sent);
+      if (rate > MAX_MESSAGES_PER_SECOND) throw new Error(`bound: ${id} sends ${rate} messages a second`);
+    }
+    world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
+  };
+  world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
+  // With other faults, messages of a dead leader may wait on a slow link for seconds.
+  if (plan.faults.some((fault) => TOPOLOGIES.includes(fault))) {
+    watchElections(cluster, new ElectionChecks(plan.settings.electionTimeoutMs));
+  }
+}
+
+function watchElections(cluster: SimCluster, checks: ElectionChecks): void {
+  checks.look(electionView(cluster));
+  cluster.world.schedule(ELECTIONS_EVERY_MS, 'elections', () => watchElections(cluster, checks));
+}
