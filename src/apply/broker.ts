@@ -20,7 +20,10 @@ import { noneNamed } from '../errors.ts';
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 
 /** Registers a broker as a new incarnation (`docs/protocol.md`). */
-export function* registerBroker(state: ClusterState, { broker }: Of<'registerBroker'>): Sliced<Outcome> {
+export function* registerBroker(
+  state: ClusterState,
+  { broker, lineage }: Of<'registerBroker'>,
+): Sliced<Outcome> {
   const before = state.brokers.get(broker.id);
   const barred = evictionProblem(before, state.timeMs);
   if (barred !== null) return refuse(barred.code, barred.message);
@@ -59,8 +62,9 @@ export function* registerBroker(state: ClusterState, { broker }: Of<'registerBro
   };
   state.putBroker(row);
   state.noteRegistration(state.timeMs);
+  if (lineage !== undefined && state.origin.lineage === undefined) state.noteOrigin({ lineage });
   if (before !== undefined) {
-    if (before.imported || store === 'same') {
+    if ((before.imported && before.storeId === null) || store === 'same') {
       yield* keepCopies(state, broker.id, { incarnation, first: before.imported });
     } else yield* dropCopies(state, broker.id, incarnation);
   }

@@ -4,16 +4,25 @@ import {
   MAX_STAGED_BYTES,
   protectionRefusal,
   stopsProblem,
-  type ClusterRows,
   type Command,
 } from '../command/index.ts';
-import { compareStrings, modesOf, type Assignment } from '../../placement/index.ts';
-import type { ClusterState } from '../state/index.ts';
+import {
+  compareStrings,
+  modesOf,
+  resourceKey,
+  splitShard,
+  withAim,
+  type Assignment,
+} from '../../placement/index.ts';
+import type { ClusterState, ImportPart } from '../state/index.ts';
+import { keptProblem, resourcesWithRecords } from './import-kept.ts';
 import { fileTime, ImportedTimes } from './import-times.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { newCreatedRevision } from './resource.ts';
 
 type Of<T extends Command['type']> = Extract<Command, { type: T }>;
+type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
 /** Keeps one part of an import. Readers do not see its rows until the import is committed. */
 export function importPart(state: ClusterState, { type: _type, ...part }: Of<'importPart'>): Outcome {
@@ -39,7 +48,7 @@ export function abortImport(state: ClusterState, { importId }: Of<'abortImport'>
 
 /** Replaces the state by the staged parts. All checks come before the first write, so it writes all or nothing. */
 export function* importCommit(state: ClusterState, command: Of<'importCommit'>): Sliced<Outcome> {
-  const { importId, parts: count, overwrite, stops = [] } = command;
+  const { importId, parts: count, overwrite, recovers, stops = [] } = command;
   const parts = state.imports.collect(importId, count);
   if (parts === null) {
     return refuse(
@@ -52,12 +61,11 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
     const what = `${state.brokers.size} brokers and ${state.resources.size} resources`;
     return refuse('refused', `the cluster is in use (${what}): give "overwrite" to replace them`);
   }
-  // Brokers delete the records of every resource that an import replaces.
   const [protection] = [...state.resources.values()]
     .flatMap((row) => protectionRefusal(row)?.message ?? [])
     .sort(compareStrings);
   if (protection !== undefined) return refuse('refused', protection);
-  const rows: ClusterRows = {
+  const rows: Rows = {
     brokers: parts.flatMap((part) => part.brokers),
     resources: parts.flatMap((part) => part.resources),
     // There may be a million rows: `concat` is much faster than `flatMap`.
@@ -65,11 +73,18 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
   };
   const problem = (yield* clusterProblems(rows)) ?? stopsProblem(rows, stops);
   if (problem !== null) return refuse(problem.code, problem.message);
+  const kept = command.keepsRecords === true ? yield* resourcesWithRecords(state) : new Set<string>();
+  const refusal = recovers === undefined ? keptProblem(state, kept, rows) : recoveryProblem(kept, rows);
+  if (refusal !== null) return refusal;
   const times = new ImportedTimes(yield* fileTime(rows, command.timeMs), state.timeMs);
   state.imports.drop(importId);
   // All at once, or the history would list their ends in the order of a map.
   if (state.stops.length > 0) state.setStops([]);
-  yield* replace(state, rows, times);
+  if (recovers !== undefined) state.noteOrigin({ recovers });
+  yield* clear(state, kept);
+  putBrokers(state, rows, times);
+  yield* putResources(state, rows);
+  yield* putAssignments(state, rows, { times, kept, isRecovery: recovers !== undefined });
   state.setPolicy(command.policy);
   // One event stands for all that the rows have caused.
   state.answerEvents(state.appliedIndex);
@@ -80,25 +95,39 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
   return done({ brokers: brokers.length, resources: resources.length, assignments: assignments.length });
 }
 
-function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes): Sliced<void> {
-  const generations = rebase(
-    state.maxGeneration,
-    rows.assignments.map((row) => row.generation),
-  );
-  for (const { shard } of state.assignments.list()) {
-    state.deleteAssignment(shard);
+function recoveryProblem(kept: ReadonlySet<string>, { assignments }: Rows): Outcome | null {
+  if (kept.size > 0)
+    return refuse(
+      'refused',
+      'this cluster has records of its own: recover into nodes with empty data directories',
+    );
+  return assignments.some(({ generation }) => generation > MAX_KEPT_COUNTER)
+    ? refuse('limit_exceeded', `a recovery takes generations up to ${MAX_KEPT_COUNTER}`)
+    : null;
+}
+
+/** Deletes all but the `kept` resources. If there are any, the brokers stay too, and keep their leases. */
+function* clear(state: ClusterState, kept: ReadonlySet<string>): Sliced<void> {
+  for (const row of state.assignments.list()) {
+    // Writing a row again tells its brokers the `minInSync` of the file.
+    if (kept.has(splitShard(row.shard).resource)) state.putAssignment(withAim(row, undefined));
+    else state.deleteAssignment(row.shard);
     yield;
   }
   for (const key of [...state.resources.keys()]) {
-    state.deleteResource(key);
+    if (!kept.has(key)) state.deleteResource(key);
     yield;
   }
-  for (const id of [...state.brokers.keys()]) state.deleteBroker(id);
+  if (kept.size === 0) for (const id of [...state.brokers.keys()]) state.deleteBroker(id);
+}
+
+function putBrokers(state: ClusterState, rows: Rows, times: ImportedTimes): void {
   const incarnations = rebase(
     state.header.incarnationFloor,
     rows.brokers.map((row) => row.incarnation),
   );
   for (const broker of rows.brokers) {
+    if (state.brokers.has(broker.id)) continue;
     state.putBroker({
       ...broker,
       ...modesOf(broker, (ms) => times.at(ms)),
@@ -107,8 +136,8 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
       incarnation: incarnations(broker.incarnation),
       addresses: {},
       labels: broker.labels ?? {},
-      storeId: null,
-      starts: null,
+      storeId: broker.storeId ?? null,
+      starts: broker.starts ?? null,
       imported: true,
     });
   }
@@ -116,12 +145,31 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
     const earliestMs = rows.brokers.reduce((least, b) => Math.min(least, b.registeredAtMs), Infinity);
     state.noteRegistration(times.registeredAt(earliestMs));
   }
-  for (const resource of rows.resources) {
-    state.putResource({ ...resource, createdRevision: state.appliedIndex });
+}
+
+function* putResources(state: ClusterState, { resources }: Rows): Sliced<void> {
+  const createdFloor = highest(resources.map(({ createdRevision = 0 }) => createdRevision));
+  if (createdFloor > (state.origin.createdFloor ?? 0)) state.noteOrigin({ createdFloor });
+  for (const resource of resources) {
+    const { createdRevision = newCreatedRevision(state) } =
+      state.resources.get(resourceKey(resource)) ?? resource;
+    state.putResource({ ...resource, createdRevision });
     yield;
   }
+}
+
+function* putAssignments(
+  state: ClusterState,
+  rows: Rows,
+  { times, kept, isRecovery }: { times: ImportedTimes; kept: ReadonlySet<string>; isRecovery: boolean },
+): Sliced<void> {
+  const given = rows.assignments.map((row) => row.generation);
+  // The records of a recovered cluster carry its epochs, so those count as used.
+  const generations = rebase(Math.max(state.maxGeneration, isRecovery ? highest(given) : 0), given);
   // Aims belong to a layout of the old cluster, and past failures to brokers that have not registered here yet.
   for (const { aim: _aim, failures: _failures, ...row } of rows.assignments) {
+    yield;
+    if (kept.has(splitShard(row.shard).resource)) continue;
     const { move } = row;
     state.putAssignment({
       ...row,
@@ -137,7 +185,6 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
       served: 'leader',
       decision: null,
     });
-    yield;
   }
 }
 
@@ -147,6 +194,9 @@ function* replace(state: ClusterState, rows: ClusterRows, times: ImportedTimes):
  * that it has not used yet, so that no broker or watcher takes an imported row for one that it has seen.
  */
 function rebase(used: number, given: readonly number[]): (value: number) => number {
-  const highest = given.reduce((most, value) => Math.max(most, value), 0);
-  return used === 0 && highest <= MAX_KEPT_COUNTER ? (value) => value : () => used + 1;
+  return used === 0 && highest(given) <= MAX_KEPT_COUNTER ? (value) => value : () => used + 1;
+}
+
+function highest(values: readonly number[]): number {
+  return values.reduce((most, value) => Math.max(most, value), 0);
 }

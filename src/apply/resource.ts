@@ -48,7 +48,7 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
     case 'create':
       state.putResource({
         ...withFreeId(after, (id) => state.keysById.has(id)),
-        createdRevision: state.appliedIndex,
+        createdRevision: newCreatedRevision(state),
       });
       return;
     case 'alter':
@@ -62,6 +62,11 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       }
       state.deleteResource(resourceKey(before));
   }
+}
+
+/** Returns a `createdRevision` that no earlier resource had, not even in a cluster that this one has recovered. */
+export function newCreatedRevision(state: ClusterState): number {
+  return state.appliedIndex + (state.origin.createdFloor ?? 0);
 }
 
 /** Brokers watch only assignments, and learn a setting of the resource with each of its rows. */

@@ -42,6 +42,9 @@ export function liveView(current: () => StateView): StateView {
     get layout() {
       return current().layout;
     },
+    get origin() {
+      return current().origin;
+    },
     get stops() {
       return current().stops;
     },

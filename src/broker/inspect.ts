@@ -1,12 +1,18 @@
 import type { Random } from '../../raft/index.ts';
 import type { Disk } from '../platform/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
+import type { LogPosition } from './log-position.ts';
 import { parseIdentity, type Identity } from './store-identity.ts';
 
 /** What a sound data directory of a broker has. */
 export interface BrokerContent {
   readonly shards: number;
   readonly records: number;
+  readonly storeId: string;
+  readonly starts: number;
+  readonly lineage: number | null;
+  /** Where each log with records ends. A recovery compares them. */
+  readonly logs: readonly (LogPosition & { readonly shard: string; readonly resourceRevision: number })[];
 }
 
 /** A broker's data directory whose identity was read, and a function that checks all the rest. */
@@ -35,11 +41,18 @@ export async function inspectBrokerDirectory(
   return {
     identity,
     async check() {
-      const { clusterId, broker: id } = identity;
+      const { clusterId, broker: id, storeId, starts, lineage = null } = identity;
       const directory = await openBrokerDirectory(disk, path, { random, clusterId, id });
       try {
-        const logs = directory.records.shards.map((shard) => directory.records.get(shard)?.end ?? 0);
-        return { shards: logs.length, records: logs.reduce((sum, end) => sum + end, 0) };
+        const { shards } = directory.records;
+        const logs = shards.flatMap((shard) => {
+          const log = directory.records.get(shard);
+          if (log === undefined || log.end === 0) return [];
+          const { resourceRevision, end } = log;
+          return [{ shard, resourceRevision, lastEpoch: log.epochBefore(end), end }];
+        });
+        const records = logs.reduce((sum, { end }) => sum + end, 0);
+        return { shards: shards.length, records, storeId, starts, lineage, logs };
       } finally {
         await directory.close();
       }

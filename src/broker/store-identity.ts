@@ -13,6 +13,8 @@ export interface Identity {
   readonly storeId: string;
   /** How many registrations this store has been used for. */
   readonly starts: number;
+  /** Of the cluster whose rows the records follow. Absent before the first registration. */
+  readonly lineage?: number;
 }
 
 interface Owner {
@@ -60,6 +62,15 @@ export class StoreIdentity {
 
   get storeId(): string {
     return this.#identity.storeId;
+  }
+
+  get lineage(): number | null {
+    return this.#identity.lineage ?? null;
+  }
+
+  /** Implements `StoreCount.join`. */
+  async join(lineage: number): Promise<void> {
+    await this.#replace((was) => ({ ...was, lineage }));
   }
 
   /** Implements `StoreCount.count`. */
@@ -111,14 +122,21 @@ export function parseIdentity(file: string, data: Uint8Array): Identity {
       `${file} cannot be read as JSON: restore it, or start the broker with an empty data directory`,
     );
   }
-  const { formatVersion, clusterId, broker, storeId, starts } = identity;
+  const { formatVersion, clusterId, broker, storeId, starts, lineage } = identity;
   if (formatVersion !== FORMAT_VERSION || typeof storeId !== 'string' || !isCount(starts)) {
     throw new EvenkeelError(
       'wrong_directory',
       `${file} has format ${String(formatVersion)}; this version reads format ${FORMAT_VERSION}`,
     );
   }
-  return { formatVersion, clusterId: String(clusterId), broker: String(broker), storeId, starts };
+  return {
+    formatVersion,
+    clusterId: String(clusterId),
+    broker: String(broker),
+    storeId,
+    starts,
+    ...(isCount(lineage) && { lineage }),
+  };
 }
 
 function read(file: string, data: Uint8Array, expected: Owner): Identity {

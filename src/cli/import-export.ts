@@ -21,6 +21,9 @@ export function defineExport(command: CliCommand, environment: CliEnvironment): 
 interface ImportOptions {
   readonly file?: string;
   readonly overwrite?: boolean;
+  readonly discardRecords?: boolean;
+  readonly stores?: readonly string[];
+  readonly lost?: readonly string[];
   readonly list?: boolean;
   readonly abort?: string;
 }
@@ -30,16 +33,22 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
     .usage('[options] --file <path> | --list | --abort <import>')
     .example('import -f cluster.json', 'import -f cluster.json --overwrite --yes')
     .option('-f, --file <path>', 'the cluster file; - is standard input')
-    .option('--overwrite', 'replace all data of a cluster that is not empty')
+    .option('--overwrite', 'import into a cluster that is not empty; its records stay where they are')
+    .option('--discard-records', 'with --overwrite: replace everything, so that brokers delete all records')
+    .option('--stores <reports...>', 'recover from a lost quorum: `doctor -o json` of every broker')
+    .option('--lost <brokers...>', 'with --stores: the brokers whose data directories are gone')
     .option('--list', 'list unfinished imports instead')
     .option('--abort <import>', 'abort an unfinished import instead')
     .destructive();
   clusterCommand(command, environment, async (session, options: ImportOptions) => {
-    const { file, overwrite, list, abort } = options;
+    const { file, overwrite, discardRecords, stores, lost, list, abort } = options;
     if ([file, list, abort].filter((given) => given !== undefined).length !== 1) {
       command.error('error: give one of -f, --file <path>, --list and --abort <import>');
     }
-    if (file !== undefined) await importFile(session, file, overwrite === true);
+    if (lost !== undefined && stores === undefined) command.error('error: --lost needs --stores');
+    if (discardRecords === true && (overwrite !== true || stores !== undefined))
+      command.error('error: --discard-records needs --overwrite, and does not go with --stores');
+    if (file !== undefined) await importFile(session, file, options);
     else if (abort !== undefined) {
       session.done(`aborted import ${abort}`, await session.client.call('import.abort', { importId: abort }));
     } else await listImports(session);
@@ -49,15 +58,30 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
 async function importFile(
   { client, environment, confirm, done }: Session,
   file: string,
-  overwrite: boolean,
+  options: ImportOptions,
 ): Promise<void> {
-  const cluster = await readClusterFile(environment, file);
-  if (overwrite)
-    await confirm(`replace every broker, resource and assignment with those of ${sourceOf(file)}`);
-  const answer = await importCluster(client, cluster, overwrite);
+  const { overwrite = false, discardRecords = false } = options;
+  const cluster = await recovered(environment, await readClusterFile(environment, file), options);
+  const what = discardRecords
+    ? 'delete all records, and replace every broker, resource and assignment'
+    : 'replace the policy and the resources';
+  if (overwrite) await confirm(`${what} with those of ${sourceOf(file)}`);
+  const answer = await importCluster(client, cluster, { overwrite, discardRecords });
   const { brokers, resources, assignments } = cluster;
   const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;
   done(`imported ${counts}`, answer);
+}
+
+async function recovered(
+  environment: CliEnvironment,
+  file: ClusterFile,
+  { stores, lost }: ImportOptions,
+): Promise<ClusterFile> {
+  if (stores === undefined) return file;
+  const { parseStoreReport, recoverCluster } = await import('../cluster-file/index.ts');
+  const reports = [];
+  for (const path of stores) reports.push(parseStoreReport(await environment.readText(path), sourceOf(path)));
+  return recoverCluster(file, reports, lost);
 }
 
 const STAGED_COLUMNS: readonly Column<StagedImportItem>[] = [
@@ -94,12 +118,12 @@ export async function exportCluster(client: AdminClient): Promise<ClusterFile> {
 /** Stages the file in parts. The commit then makes all of them visible at once. */
 export async function importCluster(
   client: AdminClient,
-  cluster: ClusterFile,
-  overwrite: boolean,
+  cluster: ClusterFile & { readonly recovers?: number },
+  how: { readonly overwrite: boolean; readonly discardRecords?: boolean },
 ): Promise<Readonly<Record<string, unknown>>> {
   const { importId, maxPartBytes } = await client.call('import.begin');
   const parts = splitParts(cluster, maxPartBytes);
-  const { policy, stops, timeMs = null } = cluster;
+  const { policy, stops, recovers, timeMs = null } = cluster;
   try {
     for (const [part, rows] of parts.entries()) {
       await client.call('import.part', { importId, part, ...rows });
@@ -110,7 +134,8 @@ export async function importCluster(
       timeMs,
       policy,
       stops,
-      overwrite,
+      recovers,
+      ...how,
     });
   } catch (error) {
     // If the abort fails too, the parts expire. If the commit did take effect, there is nothing to abort.

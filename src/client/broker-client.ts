@@ -39,6 +39,7 @@ export class BrokerClient {
   readonly #lease: Lease;
   #connection: BrokerConnection | null = null;
   #incarnation: number | null = null;
+  #lineage: number | null = null;
   readonly #unanswered: UnansweredRegistrations;
   #hasRegistered = false;
   #lifecycle: Lifecycle = 'live';
@@ -252,7 +253,7 @@ export class BrokerClient {
     if (this.#connection !== connection || registered === undefined) return;
     this.#ready = true;
     this.#backoffMs = FIRST_BACKOFF_MS;
-    const { clock, handlers } = this.#options;
+    const { clock, handlers, store } = this.#options;
     const onAnswer = (answer: BrokerAnswers['heartbeat']): void => {
       this.#lifecycle = answer.lifecycle;
       handlers.onHeartbeat?.(answer);
@@ -267,6 +268,7 @@ export class BrokerClient {
       onUseless,
     });
     this.#heartbeats.start();
+    if (this.#lineage !== null && this.#lineage !== store?.lineage) await store?.join(this.#lineage);
     const { revision } = this.view;
     const filter = { broker: this.#options.registration.id };
     const from = revision > 0 ? { fromRevision: revision } : {};
@@ -280,7 +282,8 @@ export class BrokerClient {
     const counted = resumes === null ? await this.#countStart(connection) : {};
     if (this.#connection !== connection) return;
     const broker = { ...registration, ...counted };
-    const fields = { clusterId, broker, ...(resumes === null ? {} : { incarnation: resumes }) };
+    const lineage = this.#lineage ?? store?.lineage ?? null;
+    const fields = { clusterId, lineage, broker, ...(resumes === null ? {} : { incarnation: resumes }) };
     const sentAtMs = resumes === null ? this.#unanswered.sent() : null;
     let answer: BrokerAnswers['register'];
     try {
@@ -289,7 +292,7 @@ export class BrokerClient {
       const code = error instanceof EvenkeelError ? error.code : null;
       const isRefused = error instanceof EvenkeelError && !error.retriable;
       if (sentAtMs !== null && isRefused) this.#unanswered.answered(sentAtMs);
-      if (code === 'evicted') await store?.takeBack();
+      if (resumes === null && (code === 'evicted' || code === 'wrong_cluster')) await store?.takeBack();
       if (resumes === null && code === 'broker_connected') {
         await store?.takeBack();
         // Before the first registration, the id may belong to the previous process. Without a store id, the other
@@ -313,6 +316,7 @@ export class BrokerClient {
       this.#unanswered.answered(sentAtMs);
     }
     this.#incarnation = answer.incarnation;
+    this.#lineage = answer.lineage;
     this.#hasRegistered = true;
     this.#lifecycle = answer.lifecycle;
     this.#heartbeatMs = answer.heartbeatMs;

@@ -14,4 +14,8 @@ export interface StoreCount {
   count(registered: number): Promise<{ readonly storeId: string; readonly starts: number }>;
   /** Lowers the count again: the last registration was refused because another process uses the id. */
   takeBack(): Promise<void>;
+  /** What `join` last stored. A cluster of another lineage refuses the broker, since it does not know its records. */
+  readonly lineage: number | null;
+  /** Stores the lineage of the cluster, and resolves once it is synced. The broker gets no row before that. */
+  join(lineage: number): Promise<void>;
 }

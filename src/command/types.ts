@@ -1,6 +1,5 @@
 import {
   assignmentFields,
-  brokerFields,
   DISK_HEALTHS,
   layoutFields,
   newResourceFields,
@@ -18,7 +17,12 @@ import {
   type FieldTable,
   type RowOf,
 } from '../../placement/index.ts';
-import { layoutPartFields, tokenFields } from '../state/index.ts';
+import {
+  layoutPartFields,
+  importedBrokerFields,
+  importedResourceFields,
+  tokenFields,
+} from '../state/index.ts';
 import type { RequestRef } from './proposal.ts';
 export type { CommandResult } from '../state/index.ts';
 
@@ -96,7 +100,11 @@ const newResource = { type: 'record', of: newResourceFields } as const;
 
 /** Every command of the log, with its fields. Commands carry decisions: applying only validates and writes them. */
 export const COMMANDS = {
-  registerBroker: { broker: { type: 'record', of: registrationFields } },
+  registerBroker: {
+    broker: { type: 'record', of: registrationFields },
+    /** Becomes the lineage of a cluster that has none. */
+    lineage: { ...counter, optional: true },
+  },
   setLifecycle: {
     broker,
     incarnation: counter,
@@ -183,8 +191,8 @@ export const COMMANDS = {
   importPart: {
     importId: text,
     part: counter,
-    brokers: { type: 'list', of: { type: 'record', of: brokerFields } },
-    resources: { type: 'list', of: { type: 'record', of: resourceFields } },
+    brokers: { type: 'list', of: { type: 'record', of: importedBrokerFields } },
+    resources: { type: 'list', of: { type: 'record', of: importedResourceFields } },
     assignments: { type: 'list', of: { type: 'record', of: assignmentFields } },
   },
   importCommit: {
@@ -195,6 +203,10 @@ export const COMMANDS = {
     policy: { type: 'record', of: policyFields },
     overwrite: flag,
     stops: { type: 'list', of: { type: 'record', of: stopFields }, optional: true },
+    /** Resources that may have records keep their rows. Without it, brokers delete all their records. */
+    keepsRecords: { ...flag, optional: true },
+    /** The lineage of the lost cluster whose stores the rows describe. */
+    recovers: { ...counter, optional: true },
   },
   /** Discards the parts of the import. */
   abortImport: { importId: text },

@@ -191,7 +191,7 @@ export function notAShard(shard: string): string {
 }
 
 function registrationProblem(broker: Extract<Command, { type: 'registerBroker' }>['broker']): Problem | null {
-  const { id, addresses, storeId, starts } = broker;
+  const { id, addresses } = broker;
   const problem = brokerProblem(broker);
   if (problem !== null) return problem;
   const listeners = Object.entries(addresses);
@@ -209,6 +209,15 @@ function registrationProblem(broker: Extract<Command, { type: 'registerBroker' }
       );
     }
   }
+  return storeProblem(broker);
+}
+
+function storeProblem(broker: {
+  id: string;
+  storeId?: string | null;
+  starts?: number | null;
+}): Problem | null {
+  const { id, storeId = null, starts = null } = broker;
   if (storeId === null) {
     return starts === null
       ? null
@@ -246,7 +255,11 @@ function importPartProblem(part: Extract<Command, { type: 'importPart' }>): Prob
   return (
     tooMany('part number of an import', part.part, limits.MAX_IMPORT_PARTS - 1) ??
     firstProblem(part.brokers, brokerRowProblem) ??
+    firstProblem(part.brokers, storeProblem) ??
     firstProblem(part.resources, resourceProblem) ??
+    firstProblem(part.resources, ({ name, createdRevision = 0 }) =>
+      tooMany(`createdRevision of ${name}`, createdRevision, limits.MAX_KEPT_COUNTER),
+    ) ??
     firstProblem(part.assignments, assignmentCountersProblem)
   );
 }

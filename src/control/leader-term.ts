@@ -103,6 +103,11 @@ export class LeaderTerm {
     this.failover.close();
   }
 
+  /** Two clusters with one id do not get their first broker in the same millisecond, so wall time tells them apart. */
+  newLineage(): number {
+    return Math.max(1, Math.floor(this.#options.clock.wallNow()));
+  }
+
   nextSession(): { term: number; n: number } {
     return { term: this.term, n: ++this.#sessions };
   }

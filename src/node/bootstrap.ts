@@ -203,7 +203,7 @@ class Search {
     }
     return (
       `${lost.join(' and ')} have lost their data directories. The group of ${voters.join(', ')} has no quorum ` +
-      'without them: give one of the directories back, or import the last export into a new cluster'
+      'without them: give one of the directories back, or import the last export into a new cluster (docs/recovery.md)'
     );
   }
 

@@ -20,9 +20,12 @@ export interface RegisterParams {
   readonly broker: BrokerRegistration;
   /** The registration to resume; `null`: a new one. */
   readonly incarnation: number | null;
+  /** The lineage of the cluster that the broker last registered with. */
+  readonly lineage?: number;
 }
 
 export interface RegisterAnswer {
+  readonly lineage: number | null;
   readonly incarnation: number;
   readonly heartbeatMs: number;
   readonly leaseMs: number;

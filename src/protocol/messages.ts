@@ -93,6 +93,8 @@ export type ShardResult = 'accepted' | 'stale' | 'not_leader' | 'unknown_shard';
 /** The fields of each response, by request. */
 export interface BrokerAnswers {
   readonly register: {
+    /** Tells this cluster from others with the same id. `null`: it has none before its next new registration. */
+    readonly lineage: number | null;
     readonly incarnation: number;
     readonly heartbeatMs: number;
     readonly leaseMs: number;

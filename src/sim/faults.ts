@@ -38,7 +38,6 @@ export class FaultInjector {
   readonly #clients: FaultClients;
   readonly #brokers: BrokerFaults;
   readonly #operated = new Set<OperatorAction['type']>();
-  #hasImported = false;
   #healed = false;
 
   constructor(cluster: SimCluster, clients: FaultClients) {
@@ -89,10 +88,6 @@ export class FaultInjector {
           if (placement !== null) await request(placement);
         }),
       during: (forMs, begin, end) => this.#for(forMs, begin, end),
-      forget: () => {
-        this.#hasImported = true;
-        cluster.records.loseAll();
-      },
     });
   }
 
@@ -127,7 +122,7 @@ export class FaultInjector {
 
   /** Whether the cluster was imported over itself. */
   get hasImported(): boolean {
-    return this.#hasImported;
+    return this.#operated.has('reimport');
   }
 
   /** What an operator reverts once everything is healed: drains, cancellations and a changed policy. */

@@ -8,15 +8,12 @@ export interface OperatorHost {
   /** Sends a request that may be refused or time out. */
   ask(request: (placement: PlacementView) => Promise<void>): void;
   during(forMs: number, begin: () => void, end: () => void): void;
-  /** Stops checking for records acknowledged before now. */
-  forget(): void;
 }
 
 /** Carries out what operators do, except drains. */
 export function operate(action: OperatorAction, host: OperatorHost): void {
   switch (action.type) {
     case 'reimport':
-      host.forget();
       host.ask((placement) => placement.reimport(action.byMs, OPERATOR_MS));
       break;
     case 'rename':

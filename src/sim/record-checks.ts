@@ -12,11 +12,10 @@ export class RecordChecks {
   readonly #shards = new Map<string, Map<number, string>>();
   readonly #acknowledgedEnds = new Map<string, number>();
   readonly #lost = new Set<string>();
-  #allLost = false;
 
   /** Every record below this offset is acknowledged. */
   acknowledgedEnd(shard: string): number {
-    return this.#isLost(shard) ? 0 : (this.#acknowledgedEnds.get(shard) ?? 0);
+    return this.#lost.has(shard) ? 0 : (this.#acknowledgedEnds.get(shard) ?? 0);
   }
 
   /** The faults have destroyed the last copy of the shard, so its earlier records are no longer expected. */
@@ -24,13 +23,8 @@ export class RecordChecks {
     this.#lost.add(shard);
   }
 
-  /** An operator has restarted every shard, so no earlier records are expected. */
-  loseAll(): void {
-    this.#allLost = true;
-  }
-
   acknowledged(shard: string, offset: number, value: string, broker: string): void {
-    if (this.#isLost(shard)) return;
+    if (this.#lost.has(shard)) return;
     this.#see(shard, offset, value, broker);
     this.#acknowledgedEnds.set(shard, Math.max(this.acknowledgedEnd(shard), offset + 1));
   }
@@ -42,7 +36,7 @@ export class RecordChecks {
     leastEnd: number,
     broker: string,
   ): void {
-    if (this.#isLost(shard)) return;
+    if (this.#lost.has(shard)) return;
     if (answer.end < leastEnd) {
       throw new Error(
         `unsafe: ${broker} reads ${shard} up to ${answer.end}, ${leastEnd} was acknowledged before`,
@@ -68,10 +62,6 @@ export class RecordChecks {
     let count = 0;
     for (const end of this.#acknowledgedEnds.values()) count += end;
     return count;
-  }
-
-  #isLost(shard: string): boolean {
-    return this.#allLost || this.#lost.has(shard);
   }
 
   #see(shard: string, offset: number, value: string, broker: string): void {

@@ -18,7 +18,7 @@ export async function reimport(node: LocalNode, byMs: number, deadlineMs: number
   const importId = String((value as { session: number }).session);
   const rows = { brokers: brokers.map(moved), resources, assignments: assignments.map(movedRow) };
   await node.propose({ type: 'importPart', importId, part: 0, ...rows }, { deadlineMs });
-  const whole = { parts: 1, policy, overwrite: true, timeMs: at(timeMs) };
+  const whole = { parts: 1, policy, overwrite: true, keepsRecords: true, timeMs: at(timeMs) };
   await node.propose({ type: 'importCommit', importId, ...whole }, { deadlineMs });
 
   function at<T extends number | null>(ms: T): T {

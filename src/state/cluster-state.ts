@@ -37,6 +37,7 @@ import type {
   Change,
   ChangeSet,
   LayoutPart,
+  Origin,
   ResourceRow,
   StateView,
 } from './types.ts';
@@ -134,6 +135,9 @@ export class ClusterState implements StateView {
   }
   get stops(): readonly Stop[] {
     return this.#header.stops;
+  }
+  get origin(): Origin {
+    return this.#header.origin;
   }
   get hashAt(): { readonly index: number; readonly hash: string } {
     return this.#header.hashAt;
@@ -314,6 +318,10 @@ export class ClusterState implements StateView {
 
   dropLayoutParts(): void {
     for (const part of this.layoutParts.rows.keys()) this.layoutParts.delete(part);
+  }
+
+  noteOrigin(known: Origin): void {
+    this.#header.origin = { ...this.origin, ...known };
   }
 
   noteRegistration(timeMs: number): void {

@@ -5,6 +5,7 @@ import {
   type Policy,
   type Stop,
 } from '../../placement/index.ts';
+import type { Origin } from './types.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */
 export const HEADER_BYTES = 65_536;
@@ -25,6 +26,7 @@ export interface Header {
   readonly stops: readonly Stop[];
   /** The highest incarnation of any removed broker. A broker that is new to the state starts above it. */
   readonly incarnationFloor: number;
+  readonly origin: Origin;
   readonly hashAt: { readonly index: number; readonly hash: string };
 }
 
@@ -40,5 +42,6 @@ export const EMPTY_HEADER: Header = {
   events: [],
   stops: [],
   incarnationFloor: 0,
+  origin: {},
   hashAt: { index: 0, hash: '0000000000000000' },
 };

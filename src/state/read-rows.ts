@@ -1,17 +1,23 @@
 import {
   assignmentFields,
-  brokerFields,
   layoutFields,
   pendingFields,
   policyFields,
-  resourceFields,
   stopFields,
 } from '../../placement/index.ts';
 import { columnReaderOf } from './columns.ts';
 import { historyFields } from './history-row.ts';
 import { readerOf } from './read-table.ts';
 import { tokenRowFields } from './tokens.ts';
-import { assignmentRowFields, brokerRowFields, layoutPartFields, resourceRowFields } from './types.ts';
+import {
+  assignmentRowFields,
+  brokerRowFields,
+  importedBrokerFields,
+  importedResourceFields,
+  originFields,
+  layoutPartFields,
+  resourceRowFields,
+} from './types.ts';
 
 export const readPolicy = readerOf(policyFields);
 export const readLayout = readerOf(layoutFields);
@@ -19,8 +25,8 @@ export const readLayoutPart = readerOf(layoutPartFields);
 export const readEvent = readerOf(pendingFields);
 
 /** Readers of the rows of an import, which have the fields of the cluster file. */
-export const readBroker = readerOf(brokerFields);
-export const readResource = readerOf(resourceFields);
+export const readBroker = readerOf(importedBrokerFields);
+export const readResource = readerOf(importedResourceFields);
 export const readAssignment = readerOf(assignmentFields);
 
 /** Readers of the rows of the state. */
@@ -31,3 +37,4 @@ export const readAssignmentBlock = columnReaderOf(assignmentRowFields);
 export const readAssignmentRow = readerOf(assignmentRowFields);
 export const readHistoryRow = readerOf(historyFields);
 export const readStop = readerOf(stopFields);
+export const readOrigin = readerOf(originFields);

@@ -22,21 +22,24 @@ export const canonicalAssignment = canonical(assignmentRowFields);
 const canonicalPolicy = canonical(policyFields);
 
 type Nested = 'policy' | 'layout' | 'events';
+type Optional = 'stops' | 'origin';
 
 /** Returns the state's header with its nested values in canonical form. */
-export function canonicalHeader<Header extends Pick<StateView, Nested | 'stops'>>({
+export function canonicalHeader<Header extends Pick<StateView, Nested | Optional>>({
   policy,
   layout,
   events,
   stops,
+  origin,
   ...rest
-}: Header): Omit<Header, Nested | 'stops'> & Record<Nested, Plain> {
+}: Header): Omit<Header, Nested | Optional> & Record<Nested, Plain> {
   return {
     ...rest,
     policy: canonicalPolicy(policy),
     layout: canonicalValue(layout),
     events: canonicalValue(events),
     ...(stops.length > 0 && { stops: stops.map(stopRow) }),
+    ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
   };
 }
 

@@ -12,6 +12,7 @@ import {
   readHistoryRow,
   readLayout,
   readLayoutPart,
+  readOrigin,
   readPolicy,
   readResource,
   readResourceRow,
@@ -150,6 +151,7 @@ function readHeader(f: Fields): Header {
     events: f.list('events', readEvent),
     stops: f.has('stops') ? f.list('stops', readStop) : [],
     incarnationFloor: f.integer('incarnationFloor'),
+    origin: f.has('origin') ? f.read('origin', readOrigin) : {},
     hashAt: { index: hashAt.integer('index'), hash: hashAt.string('hash') },
   };
   hashAt.end();

@@ -1,7 +1,8 @@
-import type { Assignment, Broker, Resource } from '../../placement/index.ts';
+import type { Assignment } from '../../placement/index.ts';
 import type { StateHash } from './hash.ts';
 import { canonicalValue } from './rows.ts';
 import { Table } from './table.ts';
+import type { ImportedBroker, ImportedResource } from './types.ts';
 
 /** The most imports at the same time. One more drops the oldest. */
 export const MAX_STAGED_IMPORTS = 4;
@@ -12,8 +13,8 @@ export const IMPORT_EXPIRY_MS = 60 * 60 * 1_000;
 export interface ImportPart {
   readonly importId: string;
   readonly part: number;
-  readonly brokers: readonly Broker[];
-  readonly resources: readonly Resource[];
+  readonly brokers: readonly ImportedBroker[];
+  readonly resources: readonly ImportedResource[];
   readonly assignments: readonly Assignment[];
 }
 

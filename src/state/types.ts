@@ -48,11 +48,43 @@ export interface BrokerRow extends RowOf<typeof brokerRowFields> {}
 
 export const resourceRowFields = {
   ...resourceFields,
-  createdRevision: { type: 'counter', meaning: 'log index of the entry that created it' },
+  createdRevision: {
+    type: 'counter',
+    meaning: 'log index of the entry that created it, plus `origin.createdFloor`',
+  },
   revision,
 } as const satisfies FieldTable;
 
 export interface ResourceRow extends RowOf<typeof resourceRowFields> {}
+
+/** A broker of an import. A recovery also names the store whose copies the rows describe. */
+export const importedBrokerFields = {
+  ...brokerFields,
+  storeId: { type: 'text', optional: true, meaning: 'in a recovery: the id of its store' },
+  starts: { type: 'counter', optional: true, meaning: 'in a recovery: the count of starts in its store' },
+} as const satisfies FieldTable;
+
+export interface ImportedBroker extends RowOf<typeof importedBrokerFields> {}
+
+export const importedResourceFields = {
+  ...resourceFields,
+  createdRevision: {
+    type: 'counter',
+    optional: true,
+    meaning: 'in a recovery: the `resourceRevision` under which brokers have its records',
+  },
+} as const satisfies FieldTable;
+
+export interface ImportedResource extends RowOf<typeof importedResourceFields> {}
+
+/** What tells this cluster from an earlier or later one with the same cluster id. */
+export const originFields = {
+  lineage: { type: 'counter', optional: true, meaning: 'chosen at the first registration; brokers store it' },
+  recovers: { type: 'counter', optional: true, meaning: 'the lineage whose stores an import has taken over' },
+  createdFloor: { type: 'counter', optional: true, meaning: 'the highest imported `createdRevision`' },
+} as const satisfies FieldTable;
+
+export interface Origin extends RowOf<typeof originFields> {}
 
 /**
  * Which leaders have confirmed the shard, and so may have served it:
@@ -145,6 +177,7 @@ export interface StateView {
   readonly events: readonly PendingEvent[];
   /** The pauses of brokers and resources, and the cancellations, the oldest first. */
   readonly stops: readonly Stop[];
+  readonly origin: Origin;
   /** The size of all rows in MessagePack. A snapshot has at most this size. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */

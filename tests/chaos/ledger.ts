@@ -17,7 +17,7 @@ export class Ledger {
   readonly #shards = new Map<string, Map<number, Acknowledged>>();
   readonly #fail: (text: string) => void;
   readonly #last = new Map<string, StoredRecord>();
-  /** The number of records acknowledged since the start of the round, including those dropped by `forget`. */
+  /** The number of records acknowledged since the start of the round. */
   total = 0;
 
   constructor(fail: (text: string) => void) {
@@ -48,12 +48,6 @@ export class Ledger {
   /** The last acknowledged record of a shard. */
   last(shard: string): StoredRecord | null {
     return this.#last.get(shard) ?? null;
-  }
-
-  /** An operator replaced the cluster, so earlier records are no longer expected. */
-  forget(): void {
-    this.#shards.clear();
-    this.#last.clear();
   }
 
   /** Compares the whole content of a shard, read from offset 0, with the acknowledged records. */

@@ -1,3 +1,5 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../support/cluster.ts';
 import { BROKERS, StoppingRig } from '../support/stopping-rig.ts';
@@ -6,9 +8,11 @@ const FLAGS = ['--heartbeat-ms', '500', '--lease-ms', '3500', '--expiry-ms', '40
 
 describe('reference brokers under load', () => {
   let rig: StoppingRig;
+  let firstExport: object;
   beforeAll(async () => {
     rig = await StoppingRig.start(4, { nodes: 1, flags: FLAGS });
     await rig.rpc('placement.policy.set', { settleMs: 0, evictUnresponsive: false });
+    firstExport = (await rig.rpc<{ cluster: object }>('export')).cluster;
   }, 120_000);
   afterAll(() => rig.stop());
 
@@ -60,6 +64,29 @@ describe('reference brokers under load', () => {
     rig.spawn(id);
     await until('its refusal', async () => rig.process(id).stderr.includes('was evicted by an operator'));
     expect(await rig.cluster.cli('broker', 'readmit', id, '--wait')).toMatchObject({ code: 0 });
+    expect(await rig.verify()).toEqual([]);
+  });
+
+  it('keep every record when the quorum is lost, and a new one recovers from an export older than all this', async () => {
+    const { cluster } = rig;
+    const path = (name: string): string => join(cluster.directory, name);
+    await cluster.killNode(0);
+    await rig.load.stop();
+    await rm(path('n1'), { recursive: true });
+    await cluster.startNode(0);
+    const reports = await Promise.all(
+      BROKERS.map(async (id) => {
+        await until(`${id} to be refused`, async () => !rig.process(id).running);
+        expect(rig.process(id).stderr).toContain('import --stores');
+        await writeFile(path(`${id}.json`), (await cluster.cli('doctor', path(id), '-o', 'json')).stdout);
+        return path(`${id}.json`);
+      }),
+    );
+    await writeFile(path('export.json'), JSON.stringify(firstExport));
+    const imported = await cluster.cli('import', '-f', path('export.json'), '--stores', ...reports);
+    expect(imported).toMatchObject({ code: 0, stderr: expect.stringContaining('4 assignments') });
+    await Promise.all(BROKERS.map((id) => rig.startBroker(id)));
+    rig.load.start();
     expect(await rig.verify()).toEqual([]);
   });
 });

@@ -31,7 +31,7 @@ export const QUIET = { info: () => {}, warn: () => {}, error: () => {} };
 export class BrokerWorld {
   readonly world: SimWorld;
   readonly network: SimNetwork;
-  readonly quorum: LocalQuorum;
+  quorum: LocalQuorum;
   readonly nodes = new Map<string, WorldNode>();
   readonly #plans: boolean;
   readonly #disks = new Map<string, SimDisk>();
@@ -76,6 +76,14 @@ export class BrokerWorld {
     const served = { process, node, control, surface, address: listener.address };
     this.nodes.set(id, served);
     return served;
+  }
+
+  /** Every node loses its disk, and they form an empty cluster at the same addresses. */
+  async loseQuorum(): Promise<void> {
+    for (const { process } of this.nodes.values()) process.kill();
+    this.quorum = new LocalQuorum('test');
+    for (const id of [...this.nodes.keys()]) await this.node(id);
+    this.quorum.elect('n1');
   }
 
   get endpoints(): string[] {

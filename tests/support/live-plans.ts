@@ -38,7 +38,7 @@ export class LivePlans {
     await until('the plan of an import', async () => {
       const { importId } = await witness.call('import.begin', {});
       await witness.call('import.part', { importId, part: 0, brokers, resources, assignments });
-      const last = { importId, parts: 1, policy, overwrite: true };
+      const last = { importId, parts: 1, policy, overwrite: true, discardRecords: true };
       const { revision } = await witness.call('import.commit', last);
       return await witness.sees(revision as number);
     });

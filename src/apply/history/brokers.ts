@@ -31,7 +31,7 @@ function* processFacts(before: BrokerRow, after: BrokerRow, nowMs: number): Iter
   const detail = `incarnation ${after.incarnation}`;
   const departure = departureFact(before, after);
   if (before.incarnation !== after.incarnation) {
-    const hasCopies = before.imported || (after.storeId !== null && after.storeId === before.storeId);
+    const hasCopies = before.storeId === null ? before.imported : after.storeId === before.storeId;
     yield { event: 'broker_registered', detail: hasCopies ? detail : `${detail}, with no copy in sync` };
   } else if (departure !== null) {
     yield departure;

@@ -34,12 +34,13 @@ export async function register(
   params: RegisterParams,
 ): Promise<RegisterAnswer> {
   const { broker } = params;
+  checkLineage(state, params);
   if (params.incarnation !== null) {
     const row = currentRow(state, broker.id, params.incarnation);
-    return openSession(leaderTerm, row, timings, state.revision);
+    return openSession(leaderTerm, row, timings, state);
   }
   const pending = await adoptPending(leaderTerm, state, broker);
-  if (pending !== null) return openSession(leaderTerm, pending, timings, state.revision);
+  if (pending !== null) return openSession(leaderTerm, pending, timings, state);
   const known = state.brokers.get(broker.id);
   // An evicted broker keeps trying, and its tries must not fill the log.
   const barred = evictionProblem(known, leaderTerm.nowMs());
@@ -58,7 +59,11 @@ export async function register(
   const before = known?.incarnation ?? 0;
   const { revision } = await leaderTerm.proposeEnding(
     broker.id,
-    { type: 'registerBroker', broker },
+    {
+      type: 'registerBroker',
+      broker,
+      ...(state.origin.lineage === undefined && { lineage: leaderTerm.newLineage() }),
+    },
     { onUnknown: (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }) },
   );
   leaderTerm.assertLeading();
@@ -66,7 +71,22 @@ export async function register(
   if (row === undefined)
     throw new EvenkeelError('unavailable', `broker ${broker.id} was just removed; retry`);
   leaderTerm.leaving.delete(broker.id);
-  return openSession(leaderTerm, row, timings, revision);
+  return openSession(leaderTerm, row, timings, { revision, origin: state.origin });
+}
+
+/** A broker deletes the records that its rows do not name, so it must not get the rows of a cluster that never knew them. */
+function checkLineage(
+  { origin, brokers }: StateView,
+  { broker, lineage, incarnation }: RegisterParams,
+): void {
+  if (lineage === undefined || lineage === origin.lineage) return;
+  const isReported = broker.storeId !== null && brokers.get(broker.id)?.storeId === broker.storeId;
+  if (lineage === origin.recovers && isReported && incarnation === null) return;
+  throw new EvenkeelError(
+    'wrong_cluster',
+    `broker ${broker.id} last belonged to another cluster with this id, and this one does not know its records: ` +
+      'take them over with `evenkeel import --stores` (docs/recovery.md), or give the broker an empty data directory',
+  );
 }
 
 /**
@@ -216,7 +236,7 @@ function openSession(
   leaderTerm: LeaderTerm,
   row: BrokerRow,
   timings: BrokerTimings,
-  revision: number,
+  { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
   const session = leaderTerm.nextSession();
   leaderTerm.liveness.heard(row.id, row.incarnation, session);
@@ -229,6 +249,7 @@ function openSession(
     marginMs,
     lifecycle: row.lifecycle,
     revision,
+    lineage: origin.lineage ?? null,
     session,
   };
 }

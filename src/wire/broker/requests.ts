@@ -14,6 +14,7 @@ export type BrokerRequest =
       readonly type: 'register';
       readonly clusterId: string;
       readonly incarnation: number | null;
+      readonly lineage?: number;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
@@ -73,6 +74,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         type,
         clusterId: string(f, 'clusterId'),
         incarnation: optional(f, 'incarnation', integer),
+        ...(optional(f, 'lineage', integer) !== null && { lineage: integer(f, 'lineage') }),
         broker: readBroker(map(f, 'broker')),
       };
     case 'lastStart':

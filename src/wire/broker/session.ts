@@ -166,7 +166,8 @@ export class BrokerSession {
 
   async #register(request: Request<'register'>): Promise<BrokerAnswers['register']> {
     const { node } = this.#host;
-    const { clusterId, broker, incarnation } = request;
+    const { type: _type, clusterId, ...params } = request;
+    const { broker } = params;
     if (clusterId !== node.clusterId) {
       const message = `this is cluster ${node.clusterId}, not ${quote(clusterId)}: check the endpoints of the broker`;
       throw new EvenkeelError('wrong_cluster', message);
@@ -177,7 +178,7 @@ export class BrokerSession {
     }
     this.#registering = true;
     try {
-      const { session, ...result } = await this.#ask('broker.register', { broker, incarnation });
+      const { session, ...result } = await this.#ask('broker.register', params);
       this.#self = { broker: broker.id, incarnation: result.incarnation, session };
       if (this.#closed) this.#tellDisconnected();
       return result;

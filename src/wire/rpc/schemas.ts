@@ -14,6 +14,7 @@ import {
   stepFields,
   stopFields,
 } from '../../../placement/index.ts';
+import { importedBrokerFields, importedResourceFields } from '../../state/index.ts';
 import { inputSchemas, rowSchema, type ValueSchemas } from '../../cluster-file/index.ts';
 import {
   idProblem,
@@ -87,6 +88,8 @@ export const assignmentRowSchema = rowSchema(assignmentFields, VALUES).meta({ id
 export const brokerRowSchema = rowSchema(brokerFields, VALUES).meta({ id: 'Broker' });
 export const overrideSchema = rowSchema(overrideFields, VALUES);
 export const resourceRowSchema = rowSchema(resourceFields, VALUES).meta({ id: 'Resource' });
+export const importedBrokerSchema = rowSchema(importedBrokerFields, VALUES);
+export const importedResourceSchema = rowSchema(importedResourceFields, VALUES);
 export const policySchema = rowSchema(policyFields, VALUES).meta({ id: 'Policy' });
 export const layoutSchema = rowSchema(layoutFields, VALUES).meta({ id: 'Layout' });
 export const causesSchema = z

@@ -13,18 +13,13 @@ const MONTH_MS = 30 * 24 * 3_600_000;
 export const reimport: Fault = {
   name: 'import',
   async play(round) {
-    const { rig, load, ledger, health, dice, note } = round;
+    const { rig, load, health, dice, note } = round;
     const shifts = dice.pick([[0], [MONTH_MS], [MONTH_MS, 0]]);
     note(`imported with times moved by ${shifts.join(' ms, then ')} ms`);
-    // An import takes effect at once, so an operator stops the clients first.
-    await load.stop();
-    await rig.inSync();
     const { code, stdout, stderr } = await rig.cluster.cli('export');
     if (code !== 0) throw new Error(`export ended with ${code}: ${stderr}`);
     for (const byMs of shifts) await importOver(round, moved(JSON.parse(stdout) as ClusterFile, byMs));
-    ledger.forget();
     await rig.inSync();
-    load.start();
     await load.progress(2);
     const { leader } = dice.pick(await rig.rows());
     note(`${leader} killed`);

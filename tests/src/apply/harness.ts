@@ -155,7 +155,7 @@ interface Reported {
 type Registration = Extract<Command, { type: 'registerBroker' }>['broker'];
 
 export function importOf(
-  rows: { brokers?: Broker[]; resources?: Resource[]; assignments?: Assignment[] },
+  rows: { brokers?: readonly Broker[]; resources?: readonly Resource[]; assignments?: readonly Assignment[] },
   over: Partial<Extract<Command, { type: 'importCommit' }>> = {},
 ): [Command, Command] {
   const importId = over.importId ?? 'i1';

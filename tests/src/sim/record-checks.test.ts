@@ -32,15 +32,6 @@ describe('RecordChecks', () => {
     expect(() => checks.copy('t', [], 'b2')).toThrow('unsafe');
   });
 
-  it('expects no earlier records after an import', () => {
-    const checks = new RecordChecks();
-    checks.acknowledged('s/0', 0, 'a', 'b1');
-    checks.loseAll();
-    checks.read('s/0', { records: [], end: 0 }, 1, 'b1');
-    checks.acknowledged('s/1', 0, 'b', 'b1');
-    expect(checks.acknowledgedEnd('s/1')).toBe(0);
-  });
-
   it('finds two records at one offset of a shard', () => {
     const checks = new RecordChecks();
     checks.acknowledged('s', 0, 'a', 'b1');

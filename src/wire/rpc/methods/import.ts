@@ -8,6 +8,8 @@ import {
   assignmentRowSchema,
   brokerRowSchema,
   counterSchema,
+  importedBrokerSchema,
+  importedResourceSchema,
   layoutSchema,
   policySchema,
   resourceRowSchema,
@@ -88,8 +90,8 @@ const part = defineWrite({
       .min(0)
       .max(MAX_IMPORT_PARTS - 1)
       .describe('the number of this part, from 0'),
-    brokers: z.array(brokerRowSchema).default([]).describe('brokers to stage'),
-    resources: z.array(resourceRowSchema).default([]).describe('streams and caches to stage'),
+    brokers: z.array(importedBrokerSchema).default([]).describe('brokers to stage'),
+    resources: z.array(importedResourceSchema).default([]).describe('streams and caches to stage'),
     assignments: z.array(assignmentRowSchema).default([]).describe('assignments to stage'),
   },
   answer: {},
@@ -120,10 +122,22 @@ const commit = defineWrite({
     policy: policySchema.describe('the policy of the file'),
     stops: z.array(stopSchema).readonly().optional().describe('the pauses and cancellations of the file'),
     overwrite: z.boolean().default(false).describe('replace a cluster that is not empty'),
+    discardRecords: z
+      .boolean()
+      .default(false)
+      .describe(
+        'also replace the brokers and the assignments of a cluster with records; brokers then delete them all',
+      ),
+    recovers: counterSchema
+      .optional()
+      .describe('the lineage of the lost cluster whose stores the parts describe'),
   },
   answer: {},
   http: { verb: 'POST', path: '/imports/{importId}/commit' },
-  async handler(context, { importId: id, parts, timeMs, policy, stops, overwrite }) {
+  async handler(
+    context,
+    { importId: id, parts, timeMs, policy, stops, overwrite, discardRecords, recovers },
+  ) {
     const command = {
       type: 'importCommit',
       importId: id,
@@ -132,6 +146,8 @@ const commit = defineWrite({
       policy,
       overwrite,
       ...(stops && { stops }),
+      keepsRecords: !discardRecords,
+      ...(recovers !== undefined && { recovers }),
     } as const;
     const { revision } = await context.propose(command);
     return { revision };

@@ -1,0 +1,158 @@
+import {
+  compareStrings,
+  resourceId,
+  shardKey,
+  splitShard,
+  withoutCondition,
+  type Assignment,
+  type Broker,
+  type ClusterFile,
+} from '../../placement/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { ImportedBroker, ImportedResource } from '../state/index.ts';
+import { brokerSchema } from './schema.ts';
+import type { StoreReport } from './store-report.ts';
+
+/** A cluster file whose rows say what is on the disks of the brokers. */
+export interface RecoveredCluster extends ClusterFile {
+  readonly brokers: readonly ImportedBroker[];
+  readonly resources: readonly ImportedResource[];
+  /** The lineage of the lost cluster; 0 if no broker knows it. */
+  readonly recovers: number;
+}
+
+type Copy = StoreReport['content']['logs'][number] & { readonly broker: string };
+
+/** The copies of one creation of a resource, by the number of the shard. */
+interface Found {
+  readonly createdRevision: number;
+  readonly shards: Map<number, Copy[]>;
+}
+
+/**
+ * Corrects an export of any age by what the stopped brokers have (docs/recovery.md).
+ *
+ * @param lost the brokers of the file whose directories are gone
+ * @throws EvenkeelError `invalid_argument` if the reports are incomplete or of two clusters, or if the file has no shard
+ * for some records
+ */
+export function recoverCluster(
+  file: ClusterFile,
+  reports: readonly StoreReport[],
+  lost: readonly string[] = [],
+): RecoveredCluster {
+  checkComplete(file, reports, lost);
+  const recovers = lineageOf(reports);
+  const found = newestCopies(reports);
+  checkCovered(file, found);
+  const rows = new Map(file.assignments.map((row) => [row.shard, row]));
+  const resources = file.resources.map((resource) => {
+    const stored = found.get(resourceId(resource));
+    if (stored === undefined) return resource;
+    for (const [number, copies] of stored.shards) {
+      const shard = shardKey(resource, number);
+      rows.set(shard, { shard, ...rowOf(copies, resource.replicationFactor, rows.get(shard)?.leader) });
+    }
+    return { ...resource, createdRevision: stored.createdRevision };
+  });
+  const brokers = new Map<string, ImportedBroker>(file.brokers.map((row) => [row.id, row]));
+  for (const { id, content } of reports) {
+    const { storeId, starts } = content;
+    const row = expected(brokers.get(id) ?? brokerSchema.parse({ id }));
+    brokers.set(id, { ...row, storeId, ...(starts > 0 && { starts }) });
+  }
+  return { ...file, brokers: [...brokers.values()], resources, assignments: [...rows.values()], recovers };
+}
+
+/**
+ * Each leader began with every acknowledged record, so the log with the latest epoch, and then the longest, has them all
+ * (as in Raft, section 5.4.1). Only copies equal to it count as in sync.
+ */
+function rowOf(copies: readonly Copy[], wanted: number, led: string | undefined): Omit<Assignment, 'shard'> {
+  const kept = [...copies]
+    .sort(
+      (a, b) =>
+        furthestFirst(a, b) ||
+        Number(b.broker === led) - Number(a.broker === led) ||
+        compareStrings(a.broker, b.broker),
+    )
+    .slice(0, wanted);
+  const best = kept[0] as Copy;
+  const epoch = best.lastEpoch + 1;
+  return {
+    leader: best.broker,
+    replicas: kept.map(({ broker }) => broker),
+    inSync: kept.filter((copy) => furthestFirst(best, copy) === 0).map(({ broker }) => broker),
+    generation: epoch,
+    epoch,
+    state: 'assigning',
+    failedMoves: 0,
+    move: null,
+  };
+}
+
+function furthestFirst(a: Copy, b: Copy): number {
+  return b.lastEpoch - a.lastEpoch || b.end - a.end;
+}
+
+/** By the id of the resource. A broker that was down may still have logs of a creation that an operator has deleted. */
+function newestCopies(reports: readonly StoreReport[]): Map<string, Found> {
+  const found = new Map<string, Found>();
+  const copies = reports.flatMap(({ id, content }) => content.logs.map((log) => ({ ...log, broker: id })));
+  for (const copy of copies.sort((a, b) => b.resourceRevision - a.resourceRevision)) {
+    const { resource, number } = splitShard(copy.shard);
+    const newest: Found = found.get(resource) ?? {
+      createdRevision: copy.resourceRevision,
+      shards: new Map(),
+    };
+    found.set(resource, newest);
+    if (copy.resourceRevision === newest.createdRevision)
+      newest.shards.set(number, [...(newest.shards.get(number) ?? []), copy]);
+  }
+  return found;
+}
+
+/** A broker that was down at the export gets the same time to start as the others. */
+function expected(broker: Broker): Broker {
+  if (broker.evicted !== undefined) return broker;
+  return { ...withoutCondition(broker), lifecycle: broker.drain ? 'draining' : 'live', downSinceMs: null };
+}
+
+function checkComplete(file: ClusterFile, reports: readonly StoreReport[], lost: readonly string[]): void {
+  const named = new Set<string>();
+  for (const id of [...reports.map((report) => report.id), ...lost]) {
+    if (named.has(id)) throw invalid(`broker ${id} is named twice: give it one report, or name it as lost`);
+    named.add(id);
+  }
+  const missing = file.brokers.map(({ id }) => id).filter((id) => !named.has(id));
+  if (missing.length === 0) return;
+  throw invalid(
+    `no report of ${missing.join(', ')}, which may have the last copy of a record: add it, or give --lost ${missing.join(' ')}`,
+  );
+}
+
+function lineageOf(reports: readonly StoreReport[]): number {
+  const [first, ...rest] = reports.filter(({ content }) => content.lineage !== null);
+  const other = rest.find(({ content }) => content.lineage !== first?.content.lineage);
+  if (other === undefined) return first?.content.lineage ?? 0;
+  throw invalid(
+    `brokers ${first?.id} and ${other.id} last belonged to different clusters: leave one of them out`,
+  );
+}
+
+/** Disks do not show empty shards, and the number of shards decides where a key goes. So an operator has to give it. */
+function checkCovered(file: ClusterFile, found: ReadonlyMap<string, Found>): void {
+  const counts = new Map(file.resources.map((resource) => [resourceId(resource), resource.shards]));
+  const lacking = [...found].flatMap(([id, { shards }]) => {
+    const least = 1 + [...shards.keys()].reduce((most, number) => Math.max(most, number));
+    return least > (counts.get(id) ?? 0) ? [`${id} (${least} shards or more)`] : [];
+  });
+  if (lacking.length === 0) return;
+  throw invalid(
+    `brokers have records of shards that the file lacks: add or enlarge ${lacking.sort(compareStrings).join(', ')} in its "resources"`,
+  );
+}
+
+function invalid(message: string): EvenkeelError {
+  return new EvenkeelError('invalid_argument', message);
+}
