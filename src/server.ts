@@ -16,6 +16,7 @@ import {
   FrontDoor,
   handOver,
   LocalNode,
+  recordElections,
   rejoinLostMembers,
   serveMembership,
   serveSnapshot,
@@ -166,6 +167,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   };
   serveMembership(membership);
   stoppers.add(rejoinLostMembers(membership, logger));
+  stoppers.add(recordElections(node));
 
   const health = { isStorageOpen: true, isDraining: false };
   const stopItself = (error: Error): void => {

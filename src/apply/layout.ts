@@ -62,7 +62,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
     yield;
   }
   state.setLayout({ ...header, revision: state.appliedIndex });
-  state.setStops(stopsAfterLayout(state.stops, header.because));
+  state.setStops(stopsAfterLayout(state.stops, header.because), header.because);
   return done({ id });
 }
 

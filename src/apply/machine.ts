@@ -14,7 +14,7 @@ import {
 } from '../state/index.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
 import { endModes, overrideBroker, setMode } from './broker-modes.ts';
-import { record } from './history/record.ts';
+import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import type { Outcome, Sliced } from './outcome.ts';
@@ -179,6 +179,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'cancelMoves':
     case 'approveLayout':
     case 'rebalance':
+    case 'noteGroup':
     case 'setDrain':
     case 'setMode':
     case 'overrideBroker':
@@ -276,6 +277,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* discardLayout(state, command);
     case 'rebalance':
       return rebalance(state);
+    case 'noteGroup':
+      return noteGroup(state);
     case 'setPause':
       return setPause(state, command);
     case 'cancelMoves':

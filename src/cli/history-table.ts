@@ -1,7 +1,7 @@
-import type { HistoryRow } from '../state/index.ts';
+import type { HistoryEvent } from '../state/index.ts';
 import { resourceText, table, type Column } from './output.ts';
 
-const WARNINGS: ReadonlySet<HistoryRow['event']> = new Set([
+const WARNINGS: ReadonlySet<HistoryEvent['event']> = new Set([
   'broker_down',
   'leader_promoted',
   'move_abandoned',
@@ -16,7 +16,7 @@ export function wallText(wallMs: number): string {
   return `${new Date(wallMs).toISOString().slice(0, 19)}Z`;
 }
 
-function historyColumns(wide: boolean): Column<HistoryRow>[] {
+function historyColumns(wide: boolean): Column<HistoryEvent>[] {
   return [
     { name: 'ID', wide: true, cell: ({ id }) => id },
     { name: 'REVISION', wide: true, cell: ({ revision }) => revision },
@@ -36,12 +36,12 @@ function historyColumns(wide: boolean): Column<HistoryRow>[] {
   ];
 }
 
-export function historyTable(rows: readonly HistoryRow[], wide = false): string {
+export function historyTable(rows: readonly HistoryEvent[], wide = false): string {
   return table(historyColumns(wide), rows, wide);
 }
 
 /** Returns `b2`, `orders` or `orders/0-3,7`. */
-function subjectText({ brokers, resource, shards }: HistoryRow, mostRanges: number): string | null {
+function subjectText({ brokers, resource, shards }: HistoryEvent, mostRanges: number): string | null {
   if (resource === null) return brokers.length === 1 ? brokers.join() : null;
   if (shards.length === 0) return resourceText(resource);
   const ranges: { from: number; to: number }[] = [];

@@ -18,6 +18,7 @@ import {
   type RowOf,
 } from '../../placement/index.ts';
 import {
+  GROUP_EVENTS,
   layoutPartFields,
   importedBrokerFields,
   importedResourceFields,
@@ -173,6 +174,8 @@ export const COMMANDS = {
   /** `null`: whichever layout stands. */
   discardLayout: { id: { ...counter, nullable: true } },
   rebalance: {},
+  /** Only adds to the history. Raft's own entries have no time, no principal, and not the name of their leader. */
+  noteGroup: { event: { type: 'oneOf', of: GROUP_EVENTS }, member: { type: 'id' }, term: counter },
   setPause: pauseFields,
   cancelMoves: { ...scopeFields, scope: { type: 'oneOf', of: ['all', 'broker', 'resource'] } },
   report: {

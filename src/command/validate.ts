@@ -87,6 +87,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'approveLayout':
     case 'discardLayout':
     case 'rebalance':
+    case 'noteGroup':
     case 'setDrain':
     case 'endModes':
     case 'setCondition':

@@ -20,3 +20,4 @@ export { serveSnapshot } from './member-snapshot.ts';
 export { askPeer, MAX_CALL_BYTES, serveToPeers, type PeerCaller } from './peer-caller.ts';
 export { handOver, serveTransfer } from './transfer.ts';
 export { Activity, reported, timeApply, type OpenWatch } from './activity.ts';
+export { recordElections } from './group-history.ts';

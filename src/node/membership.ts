@@ -11,6 +11,7 @@ import { EvenkeelError, noneNamed } from '../errors.ts';
 import type { ControlNode } from './control-node.ts';
 import type { Logger } from '../platform/logger.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import { recordInHistory } from './group-history.ts';
 import { transfer } from './transfer.ts';
 
 /** A process that tries to connect as a member, and that the group does not know with this data directory. */
@@ -23,8 +24,8 @@ export interface Applicant {
   readonly sinceMs: number;
 }
 
-/** What an operator may do with one member. */
-export type MemberChange =
+/** What an operator may do with one member. `by` is the principal, for the history. */
+export type MemberChange = { readonly by?: string } & (
   | {
       readonly action: 'add';
       readonly id: string;
@@ -34,7 +35,16 @@ export type MemberChange =
       readonly promote: boolean;
     }
   | { readonly action: 'promote' | 'remove' | 'replace'; readonly id: string }
-  | { readonly action: 'update'; readonly id: string; readonly address: string };
+  | { readonly action: 'update'; readonly id: string; readonly address: string }
+);
+
+const EVENTS = {
+  add: 'member_added',
+  promote: 'member_promoted',
+  remove: 'member_removed',
+  replace: 'member_replaced',
+  update: 'member_updated',
+} as const;
 
 export interface MemberChanged {
   readonly id: string;
@@ -136,6 +146,7 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
     const wanted = isRetry ? null : changeOf(change, status, applicants());
     const configuration =
       wanted === null ? status.configuration : await raft.changeConfiguration([wanted], expiresAt);
+    if (wanted !== null) recordInHistory(parts.node, EVENTS[change.action], change.id, change.by);
     return { id: change.id, changed: wanted !== null, warning: warningOf(configuration) };
   } catch (error) {
     if (error instanceof EvenkeelError) throw error;

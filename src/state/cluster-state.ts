@@ -227,7 +227,12 @@ export class ClusterState implements StateView {
     this.#release();
     const index = this.appliedIndex;
     if (index % HASH_INTERVAL === 0) this.#header.hashAt = { index, hash: this.stateHash };
-    return changes.length === 0 ? null : { revision: index, changes };
+    return this.revision === index ? { revision: index, changes } : null;
+  }
+
+  /** Makes the entry a revision although it changes no row, so that it can add to the history. */
+  markRevision(): void {
+    this.#header.revision = this.appliedIndex;
   }
 
   putBroker(broker: Omit<BrokerRow, 'revision'>): void {
@@ -299,8 +304,8 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'layout', layout });
   }
 
-  setStops(stops: readonly Stop[]): void {
-    if (stops !== this.stops) this.#changed({ kind: 'stops', stops, previous: this.stops });
+  setStops(stops: readonly Stop[], because: readonly Cause[] = []): void {
+    if (stops !== this.stops) this.#changed({ kind: 'stops', stops, previous: this.stops, because });
     this.#header.stops = stops;
   }
 
@@ -308,7 +313,7 @@ export class ClusterState implements StateView {
   noteEvent(cause: Cause | null): void {
     if (cause === null) return;
     this.#header.events = withEvent(this.events, { serial: this.appliedIndex, atMs: this.timeMs, cause });
-    this.setStops(stopsAfter(this.stops, cause));
+    this.setStops(stopsAfter(this.stops, cause), [cause]);
   }
 
   /** Forgets the events up to a serial. Later ones came while their layout was being made. */
@@ -359,7 +364,7 @@ export class ClusterState implements StateView {
 
   #changed(change: Change): void {
     this.#changes.push(change);
-    this.#header.revision = this.appliedIndex;
+    this.markRevision();
   }
 
   /** Updates the counts and indexes for a row and the one that it replaces. */

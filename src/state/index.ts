@@ -2,7 +2,14 @@ export { ClusterState } from './cluster-state.ts';
 export { asMap, asString, Fields, Malformed } from './fields.ts';
 export { readerOf } from './read-table.ts';
 export { hashRow } from './hash.ts';
-export { HISTORY_EVENTS, historyFields, type HistoryRow } from './history-row.ts';
+export {
+  GROUP_EVENTS,
+  HISTORY_EVENTS,
+  historyEventFields,
+  type HistoryEvent,
+  type HistoryRow,
+  type Phrase,
+} from './history-row.ts';
 export { atOnce } from './sequence-reader.ts';
 export { assignmentWithId, resourceWithId, shardIdOf } from './resource-ids.ts';
 export { errorOf, readResult } from './result.ts';

@@ -7,6 +7,7 @@ import {
   resourceFields,
   STEPS,
   type FieldTable,
+  type Cause,
   type LayoutHeader,
   type PendingEvent,
   type Policy,
@@ -210,7 +211,13 @@ export type Change =
   | { readonly kind: 'brokerRemoved'; readonly id: string }
   | { readonly kind: 'resource'; readonly resource: ResourceRow; readonly previous?: ResourceRow | undefined }
   | { readonly kind: 'resourceRemoved'; readonly resource: string; readonly renamedTo?: string }
-  | { readonly kind: 'stops'; readonly stops: readonly Stop[]; readonly previous?: readonly Stop[] }
+  | {
+      readonly kind: 'stops';
+      readonly stops: readonly Stop[];
+      readonly previous?: readonly Stop[];
+      /** The events that have ended some. */
+      readonly because?: readonly Cause[];
+    }
   | { readonly kind: 'layout'; readonly layout: LayoutHeader }
   | { readonly kind: 'policy'; readonly policy: Policy; readonly previous?: Policy };
 

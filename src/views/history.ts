@@ -24,18 +24,16 @@ export function filterHistory(rows: readonly HistoryRow[], filter: HistoryFilter
   );
 }
 
-/** Follows a resource back through its renames. Each is a pair of events: of the old name, then of the new one. */
+/** Follows a resource back through its renames. Each has an event of the old name and one of the new name. */
 function ofResource(rows: readonly HistoryRow[], key: string | undefined): readonly HistoryRow[] {
   if (key === undefined) return rows;
   const found: HistoryRow[] = [];
-  let name: string | null = key;
-  for (let i = rows.length - 1; i >= 0; i--) {
-    const [earlier, row] = [rows[i - 1], rows[i]];
-    if (row?.resource !== name) continue;
+  let [name, renamedAt] = [key, Infinity];
+  for (const row of rows.toReversed()) {
+    if (row.resource !== name || row.revision === renamedAt) continue;
     found.push(row);
-    if (row.event !== 'resource_renamed' || earlier?.revision !== row.revision) continue;
-    name = earlier.resource;
-    i--;
+    const [code, from = ''] = row.detail;
+    if (code === 'renamedFrom') [name, renamedAt] = [key.replace(/(?<=:).*/, from), row.revision];
   }
   return found.reverse();
 }

@@ -10,3 +10,4 @@ export { SHARD_PROBLEMS, shardProblem, type ShardProblem } from './unserved.ts';
 export { MoveCount, type MoveTotals } from './move-totals.ts';
 export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { countRules, type RulesRow } from './rules.ts';
+export { worded } from './history-text.ts';

@@ -10,33 +10,35 @@ const ofSettings = differences(overridableFields);
 /** Tells what one write did to a broker, at a cluster time in ms. */
 export function* brokerFacts(before: BrokerRow | undefined, after: BrokerRow, nowMs: number): Iterable<Fact> {
   if (before === undefined) {
-    yield { event: 'broker_joined', detail: ofSettings(before, after) };
+    yield { event: 'broker_joined', detail: ['fields', ...ofSettings(before, after)] };
     return;
   }
   yield* processFacts(before, after, nowMs);
-  if (before.drain !== after.drain)
-    yield { event: after.drain ? 'broker_drained' : 'broker_undrained', detail: '' };
+  if (before.drain !== after.drain) yield { event: after.drain ? 'broker_drained' : 'broker_undrained' };
   for (const mode of MODES) {
     const [was, is] = [before[mode], after[mode]];
     if (is !== undefined && is.untilMs !== was?.untilMs)
       yield { event: `${mode}_began`, ...lasting(is, nowMs) };
     if (is === undefined && was !== undefined) yield { event: `${mode}_ended`, ...ending(was, nowMs) };
   }
-  const overrides = overridden(before) === overridden(after) ? '' : `overrides: ${overridden(after)}`;
-  const detail = [ofSettings(before, after), overrides].filter((part) => part !== '').join('; ');
-  if (detail !== '') yield { event: 'broker_changed', detail };
+  const fields = ofSettings(before, after);
+  if (overridden(before) !== overridden(after)) fields.push('overrides', '', overridden(after));
+  if (fields.length > 0) yield { event: 'broker_changed', detail: ['fields', ...fields] };
 }
 
 function* processFacts(before: BrokerRow, after: BrokerRow, nowMs: number): Iterable<Fact> {
-  const detail = `incarnation ${after.incarnation}`;
+  const detail = ['incarnation', after.incarnation] as const;
   const departure = departureFact(before, after);
   if (before.incarnation !== after.incarnation) {
     const hasCopies = before.storeId === null ? before.imported : after.storeId === before.storeId;
-    yield { event: 'broker_registered', detail: hasCopies ? detail : `${detail}, with no copy in sync` };
+    yield {
+      event: 'broker_registered',
+      detail: hasCopies ? detail : ['emptyIncarnation', after.incarnation],
+    };
   } else if (departure !== null) {
     yield departure;
   } else if (before.lifecycle !== after.lifecycle && !isServing(after)) {
-    const because = `it was silent for ${nowMs - (after.downSinceMs ?? nowMs)} ms`;
+    const because = ['silent', nowMs - (after.downSinceMs ?? nowMs)] as const;
     yield after.lifecycle === 'down'
       ? { event: 'broker_down', detail, because }
       : { event: 'broker_left', detail };
@@ -47,6 +49,6 @@ function overridden({ registered = {} }: BrokerRow): string {
   return (
     Object.keys(overridableFields)
       .filter((key) => key in registered)
-      .join(' ') || 'none'
+      .join(' ') || 'null'
   );
 }

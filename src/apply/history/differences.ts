@@ -3,11 +3,11 @@ import { compareStrings, type Field, type FieldTable } from '../../../placement/
 type Values = Readonly<Record<string, unknown>>;
 
 /**
- * Returns a function that words how two rows of a table differ: `weight 1 -> 2, labels +disk`. Without an earlier row
- * it names the fields that are not at their default. Of a map it names only keys: somebody may paste a secret into a
+ * Returns a function that tells how two rows of a table differ, as values of the phrase `fields`. Without an earlier
+ * row it names the fields that are not at their default. Of a map it names only keys: somebody may paste a secret into a
  * label, and nobody can take it out of the history.
  */
-export function differences(table: FieldTable): (before: object | undefined, after: object) => string {
+export function differences(table: FieldTable): (before: object | undefined, after: object) => string[] {
   const fields = Object.entries<Field>(table);
   return (before, after) => {
     const parts: string[] = [];
@@ -15,19 +15,17 @@ export function differences(table: FieldTable): (before: object | undefined, aft
       const was = before === undefined ? field.default : (before as Values)[key];
       const is = (after as Values)[key];
       if (was === is) continue;
-      const text = changeOf(field, was, is, before === undefined);
-      if (text !== '') parts.push(`${key} ${text}`);
+      const [from, to] = changeOf(field, was, is);
+      if (from !== to) parts.push(key, before === undefined ? '' : from, to);
     }
-    return parts.join(', ');
+    return parts;
   };
 }
 
-function changeOf(field: Field, was: unknown, is: unknown, isNew: boolean): string {
-  if (field.type === 'map') return changedKeys((was ?? {}) as Values, (is ?? {}) as Values);
+function changeOf(field: Field, was: unknown, is: unknown): [from: string, to: string] {
+  if (field.type === 'map') return ['', changedKeys((was ?? {}) as Values, (is ?? {}) as Values)];
   const absent = field.type === 'boolean' ? false : null;
-  const [from, to] = [textOf(was ?? absent), textOf(is ?? absent)];
-  if (from === to) return '';
-  return isNew ? to : `${from} -> ${to}`;
+  return [textOf(was ?? absent), textOf(is ?? absent)];
 }
 
 function changedKeys(was: Values, is: Values): string {
@@ -41,7 +39,7 @@ function changedKeys(was: Values, is: Values): string {
 }
 
 function textOf(value: unknown): string {
-  if (value === undefined || value === null) return 'none';
+  if (value === undefined || value === null) return 'null';
   if (Array.isArray(value)) return `[${value.map(textOf).join(' ')}]`;
   if (typeof value !== 'object') return typeof value === 'string' ? value : JSON.stringify(value);
   const pairs = Object.entries(value).map(([key, item]) => `${key}=${textOf(item)}`);

@@ -1,5 +1,6 @@
+import type { Cause } from '../../../placement/index.ts';
 import type { Command } from '../../command/index.ts';
-import type { Change, HistoryRow, StateView } from '../../state/index.ts';
+import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
 
 /** A command that has changed something, right after it was applied. */
 export interface Applied<T extends Command['type']> {
@@ -11,13 +12,23 @@ export interface Applied<T extends Command['type']> {
 }
 
 /** An event before it gets its id, times and principal. Facts that differ only in the shard become one event. */
-export interface Fact extends Pick<HistoryRow, 'event' | 'detail'> {
+export interface Fact extends Pick<HistoryRow, 'event'> {
   readonly brokers?: readonly string[];
   readonly resource?: string;
   /** The key of a shard. It implies the resource. */
   readonly shard?: string;
-  readonly because?: string;
+  readonly detail?: Phrase;
+  readonly because?: Phrase;
 }
 
 /** Tells what a command did. One that may have much to tell is a generator, so that it runs in slices. */
 export type Recorder<T extends Command['type']> = (applied: Applied<T>) => Iterable<Fact>;
+
+export function causesPhrase(causes: readonly Cause[]): Phrase {
+  return [
+    'given',
+    ...causes.map(({ event, broker, resource, shard }) =>
+      `${event} ${broker ?? resource ?? shard ?? ''}`.trim(),
+    ),
+  ];
+}

@@ -1,8 +1,8 @@
 import { splitShard } from '../../../placement/index.ts';
 import type { Command, CommandEnvelope } from '../../command/index.ts';
-import type { ClusterState, HistoryRow } from '../../state/index.ts';
+import type { ClusterState, HistoryRow, Phrase } from '../../state/index.ts';
 import { cut } from '../cut.ts';
-import type { Sliced } from '../outcome.ts';
+import { done, type Outcome, type Sliced } from '../outcome.ts';
 import { FINDS_PER_WRITE } from '../row.ts';
 import type { Applied, Fact, Recorder } from './fact.ts';
 import { RECORDERS } from './recorders.ts';
@@ -33,7 +33,7 @@ export function* record(
   const { changes, history, revision, timeMs } = state;
   const recorder = RECORDERS[command.type] as Recorder<Command['type']> | null;
   // An entry without wall time is older than the history. Some members have it in a snapshot, so none may record it.
-  if (wallMs === undefined || recorder === null || changes.length === 0) return [];
+  if (wallMs === undefined || recorder === null || revision !== state.appliedIndex) return [];
   const groups = yield* grouped(factsOf(recorder, { command, value, changes, state }));
   const rows = groups.map(({ fact, resource, shards }, i) => ({
     id: history.lastId + 1 + i,
@@ -45,11 +45,29 @@ export function* record(
     brokers: fact.brokers?.slice(0, MAX_NAMED) ?? [],
     resource,
     shards,
-    detail: cut(fact.detail, MAX_TEXT_CHARS),
-    because: fact.because === undefined ? null : cut(fact.because, MAX_TEXT_CHARS),
+    detail: stored(fact.detail),
+    because: stored(fact.because),
   }));
   for (const row of rows) history.add(row);
   return rows;
+}
+
+/** The command has no effect but its event. */
+export function noteGroup(state: ClusterState): Outcome {
+  state.markRevision();
+  return done({});
+}
+
+function stored(phrase: Phrase | undefined): string[] {
+  const texts: string[] = [];
+  let left = MAX_TEXT_CHARS;
+  for (const value of phrase ?? []) {
+    if (left <= 0) break;
+    const text = String(value);
+    texts.push(cut(text, left));
+    left -= text.length + 1;
+  }
+  return texts;
 }
 
 function* factsOf<T extends Command['type']>(recorder: Recorder<T>, applied: Applied<T>): Iterable<Fact> {
@@ -65,7 +83,7 @@ function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {
   for (const fact of facts) {
     if (++seen % FINDS_PER_WRITE === 0) yield;
     const shard = fact.shard === undefined ? null : splitShard(fact.shard);
-    const key = shard && `${shard.resource} ${fact.event} ${fact.detail} ${fact.because}`;
+    const key = shard && `${shard.resource} ${fact.event} ${fact.detail?.join()} ${fact.because?.join()}`;
     let group = key === null ? undefined : open.get(key);
     if (group === undefined || group.shards.length === MAX_NAMED) {
       if (groups.length === MAX_EVENTS_PER_ENTRY) {
@@ -79,6 +97,6 @@ function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {
     if (shard !== null) group.shards.push(shard.number);
   }
   if (omitted === 0) return groups;
-  const detail = `${omitted} more changes of this revision are not listed`;
+  const detail = ['omitted', omitted] as const;
   return [...groups, { fact: { event: 'omitted', detail }, resource: null, shards: [] }];
 }

@@ -8,8 +8,8 @@ import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
 const onlyStops = (): [] => [];
 
 /**
- * How each command appears in the history; `null`: it does not. The texts are part of the state and its hash, so
- * the members of a cluster must agree on them.
+ * How each command appears in the history; `null`: it does not. Facts are part of the state and its hash, so the
+ * members of a cluster must agree on them. They hold no sentences (`Phrase`).
  */
 export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } = {
   registerBroker: rowChanges,
@@ -30,8 +30,8 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   applyResources: rowChanges,
   // One event for each name, so that a search for either finds it.
   renameResource: ({ command: { kind, name, to } }) => [
-    { event: 'resource_renamed', resource: resourceKey({ kind, name }), detail: `to ${to}` },
-    { event: 'resource_renamed', resource: resourceKey({ kind, name: to }), detail: `from ${name}` },
+    { event: 'resource_renamed', resource: resourceKey({ kind, name }), detail: ['renamedTo', to] },
+    { event: 'resource_renamed', resource: resourceKey({ kind, name: to }), detail: ['renamedFrom', name] },
   ],
   setPolicy: rowChanges,
   placement: stepsTaken,
@@ -39,16 +39,15 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   cancelMoves: onlyStops,
   report: syncChanges,
   layout: layoutMade,
-  approveLayout: ({ command }) => [{ event: 'layout_approved', detail: `layout ${command.id}` }],
-  discardLayout: ({ state }) => [{ event: 'layout_discarded', detail: `layout ${state.layout?.id}` }],
-  rebalance: () => [{ event: 'rebalance', detail: 'a new layout is requested' }],
-  abandonShard: ({ command: { shard } }) => [
-    { event: 'shard_abandoned', shard, detail: 'it starts again, empty' },
-  ],
+  approveLayout: ({ command }) => [{ event: 'layout_approved', detail: ['layout', command.id] }],
+  discardLayout: ({ state }) => [{ event: 'layout_discarded', detail: ['layout', state.layout?.id ?? 0] }],
+  rebalance: () => [{ event: 'rebalance' }],
+  noteGroup: ({ command: { event, member, term } }) => [{ event, detail: ['member', member, term] }],
+  abandonShard: ({ command: { shard } }) => [{ event: 'shard_abandoned', shard, detail: ['emptied'] }],
   importCommit: ({ state: { brokers, resources, assignments } }) => [
     {
       event: 'imported',
-      detail: `brokers ${brokers.size}, resources ${resources.size}, shards ${assignments.size}`,
+      detail: ['importSize', brokers.size, resources.size, assignments.size],
     },
   ],
   // These only prepare or follow something that is recorded.

@@ -14,20 +14,20 @@ export function* rowChanges({ changes, state }: Pick<Applied<never>, 'changes' |
       for (const fact of brokerFacts(change.previous, change.broker, state.timeMs))
         yield { ...fact, brokers: [change.broker.id] };
     } else if (change.kind === 'brokerRemoved') {
-      yield { event: 'broker_removed', brokers: [change.id], detail: '' };
+      yield { event: 'broker_removed', brokers: [change.id] };
     } else if (change.kind === 'resource') {
       const event = change.previous === undefined ? 'resource_created' : 'resource_changed';
-      const detail = ofResource(change.previous, change.resource);
-      if (detail !== '' || event === 'resource_created')
-        yield { event, resource: resourceKey(change.resource), detail };
+      const fields = ofResource(change.previous, change.resource);
+      if (fields.length > 0 || event === 'resource_created')
+        yield { event, resource: resourceKey(change.resource), detail: ['fields', ...fields] };
     } else if (change.kind === 'resourceRemoved') {
-      yield { event: 'resource_deleted', resource: change.resource, detail: '' };
+      yield { event: 'resource_deleted', resource: change.resource };
     } else if (change.kind === 'policy') {
-      const detail = ofPolicy(
+      const fields = ofPolicy(
         change.previous && policyInForce(change.previous),
         policyInForce(change.policy),
       );
-      if (detail !== '') yield { event: 'policy_changed', detail };
+      if (fields.length > 0) yield { event: 'policy_changed', detail: ['fields', ...fields] };
     }
   }
 }

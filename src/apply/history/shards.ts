@@ -1,7 +1,7 @@
 import { BY_HAND } from '../../../placement/index.ts';
 import type { PlacementRow, RowResult } from '../../command/index.ts';
-import type { Change } from '../../state/index.ts';
-import type { Applied, Fact } from './fact.ts';
+import type { Change, Phrase } from '../../state/index.ts';
+import { causesPhrase, type Applied, type Fact } from './fact.ts';
 
 /** Records the steps that were accepted. A fence is left out: a cut-over or an abandonment follows it. */
 export function* stepsTaken({ command, value, changes, state }: Applied<'placement'>): Iterable<Fact> {
@@ -11,7 +11,7 @@ export function* stepsTaken({ command, value, changes, state }: Applied<'placeme
     if (results[i]?.result !== 'accepted' || step === 'fence') continue;
     if (row.rule === BY_HAND && step !== 'abandon') yield* replacedMove(row, changes);
     // Without their brokers, the new shards of an entry become one event for each resource.
-    if (step === 'place') yield { event: 'shards_placed', shard, detail: '' };
+    if (step === 'place') yield { event: 'shards_placed', shard };
     else {
       const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
       yield { shard, brokers, detail: wayOf(row), ...decisionOf(row, state.layout?.id) };
@@ -23,16 +23,13 @@ function* replacedMove({ shard }: PlacementRow, changes: readonly Change[]): Ite
   for (const change of changes) {
     if (change.kind !== 'assignment' || change.previous?.shard !== shard || !change.previous.move) continue;
     const { to } = change.previous.move;
-    yield { event: 'move_cancelled', shard, brokers: [to], detail: `the move to ${to} is replaced` };
+    yield { event: 'move_cancelled', shard, brokers: [to], detail: ['replaced', to] };
   }
 }
 
-function wayOf({ role, from, to, drops, copies }: PlacementRow): string {
-  const dropped = `${drops} drops its copy`;
-  if (to === null) return dropped;
-  const way = from === null ? `new copy on ${to}` : `${role} ${from} -> ${to}`;
-  if (drops !== null) return `${way}, ${dropped}`;
-  return copies && role === 'leader' ? `${way}, with a new copy` : way;
+function wayOf({ role, from, to, drops, copies }: PlacementRow): Phrase {
+  const addsCopy = copies && role === 'leader' && drops === null;
+  return [addsCopy ? 'copyingMove' : 'move', role, from ?? '', to ?? '', drops ?? ''];
 }
 
 function decisionOf(
@@ -41,11 +38,11 @@ function decisionOf(
 ): Pick<Fact, 'event' | 'because'> {
   if (rule === BY_HAND) return { event: step === 'abandon' ? 'move_cancelled' : 'move_started' };
   if (step === 'cutOver' || step === 'seat') return { event: 'move_finished' };
-  if (step === 'abandon') return { event: 'move_abandoned', because: detail };
-  if (step === 'promote') return { event: 'leader_promoted', because: detail };
+  if (step === 'abandon') return { event: 'move_abandoned', because: ['given', detail] };
+  if (step === 'promote') return { event: 'leader_promoted', because: ['given', detail] };
   return {
     event: step === 'drop' ? 'copy_dropped' : 'move_started',
-    because: `${reason}, layout ${layout}: ${detail}`,
+    because: ['planned', reason, layout, detail],
   };
 }
 
@@ -57,7 +54,7 @@ export function* syncChanges({ changes }: Applied<'report'>): Iterable<Fact> {
     for (const id of replicas) {
       const isIn = inSync.includes(id);
       if (id === move?.to || isIn === change.previous?.inSync.includes(id)) continue;
-      const detail = `the copy on ${id}, as ${leader} reports`;
+      const detail = ['reported', id, leader] as const;
       yield { event: isIn ? 'in_sync' : 'out_of_sync', shard, brokers: [id], detail };
     }
   }
@@ -66,15 +63,12 @@ export function* syncChanges({ changes }: Applied<'report'>): Iterable<Fact> {
 /** Records a new layout with the events that it answers. */
 export function layoutMade({ state: { layout, revision } }: Applied<'layout'>): Fact[] {
   if (layout?.revision !== revision) return [];
-  const causes = layout.because.map(({ event, broker, resource, shard }) =>
-    `${event} ${broker ?? resource ?? shard ?? ''}`.trim(),
-  );
   return [
     {
       event: 'layout_made',
       brokers: [...new Set(layout.because.flatMap(({ broker }) => broker ?? []))],
-      detail: `layout ${layout.id}: leader moves ${layout.leaderMoves}, copies ${layout.copies}`,
-      ...(causes.length > 0 && { because: causes.join(', ') }),
+      detail: ['layoutSize', layout.id, layout.leaderMoves, layout.copies],
+      because: causesPhrase(layout.because),
     },
   ];
 }

@@ -1,25 +1,26 @@
 import type { Stop } from '../../../placement/index.ts';
-import type { Applied, Fact } from './fact.ts';
+import { causesPhrase, type Applied, type Fact } from './fact.ts';
 import { ending, lasting } from './times.ts';
 
 /** Records the pauses and cancellations that began or ended. Any command may end some. */
 export function* stopChanges({ changes, state }: Pick<Applied<never>, 'changes' | 'state'>): Iterable<Fact> {
   for (const change of changes) {
     if (change.kind !== 'stops') continue;
-    const { stops, previous = [] } = change;
+    const { stops, previous = [], because = [] } = change;
     const [before, after] = [new Set(previous), new Set(stops)];
     const begun = stops.filter((stop) => !before.has(stop));
     // The cancellation of one shard is told by its `move_cancelled`.
     for (const stop of begun) if (stop.scope !== 'shard') yield beginOf(stop, state.timeMs);
     // Those that go now are prolonged, or covered by the new one.
     if (begun.length > 0) continue;
-    for (const stop of previous) if (!after.has(stop)) yield endOf(stop, state.timeMs);
+    for (const stop of previous)
+      if (!after.has(stop)) yield { ...endOf(stop, state.timeMs), because: causesPhrase(because) };
   }
 }
 
 function beginOf(stop: Stop, nowMs: number): Fact {
   const { untilMs, reason } = stop;
-  if (untilMs === null) return { ...subjectOf(stop), event: 'cancellation_began', detail: 'all moves' };
+  if (untilMs === null) return { ...subjectOf(stop), event: 'cancellation_began' };
   return { ...subjectOf(stop), event: 'pause_began', ...lasting({ untilMs, reason }, nowMs) };
 }
 

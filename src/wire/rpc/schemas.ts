@@ -25,7 +25,7 @@ import {
   resourceNameProblem,
   selectorProblem,
 } from '../../command/index.ts';
-import { historyFields } from '../../state/index.ts';
+import { historyEventFields } from '../../state/index.ts';
 
 /** A string for which `problem` returns `null`. */
 function checked(problem: (text: string) => string | null): z.ZodString {
@@ -97,7 +97,7 @@ export const causesSchema = z
   .readonly()
   .describe('the events, at most three of a kind');
 export const stepRowSchema = rowSchema(stepFields, VALUES);
-export const historyRowSchema = rowSchema(historyFields, VALUES).meta({ id: 'HistoryEvent' });
+export const historyRowSchema = rowSchema(historyEventFields, VALUES).meta({ id: 'HistoryEvent' });
 
 /** The parameters that create a resource, and those that alter one. */
 export const newResourceParams = inputSchemas(newResourceFields, VALUES);

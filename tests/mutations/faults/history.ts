@@ -5,14 +5,14 @@ export const HISTORY: readonly Fault[] = [
   {
     what: 'a dropped event stays in the hash',
     file: 'src/state/history.ts',
-    find: 'this.#hash.remove(oldest.hash);',
+    find: 'else this.#hash.remove(oldest.hash);',
     replace: '',
     tests: ['tests/src/state/history.test.ts'],
   },
   {
     what: 'a retry is recorded again',
     file: 'src/apply/history/record.ts',
-    find: ' || changes.length === 0',
+    find: ' || revision !== state.appliedIndex',
     replace: '',
     tests: ['tests/src/apply/history/record.test.ts'],
   },

@@ -57,10 +57,10 @@ it('history filters by shard, resource, broker, principal and age, also for what
 });
 
 it('history reads many pages, and reports dropped events only where it shows their range', async () => {
-  toggle(10_100);
-  expect(await ids('--since 3h')).toEqual([2, ...range(104, 9_999)]);
-  expect(await page('-n 1001')).toMatchObject({ next: 9_102, completeFrom: null });
-  expect(await page('--resource s')).toMatchObject({ next: null, completeFrom: { id: 104 } });
+  toggle(12_100);
+  expect(await ids('--since 3h')).toEqual(range(103, 12_000));
+  expect(await page('-n 1001')).toMatchObject({ next: 11_102, completeFrom: null });
+  expect(await page('--resource s')).toMatchObject({ next: null, completeFrom: { id: 103 } });
 });
 
 it('history --follow prints each event once, however fast they come', async () => {

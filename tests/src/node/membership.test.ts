@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { askForChange, type MemberChange, type MemberChanged } from '../../../src/node/index.ts';
+import { worded } from '../../../src/views/index.ts';
 import { ServerWorld, type ServerLife } from '../../support/server-world.ts';
 
 const CHANGE_MS = 5_000;
@@ -291,7 +292,34 @@ describe('members that come and go', () => {
     const moved = w.begin('n3', { peerListen: 'n3:7599' });
     await w.until('n3', () => moved.node?.node.raftStatus().ready === true);
     w.kill(n2);
+    await w.until('a leader', () => w.leader([n1, moved]) !== undefined);
     await write(w, n1, 'x');
     await w.until('the write', () => has(moved, 'x'));
   });
+});
+
+it('the history and the watch feed have elections and changes of members, and no retry', async () => {
+  const w = new ServerWorld();
+  const lives = await w.quorum();
+  const old = w.leader(lives)!;
+  const others = lives.filter((life) => life !== old);
+  const { node } = others[0]!.running;
+  await write(w, old, 'first');
+  await w.advance(500);
+  const fed: unknown[] = [];
+  node.feed.subscribe(
+    node.state.revision,
+    ({ history = [] }) => fed.push(...history),
+    () => {},
+  );
+  const id = old.process.host;
+  for (const by of ['token:ann', 'token:bob']) await change(w, others[0]!, { action: 'remove', id, by });
+  await w.advance(500);
+  const { leaderId, term } = node.leadership();
+  expect(node.state.history.list().map(worded)).toMatchObject([
+    { event: 'resource_created' },
+    { event: 'leader_elected', by: null, detail: `node ${leaderId}, in term ${term}` },
+    { event: 'member_removed', by: 'token:ann', detail: `node ${id}, in term ${term}` },
+  ]);
+  expect(fed).toEqual(node.state.history.list().slice(1));
 });

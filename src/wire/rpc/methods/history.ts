@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { splitShard } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed, noResource } from '../../../errors.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
-import { completeFrom, filterHistory, type HistoryFilter } from '../../../views/index.ts';
+import { completeFrom, filterHistory, worded, type HistoryFilter } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, historyRowSchema, idSchema, resourceKeySchema, shardSchema } from '../schemas.ts';
 
@@ -54,7 +54,7 @@ const list = defineRead({
     const hasGaps = whole !== null && whole.id > (after ?? next ?? 0) + 1 && whole.wallMs >= fromMs;
     return {
       revision: state.revision,
-      items,
+      items: items.map(worded),
       next,
       lastId: state.history.lastId,
       completeFrom: hasGaps ? { id: whole.id, wallMs: whole.wallMs } : null,

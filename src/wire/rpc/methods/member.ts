@@ -105,7 +105,7 @@ const update = defineWrite({
 });
 
 async function change(context: RpcContext, wanted: MemberChange): Promise<Answer> {
-  return { ...(await askForChange(context, wanted, context.remainingMs())) };
+  return { ...(await askForChange(context, { ...wanted, by: context.by }, context.remainingMs())) };
 }
 
 export const MEMBER_METHODS = [list, add, promote, remove, replace, update];

@@ -13,6 +13,7 @@ import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
   filterHistory,
+  worded,
   inSlices,
   inTurns,
   modeLines,
@@ -224,7 +225,7 @@ const explain = defineRead({
     const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
     const place = [...explained.place, ...holders.flatMap((row) => modeLines(row, nowMs))];
-    return { ...explained, place, history };
+    return { ...explained, place, history: history.map(worded) };
   },
 });
 

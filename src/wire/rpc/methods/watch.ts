@@ -6,6 +6,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import type { AssignmentRow, Change, ChangeSet } from '../../../state/index.ts';
 import { Replay } from '../../../watch/index.ts';
 import { counterSchema } from '../schemas.ts';
+import { worded } from '../../../views/index.ts';
 import { defineRead, type Subscriber } from '../method.ts';
 
 /** The most rows or changes in one notification. A longer snapshot or revision is sent in parts, one each turn. */
@@ -176,8 +177,8 @@ class Watch implements OpenWatch {
     const more = next < changes.length ? { more: true } : {};
     const part = changes.slice(from, next).map(changeFields);
     if (this.#wantsHistory && next >= changes.length)
-      part.push(...history.map((row) => ({ kind: 'history', history: row })));
-    this.#notify('watch.changes', { revision, changes: part, ...more });
+      part.push(...history.map((row) => ({ kind: 'history', history: worded(row) })));
+    if (part.length > 0) this.#notify('watch.changes', { revision, changes: part, ...more });
     if (next < changes.length) {
       this.#clock.defer(() => this.#pushPart(set, next));
       return;

@@ -6,12 +6,12 @@ import { broker } from '../../../support/rows.ts';
 it.each<[Partial<Broker>, Partial<Broker>, RegExp]>([
   [{}, { shutdown: 'stopping' }, /broker_stopping/],
   [{ shutdown: 'stopping' }, { lifecycle: 'down', shutdown: 'stopped' }, /broker_stopped/],
-  [{ shutdown: 'stopping' }, {}, /may lead again/],
+  [{ shutdown: 'stopping' }, {}, /notStopped/],
   [{ shutdown: 'stopping' }, { lifecycle: 'down' }, /^null$/],
   [{ shutdown: 'stopping' }, { lifecycle: 'left', shutdown: 'stopped' }, /^null$/],
-  [{}, { lifecycle: 'left', evicted: 'unresponsive' }, /broker_evicted.*did not confirm/],
+  [{}, { lifecycle: 'left', evicted: 'unresponsive' }, /broker_evicted.*unresponsive/],
   [{ lifecycle: 'left', evicted: 'operator' }, { lifecycle: 'left' }, /broker_readmitted/],
-  [{ disk: 'slow' }, {}, /disk slow -> ok/],
+  [{ disk: 'slow' }, {}, /"disk","slow","ok"/],
 ])('a change from %o to %o is recorded as %s', (before, after, fact) => {
   expect(JSON.stringify(departureFact(broker('b1', before), broker('b1', after)))).toMatch(fact);
 });

@@ -50,6 +50,17 @@ it('a long text is cut between characters, and the value of a label is not kept'
   expect(JSON.stringify(h.state.history.list())).not.toContain('hunter2');
 });
 
+it('an event stores codes and values of bounded length, and no sentence', () => {
+  h.ok({ type: 'setLifecycle', broker: 'b1', incarnation: 1, lifecycle: 'down', silentSinceMs: 0 });
+  h.create('t', {
+    labels: Object.fromEntries(range(20).map((n) => [`${'k'.repeat(40)}${n}`, ''])),
+    minInSync: 2,
+  });
+  const [down, created] = h.state.history.list();
+  expect(down).toMatchObject({ detail: ['incarnation', '1'], because: ['silent', '0'] });
+  expect(created?.detail.join()).toHaveLength(MAX_TEXT_CHARS);
+});
+
 it('a long entry counts the events that it omits, and shows none before its end', () => {
   const names = range(3_000).map((n) => `r${n}`);
   const assignments = names.map((name) => assignment(`stream:${name}/0`, ['b1', 'b2']));
@@ -77,7 +88,7 @@ it('a long entry counts the events that it omits, and shows none before its end'
   expect(h.state.history.size).toBe(2 + MAX_EVENTS_PER_ENTRY + 1);
   expect(h.state.history.list().at(-1)).toMatchObject({
     event: 'omitted',
-    detail: expect.stringMatching(/^2500 more/),
+    detail: ['omitted', '2500'],
   });
 });
 

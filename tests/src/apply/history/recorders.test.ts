@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { HISTORY_EVENTS } from '../../../../src/state/index.ts';
+import { worded } from '../../../../src/views/index.ts';
 import { decided, layoutHeader, replicated, staged } from '../../../support/rows.ts';
 import { Harness } from '../harness.ts';
 
 const S = { kind: 'stream', name: 's', expectedRevision: null } as const;
 
-/** Returns the events of a script. They are hashed: members that word an entry differently have different states. */
+/** Returns the events of a script. */
 function told(script: (h: Harness) => void): string {
   const h = new Harness();
   for (const id of ['b1', 'b2']) h.register(id);
@@ -15,6 +16,7 @@ function told(script: (h: Harness) => void): string {
   script(h);
   const lines = h.state.history
     .list()
+    .map(worded)
     .map(({ event, brokers, resource, shards, detail, because }) =>
       [event, brokers.join(), resource, shards.join(), detail, because].filter(Boolean).join(' | '),
     );
@@ -48,18 +50,18 @@ it('the life of a broker is told in these words', () => {
   });
   expect(text).toMatchInlineSnapshot(`
     "broker_joined | b3 | zone a, weight 1, labels +disk
-    broker_changed | b3 | weight 1 -> 2, labels +rack -disk; overrides: weight labels
-    broker_changed | b3 | weight 2 -> 1, labels +disk -rack; overrides: none
-    maintenance_began | b3 | for 1 min | kernel
-    cordon_began | b3 | for 90 s
+    broker_changed | b3 | weight 1 -> 2, labels +rack -disk, overrides weight labels
+    broker_changed | b3 | weight 2 -> 1, labels +disk -rack, overrides none
+    maintenance_began | b3 | for 1 m | kernel
+    cordon_began | b3 | for 1 m 30 s
     maintenance_ended | b3 | its time is over
     cordon_ended | b3
-    broker_down | b3 | incarnation 1 | it was silent for 6000 ms
+    broker_down | b3 | incarnation 1 | it was silent for 6 s
     broker_registered | b3 | incarnation 2, with no copy in sync
     broker_changed | b3 | zone a -> none, labels -disk
-    broker_down | b3 | incarnation 2 | it was silent for 6000 ms
+    broker_down | b3 | incarnation 2 | it was silent for 6 s
     broker_registered | b3 | incarnation 3
-    damping_began | b3 | for 2 min | it went down 2 times
+    damping_began | b3 | for 2 m | it went down 2 times
     broker_drained | b3
     broker_removed | b3"
   `);
@@ -80,9 +82,9 @@ it('changes of resources and the policy are told in these words', () => {
   });
   expect(text).toMatchInlineSnapshot(`
     "pause_began | stream:s | for 1 s
-    cancellation_began | all moves
+    cancellation_began
     resource_changed | stream:s | shards 1 -> 2, minInSync none -> 2, protected false -> true
-    cancellation_ended
+    cancellation_ended | resource_changed stream:s
     resource_renamed | stream:s | to t
     resource_renamed | stream:t | from s
     resource_created | stream:s | shards 1, replicationFactor 2
@@ -90,7 +92,7 @@ it('changes of resources and the policy are told in these words', () => {
     resource_changed | stream:t | replicationFactor 2 -> 3, protected true -> false
     resource_deleted | stream:s
     resource_deleted | stream:t
-    pause_ended | stream:t
+    pause_ended | stream:t | resource_deleted stream:t
     policy_changed | maxMovesPerBroker none -> 2, paused false -> true
     policy_changed | evictUnresponsive true -> false"
   `);

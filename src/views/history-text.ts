@@ -1,0 +1,62 @@
+import type { HistoryEvent, HistoryRow, Phrase } from '../state/index.ts';
+import { durationText } from './duration.ts';
+
+type Wording = (...values: string[]) => string;
+
+/** No word here is part of the state, so any may change. A long phrase may have lost its last values. */
+const WORDS: Readonly<Partial<Record<string, Wording>>> = {
+  given: (...texts) => texts.join(', '),
+  fields: fieldsText,
+  incarnation: (number) => `incarnation ${number}`,
+  emptyIncarnation: (number) => `incarnation ${number}, with no copy in sync`,
+  layout: (id) => `layout ${id}`,
+  omitted: (count) => `${count} more changes of this revision are not listed`,
+  silent: (ms) => `it was silent for ${spanText(ms)}`,
+  lasts: (ms) => `for ${spanText(ms)}`,
+  expired: () => 'its time is over',
+  unresponsive: () => 'it sent heartbeats, but did not confirm or drain its shards',
+  notStopped: () => 'it has not stopped, and may lead again',
+  emptied: () => 'it starts again, empty',
+  renamedTo: (name) => `to ${name}`,
+  renamedFrom: (name) => `from ${name}`,
+  replaced: (to) => `the move to ${to} is replaced`,
+  move: moveText,
+  copyingMove: (...move) => `${moveText(...move)}, with a new copy`,
+  planned: (reason, layout, detail) => `${reason}, layout ${layout}: ${detail}`,
+  reported: (copy, leader) => `the copy on ${copy}, as ${leader} reports`,
+  layoutSize: (id, leaderMoves, copies) => `layout ${id}: leader moves ${leaderMoves}, copies ${copies}`,
+  importSize: (brokers, resources, shards) => `brokers ${brokers}, resources ${resources}, shards ${shards}`,
+  member: (id, term) => `node ${id}, in term ${term}`,
+} satisfies Record<Phrase[0], Wording>;
+
+type Texts = 'detail' | 'because';
+
+/** Returns a stored event with sentences in place of its phrases. */
+export function worded<Row extends Pick<HistoryRow, Texts>>(
+  row: Row,
+): Omit<Row, Texts> & Pick<HistoryEvent, Texts> {
+  return { ...row, detail: phraseText(row.detail), because: phraseText(row.because) || null };
+}
+
+function phraseText(phrase: readonly string[]): string {
+  const [code = '', ...values] = phrase;
+  return WORDS[code]?.(...values) ?? phrase.join(' ');
+}
+
+function fieldsText(...triples: string[]): string {
+  const parts: string[] = [];
+  for (let i = 0; i < triples.length; i += 3) {
+    const [field, from, to = '…'] = triples.slice(i, i + 3).map((text) => (text === 'null' ? 'none' : text));
+    parts.push(from ? `${field} ${from} -> ${to}` : `${field} ${to}`);
+  }
+  return parts.join(', ');
+}
+
+function moveText(...[role, from, to, drops]: string[]): string {
+  const way = from ? `${role} ${from} -> ${to}` : `new copy on ${to}`;
+  return [to && way, drops && `${drops} drops its copy`].filter(Boolean).join(', ');
+}
+
+function spanText(ms: string): string {
+  return durationText(Number(ms)).replace(/ 0 \w$/, '');
+}
