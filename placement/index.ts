@@ -29,6 +29,7 @@ export {
   EvictionCost,
   failureCounts,
   inOrder,
+  orderingOf,
   inSyncEvent,
   isLive,
   isOptional,

@@ -9,7 +9,7 @@ type Copy = (value: never) => unknown;
  */
 export function inOrder<T extends FieldTable>(table: T): (row: RowOf<T>) => RowOf<T> {
   const keys = Object.keys(table);
-  const copies = Object.values(table).map(copyOf);
+  const copies = Object.values(table).map(orderingOf);
   return (row) => {
     const from = row as Readonly<Record<string, unknown>>;
     const ordered: Record<string, unknown> = {};
@@ -24,12 +24,12 @@ export function inOrder<T extends FieldTable>(table: T): (row: RowOf<T>) => RowO
   };
 }
 
-/** `undefined`: the value has only one order. */
-function copyOf(field: Field | Shape): Copy | undefined {
+/** Returns what `inOrder` does to a value of this field; `undefined` if the value has only one order. */
+export function orderingOf(field: Field | Shape): Copy | undefined {
   if (field.type === 'record') return inOrder(field.of);
   if (field.type === 'map') return sortedMap;
   if (field.type !== 'list') return undefined;
-  const copy = copyOf(field.of);
+  const copy = orderingOf(field.of);
   return copy === undefined ? undefined : (list: readonly never[]) => list.map(copy);
 }
 

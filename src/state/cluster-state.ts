@@ -18,11 +18,11 @@ import { hashRow, StateHash } from './hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
 import { History } from './history.ts';
 import {
-  canonicalAssignment,
   canonicalBroker,
   canonicalHeader,
   canonicalResource,
   canonicalValue,
+  hashAssignment,
 } from './rows.ts';
 import { PreviousRows } from './previous-rows.ts';
 import { ResourceIds } from './resource-ids.ts';
@@ -61,7 +61,7 @@ export class ClusterState implements StateView {
   readonly #hash = new StateHash();
   readonly #brokers = new Table<string, BrokerRow>(this.#hash, 'broker', canonicalBroker);
   readonly #resources = new Table<string, ResourceRow>(this.#hash, 'resource', canonicalResource);
-  readonly #assignments = new ShardTable<AssignmentRow>(this.#hash, 'assignment', canonicalAssignment);
+  readonly #assignments = new ShardTable<AssignmentRow>(this.#hash, hashAssignment);
   readonly #ids = new ResourceIds();
   readonly sessions = new Sessions(this.#hash);
   readonly history = new History(this.#hash);

@@ -1,3 +1,5 @@
+import { orderingOf, type Field, type FieldTable, type RowOf } from '../../placement/index.ts';
+
 /**
  * A 64-bit hash of the state, in two int32 lanes. It is the sum of the hashes of all rows, so a change costs one row,
  * and the order of rows does not matter. It finds members whose states differ by a bug. It does not withstand
@@ -40,6 +42,24 @@ export function hashRow(table: string, row: Plain): RowHash {
   return mixer.finish();
 }
 
+/** Returns a function that gives the `hashRow` of a row's canonical form, without making that form. */
+export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
+  const columns = Object.entries<Field>(fields).map(([key, field]) => ({ key, order: orderingOf(field) }));
+  return (row) => {
+    const mixer = new Mixer();
+    mixer.text(table);
+    mixer.openMap();
+    for (const { key, order } of columns) {
+      const value = (row as Readonly<Record<string, Plain | undefined>>)[key];
+      if (value === undefined) continue;
+      mixer.text(key);
+      mixer.value(order === undefined || value === null ? value : (order(value as never) as Plain));
+    }
+    mixer.closeMap();
+    return mixer.finish();
+  };
+}
+
 const MAP_HEADER_BYTES = 3;
 /** The most bytes of one UTF-16 unit in UTF-8. */
 const MAX_UTF8_BYTES = 3;
@@ -62,13 +82,21 @@ class Mixer {
       this.#word(value.length);
       for (const item of value) this.value(item);
     } else {
-      this.#word(7, MAP_HEADER_BYTES);
+      this.openMap();
       for (const key in value) {
         this.text(key);
         this.value(value[key] as Plain);
       }
-      this.#word(8);
+      this.closeMap();
     }
+  }
+
+  openMap(): void {
+    this.#word(7, MAP_HEADER_BYTES);
+  }
+
+  closeMap(): void {
+    this.#word(8);
   }
 
   /** Hashes two UTF-16 units at a time. The lanes are local variables in the loop, which is faster. */

@@ -6,7 +6,7 @@ import {
   type FieldTable,
   type RowOf,
 } from '../../placement/index.ts';
-import type { Plain } from './hash.ts';
+import { rowHasherOf, type Plain } from './hash.ts';
 import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from './types.ts';
 
 /**
@@ -17,7 +17,7 @@ const canonical = <T extends FieldTable>(table: T): ((row: RowOf<T>) => Plain) =
 
 export const canonicalBroker = canonical(brokerRowFields);
 export const canonicalResource = canonical(resourceRowFields);
-export const canonicalAssignment = canonical(assignmentRowFields);
+export const hashAssignment = rowHasherOf('assignment', assignmentRowFields);
 /** The policy in the form of the cluster file. */
 const canonicalPolicy = canonical(policyFields);
 

@@ -20,14 +20,15 @@ export class ShardMap<Value> implements ShardRows<Value> {
   /** By resource. No array is empty or ends with `undefined`. */
   readonly #lists = new Map<string, (Value | undefined)[]>();
   #size = 0;
+  #lastResource = '';
 
   get size(): number {
     return this.#size;
   }
 
   get(shard: string): Value | undefined {
-    const slash = shard.lastIndexOf('/');
-    return this.#lists.get(shard.slice(0, slash))?.[numberAfter(shard, slash)];
+    const slash = slashOf(shard);
+    return this.#lists.get(this.#resourceOf(shard, slash))?.[numberAfter(shard, slash)];
   }
 
   has(shard: string): boolean {
@@ -35,10 +36,10 @@ export class ShardMap<Value> implements ShardRows<Value> {
   }
 
   set(shard: string, value: Value): void {
-    const slash = shard.lastIndexOf('/');
+    const slash = slashOf(shard);
     const number = numberAfter(shard, slash);
     if (number < 0) throw new Error(`"${shard}" does not name a shard`);
-    const resource = shard.slice(0, slash);
+    const resource = this.#resourceOf(shard, slash);
     let values = this.#lists.get(resource);
     if (values === undefined) this.#lists.set(resource, (values = []));
     if (values[number] === undefined) this.#size += 1;
@@ -48,9 +49,9 @@ export class ShardMap<Value> implements ShardRows<Value> {
   }
 
   delete(shard: string): void {
-    const slash = shard.lastIndexOf('/');
+    const slash = slashOf(shard);
     const number = numberAfter(shard, slash);
-    const resource = shard.slice(0, slash);
+    const resource = this.#resourceOf(shard, slash);
     const values = this.#lists.get(resource);
     if (values?.[number] === undefined) return;
     this.#size -= 1;
@@ -84,6 +85,19 @@ export class ShardMap<Value> implements ShardRows<Value> {
     }
     return all;
   }
+
+  /** Shards mostly come in order. The same string again need not be cut out and hashed. */
+  #resourceOf(shard: string, slash: number): string {
+    const isSame = slash === this.#lastResource.length && shard.startsWith(this.#lastResource);
+    return isSame ? this.#lastResource : (this.#lastResource = shard.slice(0, slash));
+  }
+}
+
+/** Like `lastIndexOf('/')`, which V8 does not inline. */
+function slashOf(shard: string): number {
+  let at = shard.length - 1;
+  while (at >= 0 && shard[at] !== '/') at--;
+  return at;
 }
 
 /** Copies the values into `all` from index `from` on. Returns the index after the last. */

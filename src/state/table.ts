@@ -17,23 +17,22 @@ interface FrozenRows<Key, Row> {
 /** A table of immutable rows that updates the state's hash with every change. */
 abstract class HashedRows<Key, Row> {
   readonly #rows: Store<Key, Row>;
-  /** The hash of each row, so that removing the row need not compute it again. */
-  readonly #hashes: Store<Key, RowHash>;
+  /** The hash of each row, so that removing a large row need not compute it again; `null` if rows are small. */
+  readonly #hashes: Store<Key, RowHash> | null;
   readonly #hash: StateHash;
-  readonly #name: string;
-  readonly #canonical: (row: Row) => Plain;
+  readonly #hashOf: (row: Row) => RowHash;
   #frozen: FrozenRows<Key, Row> | null = null;
   #bytes = 0;
 
   constructor(
-    { rows, hashes }: { rows: Store<Key, Row>; hashes: Store<Key, RowHash> },
-    { hash, name, canonical }: { hash: StateHash; name: string; canonical: (row: Row) => Plain },
+    { rows, hashes }: { rows: Store<Key, Row>; hashes: Store<Key, RowHash> | null },
+    hash: StateHash,
+    hashOf: (row: Row) => RowHash,
   ) {
     this.#rows = rows;
     this.#hashes = hashes;
     this.#hash = hash;
-    this.#name = name;
-    this.#canonical = canonical;
+    this.#hashOf = hashOf;
   }
 
   /** Ends the view that `freeze` returned. */
@@ -50,11 +49,11 @@ abstract class HashedRows<Key, Row> {
   put(key: Key, row: Row): Row | undefined {
     const previous = this.#rows.get(key);
     this.#frozen?.keep(key, previous);
-    this.#uncount(key);
-    const hash = hashRow(this.#name, this.#canonical(row));
+    if (previous !== undefined) this.#uncount(key, previous);
+    const hash = this.#hashOf(row);
     this.#hash.add(hash);
     this.#bytes += hash.bytes;
-    this.#hashes.set(key, hash);
+    this.#hashes?.set(key, hash);
     this.#rows.set(key, row);
     return previous;
   }
@@ -63,8 +62,8 @@ abstract class HashedRows<Key, Row> {
     const previous = this.#rows.get(key);
     if (previous === undefined) return undefined;
     this.#frozen?.keep(key, previous);
-    this.#uncount(key);
-    this.#hashes.delete(key);
+    this.#uncount(key, previous);
+    this.#hashes?.delete(key);
     this.#rows.delete(key);
     return previous;
   }
@@ -74,9 +73,8 @@ abstract class HashedRows<Key, Row> {
     return frozen;
   }
 
-  #uncount(key: Key): void {
-    const hash = this.#hashes.get(key);
-    if (hash === undefined) return;
+  #uncount(key: Key, row: Row): void {
+    const hash = this.#hashes?.get(key) ?? this.#hashOf(row);
     this.#hash.remove(hash);
     this.#bytes -= hash.bytes;
   }
@@ -88,7 +86,7 @@ export class Table<Key, Row> extends HashedRows<Key, Row> {
 
   constructor(hash: StateHash, name: string, canonical: (row: Row) => Plain) {
     const rows = new Map<Key, Row>();
-    super({ rows, hashes: new Map() }, { hash, name, canonical });
+    super({ rows, hashes: new Map() }, hash, (row) => hashRow(name, canonical(row)));
     this.#map = rows;
   }
 
@@ -106,9 +104,9 @@ export class Table<Key, Row> extends HashedRows<Key, Row> {
 export class ShardTable<Row> extends HashedRows<string, Row> {
   readonly #shards: ShardMap<Row>;
 
-  constructor(hash: StateHash, name: string, canonical: (row: Row) => Plain) {
+  constructor(hash: StateHash, hashOf: (row: Row) => RowHash) {
     const rows = new ShardMap<Row>();
-    super({ rows, hashes: new ShardMap() }, { hash, name, canonical });
+    super({ rows, hashes: null }, hash, hashOf);
     this.#shards = rows;
   }
 

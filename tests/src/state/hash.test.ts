@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { hashRow, StateHash, type Plain } from '../../../src/state/hash.ts';
+import { inOrder } from '../../../placement/index.ts';
+import { hashRow, rowHasherOf, StateHash, type Plain } from '../../../src/state/hash.ts';
 
 const header = hashRow('header', {});
 const digest = (rows: readonly Plain[]) => {
@@ -22,6 +23,17 @@ describe('the state hash', () => {
     for (const row of rows) hash.add(hashRow('t', row));
     hash.remove(hashRow('t', { a: 2 }));
     expect(hash.digest(header)).toBe(digest([{ a: 1 }, { b: 'x' }]));
+  });
+
+  it('is the same from a field table as from the canonical form, whatever the order of keys', () => {
+    const id = { type: 'id', meaning: '' } as const;
+    const move = { type: 'record', of: { from: id, to: id }, nullable: true, meaning: '' } as const;
+    const fields = { leader: id, home: { ...id, optional: true }, move } as const;
+    for (const row of [
+      { move: null, leader: 'b1' },
+      { move: { to: 'b2', from: 'b1' }, home: 'b3', leader: 'b1' },
+    ])
+      expect(rowHasherOf('t', fields)(row)).toEqual(hashRow('t', inOrder(fields)(row)));
   });
 
   it('differs for rows that differ in one value', () => {

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { compareShards } from '../../../placement/index.ts';
 import { resourceFields } from '../../../placement/index.ts';
 import { MAX_RESOURCES, MAX_SHARDS } from '../../../src/command/index.ts';
-import { StateHash } from '../../../src/state/hash.ts';
+import { hashRow, StateHash } from '../../../src/state/hash.ts';
 import { ShardMap } from '../../../src/state/shard-map.ts';
-import { SHARDS_PER_SET, ShardSet } from '../../../src/state/shard-set.ts';
+import { ShardSet, SWEEP } from '../../../src/state/shard-set.ts';
 import { ShardTable } from '../../../src/state/table.ts';
 
 const SHARD_NUMBERS = resourceFields.shards.max;
@@ -128,7 +128,7 @@ describe('ShardTable', () => {
   it('returns a frozen view that does not change with later writes', () => {
     fc.assert(
       fc.property(writes, writes, (earlier, later) => {
-        const table = new ShardTable<Row>(new StateHash(), 'row', (row) => ({ ...row }));
+        const table = new ShardTable<Row>(new StateHash(), (row) => hashRow('row', { ...row }));
         const apply = ([shard, value]: [string, number | null]): void => {
           if (value === null) table.delete(shard);
           else table.put(shard, { shard, value });
@@ -156,7 +156,7 @@ describe('ShardTable', () => {
   it('has the same hash for the same rows after any order of writes', () => {
     const digest = (write: (table: ShardTable<Row>) => void): string => {
       const hash = new StateHash();
-      write(new ShardTable<Row>(hash, 'row', (row) => ({ ...row })));
+      write(new ShardTable<Row>(hash, (row) => hashRow('row', { ...row })));
       return hash.digest({ a: 0, b: 0, bytes: 0 });
     };
     const [one, two] = ['stream:s/0', 'stream:s/1'].map((shard) => ({ shard, value: 1 })) as [Row, Row];
@@ -173,20 +173,27 @@ describe('ShardTable', () => {
 });
 
 describe('ShardSet', () => {
-  it('has each shard once, in native sets of limited size', () => {
+  it('has what a native set has after any additions and deletions', () => {
+    fc.assert(
+      fc.property(fc.array(fc.nat(4 * SWEEP), { maxLength: 600, size: 'max' }), (numbers) => {
+        const [set, model] = [new ShardSet(), new Set<string>()];
+        for (const shard of numbers.map((n) => `stream:s/${n}`)) {
+          const change = model.has(shard) ? 'delete' : 'add';
+          for (const each of [set, model]) each[change](shard);
+        }
+        expect([...set].sort()).toEqual([...model].sort());
+      }),
+    );
+  });
+
+  it.each(['first', 'last'])('keeps few marks while it is emptied from the %s shard on', (end) => {
     const set = new ShardSet();
-    const count = 2 * SHARDS_PER_SET + 10;
+    const shards = Array.from({ length: 1_000 * SWEEP }, (_, n) => `stream:s/${n}`);
     const most = largest(() => {
-      for (let i = 0; i < count; i++) set.add(`stream:s/${i}`);
-      for (let i = 0; i < count; i++) set.add(`stream:s/${i}`);
+      for (const shard of shards) set.add(shard);
+      for (const shard of end === 'first' ? shards : shards.toReversed()) set.delete(shard);
     });
-    expect(most).toBe(SHARDS_PER_SET);
-    expect([...set]).toHaveLength(count);
-    for (let i = 0; i < count; i += 2) set.delete(`stream:s/${i}`);
-    set.delete('stream:t/1');
-    expect(new Set(set).size).toBe(count / 2);
-    expect([...set].every((shard) => Number(shard.slice('stream:s/'.length)) % 2 === 1)).toBe(true);
-    for (let i = 0; i < count; i++) set.delete(`stream:s/${i}`);
+    expect(most).toBeLessThanOrEqual(1_001);
     expect([...set]).toEqual([]);
   });
 });
