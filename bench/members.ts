@@ -81,7 +81,10 @@ async function ours(): Promise<Times> {
     }
     const joined = async (method: string): Promise<void> => {
       const ready = cluster.startNode(3);
-      await until('the group to take it', () => rpc(cluster.address(0), method, { id: 'n4' }));
+      // Until the new process knocks, the call counts as a retry of the last round's, and changes nothing.
+      await until('the group to take it', async () => {
+        return (await rpc<{ changed: boolean }>(cluster.address(0), method, { id: 'n4' })).changed;
+      });
       await ready;
       await caughtUp(3);
     };
