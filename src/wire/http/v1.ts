@@ -14,8 +14,8 @@ interface V1Route {
   /** `{id}` stands for one percent-encoded segment. */
   readonly segments: readonly string[];
   readonly method: RpcMethod;
-  /** By parameter: the type in the schema, to which text from a path or query is converted. */
-  readonly types: ReadonlyMap<string, string>;
+  /** By parameter: the type in the schema, to which text from a path or query is converted. Set at first use. */
+  types?: ReadonlyMap<string, string>;
 }
 
 const schemaProperties = z.object({
@@ -27,14 +27,7 @@ const schemaProperties = z.object({
 const ROUTES: readonly V1Route[] = RPC_METHODS.flatMap((method) =>
   method.http === null
     ? []
-    : [
-        {
-          verb: method.http.verb,
-          segments: method.http.path.slice(1).split('/'),
-          method,
-          types: paramTypes(method),
-        },
-      ],
+    : [{ verb: method.http.verb, segments: method.http.path.slice(1).split('/'), method }],
 );
 
 function paramTypes(method: RpcMethod): ReadonlyMap<string, string> {
@@ -110,6 +103,7 @@ function gatherParams(
         `"${name}" is given twice: give it once, in the path, the query or the body`,
       );
     }
+    route.types ??= paramTypes(route.method);
     params[name] = convert(text, route.types.get(name));
   };
   route.segments.forEach((segment, i) => {
