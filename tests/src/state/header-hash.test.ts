@@ -9,7 +9,7 @@ function other(value: unknown): unknown {
   if (typeof value === 'number') return value + 1;
   if (typeof value === 'boolean') return !value;
   if (typeof value === 'string') return `${value}x`;
-  return Array.isArray(value) ? [...value, {}] : 1;
+  return Array.isArray(value) ? [...value, {}] : { other: 1 };
 }
 
 function hashOf(change: Partial<Header>): string {
