@@ -40,6 +40,7 @@ const OPERATOR_ACTIONS: ReadonlySet<string> = new Set<OperatorAction['type']>([
   'rename',
   'mode',
   'weigh',
+  'pauseMoves',
   'cancelMoves',
   'handOver',
   'policy',

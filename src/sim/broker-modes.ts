@@ -1,6 +1,6 @@
 import type { StateView } from '../state/index.ts';
 import type { BrokerMaker } from './draw-actions.ts';
-import type { BrokerChange } from './kit.ts';
+import type { OperatorCommand } from './kit.ts';
 import { SimRandom } from './random.ts';
 
 /** The part of seeds in which an operator changes brokers. */
@@ -22,8 +22,8 @@ export const MODE_MAKERS: Readonly<Record<string, BrokerMaker>> = {
 };
 
 /** The changes that end all damping and overrides. */
-export function resetsOf({ brokers }: StateView): BrokerChange[] {
-  const changes: BrokerChange[] = [];
+export function resetsOf({ brokers }: StateView): OperatorCommand[] {
+  const changes: OperatorCommand[] = [];
   for (const { id: broker, damping, registered } of brokers.values()) {
     if (damping) changes.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
     if (registered) changes.push({ type: 'overrideBroker', broker, change: { unset: ['weight'] } });

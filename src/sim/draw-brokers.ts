@@ -1,6 +1,7 @@
 import type { SimAction, SimRecordOperation, SimSettings } from './plan.ts';
 import { drawActions, FAULTS_END_MS, KEYS, type BrokerMaker } from './draw-actions.ts';
 import { drawOneMore, LASTING, MORE_MAKERS } from './draw-more-brokers.ts';
+import { drawPauses, PAUSE_MAKERS } from './pauses.ts';
 import { SimRandom } from './random.ts';
 import { drawRenames, RENAMED } from './renames.ts';
 import { drawModes, MODE_MAKERS } from './broker-modes.ts';
@@ -52,7 +53,7 @@ export function drawBrokers(
   const drawn = kinds.slice(0, 1 + random.below(kinds.length)).sort();
   const faults =
     only === undefined
-      ? [...drawn, ...drawOneMore(seed), ...drawModes(seed), ...drawDeparture(seed)]
+      ? [...drawn, ...drawOneMore(seed), ...drawModes(seed), ...drawDeparture(seed), ...drawPauses(seed)]
       : only.filter((kind) => Object.hasOwn(ALL_MAKERS, kind));
   const actions = faults.flatMap((kind) => {
     const make = ALL_MAKERS[kind] as BrokerMaker;
@@ -196,7 +197,7 @@ const MAKERS: Readonly<Record<string, BrokerMaker>> = {
   }),
 };
 
-const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS, ...MODE_MAKERS, ...DEPARTURE_MAKERS };
+const ALL_MAKERS = { ...MAKERS, ...MORE_MAKERS, ...MODE_MAKERS, ...DEPARTURE_MAKERS, ...PAUSE_MAKERS };
 
 /** Every kind of broker fault. */
 export const BROKER_FAULTS: readonly string[] = [...Object.keys(ALL_MAKERS), 'rename'];

@@ -60,7 +60,7 @@ export interface Member {
   readonly placement: PlacementView | null;
 }
 
-export type BrokerChange = Extract<Command, { type: 'setMode' | 'overrideBroker' }>;
+export type OperatorCommand = Extract<Command, { type: 'setMode' | 'overrideBroker' | 'setPause' }>;
 
 /** Where the shards are, by the state that one node has applied. It knows shards by their ids. */
 export interface PlacementView {
@@ -74,7 +74,7 @@ export interface PlacementView {
   /** Whether all brokers are live and every shard that this one has in sync is in sync elsewhere too. */
   isSpare(broker: string): boolean;
   setDrain(broker: string, drain: boolean, deadlineMs: number): Promise<void>;
-  changeBroker(change: BrokerChange, deadlineMs: number): Promise<void>;
+  operate(change: OperatorCommand, deadlineMs: number): Promise<void>;
   /** Ends damping, which outlasts a run, and overrides. */
   resetBrokers(deadlineMs: number): Promise<void>;
   /** The row of every shard. */

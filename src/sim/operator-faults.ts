@@ -22,14 +22,21 @@ export function operate(action: OperatorAction, host: OperatorHost): void {
     case 'mode': {
       const { broker, mode, forMs } = action;
       host.ask((placement) =>
-        placement.changeBroker({ type: 'setMode', broker, mode, forMs, reason: '' }, OPERATOR_MS),
+        placement.operate({ type: 'setMode', broker, mode, forMs, reason: '' }, OPERATOR_MS),
       );
       break;
     }
     case 'weigh': {
       const { broker, weight } = action;
       host.ask((placement) =>
-        placement.changeBroker({ type: 'overrideBroker', broker, change: { weight } }, OPERATOR_MS),
+        placement.operate({ type: 'overrideBroker', broker, change: { weight } }, OPERATOR_MS),
+      );
+      break;
+    }
+    case 'pauseMoves': {
+      const { scope, name, forMs } = action;
+      host.ask((placement) =>
+        placement.operate({ type: 'setPause', scope, name, forMs, reason: '' }, OPERATOR_MS),
       );
       break;
     }

@@ -166,6 +166,12 @@ export type OperatorAction = { readonly atMs: number } &
       }
     /** Overrides the weight of a broker until everything is healed. */
     | { readonly type: 'weigh'; readonly broker: string; readonly weight: number }
+    | {
+        readonly type: 'pauseMoves';
+        readonly scope: 'broker' | 'resource';
+        readonly name: string;
+        readonly forMs: number;
+      }
     /** Cancels all moves in flight. */
     | { readonly type: 'cancelMoves' }
     /** Hands a shard to another leader. */

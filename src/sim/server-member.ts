@@ -9,7 +9,7 @@ import { startNode } from '../server.ts';
 import { Broker, DATA_ADDRESS, openBrokerDirectory } from '../broker/index.ts';
 import type {
   BootContext,
-  BrokerChange,
+  OperatorCommand,
   Member,
   MemberVerb,
   PlacementView,
@@ -220,12 +220,12 @@ class ServerMember implements Member, PlacementView {
     return isUp && isHeldTwice;
   }
 
-  async changeBroker(change: BrokerChange, deadlineMs: number): Promise<void> {
+  async operate(change: OperatorCommand, deadlineMs: number): Promise<void> {
     await this.#node.propose(change, { deadlineMs });
   }
 
   async resetBrokers(deadlineMs: number): Promise<void> {
-    for (const change of resetsOf(this.#node.state)) await this.changeBroker(change, deadlineMs);
+    for (const change of resetsOf(this.#node.state)) await this.operate(change, deadlineMs);
   }
 
   async setDrain(broker: string, drain: boolean, deadlineMs: number): Promise<void> {
