@@ -23,7 +23,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   control: 'errors platform raft placement protocol state watch command node',
   wire: 'errors platform raft placement protocol state watch command node access views cluster-file version',
   metrics: 'platform raft state command node access views control placement wire version',
-  cli: 'errors platform raft placement protocol state command log node access views cluster-file wire client broker version',
+  cli: 'errors platform raft placement protocol state command apply log node access views cluster-file wire client broker version',
   sim: 'errors platform raft placement protocol state command node cluster-file wire log control broker config server',
 };
 

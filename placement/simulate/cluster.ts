@@ -34,6 +34,7 @@ import {
   type Stop,
 } from '../model/index.ts';
 import { Cluster } from '../walk/index.ts';
+import type { SimChange, SimObserver } from './changes.ts';
 
 /** A cluster file does not date registrations: they count as older than any settle window. */
 const LONG_AGO_MS = -(2 ** 42);
@@ -66,6 +67,7 @@ export class SimCluster extends Cluster {
   #events = 0;
   /** Passes begun so far. */
   pass = 0;
+  observer: SimObserver | undefined;
 
   constructor(file: Omit<ClusterFile, 'version'>) {
     super();
@@ -99,14 +101,26 @@ export class SimCluster extends Cluster {
     this.facts = { ...this.facts, stops };
   }
 
+  tell(change: SimChange): void {
+    this.observer?.(change, this.nowMs);
+  }
+
+  /** Begins or ends some stops. */
+  putStops(stops: readonly Stop[], because: readonly Cause[] = []): void {
+    if (stops !== this.stops) this.tell({ kind: 'stops', stops, previous: this.stops, because });
+    this.stops = stops;
+  }
+
   /** Notes an event for the next layout. `null` is none. */
   note(cause: Cause | null): void {
     if (cause === null) return;
     const events = withEvent(this.facts.events, { serial: ++this.#events, atMs: this.nowMs, cause });
-    this.facts = { ...this.facts, events, stops: stopsAfter(this.stops, cause) };
+    this.facts = { ...this.facts, events };
+    this.putStops(stopsAfter(this.stops, cause), [cause]);
   }
 
   putBroker(broker: Broker): void {
+    this.tell({ kind: 'broker', broker, previous: this.brokers.get(broker.id) });
     this.note(brokerEvent(this.brokers.get(broker.id), broker));
     this.setBroker(broker.id, broker);
     this.facts = { ...this.facts, firstRegisteredAtMs: this.facts.firstRegisteredAtMs ?? this.nowMs };
@@ -147,7 +161,8 @@ export class SimCluster extends Cluster {
     const events = this.facts.events.filter(({ serial }) => serial > answers);
     this.facts = { ...this.facts, layout: header, events };
     if (!isNew) return;
-    this.stops = stopsAfterLayout(this.stops, header.because);
+    this.tell({ kind: 'layout', layout: header });
+    this.putStops(stopsAfterLayout(this.stops, header.because), header.because);
     const byShard = new Map(aims.map(({ shard, ...aim }) => [shard, aim]));
     for (const row of this.assignments.values()) {
       const next = withAim(row, byShard.get(row.shard));
@@ -157,6 +172,7 @@ export class SimCluster extends Cluster {
 
   /** The leader reports exactly these copies as in sync. */
   report(row: Assignment, inSync: readonly string[]): void {
+    this.tell({ kind: 'report', inSync, previous: row });
     this.note(inSyncEvent(row, inSync));
     this.change(row, synced(row, new Set(inSync), this.nowMs));
   }
@@ -186,7 +202,7 @@ export class SimCluster extends Cluster {
   /** Begins a pass: modes and pauses that are over end, and copies that are due come into sync. */
   beginPass(): void {
     this.pass++;
-    this.stops = stopsAt(this.stops, this.nowMs);
+    this.putStops(stopsAt(this.stops, this.nowMs));
     for (const broker of afterEndedModes(this.brokers.values(), this.nowMs)) this.putBroker(broker);
     for (const shard of [...this.#arrivals.keys()].sort(compareShards)) {
       for (const [broker, pass] of this.#arrivals.get(shard) ?? []) {
@@ -244,6 +260,7 @@ export class SimCluster extends Cluster {
     const byHand = step.why.rule === BY_HAND;
     const written = writeStep(current, step, { maxGeneration: this.#maxGeneration });
     const row = byHand ? withAim(written, undefined) : written;
+    this.tell({ kind: 'step', step, previous: current });
     this.note(stepEvent(current, row, step.step, byHand));
     this.put(row);
     const isSame = row.move !== null && row.move.to === current?.move?.to;

@@ -8,6 +8,7 @@ import {
   overridesOver,
   minInSyncProblem,
   patched,
+  patchLabels,
   policyEvent,
   renamed,
   readmitted,
@@ -50,6 +51,12 @@ import {
 import type { SimCluster } from './cluster.ts';
 import { depart, putGone, type DepartureAction } from './departures.ts';
 
+/** The brokers and resources of a simulated cluster, by id and key. */
+export interface SimRows {
+  readonly brokers: ReadonlyMap<string, Broker>;
+  readonly resources: ReadonlyMap<string, Resource>;
+}
+
 /**
  * An event that changes a simulated cluster from outside (docs/cluster-file.md, "Events"). `stream:x/*` names
  * every shard of a resource.
@@ -70,7 +77,13 @@ export type SimAction =
   | {
       readonly type: 'setResource';
       readonly resource: string;
-      readonly patch: Partial<ResourceSettings>;
+      /** Labels are merged with those that it has; `null` removes one. */
+      readonly patch: Partial<Omit<ResourceSettings, 'labels'>> & Pick<Override, 'labels'>;
+    }
+  | {
+      readonly type: 'setResources' | 'deleteResources' | 'apply';
+      /** Returns the new rows by key; `null` deletes one. It may throw `EventRefused`. */
+      readonly changes: (rows: SimRows) => ReadonlyMap<string, Resource | null>;
     }
   | { readonly type: 'setPolicy'; readonly patch: Partial<Policy> }
   | { readonly type: 'placement'; readonly verb: 'approve' | 'discard' | 'rebalance' }
@@ -156,10 +169,15 @@ function applyChange(
     case 'setMode':
       return setMode(cluster, action);
     case 'setResource':
-      return setResource(cluster, action.resource, action.patch);
+      return setResource(cluster, action);
+    case 'setResources':
+    case 'deleteResources':
+    case 'apply':
+      return putResources(cluster, action.changes(cluster));
     case 'setPolicy':
       return setPolicy(cluster, patched(cluster.facts.policy, action.patch));
     case 'placement':
+      cluster.tell({ kind: action.verb });
       return action.verb === 'rebalance'
         ? cluster.note({ event: 'rebalance' })
         : judgeLayout(cluster, action.verb);
@@ -181,7 +199,7 @@ function setStops(cluster: SimCluster, { scope, name }: Scope, stops: readonly S
   if (scope === 'resource') resourceAt(cluster, name);
   const tooMany = tooManyStops(stops);
   if (tooMany !== null) throw new EventRefused(tooMany);
-  cluster.stops = stops;
+  cluster.putStops(stops);
 }
 
 function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void {
@@ -200,6 +218,7 @@ function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void 
 }
 
 function setPolicy(cluster: SimCluster, policy: Policy): void {
+  cluster.tell({ kind: 'policy', policy, previous: cluster.facts.policy });
   cluster.note(policyEvent(cluster.facts.policy, policy));
   cluster.facts = { ...cluster.facts, policy };
 }
@@ -207,6 +226,7 @@ function setPolicy(cluster: SimCluster, policy: Policy): void {
 function putResource(cluster: SimCluster, key: string, resource: Resource): void {
   const problem = minInSyncProblem(resource);
   if (problem !== null) throw new EventRefused(problem);
+  cluster.tell({ kind: 'resource', resource, previous: cluster.resources.get(key) });
   cluster.note(resourceEvent(cluster.resources.get(key), resource));
   cluster.setResource(key, resource);
 }
@@ -271,18 +291,26 @@ function remove(cluster: SimCluster, id: string): void {
     );
   }
   cluster.setBroker(id, undefined);
+  cluster.tell({ kind: 'brokerRemoved', id });
   cluster.note({ event: 'broker_removed', broker: id });
 }
 
 function create(cluster: SimCluster, resource: Resource): void {
   const key = resourceKey(resource);
   if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
+  putResources(cluster, new Map([[key, resource]]));
+}
+
+function putResources(cluster: SimCluster, rows: ReadonlyMap<string, Resource | null>): void {
   const ids = new Set([...cluster.resources.values()].map(resourceId));
-  putResource(
-    cluster,
-    key,
-    withFreeId(resource, (id) => ids.has(id)),
-  );
+  for (const [key, row] of rows) {
+    if (row === null) deleteResource(cluster, key);
+    else {
+      const next = cluster.resources.has(key) ? row : withFreeId(row, (id) => ids.has(id));
+      ids.add(resourceId(next));
+      putResource(cluster, key, next);
+    }
+  }
 }
 
 function rename(cluster: SimCluster, from: string, name: string): void {
@@ -292,6 +320,7 @@ function rename(cluster: SimCluster, from: string, name: string): void {
   cluster.setResource(key, resource);
   for (let number = 0; number < resource.shards; number++)
     cluster.rekey(`${from}/${number}`, `${key}/${number}`);
+  cluster.tell({ kind: 'renamed', previous: resourceAt(cluster, from), to: name });
   cluster.setResource(from, undefined);
   cluster.stops = stopsRenamed(cluster.stops, { from, to: key });
   cluster.note({ event: 'resource_renamed', resource: key });
@@ -301,15 +330,20 @@ function deleteResource(cluster: SimCluster, key: string): void {
   const resource = resourceAt(cluster, key);
   for (let number = 0; number < resource.shards; number++) cluster.forget(shardKey(resource, number));
   cluster.setResource(key, undefined);
+  cluster.tell({ kind: 'resourceRemoved', resource: key });
   cluster.note({ event: 'resource_deleted', resource: key });
 }
 
-function setResource(cluster: SimCluster, key: string, patch: Partial<Resource>): void {
+function setResource(
+  cluster: SimCluster,
+  { resource: key, patch }: Extract<SimAction, { type: 'setResource' }>,
+): void {
   const resource = resourceAt(cluster, key);
   if (patch.shards !== undefined && patch.shards < resource.shards) {
     throw new EventRefused(`resource ${key} has ${resource.shards} shards, and the number can only grow`);
   }
-  putResource(cluster, key, patched(resource, patch));
+  const labels = patchLabels(resource.labels, patch.labels ?? {});
+  putResource(cluster, key, patched(resource, { ...patch, labels }));
 }
 
 function setInSync(cluster: SimCluster, row: Assignment, named: readonly string[]): void {

@@ -11,7 +11,8 @@ import {
 import { plan } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
-import { applyAction, EventRefused, type SimAction } from './events.ts';
+import { applyAction, EventRefused, type SimAction, type SimRows } from './events.ts';
+import type { SimObserver } from './changes.ts';
 import { SimCluster, type FinishedMove } from './cluster.ts';
 import { checkWhole } from './whole-file.ts';
 import { finishShutdowns } from './departures.ts';
@@ -27,6 +28,10 @@ export interface SimEvent {
    * the cluster has converged.
    */
   readonly afterMs: number | null;
+  /** Apply it after this many passes at the latest. Moves take no time, so only this meets them in flight. */
+  readonly afterPasses?: number;
+  /** Runs right before the event, and may throw `EventRefused`. `parseEvents` puts the rules of a live cluster here. */
+  readonly check?: (rows: SimRows) => void;
   /** The event as the caller wrote it, to be printed with its phase. */
   readonly source: unknown;
 }
@@ -36,6 +41,7 @@ export interface SimulateOptions {
   readonly events: readonly SimEvent[];
   /** The most passes in one phase. */
   readonly maxPasses: number;
+  readonly observer?: SimObserver | undefined;
 }
 
 /** One written step, as `simulate` prints it. */
@@ -84,18 +90,20 @@ export interface Simulation {
  */
 export function simulate(
   file: ClusterFile,
-  { events: given, maxPasses }: SimulateOptions,
+  { events: given, maxPasses, observer }: SimulateOptions,
   plannerOf = (rows: Cluster): Pick<Planner, 'pass'> => new Planner(rows),
 ): Simulation {
   checkWhole(file);
   const cluster = new SimCluster(file);
+  cluster.observer = observer;
   const planner = plannerOf(cluster);
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
     const byHand = event === null ? [] : happen(cluster, event, i);
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
-    const { end, passes, steps, ...run } = runPhase(cluster, planner, { maxPasses, untilMs });
+    const untilPass = events[i + 1]?.afterPasses ?? Infinity;
+    const { end, passes, steps, ...run } = runPhase(cluster, planner, { maxPasses, untilMs, untilPass });
     const { waiting, unplaceable, unspread, conflicts, levels } = plan(cluster.snapshot(), cluster.reports());
     const head = {
       event: event?.source ?? null,
@@ -128,6 +136,7 @@ export function planFile(file: ClusterFile): Plan {
 
 function happen(cluster: SimCluster, event: SimEvent, number: number): SimStep[] {
   try {
+    event.check?.(cluster);
     return applyAction(cluster, event.action).map((step) => printed(step, 0));
   } catch (error) {
     if (!(error instanceof EventRefused)) throw error;
@@ -144,7 +153,7 @@ interface Run extends Pick<Phase, 'passes' | 'steps' | 'layouts' | 'moves' | 'mi
 function runPhase(
   cluster: SimCluster,
   planner: Pick<Planner, 'pass'>,
-  { maxPasses, untilMs }: { maxPasses: number; untilMs: number },
+  { maxPasses, untilMs, untilPass }: { maxPasses: number; untilMs: number; untilPass: number },
 ): Run {
   const run = {
     passes: 0,
@@ -154,7 +163,7 @@ function runPhase(
   };
   let minimum: number | null | undefined;
   const ended = (end: Run['end']): Run => ({ ...run, minimumLeaderMoves: minimum ?? null, end });
-  while (run.passes < maxPasses) {
+  while (run.passes < Math.min(maxPasses, untilPass)) {
     cluster.beginPass();
     run.passes++;
     const result = planner.pass(cluster.nowMs, cluster.reports());
@@ -185,7 +194,7 @@ function runPhase(
     if (nextDeadlineMs >= untilMs) return ended('interrupted');
     cluster.nowMs = nextDeadlineMs;
   }
-  return ended('exhausted');
+  return ended(run.passes === untilPass ? 'interrupted' : 'exhausted');
 }
 
 /**

@@ -1,1 +1,2 @@
 export { Machine } from './machine.ts';
+export { simulatedHistory } from './history/simulated.ts';

@@ -12,9 +12,10 @@ import {
 } from '../../placement/index.ts';
 import { AdminClient } from '../client/admin-client.ts';
 import { EvenkeelError } from '../errors.ts';
-import { MoveCount } from '../views/index.ts';
+import { MoveCount, worded } from '../views/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
+import { simulatedTable } from './history-table.ts';
 import { counted, outputOption, table, type Column } from './output.ts';
 import { levelsText } from './placement.ts';
 import { findingsLines, layoutText, planText } from './plan-text.ts';
@@ -32,6 +33,7 @@ interface SimulateOptions {
   readonly file?: string;
   readonly live?: true;
   readonly fresh?: true;
+  readonly history?: true;
   readonly events?: string;
   readonly maxPasses?: number;
 }
@@ -60,6 +62,7 @@ export function defineSimulate(command: CliCommand, environment: CliEnvironment)
     .option('-f, --file <path>', 'the cluster file; - is standard input')
     .addOption(new Option('--live', 'start with the state of a running cluster').conflicts('file'))
     .option('--events <path>', 'file of events that happen to the cluster, one after the other')
+    .option('--history', 'print what happens, when and why, as evenkeel history would')
     .option('--max-passes <n>', `the most passes after each event (${DEFAULT_MAX_PASSES})`, parseCount)
     .option('--fresh', "make a new layout in place of the cluster's")
     .addOption(outputOption())
@@ -82,8 +85,15 @@ async function runSimulate(
   const { events: path, maxPasses = DEFAULT_MAX_PASSES } = options;
   const file = await startOf(command, environment, options);
   const events = path === undefined ? [] : await readEvents(environment, path, file);
-  const simulation = tellRefusal(sourceOf(path ?? ''), () => simulate(file, { events, maxPasses }));
-  print(command, environment, { data: simulation, text: () => simulationText(simulation, events) });
+  const recorded = options.history && (await import('../apply/index.ts')).simulatedHistory(file);
+  const simulation = tellRefusal(sourceOf(path ?? ''), () =>
+    simulate(file, { events, maxPasses, observer: recorded?.observer }),
+  );
+  const history = recorded?.rows.map(worded);
+  print(command, environment, {
+    data: { ...simulation, ...(history && { history }) },
+    text: () => (history ? simulatedTable(history) : simulationText(simulation, events)),
+  });
   if (simulation.settled) return;
   environment.note(`moves remain after ${maxPasses} passes; raise --max-passes\n`);
   throw new CliExit(NOT_SETTLED);

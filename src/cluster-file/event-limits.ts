@@ -28,6 +28,10 @@ export function checkEventLimits(file: ClusterFile, events: readonly SimEvent[],
       resources.set(action.resource.replace(/(?<=:).*/, action.to), count);
     } else if (action.type === 'setResource' && action.patch.shards !== undefined) {
       setShards(action.resource, action.patch.shards);
+    } else if ('changes' in action) {
+      // It may delete any resource. The simulation checks the true numbers.
+      resources.clear();
+      shards = 0;
     }
     checkLimit(`${name}[${i}].${action.type}`, 'brokers', brokers.size, MAX_BROKERS);
     checkLimit(`${name}[${i}].${action.type}`, 'resources', resources.size, MAX_RESOURCES);

@@ -9,6 +9,7 @@ import {
   MOVE_ROLES,
   overridableFields,
   overrideFields,
+  patchLabels,
   policyFields,
   resourceKey,
   resourceSettings,
@@ -16,7 +17,6 @@ import {
   type Mode,
   type PauseChange,
   type Resource,
-  type SimAction,
   type SimEvent,
 } from '../../placement/index.ts';
 import {
@@ -34,17 +34,11 @@ import {
   resourceProblem,
   type Problem,
 } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
+import { givenSettings, invalid, withoutProblem, type Reader } from './event-reader.ts';
 import { checked } from './parse.ts';
-import {
-  brokerSchema,
-  policyPatchSchema,
-  present,
-  resourceSchema,
-  FILE_VALUES,
-  type Present,
-} from './schema.ts';
+import { checkAsLive, MANY_READERS, resourcePatchSchema } from './resource-events.ts';
+import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from './schema.ts';
 import { rowSchema } from './table-schema.ts';
 
 const id = z.string().refine((text) => idProblem('broker id', text) === null, {
@@ -80,9 +74,7 @@ const ACTIONS = {
   delete: z.string(),
   rename: z.strictObject({ resource: z.string(), to: z.string() }),
   setBroker: rowSchema(overridableFields, FILE_VALUES).extend({ id }),
-  setResource: rowSchema(resourceSettings, FILE_VALUES)
-    .partial()
-    .extend({ kind: z.enum(KINDS).default('stream'), name: z.string() }),
+  setResource: resourcePatchSchema.extend({ kind: z.enum(KINDS).default('stream'), name: z.string() }),
   setPolicy: policyPatchSchema,
   move: z.strictObject({
     shard: z.string(),
@@ -99,8 +91,7 @@ const ACTIONS = {
   inSync: z.strictObject({ shard: z.string(), inSync: z.array(id) }),
 };
 
-type ActionName = keyof typeof ACTIONS;
-type Reader = (value: unknown, name: string) => SimAction;
+type ActionName = keyof typeof ACTIONS | keyof typeof MANY_READERS;
 
 /**
  * Reads the text of an events file.
@@ -114,15 +105,25 @@ export function parseEvents(text: string, name: string): readonly SimEvent[] {
 }
 
 function readEvent(source: Record<string, unknown>, name: string): SimEvent {
-  const { afterMs, ...named } = source;
+  const { afterMs, afterPasses, ...named } = source;
   const [key, ...others] = Object.keys(named);
-  const known = Object.keys(ACTIONS).join(', ');
+  const known = Object.keys(READERS).join(', ');
   if (key === undefined) throw invalid(name, `has no event: write one of ${known}`);
   if (!isAction(key)) throw invalid(name, `${quote(key)} is not a known event: write one of ${known}`);
   if (others.length > 0)
     throw invalid(name, `has both ${key} and ${others.map(quote).join(', ')}: write one event each`);
   const after = checked(delayMs, afterMs, `${name}.afterMs`);
-  return { action: READERS[key](named[key], `${name}.${key}`), afterMs: after ?? null, source };
+  const passes = checked(z.int().min(0).optional(), afterPasses, `${name}.afterPasses`);
+  if (after !== undefined && passes !== undefined)
+    throw invalid(name, 'has both afterMs and afterPasses: leave one out');
+  const action = READERS[key](named[key], `${name}.${key}`);
+  return {
+    action,
+    afterMs: after ?? null,
+    ...(passes !== undefined && { afterPasses: passes }),
+    check: (rows) => checkAsLive(action, rows),
+    source,
+  };
 }
 
 const READERS: Record<ActionName, Reader> = {
@@ -190,10 +191,12 @@ const READERS: Record<ActionName, Reader> = {
         replicationFactor: resourceSettings.replicationFactor.max,
       }),
       ...patch,
+      labels: patchLabels({}, patch.labels ?? {}),
     };
     const key = resourceKey(probe);
     return { type: 'setResource', resource: key, patch: withoutProblem(patch, name, resourceProblem(probe)) };
   },
+  ...MANY_READERS,
   setPolicy: (value, name) => {
     const patch = givenSettings(checked(ACTIONS.setPolicy, value, name), name);
     return { type: 'setPolicy', patch: withoutProblem(patch, name, policyProblem(patch)) };
@@ -246,7 +249,7 @@ function ending(mode: Mode): Reader {
 }
 
 function isAction(key: string): key is ActionName {
-  return Object.hasOwn(ACTIONS, key);
+  return Object.hasOwn(READERS, key);
 }
 
 /** Checks a joining broker: it must be up, and valid as a cluster of one broker. */
@@ -285,20 +288,4 @@ function shardsIn(text: string, name: string): string {
   const full = text.includes(':') ? text : `stream:${text}`;
   if (parseShard(full) === null) throw invalid(name, notAShard(text));
   return full;
-}
-
-/** Returns the keys that are given. Throws if there is none. */
-function givenSettings<T extends object>(patch: T, name: string): Present<T> {
-  const given = present(patch);
-  if (Object.keys(given).length === 0) throw invalid(name, 'changes nothing: give at least one setting');
-  return given;
-}
-
-function withoutProblem<T>(value: T, name: string, problem: Problem | null): T {
-  if (problem !== null) throw new EvenkeelError(problem.code, `${name}: ${problem.message}`);
-  return value;
-}
-
-function invalid(name: string, message: string): EvenkeelError {
-  return new EvenkeelError('invalid_argument', `${name}: ${message}`);
 }

@@ -10,7 +10,7 @@ export {
   resourceNameProblem,
   type ShardName,
 } from './names.ts';
-export { changedPolicy } from './policy-change.ts';
+export { changedPolicy, idlePolicyRefusal } from './policy-change.ts';
 export type { Problem } from './problem.ts';
 export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
 export { fromRaft, Proposer, type ProposalPath } from './proposer.ts';

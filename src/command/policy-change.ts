@@ -1,4 +1,4 @@
-import { patched, type Policy } from '../../placement/index.ts';
+import { patched, type Broker, type Policy } from '../../placement/index.ts';
 import type { StateView } from '../state/index.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { invalid, type Refusal } from './problem.ts';
@@ -15,6 +15,11 @@ export function changedPolicy(
       message: `the policy is at revision ${policyRevision}, not ${expectedRevision}: read it again`,
     };
   }
-  const idle = patch.leaderZones ? idleRulesProblem(patch, [...brokers.values()]) : null;
-  return idle === null ? patched(policy, patch) : invalid(`policy leaderZones: ${idle}`);
+  return idlePolicyRefusal(patch, brokers.values()) ?? patched(policy, patch);
+}
+
+/** Refuses leader zones that none of these brokers has. */
+export function idlePolicyRefusal(patch: Partial<Policy>, brokers: Iterable<Broker>): Refusal | null {
+  const idle = patch.leaderZones ? idleRulesProblem(patch, [...brokers]) : null;
+  return idle === null ? null : invalid(`policy leaderZones: ${idle}`);
 }

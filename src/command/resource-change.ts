@@ -4,9 +4,10 @@ import {
   resourceKey,
   resourceRow,
   resourceSettings,
+  type Broker,
   type Resource,
 } from '../../placement/index.ts';
-import { canonicalValue, type ResourceRow, type StateView } from '../state/index.ts';
+import { canonicalValue, type ResourceRow } from '../state/index.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { invalid, type Refusal } from './problem.ts';
 import type { ResourcePatch } from './types.ts';
@@ -57,7 +58,9 @@ export function changesNothing({ before, after }: ResourceChange): boolean {
 }
 
 /** Returns a function that says why a change is refused, or null. The limits of the cluster are not its concern. */
-export function changeChecker(state: Pick<StateView, 'brokers'>): (change: ResourceChange) => Refusal | null {
+export function changeChecker(
+  brokers: ReadonlyMap<string, Broker>,
+): (change: ResourceChange) => Refusal | null {
   // Many resources have the same rules, and each check reads every broker.
   const accepted = new Set([rulesText({})]);
   return (change) => {
@@ -73,7 +76,7 @@ export function changeChecker(state: Pick<StateView, 'brokers'>): (change: Resou
     const problem = resourceProblem(after);
     const rules = rulesText(after);
     if (problem !== null || accepted.has(rules) || rules === rulesText(before ?? {})) return problem;
-    const idle = idleRulesProblem(after, [...state.brokers.values()]);
+    const idle = idleRulesProblem(after, [...brokers.values()]);
     if (idle !== null) return invalid(`${key}: ${idle}`);
     accepted.add(rules);
     return null;

@@ -1,4 +1,4 @@
-import { compareStrings, resourceKey } from '../../placement/index.ts';
+import { compareStrings, resourceKey, type Broker } from '../../placement/index.ts';
 import { noneNamed } from '../errors.ts';
 import type { ResourceRow, StateView } from '../state/index.ts';
 import { MAX_RESOURCE_CHANGES, MAX_RESOURCES, MAX_SHARDS } from './limits.ts';
@@ -26,7 +26,10 @@ type Steps<T> = Generator<void, T, void>;
 export type ResourceCommand = OfOne | OfMany;
 
 /** What `resourceChanges` reads of the state. */
-export type ResourceState = Pick<StateView, 'brokers' | 'resources'> & { readonly shardCount: number };
+export type ResourceState = Pick<StateView, 'resources'> & {
+  readonly brokers: ReadonlyMap<string, Broker>;
+  readonly shardCount: number;
+};
 
 /**
  * Returns all that a command changes, sorted by resource, or why it is refused as a whole. A dry run shows this result,
@@ -39,7 +42,7 @@ export function* resourceChanges(
   const changes =
     'unchangedSince' in command ? yield* changesOfMany(state, command) : changesOfOne(state, command);
   if ('code' in changes) return changes;
-  const check = changeChecker(state);
+  const check = changeChecker(state.brokers);
   let [resources, shards] = [state.resources.size, state.shardCount];
   for (const [i, change] of changes.entries()) {
     if (i > 0) yield;

@@ -83,7 +83,7 @@ const reportedFields = {
 } as const satisfies FieldTable;
 
 /** Some settings of a resource. Labels are merged with those that it has. */
-const resourcePatchFields = patchOf({ ...resourceSettings, labels: { type: 'mapPatch' } });
+export const resourcePatchFields = patchOf({ ...resourceSettings, labels: { type: 'mapPatch' } });
 
 export interface ResourcePatch extends RowOf<typeof resourcePatchFields> {}
 

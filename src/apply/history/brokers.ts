@@ -1,14 +1,17 @@
-import { isServing, MODES, overridableFields } from '../../../placement/index.ts';
+import { isServing, MODES, overridableFields, type Broker } from '../../../placement/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { departureFact } from './departures.ts';
 import { differences } from './differences.ts';
 import type { Fact } from './fact.ts';
 import { ending, lasting } from './times.ts';
 
+/** A simulated broker has no store: it always returns with its data. */
+type Row = Broker & Partial<Pick<BrokerRow, 'imported' | 'storeId'>>;
+
 const ofSettings = differences(overridableFields);
 
 /** Tells what one write did to a broker, at a cluster time in ms. */
-export function* brokerFacts(before: BrokerRow | undefined, after: BrokerRow, nowMs: number): Iterable<Fact> {
+export function* brokerFacts(before: Row | undefined, after: Row, nowMs: number): Iterable<Fact> {
   if (before === undefined) {
     yield { event: 'broker_joined', detail: ['fields', ...ofSettings(before, after)] };
     return;
@@ -26,7 +29,7 @@ export function* brokerFacts(before: BrokerRow | undefined, after: BrokerRow, no
   if (fields.length > 0) yield { event: 'broker_changed', detail: ['fields', ...fields] };
 }
 
-function* processFacts(before: BrokerRow, after: BrokerRow, nowMs: number): Iterable<Fact> {
+function* processFacts(before: Row, after: Row, nowMs: number): Iterable<Fact> {
   const detail = ['incarnation', after.incarnation] as const;
   const departure = departureFact(before, after);
   if (before.incarnation !== after.incarnation) {
@@ -45,7 +48,7 @@ function* processFacts(before: BrokerRow, after: BrokerRow, nowMs: number): Iter
   }
 }
 
-function overridden({ registered = {} }: BrokerRow): string {
+function overridden({ registered = {} }: Row): string {
   return (
     Object.keys(overridableFields)
       .filter((key) => key in registered)

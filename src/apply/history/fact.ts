@@ -1,4 +1,4 @@
-import type { Cause } from '../../../placement/index.ts';
+import type { Cause, SimChange } from '../../../placement/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
 
@@ -9,6 +9,12 @@ export interface Applied<T extends Command['type']> {
   readonly value: unknown;
   readonly changes: readonly Change[];
   readonly state: StateView;
+}
+
+/** What was written at one cluster time, in a live or a simulated cluster. */
+export interface Written {
+  readonly changes: readonly (Change | SimChange)[];
+  readonly state: Pick<StateView, 'timeMs'>;
 }
 
 /** An event before it gets its id, times and principal. Facts that differ only in the shard become one event. */

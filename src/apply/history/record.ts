@@ -58,7 +58,7 @@ export function noteGroup(state: ClusterState): Outcome {
   return done({});
 }
 
-function stored(phrase: Phrase | undefined): string[] {
+export function stored(phrase: Phrase | undefined): string[] {
   const texts: string[] = [];
   let left = MAX_TEXT_CHARS;
   for (const value of phrase ?? []) {

@@ -1,7 +1,6 @@
-import { resourceKey } from '../../../placement/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Recorder } from './fact.ts';
-import { rowChanges } from './rows.ts';
+import { renameFacts, rowChanges } from './rows.ts';
 import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
 
 /** `record` adds the changes of pauses and cancellations to the facts of every command. */
@@ -28,11 +27,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   alterResources: rowChanges,
   deleteResources: rowChanges,
   applyResources: rowChanges,
-  // One event for each name, so that a search for either finds it.
-  renameResource: ({ command: { kind, name, to } }) => [
-    { event: 'resource_renamed', resource: resourceKey({ kind, name }), detail: ['renamedTo', to] },
-    { event: 'resource_renamed', resource: resourceKey({ kind, name: to }), detail: ['renamedFrom', name] },
-  ],
+  renameResource: ({ command }) => renameFacts(command, command.to),
   setPolicy: rowChanges,
   placement: stepsTaken,
   setPause: onlyStops,

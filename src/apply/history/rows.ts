@@ -1,14 +1,20 @@
-import { policyFields, policyInForce, resourceFields, resourceKey } from '../../../placement/index.ts';
+import {
+  policyFields,
+  policyInForce,
+  resourceFields,
+  resourceKey,
+  type Resource,
+} from '../../../placement/index.ts';
 import { brokerFacts } from './brokers.ts';
 import { differences } from './differences.ts';
-import type { Applied, Fact } from './fact.ts';
+import type { Fact, Written } from './fact.ts';
 
 const { kind: _kind, name: _name, id: _id, ...resourceValues } = resourceFields;
 const ofResource = differences(resourceValues);
 const ofPolicy = differences(policyFields);
 
 /** Records every broker, resource and policy that the command changed, with the fields that differ. */
-export function* rowChanges({ changes, state }: Pick<Applied<never>, 'changes' | 'state'>): Iterable<Fact> {
+export function* rowChanges({ changes, state }: Written): Iterable<Fact> {
   for (const change of changes) {
     if (change.kind === 'broker') {
       for (const fact of brokerFacts(change.previous, change.broker, state.timeMs))
@@ -30,4 +36,12 @@ export function* rowChanges({ changes, state }: Pick<Applied<never>, 'changes' |
       if (fields.length > 0) yield { event: 'policy_changed', detail: ['fields', ...fields] };
     }
   }
+}
+
+/** One event for each name, so that a search for either finds it. */
+export function renameFacts({ kind, name }: Pick<Resource, 'kind' | 'name'>, to: string): Fact[] {
+  return [
+    { event: 'resource_renamed', resource: resourceKey({ kind, name }), detail: ['renamedTo', to] },
+    { event: 'resource_renamed', resource: resourceKey({ kind, name: to }), detail: ['renamedFrom', name] },
+  ];
 }

@@ -1,41 +1,45 @@
-import { BY_HAND } from '../../../placement/index.ts';
+import { BY_HAND, type Assignment, type LayoutHeader } from '../../../placement/index.ts';
 import type { PlacementRow, RowResult } from '../../command/index.ts';
-import type { Change, Phrase } from '../../state/index.ts';
+import type { Phrase } from '../../state/index.ts';
 import { causesPhrase, type Applied, type Fact } from './fact.ts';
 
-/** Records the steps that were accepted. A fence is left out: a cut-over or an abandonment follows it. */
+type Taken = Omit<PlacementRow, 'resourceRevision'>;
+
+/** Records the steps that were accepted. */
 export function* stepsTaken({ command, value, changes, state }: Applied<'placement'>): Iterable<Fact> {
   const results = value as readonly RowResult[];
-  for (const [i, row] of command.rows.entries()) {
-    const { shard, step, from, to, drops } = row;
-    if (results[i]?.result !== 'accepted' || step === 'fence') continue;
-    if (row.rule === BY_HAND && step !== 'abandon') yield* replacedMove(row, changes);
-    // Without their brokers, the new shards of an entry become one event for each resource.
-    if (step === 'place') yield { event: 'shards_placed', shard };
-    else {
-      const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
-      yield { shard, brokers, detail: wayOf(row), ...decisionOf(row, state.layout?.id) };
-    }
+  const previous = new Map<string, Assignment | null>();
+  for (const change of changes)
+    if (change.kind === 'assignment') previous.set(change.assignment.shard, change.previous);
+  for (const [i, row] of command.rows.entries())
+    if (results[i]?.result === 'accepted')
+      yield* stepFacts(row, previous.get(row.shard)?.move?.to, state.layout?.id);
+}
+
+/**
+ * Tells one step. A fence is left out: a cut-over or an abandonment follows it.
+ *
+ * @param boundFor the destination of the move that was in flight before the step
+ */
+export function* stepFacts(row: Taken, boundFor: string | undefined, layout = 0): Iterable<Fact> {
+  const { shard, step, from, to, drops } = row;
+  if (step === 'fence') return;
+  if (row.rule === BY_HAND && step !== 'abandon' && boundFor !== undefined)
+    yield { event: 'move_cancelled', shard, brokers: [boundFor], detail: ['replaced', boundFor] };
+  // Without their brokers, the new shards of an entry become one event for each resource.
+  if (step === 'place') yield { event: 'shards_placed', shard };
+  else {
+    const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
+    yield { shard, brokers, detail: wayOf(row), ...decisionOf(row, layout) };
   }
 }
 
-function* replacedMove({ shard }: PlacementRow, changes: readonly Change[]): Iterable<Fact> {
-  for (const change of changes) {
-    if (change.kind !== 'assignment' || change.previous?.shard !== shard || !change.previous.move) continue;
-    const { to } = change.previous.move;
-    yield { event: 'move_cancelled', shard, brokers: [to], detail: ['replaced', to] };
-  }
-}
-
-function wayOf({ role, from, to, drops, copies }: PlacementRow): Phrase {
+function wayOf({ role, from, to, drops, copies }: Taken): Phrase {
   const addsCopy = copies && role === 'leader' && drops === null;
   return [addsCopy ? 'copyingMove' : 'move', role, from ?? '', to ?? '', drops ?? ''];
 }
 
-function decisionOf(
-  { step, reason, rule, detail }: PlacementRow,
-  layout = 0,
-): Pick<Fact, 'event' | 'because'> {
+function decisionOf({ step, reason, rule, detail }: Taken, layout: number): Pick<Fact, 'event' | 'because'> {
   if (rule === BY_HAND) return { event: step === 'abandon' ? 'move_cancelled' : 'move_started' };
   if (step === 'cutOver' || step === 'seat') return { event: 'move_finished' };
   if (step === 'abandon') return { event: 'move_abandoned', because: ['given', detail] };
@@ -46,29 +50,36 @@ function decisionOf(
   };
 }
 
-/** Records the copies that a leader reported in or out of sync. The destination of a move is expected to change. */
+/** Records the copies that a leader reported in or out of sync. */
 export function* syncChanges({ changes }: Applied<'report'>): Iterable<Fact> {
-  for (const change of changes) {
-    if (change.kind !== 'assignment') continue;
-    const { shard, leader, replicas, inSync, move } = change.assignment;
-    for (const id of replicas) {
-      const isIn = inSync.includes(id);
-      if (id === move?.to || isIn === change.previous?.inSync.includes(id)) continue;
-      const detail = ['reported', id, leader] as const;
-      yield { event: isIn ? 'in_sync' : 'out_of_sync', shard, brokers: [id], detail };
-    }
+  for (const change of changes)
+    if (change.kind === 'assignment' && change.previous !== null)
+      yield* syncFacts(change.previous, change.assignment.inSync);
+}
+
+/** Tells how a report differs from a row. The destination of a move is expected to change. */
+export function* syncFacts(
+  { shard, leader, replicas, inSync, move }: Assignment,
+  reported: readonly string[],
+): Iterable<Fact> {
+  for (const id of replicas) {
+    const isIn = reported.includes(id);
+    if (id === move?.to || isIn === inSync.includes(id)) continue;
+    yield { event: isIn ? 'in_sync' : 'out_of_sync', shard, brokers: [id], detail: ['reported', id, leader] };
   }
 }
 
-/** Records a new layout with the events that it answers. */
+/** Records a new layout. */
 export function layoutMade({ state: { layout, revision } }: Applied<'layout'>): Fact[] {
-  if (layout?.revision !== revision) return [];
-  return [
-    {
-      event: 'layout_made',
-      brokers: [...new Set(layout.because.flatMap(({ broker }) => broker ?? []))],
-      detail: ['layoutSize', layout.id, layout.leaderMoves, layout.copies],
-      because: causesPhrase(layout.because),
-    },
-  ];
+  return layout?.revision === revision ? [layoutFact(layout)] : [];
+}
+
+/** Tells a layout with the events that it answers. */
+export function layoutFact({ id, leaderMoves, copies, because }: LayoutHeader): Fact {
+  return {
+    event: 'layout_made',
+    brokers: [...new Set(because.flatMap(({ broker }) => broker ?? []))],
+    detail: ['layoutSize', id, leaderMoves, copies],
+    because: causesPhrase(because),
+  };
 }

@@ -1,9 +1,9 @@
 import type { Stop } from '../../../placement/index.ts';
-import { causesPhrase, type Applied, type Fact } from './fact.ts';
+import { causesPhrase, type Fact, type Written } from './fact.ts';
 import { ending, lasting } from './times.ts';
 
 /** Records the pauses and cancellations that began or ended. Any command may end some. */
-export function* stopChanges({ changes, state }: Pick<Applied<never>, 'changes' | 'state'>): Iterable<Fact> {
+export function* stopChanges({ changes, state }: Written): Iterable<Fact> {
   for (const change of changes) {
     if (change.kind !== 'stops') continue;
     const { stops, previous = [], because = [] } = change;

@@ -98,8 +98,27 @@ describe('a cancellation', () => {
   });
 });
 
+describe('a move in flight', () => {
+  const brokers = ['b1', 'b2', 'b3', 'b4'].map((id) => ({ id }));
+  const first = { move: { shard: 's/0', to: 'b3' } };
+  const second = (replace: boolean) => ({ move: { shard: 's/0', to: 'b4', replace }, afterPasses: 1 });
+
+  it('is replaced by another, and leaves no copy behind', () => {
+    const phases = run([first, second(true)], { brokers });
+    expect(phases.flatMap(({ moves }) => moves)).toMatchObject([{ from: 'b1', to: 'b4' }]);
+    expect(phases.map(({ levels }) => levels.copiesTotal['b3'])).toEqual([0, 1, 0]);
+    expect(() => run([first, second(false)], { brokers })).toThrow(/event 2 \(move\)/);
+  });
+
+  it.each([{ cancel: 's/0' }, { cancelAll: { broker: 'b3' } }])('is undone by %j', (event) => {
+    const { steps, moves, levels } = last([first, { ...event, afterPasses: 0 }]);
+    expect([steps[0]?.step, moves, levels.copiesTotal['b3']]).toEqual(['abandon', [], 0]);
+  });
+});
+
 describe('bad stops are refused', () => {
   it.each([
+    [{ cancelAll: {}, afterMs: 1, afterPasses: 1 }, /both afterMs and afterPasses/],
     [{ pause: {} }, /either a broker or a resource/],
     [{ cancelAll: { broker: 'b1', resource: 's' } }, /either a broker or a resource/],
     [{ pause: { broker: 'b1', forMs: 0 } }, /forMs/],

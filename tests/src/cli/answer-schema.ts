@@ -82,6 +82,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       settled: z.boolean(),
       passes: count,
       phases: z.array(z.looseObject({})).describe('see docs/cluster-file.md'),
+      history: z.array(z.looseObject({})).optional().describe('with --history; see docs/history.md'),
     }),
   ],
   version: [
