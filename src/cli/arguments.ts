@@ -7,7 +7,9 @@ import { parseDurationMs } from '../platform/durations.ts';
 /** Reads a duration such as `500ms`, `10s`, `5m`, `1h` or `7d`. @returns ms. */
 export function parseDuration(text: string): number {
   const value = parseDurationMs(text);
-  if (value === null || value === 0) {
+  if (value === 0)
+    throw new InvalidArgumentError('It must be a duration like 500ms, 10s or 5m. Zero is too short.');
+  if (value === null) {
     throw new InvalidArgumentError('It must be a duration like 500ms, 10s or 5m.');
   }
   return value;

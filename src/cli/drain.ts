@@ -2,7 +2,7 @@ import type { AdminClient } from '../client/index.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
-import { progressText } from './layout.ts';
+import { progressText } from './wait-placed.ts';
 import { counted } from './output.ts';
 import { warnOfPauses } from './paused.ts';
 import { listShards } from './shard.ts';

@@ -8,6 +8,8 @@ import type { CliEnvironment } from './environment.ts';
 import { counted } from './output.ts';
 import { causesText, layoutText } from './plan-text.ts';
 import { barText } from './progress.ts';
+import { withWait } from './wait.ts';
+import { progressText, waitIfAsked } from './wait-placed.ts';
 
 type Status = AdminResult<'placement.status'>;
 
@@ -51,18 +53,16 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
     },
   );
   clusterCommand(
-    noun.command('rebalance').description('make a new layout now').example('placement rebalance'),
+    withWait(noun.command('rebalance'), 'every shard is in its place')
+      .description('make a new layout now')
+      .example('placement rebalance'),
     environment,
-    async ({ client, done }) => {
-      const answer = await client.call('placement.rebalance');
-      done(`asked for layout ${answer.layout}`, answer);
+    async (session) => {
+      const answer = await session.client.call('placement.rebalance');
+      session.done(`asked for layout ${answer.layout}`, answer);
+      await waitIfAsked(session);
     },
   );
-}
-
-/** Returns `leaderships 412 of 990, copies 1103 of 2249`. */
-export function progressText({ leaderMoves, copies }: Status): string {
-  return `leaderships ${leaderMoves.done} of ${leaderMoves.total}, copies ${copies.done} of ${copies.total}`;
 }
 
 function statusText(status: Status, withBar: boolean): string {

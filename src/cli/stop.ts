@@ -9,11 +9,12 @@ import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { counted } from './output.ts';
 import { warnOfPauses } from './paused.ts';
+import { waitIfAsked } from './wait-placed.ts';
 import { waitUntil, withWait, type WaitOptions } from './wait.ts';
 
 interface ScopeOptions {
-  readonly broker?: string;
-  readonly resource?: string;
+  readonly broker?: string | undefined;
+  readonly resource?: string | undefined;
 }
 
 function withScope(command: CliCommand): CliCommand {
@@ -55,13 +56,18 @@ export function addPause(noun: CliCommand, environment: CliEnvironment): void {
     },
   );
   clusterCommand(
-    withScope(noun.command('resume'))
+    withWait(withScope(noun.command('resume')), 'every shard is in its place')
       .description('end a pause')
       .example('placement resume', 'placement resume --broker b2'),
     environment,
-    async ({ client, done }, { broker, resource }: ScopeOptions) => {
-      done('resumed', await client.call('placement.resume', { broker, resource }));
-      await warnOfPauses({ client, environment });
+    async (session, { broker, resource }: ScopeOptions) => {
+      const { scope, name } = scopeOf({ broker, resource });
+      const { stops = [] } = await session.client.call('placement.policy.get');
+      const isIdle = scope !== 'all' && !stops.some((stop) => stop.kind === 'paused' && stop.name === name);
+      const answer = await session.client.call('placement.resume', { broker, resource });
+      session.done(isIdle ? `${name} had no pause of its own` : 'resumed', answer);
+      await warnOfPauses(session);
+      await waitIfAsked(session);
     },
   );
 }

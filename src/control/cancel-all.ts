@@ -1,4 +1,4 @@
-import { compareShards } from '../../placement/index.ts';
+import { compareShards, withCancellation } from '../../placement/index.ts';
 import type { PlacementRow, RowResult } from '../command/index.ts';
 import type { CancelAllAnswer, CancelAllParams } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
@@ -14,7 +14,11 @@ export async function cancelAll(
   state: StateView,
   { request, by, ...scope }: CancelAllParams,
 ): Promise<CancelAllAnswer> {
-  await leaderTerm.propose({ type: 'cancelMoves', ...scope }, request ?? undefined, by);
+  const before = state.revision;
+  const { revision } = await leaderTerm.propose({ type: 'cancelMoves', ...scope }, request ?? undefined, by);
+  // A retry finishes the work of its first try only while that cancellation lasts.
+  const hasEnded = withCancellation(state.stops, scope) !== state.stops;
+  if (revision <= before && hasEnded) return { revision, cancelled: [], refused: [] };
   // A pass that began before that entry may still start moves.
   await leaderTerm.passes.current();
   const cancelled: string[] = [];

@@ -7,7 +7,8 @@ import type { CliCommand } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { resourceText } from '../output.ts';
 import { dryRunOption, withWait } from '../wait.ts';
-import { changeMany, priceRules, showPreview, waitIfAsked } from './changes.ts';
+import { waitIfAsked } from '../wait-placed.ts';
+import { changeMany, priceRules, showPreview } from './changes.ts';
 import { settingsOf, withSettings } from './settings.ts';
 import { addVerb, targetOf, withTarget } from './verb.ts';
 

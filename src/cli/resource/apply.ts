@@ -7,7 +7,8 @@ import type { CliCommand } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { sourceOf } from '../import-export.ts';
 import { dryRunOption, withWait } from '../wait.ts';
-import { changeMany, waitIfAsked } from './changes.ts';
+import { waitIfAsked } from '../wait-placed.ts';
+import { changeMany } from './changes.ts';
 import { selectorOption, type TargetOptions } from './verb.ts';
 
 /** The rest of the request takes less than the difference. */
@@ -30,14 +31,14 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
       'YAML or JSON; - is standard input; repeatable',
       (path, before?: string[]) => [...(before ?? []), path],
     )
-    .option('--prune', 'also delete resources that no file lists; needs --selector or --all')
+    .option('--prune', 'also delete resources that no file lists')
     .addOption(selectorOption('prune only those'))
-    .option('--all', 'prune any resource')
     .addOption(dryRunOption())
     .printsNames()
     .destructive();
   withWait(command, 'every shard is in its place');
-  clusterCommand(command, environment, async (session, { file, prune, selector, all }: ApplyOptions) => {
+  clusterCommand(command, environment, async (session, { file, prune, selector }: ApplyOptions) => {
+    const all = prune && selector === undefined;
     const listed = await readFiles(environment, file);
     const resources = listed.map(({ resource }) => resource);
     const bytes = Buffer.byteLength(JSON.stringify(resources));
@@ -47,12 +48,15 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
         `the resources take ${bytes} bytes as JSON, at most ${MAX_LIST_BYTES} are allowed: apply them in parts`,
       );
     }
-    await changeMany(session, (how) =>
-      session.client
-        .call('resources.apply', { resources, prune, selector, all, ...how })
-        .catch((error: unknown) => {
-          throw withLine(error, listed);
-        }),
+    await changeMany(
+      session,
+      (how) =>
+        session.client
+          .call('resources.apply', { resources, prune, selector, all, ...how })
+          .catch((error: unknown) => {
+            throw withLine(error, listed);
+          }),
+      { isFromFile: true },
     );
     await waitIfAsked(session, resources.map(resourceKey));
   });

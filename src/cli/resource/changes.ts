@@ -2,7 +2,6 @@ import type { Resource } from '../../../placement/index.ts';
 import type { ResourceChangeItem } from '../../wire/index.ts';
 import type { Session } from '../cluster-command.ts';
 import { counted, resourceText } from '../output.ts';
-import type { WaitOptions } from '../wait.ts';
 
 /** The answer of a dry run. */
 export interface Preview {
@@ -42,7 +41,11 @@ export async function priceRules(session: Session, { changes = [] }: Preview): P
  *
  * @returns the keys of the changed resources
  */
-export async function changeMany(session: Session, call: Call): Promise<string[]> {
+export async function changeMany(
+  session: Session,
+  call: Call,
+  { isFromFile = false } = {},
+): Promise<string[]> {
   const preview = await call({ dryRun: true });
   const { revision, changes = [] } = preview;
   const keys = changes.map(({ resource }) => resource);
@@ -52,13 +55,8 @@ export async function changeMany(session: Session, call: Call): Promise<string[]
   }
   for (const change of changes) session.environment.note(`to ${changeText(change)}\n`);
   await priceRules(session, preview);
-  const deleted = changes.filter(({ action }) => action === 'delete');
-  if (deleted.length > 0) {
-    const shards = deleted.reduce((sum, { before }) => sum + (before?.shards ?? 0), 0);
-    await session.confirm(
-      `delete ${counted(deleted.length, 'resource')} and the records of ${counted(shards, 'shard')}`,
-    );
-  }
+  const loss = lossText(changes, isFromFile);
+  if (loss !== '') await session.confirm(loss);
   const answer = changes.length === 0 ? preview : await call({ unchangedSince: revision });
   const counts = (['created', 'altered', 'deleted'] as const).flatMap((what) =>
     answer[what] ? `${what} ${counted(answer[what], 'resource')}` : [],
@@ -67,10 +65,21 @@ export async function changeMany(session: Session, call: Call): Promise<string[]
   return keys;
 }
 
-/** Carries out `--wait`, if it was given. */
-export async function waitIfAsked(session: Session, resources: readonly string[]): Promise<void> {
-  if (session.command.opts<WaitOptions>().wait !== true) return;
-  await (await import('../wait-placed.ts')).waitUntilPlaced(session, resources);
+/** Words what needs a confirmation. A file lowers a replication factor by merely leaving it out, so that counts too. */
+function lossText(changes: readonly ResourceChangeItem[], isFromFile: boolean): string {
+  let [resources, shards, copies] = [0, 0, 0];
+  for (const { before, after } of changes) {
+    if (before === null) continue;
+    if (after === null) [resources, shards] = [resources + 1, shards + before.shards];
+    else if (isFromFile)
+      copies += before.shards * Math.max(0, before.replicationFactor - after.replicationFactor);
+  }
+  return [
+    ...(resources > 0
+      ? [`delete ${counted(resources, 'resource')} and the records of ${counted(shards, 'shard')}`]
+      : []),
+    ...(copies > 0 ? [`drop ${counted(copies, 'copy', 'copies')}`] : []),
+  ].join(', and ');
 }
 
 /** Returns `create logs: 4 shards` or `alter orders: shards 12 -> 24`. */

@@ -5,7 +5,8 @@ import { clusterCommand, viewCommand } from '../cluster-command.ts';
 import type { CliCommand } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { counted, pairsText, resourceText, table, type Column, type View } from '../output.ts';
-import { dryRunOption } from '../wait.ts';
+import { dryRunOption, withWait } from '../wait.ts';
+import { waitIfAsked } from '../wait-placed.ts';
 import { addAlter, addProtect } from './alter.ts';
 import { changeMany, showPreview } from './changes.ts';
 import { addCreate } from './create.ts';
@@ -62,9 +63,10 @@ function addRename(noun: CliCommand, environment: CliEnvironment): void {
     .description('give it another name; no record moves')
     .addOption(revisionOption());
   clusterCommand(
-    command,
+    withWait(command, 'every shard is in its place'),
     environment,
-    async ({ client, done }, options: TargetOptions, [name = '', next = '']) => {
+    async (session, options: TargetOptions, [name = '', next = '']) => {
+      const { client, done } = session;
       const from = resourceArgument(name, options.kind);
       const to = resourceArgument(next, from.kind);
       const answer = await client.call('resource.rename', {
@@ -73,6 +75,7 @@ function addRename(noun: CliCommand, environment: CliEnvironment): void {
         expectedRevision: options.expectedRevision,
       });
       done(`renamed ${resourceText(resourceKey(from))} to ${to.name}`, answer, [resourceKey(to)]);
+      await waitIfAsked(session, [resourceKey(to)]);
     },
   );
 }
@@ -82,12 +85,13 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     .description(`delete a ${noun.name()} with all its shards`)
     .addOption(dryRunOption())
     .destructive();
+  withWait(command, 'the other shards are in their places');
   clusterCommand(command, environment, async (session, { dryRun }: { dryRun?: true }) => {
     const { client } = session;
     const target = targetOf(command);
     if (!('name' in target)) {
       await changeMany(session, (how) => client.call('resources.delete', { ...target, ...how }));
-      return;
+      return waitIfAsked(session);
     }
     const { kind, name } = target;
     const { shards, resourceRevision } = (await client.call('resource.show', { kind, name })).resource;
@@ -98,5 +102,6 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     const key = resourceKey(target);
     await session.confirm(`delete ${key} and the records of its ${counted(shards, 'shard')}`);
     session.done(`deleted ${key}`, await client.call('resource.delete', seen), [key]);
+    return waitIfAsked(session);
   });
 }

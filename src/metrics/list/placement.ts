@@ -20,6 +20,11 @@ export const PLACEMENT_METRICS = [
     { urgency: URGENCIES },
   ),
   gauge(
+    'resources_protected',
+    'Resources that cannot be deleted',
+    ({ node }) => [...node.state.resources.values()].filter((row) => row.protected).length,
+  ),
+  gauge(
     'placement_leaderless',
     'Shards without a serving leader, including shards not placed yet',
     ({ placement }) => placement.leaderless,

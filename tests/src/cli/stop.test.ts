@@ -74,3 +74,32 @@ it('placement pause --wait returns once the moves in flight have finished', asyn
   await world.cli('placement pause --resource cache:kv --wait');
   expect(await held()).not.toContain('kv');
 });
+
+it('placement resume says if nothing was paused, and resume and rebalance wait for the moves', async () => {
+  await world.cli('placement pause --broker b2');
+  expect((await world.cli('placement resume --broker b3')).note).toMatch(/^b3 had no pause of its own/);
+  await world.cli('move cancel --all');
+  const { note } = await world.cli('placement rebalance --wait-timeout 10s');
+  expect(note).toMatch(/3 waiting, broker_paused[^]*deadline_exceeded/);
+  expect((await world.cli('placement resume --broker b2 --wait')).note).toMatch(/^resumed/);
+  expect(await held()).toBe('');
+});
+
+it('--wait for one resource names the stop of another that keeps it waiting', async () => {
+  await world.cli('move cancel --all --resource cache:kv');
+  const { note } = await world.cli('stream alter orders --label a=b --wait-timeout 30s');
+  expect(note).toMatch(/1 waiting, cancelled/);
+});
+
+it('a late retry of move.cancelAll spares the moves that have started since', async () => {
+  const { node } = world.lives[0]!.running;
+  const { value } = await world.outcome(node.propose({ type: 'openSession' }, { deadlineMs: 1_000 }));
+  const request = { ...(value as { session: number }), n: 1 };
+  const cancel = () =>
+    world.outcome(node.askLeader('move.cancelAll', { scope: 'all', name: '', request }, 5_000));
+  expect((await cancel()).cancelled).toHaveLength(3);
+  await world.cli('placement rebalance');
+  await world.advance(500);
+  expect((await cancel()).cancelled).toEqual([]);
+  expect(await moving()).toHaveLength(3);
+});

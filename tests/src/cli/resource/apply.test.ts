@@ -32,3 +32,21 @@ it.each(['stream delete orders', 'stream delete --all'])(
     expect((await world.cli('stream list -o name')).out).toBe('stream:old\nstream:orders\n');
   },
 );
+
+it('apply asks before a file that leaves the replication factor out drops copies', async () => {
+  const world = await CliWorld.start();
+  const files = { 'r.yaml': 'resources: [{ name: orders, shards: 3 }]' };
+  expect((await world.cli('apply -f r.yaml', { files })).note).toContain('would drop 3 copies: add --yes');
+  expect((await world.cli('apply -f r.yaml --prune --yes', { files })).code).toBe(0);
+  expect((await world.cli('resource list -o name')).out).toBe('stream:orders\n');
+});
+
+it.each(['rename cache:kv other', 'delete cache:kv --yes', 'delete --kind cache --all --yes'])(
+  'resource %s --wait returns once every shard is in its place',
+  async (line) => {
+    const world = await CliWorld.start();
+    await world.cli('broker drain b2');
+    expect((await world.cli(`resource ${line} --wait`)).code).toBe(0);
+    expect((await world.cli('shard list --broker b2 -o name')).out).toBe('');
+  },
+);
