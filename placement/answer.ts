@@ -3,8 +3,10 @@ import {
   afterMove,
   compareStrings,
   EVENTS,
+  homeOf,
   lostAtMs,
   withAim,
+  type AimRow,
   type Assignment,
   type Cause,
   type DecidedLayout,
@@ -47,6 +49,7 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     pass.reports.unheard.size > 0 ? Math.min(made.expiresAtMs ?? Infinity, recheckMs) : made.expiresAtMs;
   const rows = aimedRows(pass, made);
   const queue = new Queue(cluster, rows);
+  const aims = aimsOf(pass, made, rows);
   if (standing !== null && !because.some(({ event }) => EVENTS[event].replaces)) {
     const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
     const isOpen = standing.discarded || !cluster.queue.isEmpty;
@@ -54,6 +57,7 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     if (
       isAsGood(made, standing) &&
       !needsMore &&
+      (standing.discarded || !aims.some((aim) => changesHome(cluster.assignments.get(aim.shard)!, aim))) &&
       !countsOnLaggard(cluster.queue) &&
       (isOpen || (queue.isEmpty && isAsProven))
     ) {
@@ -78,11 +82,21 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     objective: made.objective,
     ...(made.sparesCopies && { sparesCopies: made.sparesCopies }),
   };
-  // A new shard gets its aim with its row.
-  const aims = rows.flatMap(({ shard, aim }) =>
-    aim === undefined || !cluster.assignments.has(shard) ? [] : [{ shard, ...aim }],
-  );
   return { decided: { header, aims, answers }, queue };
+}
+
+/** The aims to write. A new shard gets its aim with its row, and a row whose home lapses is aimed at its place. */
+function aimsOf({ cluster }: Pass, { resting }: Layout, rows: readonly Assignment[]): AimRow[] {
+  return rows.flatMap((row) => {
+    const { shard, aim } = row;
+    const home = homeOf(row, cluster.brokers, resting);
+    if (!cluster.assignments.has(shard) || (aim === undefined && home === row.home)) return [];
+    return { shard, ...(aim ?? { ...afterMove(row), reason: 'balance' }), ...(home && { home }) };
+  });
+}
+
+function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
+  return home !== row.home || (leader === home && row.aim?.leader !== home);
 }
 
 function isAsGood({ objective }: Layout, standing: LayoutHeader): boolean {
@@ -127,9 +141,13 @@ function countsOnLaggard({ lanes }: Queue): boolean {
   );
 }
 
-/** The rows that are not where the layout wants them after the steps of this pass, each with its aim. */
+/** The rows that are away from home, or not where the layout wants them, after the steps of this pass, each with its aim. */
 function aimedRows({ cluster, written }: Pass, made: Layout): Assignment[] {
   const rows = new Map<string, Assignment>();
+  for (const shard of made.awayFromHome) {
+    const row = written.get(shard) ?? cluster.assignments.get(shard)!;
+    if (cluster.leaderServes(row)) rows.set(shard, withAim(row, undefined));
+  }
   for (const moving of cluster.moving) {
     const row = written.get(moving.shard) ?? moving;
     if (row.move === null) continue;

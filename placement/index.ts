@@ -95,6 +95,7 @@ export {
   whyNoNewCopies,
   whyNoNewLeaders,
   withAim,
+  withHome,
   withCondition,
   withDrain,
   withEvent,

@@ -47,6 +47,8 @@ export class Cluster {
   readonly moves = new Map<number, Move>();
   /** By LEADERLESS shard: the brokers that may take over at once. */
   readonly successors = new Map<number, readonly number[]>();
+  /** By shard: the broker that is to get its leadership back. */
+  readonly homes = new Map<number, number>();
   /** New shards that fit only after other copies have moved. The layout makes capacity free, and the next places them. */
   readonly reserved = new Set<number>();
   /** By broker: 1 if it serves and was heard within its lease. */
@@ -60,6 +62,7 @@ export class Cluster {
   readonly waiting: WaitingRow[] = [];
   readonly unplaceable: WaitingRow[] = [];
   expiresAtMs = Infinity;
+  resting: readonly number[] = [];
   sparesCopies: LayoutHeader['sparesCopies'];
   readonly #hash: Int32Array;
 
@@ -163,6 +166,7 @@ export class Cluster {
     }
     if (this.copies.size(s) > replicationFactor) this.#noteStale(s, replicationFactor);
     if (move !== null) this.moves.set(s, move);
+    if (row.home !== undefined) this.homes.set(s, brokers.indexOf(row.home));
     if (row.failures !== undefined) this.failures.add(s, row);
     if (isLed) {
       this.state[s] = LED;

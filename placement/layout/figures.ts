@@ -67,7 +67,7 @@ function isMinimal(cluster: Cluster, targets: Targets, outcome: Outcome, moved: 
   if (moved > 0 && isTight && waitsForCapacity(cluster, outcome)) return false;
   const hasObstacles =
     cluster.sparesCopies !== undefined ||
-    cluster.moves.size > 0 ||
+    cluster.resting.length + cluster.moves.size > 0 ||
     cluster.failures.untilMs < Infinity ||
     isTight ||
     cluster.behind.some((behind, seat) => behind === 1 && live[cluster.copies.broker[seat]!] === 1);

@@ -38,7 +38,7 @@ export function layout(snapshot: Snapshot, reports?: LateReports): Layout {
 function layoutOf(cluster: Cluster): Layout | null {
   const targets = targetsOf(cluster);
   const before = objectiveOf(cluster, targets, cluster);
-  spareCopies(cluster, targets);
+  spareCopies(cluster, targets, layout);
   const planned = besideMisplaced(cluster, targets);
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, planned)) return null;
   evenPairs(cluster, targets, planned);
@@ -46,9 +46,10 @@ function layoutOf(cluster: Cluster): Layout | null {
   if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
     return null;
   const reached = objectiveOf(cluster, targets, whole);
-  // Nothing moves for the sake of parts 8 to 11 alone.
+  const comesHome = [...cluster.homes].some(([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b);
+  // Nothing else moves for the sake of parts 8 to 11 alone.
   const [{ leader, copies }, after] =
-    compareObjectives(reached, before) < 0 ? [whole, reached] : [cluster, before];
+    comesHome || compareObjectives(reached, before) < 0 ? [whole, reached] : [cluster, before];
   const outcome = {
     leader,
     copies,
@@ -57,6 +58,8 @@ function layoutOf(cluster: Cluster): Layout | null {
   };
   return {
     aims: aimsOf(cluster, targets, outcome),
+    awayFromHome: [...cluster.homes.keys()].map((s) => cluster.shards.key(s)),
+    resting: cluster.resting.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
     ...figuresOf(cluster, targets, outcome),
     objective: { before, after },

@@ -8,6 +8,9 @@ import type { Targets } from './targets.ts';
 import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './weights.ts';
 import { Spread } from './zones.ts';
 
+/** How many leaderships may move so that one comes home. */
+const HOME_MOVES = 8;
+
 /** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
 export type Penalty = (s: number, b: number) => number;
 
@@ -90,6 +93,7 @@ class LeaderCosts implements ShardCosts {
   #s = NONE;
   #pool!: Brokers;
   #incumbent = NONE;
+  #home = NONE;
   /** Whether only a copy that the shard lacks anyway may be made for its leader. */
   #spares = false;
   #successors: readonly number[] | undefined;
@@ -106,11 +110,13 @@ class LeaderCosts implements ShardCosts {
   }
 
   select(s: number): void {
-    const { state, successors, moves, copies, shards, sparesCopies } = this.#cluster;
+    const { state, successors, moves, copies, shards, sparesCopies, homes, resting } = this.#cluster;
     this.#s = s;
     this.#pool = this.#cluster.pool(s);
     this.#incumbent = this.#cluster.incumbent(s);
-    this.#spares = sparesCopies === 'resting' || (sparesCopies === 'returning' && shards.resource(s).durable);
+    this.#home = homes.size > 0 ? (homes.get(s) ?? NONE) : NONE;
+    const isLent = resting.length > 0 && [this.#home, this.#incumbent].some((b) => resting.includes(b) && this.#pool.live[b] === 1);
+    this.#spares = isLent || sparesCopies === 'resting' || (sparesCopies === 'returning' && shards.resource(s).durable);
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
     // A leadership that is on its way is the last to move on.
@@ -120,6 +126,7 @@ class LeaderCosts implements ShardCosts {
 
   isCheapest(): boolean {
     const b = this.#seats.broker[this.#s]!;
+    if (this.#home !== NONE && this.at(this.#home) < this.at(b)) return false;
     return b === this.#cluster.leader[this.#s] || (b !== this.#cluster.brokers.nowhere && this.at(b) === 0);
   }
 
@@ -127,10 +134,12 @@ class LeaderCosts implements ShardCosts {
     const cluster = this.#cluster;
     const s = this.#s;
     if (this.#pool.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
-    const { scored, copy, preference } = this.#minor;
+    const { scored, copy, preference, leaderMove } = this.#minor;
     const seat = cluster.copies.seatOf(s, b);
     const copying = seat === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
-    const cost = copying + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
+    // Where copies are made, a home only breaks ties: another shard might pay for it with a copy.
+    const bonus = b !== this.#home || seat === NONE ? 0 : cluster.sparesCopies ? HOME_MOVES * leaderMove : preference;
+    const cost = copying - bonus + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
     if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
     if (cluster.state[s] === EMPTY)
       return cluster.heard[b] === 1 && this.#pool.takes[b] === 1 ? cost : Infinity;

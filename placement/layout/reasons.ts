@@ -27,6 +27,7 @@ const RULES = {
   constraint: "a broker that breaks the resource's constraints gives it up (objective 1)",
   leads_nothing: 'its leader should lead nothing for now (objective 2)',
   leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective 2)',
+  home: 'its leadership comes home to the broker that gave it away for a while',
   drain: 'a draining broker gives everything up (objective 1)',
   restore: 'it lacks a copy (objective 1)',
   surplus: 'it has more copies than its replication factor (objective 1)',
@@ -95,7 +96,8 @@ export class Reasons {
     const isOwnRule = reason !== 'new' && reason !== 'failover' && reason !== 'balance' && reason !== 'level';
     const handsOver = role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
     const byRank = ranks[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
-    const rule = handsOver && ranks[to]! < ranks[from]! ? byRank : isOwnRule ? reason : rules[reason];
+    const isHome = handsOver && this.#cluster.homes.get(s) === to;
+    const rule = isHome ? 'home' : handsOver && ranks[to]! < ranks[from]! ? byRank : isOwnRule ? reason : rules[reason];
     const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
     const pool = reason === 'failover' || to === NONE ? copies.of(s) : this.#cluster.brokers.liveList;
     const rivals = pool
@@ -132,7 +134,7 @@ export class Reasons {
       const b = brokers.indexOf(id);
       const sync = row.inSync.includes(id) ? 'in sync' : 'out of sync';
       const limit = brokers.rows[b]!.maxShards === null ? '' : ` of ${brokers.cap[b]}`;
-      return `${id} (${brokers.standing(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all`;
+      return `${id} (${brokers.standing(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all${id === row.home ? ', and is to get the leadership back' : ''}`;
     });
     return [`${row.leader} leads and ${service}: it ${this.#standing(s, 'leader').text(leader)}`, ...lines];
   }

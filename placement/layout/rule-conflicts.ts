@@ -2,7 +2,6 @@ import { mayHold, splitShard, type RuleConflict } from '../model/index.ts';
 import { RANK } from './brokers.ts';
 import type { Cluster } from './cluster.ts';
 import type { Places } from './objective.ts';
-import { restingBrokers } from './rest.ts';
 import { NONE } from './sets.ts';
 import { rounded, type Shares } from './shares.ts';
 import type { Targets } from './targets.ts';
@@ -32,9 +31,9 @@ export function ruleConflictsOf(cluster: Cluster, targets: Targets, end: Places)
       `it keeps ${total[b]} copies, above its maxShards ${brokers.cap[b]}: ${why}`,
     ]);
   }
-  for (const b of restingBrokers(cluster)) {
+  for (const b of cluster.resting) {
     add({ rule: 'resting', broker: brokers.id(b) }, [
-      `no copy is made for balance while its leaderships are away (${brokers.standing(b)})`,
+      `its leaderships are away (${brokers.standing(b)}), and no copy is made to balance them`,
     ]);
   }
   return rows;

@@ -25,6 +25,10 @@ export interface ShardAim extends AimRow {
 export interface Layout extends Findings {
   /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
   readonly aims: readonly ShardAim[];
+  /** The shards that have a `home`. */
+  readonly awayFromHome: readonly string[];
+  /** The brokers whose leaderships are away for a while. */
+  readonly resting: readonly string[];
   readonly reasons: Reasons;
   /** Leaderships that move, including those in flight. Promotions and placements are not moves. */
   readonly leaderMoves: number;

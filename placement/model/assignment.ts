@@ -155,6 +155,12 @@ export const assignmentFields = {
     optional: true,
     meaning: 'where the layout wants the shard, until it is there. It changes without a new `generation`',
   },
+  home: {
+    ...id,
+    optional: true,
+    meaning:
+      'the broker among `replicas` that gave the leadership away for maintenance, damping or its disk, and is to get it back. Layouts set it',
+  },
 } as const satisfies FieldTable;
 
 export interface Assignment extends RowOf<typeof assignmentFields> {}

@@ -2,6 +2,7 @@ import type { Assignment } from './assignment.ts';
 import { isServing, MODES, type Broker } from './broker.ts';
 import { MOST_TRIES } from './failures.ts';
 import type { FieldTable, RowOf } from './field.ts';
+import { lendsLeaderships } from './home.ts';
 import { resourceKey } from './names.ts';
 import type { Policy } from './policy.ts';
 import { resourceRow, type Resource } from './resource.ts';
@@ -168,6 +169,7 @@ export function stepEvent(
   after: Assignment,
   step: StepName,
   byHand: boolean,
+  leader: Broker | undefined,
 ): Cause | null {
   const { shard, aim } = after;
   if (byHand) return { event: step === 'abandon' ? 'move_cancelled' : 'move_requested', shard };
@@ -182,6 +184,8 @@ export function stepEvent(
   const dropped = after.move?.drops ?? before.replicas.find((id) => !after.replicas.includes(id)) ?? null;
   // A stale surplus copy goes whatever zones and balance say. Its broker may be the best place for a new one.
   if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };
+  // A leadership that is away, or should be, goes only to copies that exist. This one may suit it better.
+  if (step === 'seat' && (after.home !== undefined || lendsLeaderships(leader))) return { event: 'in_sync_changed', shard };
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;
   const dropsKept = isOther && dropped !== null && (before.aim?.replicas.includes(dropped) ?? true);
   return step === 'abandon' || hasFailed || dropsKept ? { event: 'aim_missed', shard } : null;

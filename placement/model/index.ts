@@ -29,3 +29,4 @@ export * from './slots.ts';
 export * from './failures.ts';
 export * from './row.ts';
 export * from './hash.ts';
+export * from './home.ts';

@@ -1,5 +1,5 @@
 import { causeFields, isOutdated, type PendingEvent } from './event.ts';
-import type { Aim } from './assignment.ts';
+import type { Aim, Assignment } from './assignment.ts';
 import type { FieldTable, RowOf } from './field.ts';
 import { inOrder } from './ordered.ts';
 
@@ -60,8 +60,8 @@ export interface LayoutHeader extends RowOf<typeof layoutFields> {}
 /** Returns the header with its fields in the order of the cluster file. */
 export const layoutRow: (layout: LayoutHeader) => LayoutHeader = inOrder(layoutFields);
 
-/** The aim of one shard. */
-export interface AimRow extends Aim {
+/** The aim of one shard, and its home if it is to have one. */
+export interface AimRow extends Aim, Pick<Assignment, 'home'> {
   readonly shard: string;
 }
 

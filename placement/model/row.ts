@@ -1,4 +1,5 @@
 import type { Assignment } from './assignment.ts';
+import { withHome } from './home.ts';
 import { withAim } from './route.ts';
 import type { DecidedStep } from './step.ts';
 
@@ -24,7 +25,7 @@ export function changed<Row extends Assignment>(
   return { ...row, ...change, generation, epoch: opensEpoch ? generation : row.epoch };
 }
 
-/** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim. */
+/** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim, or home. */
 export function writeStep(
   current: Assignment | undefined,
   step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next' | 'aim'>,
@@ -52,7 +53,9 @@ export function writeStep(
     ...(failures === undefined ? {} : { failures }),
     move,
   };
-  return withAim(row, (current ?? step).aim);
+  const isBack = leader === current?.home && leader !== current.leader;
+  const isByHand = move?.reason === 'operator' && move.role === 'leader';
+  return withHome(withAim(row, (current ?? step).aim), isBack || isByHand ? undefined : current?.home);
 }
 
 /**

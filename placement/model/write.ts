@@ -51,10 +51,11 @@ export function refusalOf(
 }
 
 /** Returns the first thing that is wrong with a row in itself, or `null`. */
-export function malformed(row: DecidedAssignment): string | null {
+export function malformed(row: DecidedAssignment & Pick<Assignment, 'home'>): string | null {
   const copies = new Set(row.replicas);
   if (copies.size !== row.replicas.length) return 'a broker holds two copies';
   if (!copies.has(row.leader)) return `leader ${row.leader} holds no copy`;
+  if (row.home !== undefined && !copies.has(row.home)) return `its home ${row.home} holds no copy`;
   if (new Set(row.inSync).size !== row.inSync.length) return 'a broker is in sync twice';
   const stray = row.inSync.find((broker) => !copies.has(broker));
   if (stray !== undefined) return `${stray} is in sync but holds no copy`;

@@ -19,6 +19,7 @@ import {
   synced,
   withAim,
   withEvent,
+  withHome,
   writeStep,
   type Assignment,
   type Broker,
@@ -163,9 +164,10 @@ export class SimCluster extends Cluster {
     if (!isNew) return;
     this.tell({ kind: 'layout', layout: header });
     this.putStops(stopsAfterLayout(this.stops, header.because), header.because);
-    const byShard = new Map(aims.map(({ shard, ...aim }) => [shard, aim]));
+    const byShard = new Map(aims.map(({ shard, home, ...aim }) => [shard, { aim, home }]));
     for (const row of this.assignments.values()) {
-      const next = withAim(row, byShard.get(row.shard));
+      const { aim, home } = byShard.get(row.shard) ?? { home: row.home };
+      const next = withHome(withAim(row, aim), home);
       if (next !== row) this.put(next);
     }
   }
@@ -261,7 +263,7 @@ export class SimCluster extends Cluster {
     const written = writeStep(current, step, { maxGeneration: this.#maxGeneration });
     const row = byHand ? withAim(written, undefined) : written;
     this.tell({ kind: 'step', step, previous: current });
-    this.note(stepEvent(current, row, step.step, byHand));
+    this.note(stepEvent(current, row, step.step, byHand, this.brokers.get(row.leader)));
     this.put(row);
     const isSame = row.move !== null && row.move.to === current?.move?.to;
     if (!isSame) this.#forgetMove(row);

@@ -3,6 +3,7 @@ import {
   stopsAfterLayout,
   verdictRefusal,
   withAim,
+  withHome,
   withoutOptional,
   type Aim,
   type LayoutHeader,
@@ -42,7 +43,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
   if (id !== next) return refuse('stale', `layout ${id} came in place of layout ${next}`);
   const aimed = new ShardMap<true>();
   for (let part = 0; part < state.layoutParts.rows.size; part++) {
-    for (const { shard, ...aim } of state.layoutParts.rows.get(part)?.aims ?? []) {
+    for (const { shard, home, ...aim } of state.layoutParts.rows.get(part)?.aims ?? []) {
       const row = state.assignments.get(shard);
       if (
         row === undefined ||
@@ -52,7 +53,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
         state.noteEvent({ event: 'aim_missed', shard });
       } else {
         aimed.set(shard, true);
-        setAim(state, row, aim);
+        setAim(state, row, aim, withHome(row, home));
       }
       yield;
     }
@@ -110,9 +111,9 @@ function aimedRows(state: ClusterState): Sliced<AssignmentRow[]> {
 }
 
 /** Returns whether the row changed. Its generation stays: no report or step depends on an aim. */
-function setAim(state: ClusterState, row: AssignmentRow, aim: Aim | undefined): boolean {
-  const next = withAim(row, aim);
-  if (JSON.stringify(next.aim) === JSON.stringify(row.aim)) return false;
+function setAim(state: ClusterState, row: AssignmentRow, aim: Aim | undefined, homed = row): boolean {
+  const next = withAim(homed, aim);
+  if (homed === row && JSON.stringify(next.aim) === JSON.stringify(row.aim)) return false;
   state.putAssignment(next);
   return true;
 }

@@ -72,7 +72,7 @@ function writeRow(state: ClusterState, row: PlacementRow): RowResult {
   const byHand = row.rule === BY_HAND;
   const written = writeStep(current, row, state);
   const next = byHand ? withAim(written, undefined) : written;
-  state.noteEvent(stepEvent(current, next, row.step, byHand));
+  state.noteEvent(stepEvent(current, next, row.step, byHand, state.brokers.get(next.leader)));
   // A layout that is being made counts on its own promotions.
   if (row.rule === WITHOUT_LAYOUT) state.noteEvent({ event: 'leader_needed', shard });
   state.putAssignment({

@@ -66,7 +66,7 @@ const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(nul
 
 export const assignmentSchema = z
   .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })
-  .transform(({ move, moved: _moved, aim, failures, ...row }): Assignment => {
+  .transform(({ move, moved: _moved, aim, home, failures, ...row }): Assignment => {
     const inSync = row.inSync ?? row.replicas;
     return {
       ...row,
@@ -83,6 +83,7 @@ export const assignmentSchema = z
               copied: move.copied ?? !inSync.includes(move.to),
             },
       ...(aim === undefined ? {} : { aim }),
+      ...(home === undefined ? {} : { home }),
       ...(failures === undefined ? {} : { failures }),
     };
   });

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { Assignment } from '../../placement/index.ts';
 import type { BrokerItem } from '../../src/wire/index.ts';
 import { playRound, type Round } from '../chaos/round.ts';
 import { until } from '../support/cluster.ts';
@@ -28,12 +29,18 @@ async function reboot(round: Round, id: string, signal: NodeJS.Signals): Promise
 
 async function maintenance(round: Round): Promise<void> {
   await round.rig.rpc('placement.policy.set', { settleMs: 0, restoreAfterMs: 0, maxConcurrentMoves: 6 });
+  const led = async (): Promise<string[]> => {
+    const { items } = await round.rig.rpc<{ items: Assignment[] }>('shard.list');
+    return items.filter(({ leader }) => leader === 'b2').map(({ shard }) => shard);
+  };
+  const before = await led();
+  expect(before).not.toEqual([]);
   await cli(round, 'broker maintenance b2 on --wait');
   await reboot(round, 'b2', 'SIGTERM');
   expect((await shown(round, 'b2')).leaders, 'leaders in maintenance').toBe(0);
   expect(await metrics(round)).toMatch(/_broker_mode\{broker="b2",mode="maintenance".*\} 1$/m);
   await cli(round, 'broker maintenance b2 off --wait');
-  expect((await shown(round, 'b2')).leaders, 'leaders after maintenance').toBeGreaterThan(0);
+  expect(await led(), 'leaders after maintenance').toEqual(before);
 }
 
 async function damping(round: Round): Promise<void> {

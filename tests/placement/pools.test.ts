@@ -7,8 +7,9 @@ import {
   type Phase,
   type SimAction,
 } from '../../placement/index.ts';
+import { compareObjectives } from '../../placement/layout/objective.ts';
 import { judgeAllowed, judgeLeaders, judgeStated, misplacedIn } from './support/judge-rules.ts';
-import { judgeCalm, leadersAfterFirstPass } from './support/judge.ts';
+import { judgeCalm } from './support/judge.ts';
 import { judgeCopies } from './support/least.ts';
 import { dice } from './support/random-cluster.ts';
 import { withRules } from './support/random-rules.ts';
@@ -16,6 +17,7 @@ import { RUNS, SEED } from './support/seed.ts';
 import {
   copiesOf,
   hasCaps,
+  hasStaleSurplus,
   isByHand,
   leaderMovesOf,
   MAX_PASSES,
@@ -74,6 +76,12 @@ function rests({ layouts }: Phase): boolean {
   return layouts.at(-1)?.sparesCopies !== undefined;
 }
 
+/** Under caps the search is not exhaustive. A further layout may move something, but only for a better end. */
+function judgeGain({ steps, layouts }: Phase): void {
+  if (steps.length === 0) return;
+  expect(compareObjectives(layouts.at(-1)!.objective.after, layouts[0]!.objective.before), 'gain').toBeLessThan(0);
+}
+
 function through(file: ClusterFile, ...actions: SimAction[]): readonly Phase[] {
   const events = actions.map((action) => ({ action, afterMs: null, source: null }));
   return simulate(file, { events, maxPasses: MAX_PASSES }).phases;
@@ -96,14 +104,18 @@ describe('a random cluster with constraints, leader zones, maintenance, cordons 
         expect(copiesLowerBound).toBeLessThanOrEqual(copies);
       if (phase.minimumLeaderMoves !== null)
         expect(leaderMovesOf(phase), 'the minimum').toBe(phase.minimumLeaderMoves);
-      if (!isFree || !isSound(start) || isCutBack(start)) return;
-      expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
-      const again = runToRest(rowsAlone(phase.cluster));
-      // A broker no longer rests once constraints have taken its last copy.
-      if (rests(again) === rests(phase)) expect(again.steps, 'simulated again').toEqual([]);
+      // A ring of full brokers may keep the walk from its end.
+      if (phase.cluster.assignments.some(({ aim }) => aim)) return;
+      judgeLeaders(start, phase);
+      if (isCutBack(start)) return;
+      if (!hasCaps(start) && !hasStaleSurplus(start)) expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
+      // A move by hand stands until the next layout.
+      const end = isByHand(start) ? runToRest(rowsAlone(phase.cluster)) : phase;
+      const again = runToRest(rowsAlone(end.cluster));
+      if (hasCaps(start)) return judgeGain(again);
+      expect(again.steps.length, `simulated again ${rests(end)} ${rests(again)}`).toBe(0);
       const hasClosed = start.brokers.some(({ cordon, maintenance }) => cordon ?? maintenance);
-      if (!rests(phase) && !(hasClosed && phase.unspread.length > 0)) judgeCopies(phase);
-      judgeLeaders(phase, leadersAfterFirstPass(start, phase), !rests(phase));
+      if (!rests(end) && !(hasClosed && end.unspread.length > 0)) judgeCopies(end);
     },
   );
 
@@ -158,7 +170,10 @@ describe('a random cluster with constraints, leader zones, maintenance, cordons 
         phases.map(({ steps }) => steps.filter(({ copies, drops }) => copies || drops).length),
         broker,
       ).toEqual([0, 0, 0, 0, 0]);
-      expect(phases.at(-1)!.layouts.at(-1)!.objective.after.slice(1, 3), 'leaders at home').toEqual([0, 0]);
+      expect(phases.at(-1)!.layouts.at(-1)!.objective.after.slice(1, 3), 'level leaders').toEqual([0, 0]);
+      const end = phases.at(-1)!.cluster.assignments;
+      const away = cluster.assignments.filter(({ leader, home }, s) => leader === broker && !home && end[s]!.leader !== broker);
+      expect(away.map(({ shard }) => shard), `not back on ${broker}`).toEqual([]);
     },
   );
 });

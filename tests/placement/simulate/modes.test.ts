@@ -28,6 +28,8 @@ const copiesMade = ({ steps }: Phase): number => steps.filter(({ copies }) => co
 const ledByB2 = ({ cluster }: Phase): number =>
   cluster.assignments.filter(({ leader }) => leader === 'b2').length;
 const onB2 = ({ levels }: Phase): number => levels.copiesTotal['b2'] ?? 0;
+const leaders = ({ cluster }: Phase): string[] => cluster.assignments.map(({ leader }) => leader);
+const homes = ({ cluster }: Phase): string[] => cluster.assignments.flatMap(({ home }) => home ?? []);
 /** An event that only lets time pass. */
 const wait = (afterMs: number): object => ({ undrain: 'b1', afterMs });
 
@@ -56,6 +58,40 @@ describe('maintenance', () => {
     });
     expect(phases.map(copiesMade)).toEqual(events.map(() => 0));
     expect(phases.at(-1)?.levels).toMatchObject({ maxLeaderSpreadPerResource: 1, leaderSpreadTotal: 1 });
+  });
+
+  it.each([
+    ['after its return', [...reboot, { endMaintenance: 'b2' }]],
+    ['as it catches up', [...reboot, { endMaintenance: 'b2', afterMs: 0 }]],
+    ['before its return', [{ down: 'b2' }, { endMaintenance: 'b2' }, { up: 'b2', afterMs: MINUTE }]],
+    ['by itself', [wait(61 * MINUTE)]],
+    ['after that of a stand-in', [{ maintenance: 'b3' }, { endMaintenance: 'b3' }, { endMaintenance: 'b2' }]],
+  ])('that ends %s brings the same leaderships home', (_, events) => {
+    const resources = [stream(500), stream(601, 3, 't')];
+    const policy = { maxConcurrentHandovers: 200 };
+    const phases = play([wait(0), { maintenance: 'b2' }, ...events], { resources, policy });
+    const [before, after] = [phases[0]!, phases.at(-1)!];
+    const now = leaders(after);
+    expect(leaders(before).filter((id, s) => (id === 'b2') !== (now[s] === 'b2'))).toHaveLength(0);
+    expect([homes(after), phases.filter(copiesMade).length]).toEqual([[], 0]);
+  });
+
+  it('brings a leadership home that balance does not ask for, unless an operator has moved it', () => {
+    const assignments = [{ shard: 'stream:s/0', leader: 'b2', replicas: ['b1', 'b2', 'b3'] }];
+    const run = (...events: object[]): string[] =>
+      play([{ maintenance: 'b2' }, ...events, { endMaintenance: 'b2' }], { resources: [stream(1)], assignments }).flatMap(leaders);
+    const [away, back] = run();
+    expect(back).toBe('b2');
+    const to = away === 'b1' ? 'b3' : 'b1';
+    expect(run({ move: { shard: 'stream:s/0', to } })).toEqual([away, to, to]);
+  });
+
+  it('brings home no more than the share that the broker has by then, and forgets the rest', () => {
+    const events = [wait(0), { maintenance: 'b2' }, { override: { id: 'b1', weight: 3 } }, { endMaintenance: 'b2' }];
+    const [before, on, , off] = play(events);
+    expect(parseClusterFile(JSON.stringify(on!.cluster))).toEqual(on!.cluster);
+    expect([homes(on!), homes(off!)]).toEqual([['b2', 'b2', 'b2'], []]);
+    expect(leaders(before!).filter((_, s) => leaders(off!)[s] === 'b2')).toEqual(['b2', 'b2']);
   });
 
   it('hands over without waiting for settleMs or an approval', () => {
@@ -104,6 +140,23 @@ it.each([
   });
   expect(end?.cluster.assignments).toMatchObject([{ leader, move: null }]);
 });
+
+it.each([{ disk: 'slow' }, { maintenance: { untilMs: 60 * MINUTE } }, { damping: { untilMs: 60 * MINUTE } }])(
+  'a broker joins while another has %j, and takes its share of copies and leaderships',
+  (mode) => {
+    const { cluster } = play([wait(0)], { resources: [stream(48), stream(16, 1, 't')] })[0]!;
+    const brokers = cluster.brokers.map((row) => (row.id === 'b2' ? { ...row, ...mode } : row));
+    const [resting, joined] = play([wait(0), { join: { id: 'b5' }, afterMs: MINUTE }, wait(MINUTE)], {
+      ...cluster,
+      layout: undefined,
+      brokers,
+    });
+    expect([copiesMade(resting!), ledByB2(resting!), ledByB2(joined!)]).toEqual([0, 4, 4]);
+    expect(joined!.levels.leadersTotal['b5']).toBe(15);
+    expect(joined!.levels.copiesTotal['b5']).toBe('damping' in mode ? 32 : 30);
+    expect(copiesMade(joined!)).toBe(joined!.levels.copiesTotal['b5']);
+  },
+);
 
 it('a cordoned broker gets nothing and loses nothing until the cordon ends', () => {
   const phases = play([

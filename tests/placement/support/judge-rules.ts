@@ -1,6 +1,8 @@
 import { ok, strictEqual } from 'node:assert';
 import type { Assignment, Broker, ClusterFile, Phase, Resource } from '../../../placement/index.ts';
 import { Flow } from '../oracle.ts';
+import { leadersAfterFirstPass } from './judge.ts';
+import { hasCaps } from './trials.ts';
 
 /** The rules of one resource, read from the rows. Shares no code with placement/. */
 interface Allowed {
@@ -81,7 +83,7 @@ export function judgeAllowed(start: ClusterFile, { steps, cluster }: Phase): voi
 }
 
 /** Whatever is not as the rules want it at the end is stated, and without caps it has no remedy. */
-export function judgeStated({ cluster, waiting, unplaceable, conflicts }: Phase, isFree: boolean): void {
+export function judgeStated({ cluster, waiting, unplaceable, conflicts, steps }: Phase, isFree: boolean): void {
   const listed = new Set([...waiting, ...unplaceable].map(({ shard }) => shard));
   const live = cluster.brokers.filter(({ lifecycle }) => lifecycle === 'live');
   const states = (rule: string, name: string): boolean =>
@@ -105,14 +107,13 @@ export function judgeStated({ cluster, waiting, unplaceable, conflicts }: Phase,
       const isMisplaced = live.some(({ id }) => replicas.includes(id) && !matching.includes(id));
       const isShort = isMisplaced || replicas.length < factor;
       if (isShort || rank(leader) >= LEAVING) ok(listed.has(shard) || row.aim, `${shard} is not listed`);
-      if (!isFree) continue;
-      if (isShort)
+      if (isShort && isFree)
         ok(
           open.every((id) => replicas.includes(id)),
           `${shard} could have another copy`,
         );
       const better = inSync.find((id) => open.includes(id) && rank(id) < rank(leader));
-      ok(better === undefined || rank(leader) === CORDONED, `${better} should lead ${shard}`);
+      ok(better === undefined || row.aim || steps.some((each) => each.shard === shard && each.reason === 'operator') || rank(leader) === CORDONED, `${better} should lead ${shard}`);
     }
   }
   if (cluster.assignments.some(({ aim }) => aim)) return;
@@ -130,13 +131,19 @@ const ceiling = (share: number): number => Math.ceil(share - 1e-9);
 const [RANK, RESOURCE, TOTAL] = [1e12, 1e8, 1e3];
 
 /**
- * Checks ranks, levels and the number of leadership moves against a plain flow with every arc written out. For clusters
- * without caps.
- *
- * @param first By shard: its leader before any move.
- * @param mayCopy Whether a broker without a copy at the end could have led too.
+ * Checks ranks, levels and the number of leadership moves against a plain flow with every arc written out. A move by
+ * hand stands. Under caps the flow may use only the copies at the end, and says nothing if a cap cuts a share.
  */
-export function judgeLeaders({ cluster }: Phase, first: ReadonlyMap<string, string>, mayCopy: boolean): void {
+export function judgeLeaders(start: ClusterFile, phase: Phase): void {
+  const { cluster, layouts, steps } = phase;
+  const first = leadersAfterFirstPass(start, phase);
+  for (const { step, role, shard, from } of steps)
+    if (step === 'abandon' && role === 'leader') first.set(shard, from!);
+  const byHand = start.assignments.filter(({ shard, move }) => move?.reason === 'operator' && move.to === first.get(shard));
+  const mayCopy = layouts.at(-1)?.sparesCopies === undefined && !hasCaps(start);
+  // More leaderships may move to bring one home, in a second layout, or for the copies if leaders end uneven.
+  const isEven = layouts.every(({ objective }) => objective.after[1]! + objective.after[2]! === 0);
+  const counts = (isEven || (!mayCopy && !hasCaps(start))) && layouts.length <= 1 && start.assignments.every(({ home }) => home === undefined);
   const { brokers } = cluster;
   const sum = (of: (broker: Broker) => number): number => brokers.reduce((all, row) => all + of(row), 0);
   const byWeight =
@@ -159,6 +166,7 @@ export function judgeLeaders({ cluster }: Phase, first: ReadonlyMap<string, stri
     (key: 'usual' | 'rest'): Share =>
     (row) =>
       all.reduce((n, each) => n + each[key](row), 0);
+  if (brokers.some((row) => (row.maxShards ?? Infinity) < Math.max(inAll('usual')(row), inAll('rest')(row)))) return;
   const flow = new Flow();
   const [source, sink] = [flow.node(), flow.node()];
   let reached = 0;
@@ -181,15 +189,20 @@ export function judgeLeaders({ cluster }: Phase, first: ReadonlyMap<string, stri
     const cells = new Map(
       matching.map((id) => [id, convex(id, totals.get(id)!, rows, chosen(usual, rest), RESOURCE)]),
     );
-    for (const { shard, leader, replicas } of rows) {
-      const [node, from] = [flow.node(), first.get(shard)!];
-      const cost = (id: string): number => RANK * rank(id) + Number(id !== from);
+    for (const { shard, leader, replicas, inSync, home } of rows) {
+      const [node, from] = [flow.node(), first.get(shard) ?? leader];
+      const cost = (id: string): number => RANK * rank(id) + Number(counts && id !== from);
+      const isLent = brokers.some(({ id, maintenance, damping }) => (id === home || id === from) && matching.includes(id) && (maintenance ?? damping));
+      const before = start.assignments.find((row) => row.shard === shard);
+      const lagged = (id: string): boolean => before?.replicas.includes(id) === true && !before.inSync.includes(id);
+      const stays = (id: string): boolean => id === leader || (id === from && (!hasCaps(start) || inSync.includes(id)));
       const takes = (id: string): boolean =>
-        open.includes(id) && (mayCopy || replicas.includes(id)) && (rank(id) < DAMPED || rank(from) > DAMPED);
+        open.includes(id) && (inSync.includes(id) || (mayCopy && !isLent && !replicas.includes(id))) && !lagged(id) && !byHand.some((row) => row.shard === shard) && (rank(id) < DAMPED || rank(from) > DAMPED);
       flow.arc(source, node, 1, 0);
-      for (const id of matching) if (id === from || takes(id)) flow.arc(node, cells.get(id)!, 1, cost(id));
+      for (const id of matching) if (stays(id) || takes(id)) flow.arc(node, cells.get(id)!, 1, cost(id));
       reached += cost(leader);
     }
   }
-  strictEqual(reached - flow.run(source, sink).cost, 0);
+  const excess = reached - flow.run(source, sink).cost;
+  ok(excess === 0, `the leaders cost ${excess} more than those of the plain flow`);
 }

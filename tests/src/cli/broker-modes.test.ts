@@ -22,6 +22,7 @@ it('maintenance keeps the copies of a broker that is down, and off --wait waits 
   await run('broker maintenance b2 on --for 10m --reason kernel --wait');
   expect(await shown('b2')).toMatchObject({ leaders: 0, copies: 3 });
   expect(await run('cluster health')).toMatch(/modes: b2 is in maintenance for 9 m .* more \(kernel\)/);
+  expect(await run('shard explain orders/1')).toMatch(/b2 .* is to get the leadership back/);
   world.killHost('b2');
   await world.advance(20_000);
   expect(await run('broker list')).toMatch(/^b2 .* maintenance +0 +3 .* copies replaced in 9 m/m);
@@ -32,6 +33,8 @@ it('maintenance keeps the copies of a broker that is down, and off --wait waits 
     /b2 is down with 0 leaders, 3 copies, 3 out of sync/,
   );
   expect(await shown('b2')).toMatchObject({ leaders: 1, copies: 3, outOfSync: 0 });
+  expect(await run('shard explain orders/1')).toMatch(/comes home[^]*b2 leads and serves|b2 leads and serves[^]*comes home/);
+  expect(await run('export')).not.toMatch('home');
 });
 
 it('a shard without another copy is named, and a wait fails once maintenance has run out', async () => {
