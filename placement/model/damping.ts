@@ -1,4 +1,5 @@
 import { brokerFields, type Broker } from './broker.ts';
+import { lostAtMs } from './eligibility.ts';
 import { policyInForce, type Policy } from './policy.ts';
 
 const MOST_DOUBLINGS = 5;
@@ -22,7 +23,8 @@ export function dampingOnReturn(before: Broker, nowMs: number, policy: Policy): 
   const { downsAtMs = [], downSinceMs } = before;
   const downs = downsAtMs.length;
   if (dampForMs === 0 || downs <= dampAfterDowns || downsAtMs.at(-1) !== downSinceMs) return {};
+  // One long absence is no flap. Damped, the broker would get copies now and others for its leaderships later.
+  if (downs === 1 && lostAtMs(before, policy) <= nowMs) return {};
   const quietMs = dampForMs * 2 ** Math.min(downs - dampAfterDowns - 1, MOST_DOUBLINGS);
-  const reason = `it went down ${downs === 1 ? 'once' : `${downs} times`}`;
-  return { damping: { untilMs: nowMs + quietMs, reason } };
+  return { damping: { untilMs: nowMs + quietMs, reason: '' } };
 }

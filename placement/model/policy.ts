@@ -20,7 +20,7 @@ const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
 /** The defaults of the keys that a policy has only once they are set. */
 const UNSET_POLICY = {
-  dampAfterDowns: 1,
+  dampAfterDowns: 0,
   dampWindowMs: 1_800_000,
   dampForMs: 120_000,
   evictUnresponsive: true,

@@ -21,7 +21,9 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
     const mode = broker[name];
     if (mode === undefined) return [];
     const left = nowMs === null ? '' : ` for ${durationText(Math.max(0, mode.untilMs - nowMs))} more`;
-    const reason = mode.reason === '' ? '' : ` (${mode.reason})`;
+    const downs = name === 'damping' ? (broker.downsAtMs?.length ?? 0) : 0;
+    const why = downs === 0 ? mode.reason : `it went down ${downs === 1 ? 'once' : `${downs} times`}`;
+    const reason = why === '' ? '' : ` (${why})`;
     return [`${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${EFFECTS[name]}`];
   });
 }

@@ -11,7 +11,7 @@ const FLAGS = [
   ...['--log-level', 'warn'],
 ];
 /** Moves without progress end before a round times out. */
-const SHORT_LIMITS = { moveStallMs: 4_000, fenceTimeoutMs: 4_000 };
+const SHORT_LIMITS = { moveStallMs: 4_000, fenceTimeoutMs: 4_000, dampAfterDowns: 1 };
 const RESOURCES = [
   { name: 'two', shards: 4, replicationFactor: 2 },
   { name: 'three', shards: 2, replicationFactor: 3 },

@@ -105,34 +105,35 @@ it.each([mode('maintenance', YEAR), mode('cordon', YEAR), set({ weight: 2 })])(
 );
 
 describe('damping', () => {
-  it('begins with the second down, and doubles up to its limit', () => {
+  it('begins with the first down, and doubles up to its limit', () => {
     const quiet = Array.from({ length: 20 }, () => flap());
-    expect(quiet.slice(0, 8)).toEqual([0, 2, 4, 8, 16, 32, 64, 64]);
+    expect(quiet.slice(0, 8)).toEqual([2, 4, 8, 16, 32, 64, 64, 64]);
     expect(h.broker('b1').downsAtMs).toHaveLength(16);
-    expect([flap(63 * MINUTE), flap(64 * MINUTE)]).toEqual([64, 0]);
+    expect([flap(63 * MINUTE), flap(64 * MINUTE)]).toEqual([64, 2]);
   });
 
   it('counts only the downs within the window', () => {
-    expect([flap(), flap(30 * MINUTE), flap(30 * MINUTE - 1)]).toEqual([0, 0, 2]);
+    expect([flap(), flap(30 * MINUTE), flap(30 * MINUTE - 1)]).toEqual([2, 2, 4]);
   });
 
   it('ignores planned stops and downs in maintenance', () => {
-    expect([flap(), flap(), flap(2 * MINUTE, false)]).toEqual([0, 2, 0]);
+    expect([flap(), flap(), flap(4 * MINUTE, false)]).toEqual([2, 4, 0]);
     h.ok(mode('maintenance', YEAR));
     expect(flap()).toBe(0);
   });
 
   it('starts from zero after an operator has ended it', () => {
-    expect([flap(), flap()]).toEqual([0, 2]);
+    expect([flap(), flap()]).toEqual([2, 4]);
     h.ok(mode('damping', null));
-    expect(flap()).toBe(0);
+    expect(flap()).toBe(2);
   });
 
   it.each([
     [{ dampForMs: 0 }, [0, 0, 0]],
-    [{ dampAfterDowns: 0, dampForMs: MINUTE }, [1, 2, 4]],
+    [{ dampForMs: MINUTE }, [1, 2, 4]],
     [{ dampAfterDowns: 2 }, [0, 0, 2]],
-    [{ dampWindowMs: MINUTE }, [0, 0, 0]],
+    [{ dampAfterDowns: 1, dampWindowMs: MINUTE }, [0, 0, 0]],
+    [{ restoreAfterMs: 0 }, [0, 4, 8]],
   ])('follows the policy %j', (patch, quiet) => {
     h.ok({ type: 'setPolicy', expectedRevision: null, patch });
     expect([flap(), flap(), flap()]).toEqual(quiet);

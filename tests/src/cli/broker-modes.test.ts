@@ -63,16 +63,16 @@ it('a new Raft leader does not start the time of a mode again', async () => {
   expect(await shown('b2')).not.toHaveProperty('cordon');
 });
 
-it('a broker that went down twice says how long it is damped, and leads again after undamp', async () => {
-  for (const leaders of [1, 0]) {
+it('a broker that went down says how long it is damped, and leads again after undamp', async () => {
+  for (const quiet of [/1 m \d+ s more \(it went down once\)/, /3 m \d+ s more \(it went down 2 times\)/]) {
     world.killHost('b2');
     await world.advance(10_000);
     world.startBroker('b2');
     await world.advance(10_000);
-    expect(await shown('b2')).toMatchObject({ leaders, outOfSync: 0 });
-  }
+    expect(await shown('b2')).toMatchObject({ leaders: 0, outOfSync: 0 });
   for (const line of ['broker show b2', 'shard explain orders/1', 'cluster health'])
-    expect(await run(line)).toMatch(/b2 is damped for 1 m \d+ s more \(it went down 2 times\)/);
+    expect(await run(line)).toMatch(quiet);
+}
   expect(await run('broker undamp b2 --wait')).toMatch(/b2 is live with 1 leader, 3 copies\n$/);
 });
 
