@@ -1,5 +1,6 @@
 import {
   clusterProblems,
+  endedModeProblem,
   MAX_KEPT_COUNTER,
   MAX_STAGED_BYTES,
   protectionRefusal,
@@ -71,7 +72,10 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
     // There may be a million rows: `concat` is much faster than `flatMap`.
     assignments: new Array<Assignment>().concat(...parts.map((part) => part.assignments)),
   };
-  const problem = (yield* clusterProblems(rows)) ?? stopsProblem(rows, stops);
+  const problem =
+    (yield* clusterProblems(rows)) ??
+    endedModeProblem(rows.brokers, command.timeMs ?? 0) ??
+    stopsProblem(rows, stops);
   if (problem !== null) return refuse(problem.code, problem.message);
   const kept = command.keepsRecords === true ? yield* resourcesWithRecords(state) : new Set<string>();
   const refusal = recovers === undefined ? keptProblem(state, kept, rows) : recoveryProblem(kept, rows);

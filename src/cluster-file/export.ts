@@ -1,7 +1,9 @@
 import {
+  afterEndedModes,
   assignmentRow,
   clusterFile,
   layoutToExport,
+  MODES,
   withAim,
   type Assignment,
   type ClusterFile,
@@ -21,7 +23,8 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const taken = state.assignments.list();
   const standing = { layout: state.layout, events: state.events };
   const rows = {
-    brokers: [...state.brokers.values()],
+    // The leader may not have ended a mode yet whose time is over. No file may have one.
+    brokers: [...state.brokers.values()].map((row) => afterEndedModes([row], nowMs)[0] ?? row),
     resources: [...state.resources.values()],
     assignments: [],
     policy: state.policy,
@@ -31,7 +34,7 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     standing,
     yield* some(taken, ({ aim, move }) => aim !== undefined || move !== null),
   );
-  const timed = rows.brokers.some(isSilent) || rows.stops.length > 0 || (yield* some(taken, isTimed));
+  const timed = rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
   const assignments: Assignment[] = [];
   for (const row of yield* inShardOrder(taken)) {
@@ -45,8 +48,10 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
  * Whether the planner compares a time in this row with the current time. Only then does the file need `timeMs`, so
  * exports of a balanced cluster stay equal.
  */
-function isSilent({ lifecycle }: BrokerRow): boolean {
-  return lifecycle === 'down' || lifecycle === 'left';
+function hasTimes(row: BrokerRow): boolean {
+  return (
+    row.lifecycle === 'down' || row.lifecycle === 'left' || MODES.some((mode) => row[mode] !== undefined)
+  );
 }
 
 /** The same for an assignment. */

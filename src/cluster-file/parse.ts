@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { clusterFile, type ClusterFile } from '../../placement/index.ts';
-import { clusterProblem, policyProblem, quote, stopsProblem } from '../command/index.ts';
+import { clusterProblem, endedModeProblem, policyProblem, quote, stopsProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
 import { aimsProblem } from './aims.ts';
@@ -34,7 +34,11 @@ export function readClusterFile(
   const given = checked(clusterFileSchema, json, name);
   const file = fresh ? clusterFile({ ...given, layout: undefined }) : given;
   const problem =
-    clusterProblem(file) ?? policyProblem(file.policy) ?? aimsProblem(file) ?? stopsProblem(file, file.stops);
+    clusterProblem(file) ??
+    endedModeProblem(file.brokers, file.timeMs ?? 0) ??
+    policyProblem(file.policy) ??
+    aimsProblem(file) ??
+    stopsProblem(file, file.stops);
   if (problem !== null) throw new EvenkeelError(problem.code, `${name}: ${problem.message}`);
   return clusterFile(file);
 }

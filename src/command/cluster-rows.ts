@@ -1,6 +1,7 @@
 import {
   isServing,
   malformed,
+  MODES,
   resourceId,
   resourceKey,
   type Assignment,
@@ -69,6 +70,18 @@ export function* clusterProblems(rows: ClusterRows): Generator<void, Problem | n
     tooMany('resources', resources.size, MAX_RESOURCES) ??
     tooMany('shards in all', shards, MAX_SHARDS)
   );
+}
+
+/** Finds a mode that is over at the time of its file, ms. Most likely its author took `untilMs` for a duration. */
+export function endedModeProblem(brokers: readonly Broker[], timeMs: number): Problem | null {
+  for (const broker of brokers) {
+    const mode = MODES.find((name) => (broker[name]?.untilMs ?? Infinity) <= timeMs);
+    if (mode === undefined) continue;
+    return invalid(
+      `broker ${broker.id}: its ${mode} ended at ${broker[mode]?.untilMs} ms, and the time of the file is ${timeMs} ms: raise "untilMs", or leave "${mode}" out`,
+    );
+  }
+  return null;
 }
 
 function resourceIdProblem({ kind, name, id }: Resource): Problem | null {

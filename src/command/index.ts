@@ -1,5 +1,5 @@
 export { decodeCommand, encodeCommand } from './codec.ts';
-export { clusterProblem, clusterProblems, type ClusterRows } from './cluster-rows.ts';
+export { clusterProblem, clusterProblems, endedModeProblem, type ClusterRows } from './cluster-rows.ts';
 export * from './limits.ts';
 export {
   idProblem,

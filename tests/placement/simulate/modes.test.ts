@@ -79,7 +79,10 @@ describe('maintenance', () => {
   it('brings a leadership home that balance does not ask for, unless an operator has moved it', () => {
     const assignments = [{ shard: 'stream:s/0', leader: 'b2', replicas: ['b1', 'b2', 'b3'] }];
     const run = (...events: object[]): string[] =>
-      play([{ maintenance: 'b2' }, ...events, { endMaintenance: 'b2' }], { resources: [stream(1)], assignments }).flatMap(leaders);
+      play([{ maintenance: 'b2' }, ...events, { endMaintenance: 'b2' }], {
+        resources: [stream(1)],
+        assignments,
+      }).flatMap(leaders);
     const [away, back] = run();
     expect(back).toBe('b2');
     const to = away === 'b1' ? 'b3' : 'b1';
@@ -87,7 +90,12 @@ describe('maintenance', () => {
   });
 
   it('brings home no more than the share that the broker has by then, and forgets the rest', () => {
-    const events = [wait(0), { maintenance: 'b2' }, { override: { id: 'b1', weight: 3 } }, { endMaintenance: 'b2' }];
+    const events = [
+      wait(0),
+      { maintenance: 'b2' },
+      { override: { id: 'b1', weight: 3 } },
+      { endMaintenance: 'b2' },
+    ];
     const [before, on, , off] = play(events);
     expect(parseClusterFile(JSON.stringify(on!.cluster))).toEqual(on!.cluster);
     expect([homes(on!), homes(off!)]).toEqual([['b2', 'b2', 'b2'], []]);
@@ -105,9 +113,10 @@ describe('maintenance', () => {
     expect(play([on, { down: 'b2' }, wait(9 * MINUTE), wait(2 * MINUTE)]).map(onB2)).toEqual([9, 9, 0, 0]);
   });
 
-  it('that is over in the file ends at once', () => {
+  it('that is over in the file is refused', () => {
     const brokers = FOUR.map((row) => ({ ...row, maintenance: { untilMs: 5 } }));
-    expect(play([wait(0)], { brokers, timeMs: 5 }).map(ledByB2)).toEqual([3]);
+    expect(() => play([], { brokers, timeMs: 5 })).toThrow('broker b1: its maintenance ended at 5 ms');
+    expect(play([], { brokers, timeMs: 4 })).toEqual([]);
   });
 
   it('leaves a shard without another copy served, and lists it', () => {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Mode, Override } from '../../../placement/index.ts';
+import type { ClusterFile, Mode, Override } from '../../../placement/index.ts';
+import { exportCluster } from '../../../src/cluster-file/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { brokersToForget } from '../../../src/control/brokers/forget.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
@@ -81,6 +82,18 @@ describe.each(['maintenance', 'cordon'] as const)('%s', (name) => {
     for (const over of [{ forMs: 0 }, { forMs: YEAR + 1 }, { reason: `${'é'.repeat(128)}x` }])
       expect(h.refused(mode(name, 1, over)).code).toBe('limit_exceeded');
     expect(h.refused(mode(name, 1, { reason: 'a\nb' })).code).toBe('invalid_argument');
+  });
+
+  it('is neither exported nor imported once its time is over', () => {
+    h.ok(mode(name, 100));
+    const exported = (nowMs: number): ClusterFile => {
+      const steps = exportCluster(h.state, nowMs);
+      for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+    };
+    expect(exported(100).brokers[0]).not.toHaveProperty(name);
+    const commands = importOf({ brokers: exported(99).brokers }, { timeMs: 100, overwrite: true });
+    for (const command of commands.slice(0, -1)) h.ok(command);
+    expect(h.refused(commands.at(-1)!).message).toMatch(`its ${name} ended at 100 ms`);
   });
 
   it('has the same time left after an import, and at most a year', () => {
