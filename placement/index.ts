@@ -47,6 +47,7 @@ export {
   MAX_STOPPING_MS,
   mayHold,
   minInSyncProblem,
+  MODE_ENDS,
   modeChangeFields,
   modeRefusal,
   MODES,

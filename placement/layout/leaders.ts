@@ -115,8 +115,11 @@ class LeaderCosts implements ShardCosts {
     this.#pool = this.#cluster.pool(s);
     this.#incumbent = this.#cluster.incumbent(s);
     this.#home = homes.size > 0 ? (homes.get(s) ?? NONE) : NONE;
-    const isLent = resting.length > 0 && [this.#home, this.#incumbent].some((b) => resting.includes(b) && this.#pool.live[b] === 1);
-    this.#spares = isLent || sparesCopies === 'resting' || (sparesCopies === 'returning' && shards.resource(s).durable);
+    const isLent =
+      resting.length > 0 &&
+      [this.#home, this.#incumbent].some((b) => resting.includes(b) && this.#pool.live[b] === 1);
+    this.#spares =
+      isLent || sparesCopies === 'resting' || (sparesCopies === 'returning' && shards.resource(s).durable);
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
     // A leadership that is on its way is the last to move on.
@@ -138,7 +141,8 @@ class LeaderCosts implements ShardCosts {
     const seat = cluster.copies.seatOf(s, b);
     const copying = seat === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
     // Where copies are made, a home only breaks ties: another shard might pay for it with a copy.
-    const bonus = b !== this.#home || seat === NONE ? 0 : cluster.sparesCopies ? HOME_MOVES * leaderMove : preference;
+    const bonus =
+      b !== this.#home || seat === NONE ? 0 : cluster.sparesCopies ? HOME_MOVES * leaderMove : preference;
     const cost = copying - bonus + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
     if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
     if (cluster.state[s] === EMPTY)

@@ -97,7 +97,13 @@ export class Reasons {
     const handsOver = role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
     const byRank = ranks[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
     const isHome = handsOver && this.#cluster.homes.get(s) === to;
-    const rule = isHome ? 'home' : handsOver && ranks[to]! < ranks[from]! ? byRank : isOwnRule ? reason : rules[reason];
+    const rule = isHome
+      ? 'home'
+      : handsOver && ranks[to]! < ranks[from]!
+        ? byRank
+        : isOwnRule
+          ? reason
+          : rules[reason];
     const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
     const pool = reason === 'failover' || to === NONE ? copies.of(s) : this.#cluster.brokers.liveList;
     const rivals = pool

@@ -16,7 +16,7 @@ function restingBrokers(cluster: Cluster): number[] {
   const [homes, zones] = [new Set(cluster.homes.values()), leaderZonesOf(cluster)];
   const resting = [...brokers.rows.keys()].filter((b) => {
     const row = brokers.rows[b]!;
-    if (row.drain || brokers.live[b]! + awaited[b]! === 0) return false;
+    if (row.drain || (brokers.live[b] === 0 && awaited[b] === 0)) return false;
     if (lendsLeaderships(row) || row.shutdown !== undefined) return true;
     if (catchingUp[b] === 1) return homes.has(b) || snapshot.layout?.sparesCopies !== undefined;
     return awaited[b] === 1 && (homes.has(b) || zones.has(row.zone));
@@ -33,7 +33,10 @@ export function spareCopies(cluster: Cluster, targets: Targets, layOut: LayOut):
   cluster.resting = restingBrokers(cluster);
   if (cluster.resting.length > 0) {
     if (!copiesAnyway(cluster, targets, layOut)) cluster.sparesCopies = 'resting';
-  } else if (last === 'resting' || (last === 'returning' && assignments.some(({ aim }) => aim !== undefined))) {
+  } else if (
+    last === 'resting' ||
+    (last === 'returning' && assignments.some(({ aim }) => aim !== undefined))
+  ) {
     const balance = (): number[] => {
       const leader = chooseLeaders(cluster, targets, () => 0);
       return objectiveOf(cluster, targets, { leader, copies: cluster.copies }).slice(0, 3);

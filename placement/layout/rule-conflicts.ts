@@ -60,7 +60,8 @@ function ofConstraints(cluster: Cluster, targets: Targets, r: number, isFull: bo
     const parts = copyParts(among, zoneRule(among, policy, Math.min(possible, among.liveList.length)));
     return range(rounded(parts.map((part) => part * shards)), among.liveList);
   });
-  const price = factor === 0 ? [] : [`each should hold ${own} of its copies instead of ${level}`];
+  const price =
+    factor === 0 ? [] : [`each of these brokers should hold ${own} of its copies instead of ${level}`];
   return [
     `its constraints allow ${pool.liveList.length} of ${brokers.liveList.length} live brokers`,
     ...clashes,

@@ -23,7 +23,7 @@ export function dampingOnReturn(before: Broker, nowMs: number, policy: Policy): 
   const { downsAtMs = [], downSinceMs } = before;
   const downs = downsAtMs.length;
   if (dampForMs === 0 || downs <= dampAfterDowns || downsAtMs.at(-1) !== downSinceMs) return {};
-  // One long absence is no flap. Damped, the broker would get copies now and others for its leaderships later.
+  // One long absence is not a flap. Damped, the broker would get copies now and others for its leaderships later.
   if (downs === 1 && lostAtMs(before, policy) <= nowMs) return {};
   const quietMs = dampForMs * 2 ** Math.min(downs - dampAfterDowns - 1, MOST_DOUBLINGS);
   return { damping: { untilMs: nowMs + quietMs, reason: '' } };

@@ -185,7 +185,8 @@ export function stepEvent(
   // A stale surplus copy goes whatever zones and balance say. Its broker may be the best place for a new one.
   if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };
   // A leadership that is away, or should be, goes only to copies that exist. This one may suit it better.
-  if (step === 'seat' && (after.home !== undefined || lendsLeaderships(leader))) return { event: 'in_sync_changed', shard };
+  if (step === 'seat' && (before.home !== undefined || lendsLeaderships(leader)))
+    return { event: 'in_sync_changed', shard };
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;
   const dropsKept = isOther && dropped !== null && (before.aim?.replicas.includes(dropped) ?? true);
   return step === 'abandon' || hasFailed || dropsKept ? { event: 'aim_missed', shard } : null;

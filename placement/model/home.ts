@@ -13,10 +13,15 @@ export function lendsLeaderships(broker: Broker | undefined): boolean {
  *
  * @param resting The brokers that the layout waits for.
  */
-export function homeOf(row: Assignment, brokers: ReadonlyMap<string, Broker>, resting: readonly string[]): string | undefined {
+export function homeOf(
+  row: Assignment,
+  brokers: ReadonlyMap<string, Broker>,
+  resting: readonly string[],
+): string | undefined {
   const { home = row.leader, move } = row;
   const lends = lendsLeaderships(brokers.get(home));
-  if (row.home === undefined && (!lends || (move?.reason === 'operator' && move.role === 'leader'))) return undefined;
+  if (row.home === undefined && (!lends || (move?.reason === 'operator' && move.role === 'leader')))
+    return undefined;
   if ((row.aim ?? afterMove(row)).leader === home) return home === row.leader ? undefined : home;
   return lends || resting.includes(home) || !row.inSync.includes(home) ? home : undefined;
 }

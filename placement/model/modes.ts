@@ -12,6 +12,9 @@ export const DEFAULT_MODE_MS = { maintenance: HOUR_MS, cordon: 7 * DAY_MS } as c
 /** Each mode as it follows "b2 is". */
 export const MODE_WORDS = { maintenance: 'in maintenance', cordon: 'cordoned', damping: 'damped' } as const;
 
+/** The verb that ends each mode. */
+export const MODE_ENDS = { maintenance: 'endMaintenance', cordon: 'uncordon', damping: 'undamp' } as const;
+
 /** An operator's request to begin, prolong or end a mode. */
 export const modeChangeFields = {
   broker: { type: 'id' },
@@ -34,7 +37,7 @@ export function modeRefusal(
   const isOpen = (other: Broker): boolean =>
     other.id !== broker && isLive(other) && whyNoNewCopies(other) === null;
   if ([...brokers.values()].some(isOpen)) return null;
-  return `with ${broker} ${MODE_WORDS[mode]}, no broker could take a shard: start another broker, or end its maintenance, cordon or drain first`;
+  return `with ${broker} ${MODE_WORDS[mode]}, no broker could take a shard: first start a broker, or end the maintenance, cordon or drain of another`;
 }
 
 /** Returns the broker after the change at `nowMs` (cluster time); the same row if it ends a mode that is off. */

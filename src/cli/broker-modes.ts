@@ -1,14 +1,17 @@
 import { Argument, InvalidArgumentError } from 'commander';
 import { isServing, type Mode } from '../../placement/model/broker.ts';
-import { DEFAULT_MODE_MS, MODE_WORDS, modeChangeFields } from '../../placement/model/modes.ts';
+import { DEFAULT_MODE_MS, MODE_ENDS, MODE_WORDS, modeChangeFields } from '../../placement/model/modes.ts';
+import { resourceKey, splitShard } from '../../placement/model/names.ts';
 import { EvenkeelError } from '../errors.ts';
 import { exactDuration } from '../platform/durations.ts';
 import { ledAloneText } from '../views/broker-modes.ts';
+import type { BrokerItem } from '../wire/index.ts';
 import { parseDuration } from './arguments.ts';
 import { waitUntilLevel } from './broker-wait.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
+import { knownResources } from './known-names.ts';
 import { counted } from './output.ts';
 import { warnOfPauses } from './paused.ts';
 import { waitUntil, withWait, type WaitOptions } from './wait.ts';
@@ -21,7 +24,6 @@ interface ModeOptions extends WaitOptions {
   readonly reason?: string;
 }
 
-const ENDED_BY = { maintenance: 'endMaintenance', cordon: 'uncordon', damping: 'undamp' } as const;
 const IS_BACK = 'its copies are in sync and the cluster is level';
 
 /** Adds `broker maintenance`, `cordon`, `uncordon` and `undamp`. */
@@ -47,10 +49,10 @@ export function addModes(noun: CliCommand, environment: CliEnvironment): void {
     ['cordon', 'end a cordon, so that the broker gets shards again'],
     ['damping', 'end the quiet time of a broker that went down too often'],
   ] as const) {
-    const command = withWait(noun.command(`${ENDED_BY[mode]} <broker>`), IS_BACK)
+    const command = withWait(noun.command(`${MODE_ENDS[mode]} <broker>`), IS_BACK)
       .description(description)
       .printsNames()
-      .example(`broker ${ENDED_BY[mode]} b2 --wait`);
+      .example(`broker ${MODE_ENDS[mode]} b2 --wait`);
     clusterCommand(command, environment, (session, options: WaitOptions, [id = '']) =>
       end(session, id, mode, options),
     );
@@ -104,13 +106,16 @@ function waitUntilInForce(session: Session, id: string, mode: OperatorMode): Pro
   return waitUntil(session, {
     async check() {
       // In this order, a leadership that arrives between the calls is counted twice instead of never.
-      const arriving = (await client.call('move.list')).items.filter(({ to }) => to === id).length;
+      const { items: moves } = await client.call('move.list');
+      const arriving = moves.filter(({ to }) => to === id).length;
       const { broker } = await client.call('broker.show', { id });
       if (broker[mode] === undefined)
         throw new EvenkeelError(
           'refused',
           `the ${mode} of ${id} ended during the wait: begin it again, with a longer --for`,
         );
+      if (mode === 'maintenance' && moves.every(({ from }) => from !== id))
+        await refuseIfStuck(session, broker);
       const left = arriving + (mode === 'maintenance' ? broker.leaders : 0);
       const text = `${id}: ${counted(broker.leaders, 'leader')}, ${counted(arriving, 'move')} to it`;
       return { done: left === 0, text, left };
@@ -120,8 +125,25 @@ function waitUntilInForce(session: Session, id: string, mode: OperatorMode): Pro
   });
 }
 
+/** Ends a wait in which the broker has handed over all that it can, and leads a shard that has only one copy. */
+async function refuseIfStuck(
+  { client }: Session,
+  { id, drain, leaders, ledAlone }: BrokerItem,
+): Promise<void> {
+  if (drain || leaders === 0 || leaders > ledAlone.count) return;
+  const single = (await knownResources(client))
+    .filter(({ replicationFactor }) => replicationFactor === 1)
+    .map(resourceKey);
+  const shard = ledAlone.shards.find((each) => single.includes(splitShard(each).resource));
+  if (shard === undefined) return;
+  throw new EvenkeelError(
+    'refused',
+    `${id} stays in maintenance, but has the only copy of ${shard}, which is not served while ${id} is down: move the shard, or raise its replication factor`,
+  );
+}
+
 async function end(session: Session, id: string, mode: Mode, { wait }: WaitOptions): Promise<void> {
-  const answer = await session.client.call(`broker.${ENDED_BY[mode]}`, { id });
+  const answer = await session.client.call(`broker.${MODE_ENDS[mode]}`, { id });
   session.done(`${id} ${answer.wasOn ? 'is no longer' : 'was not'} ${MODE_WORDS[mode]}`, answer, [id]);
   if (wait !== true) return;
   const afterwards = `the ${mode} has ended all the same`;

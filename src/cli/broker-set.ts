@@ -5,11 +5,13 @@ import { waitUntilLevel } from './broker-wait.ts';
 import { clusterCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
-import { withWait, type WaitOptions } from './wait.ts';
+import { showPrice, statePrice, type Trial } from './price.ts';
+import { dryRunOption, withWait, type WaitOptions } from './wait.ts';
 
 type Setting = (typeof OVERRIDABLE)[number];
 
 interface SetOptions extends WaitOptions {
+  readonly dryRun?: true;
   readonly weight?: number;
   readonly maxShards?: number | false;
   readonly zone?: string | false;
@@ -36,6 +38,7 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
       `end the override of ${UNSET_NAMES} (all if none is named)`,
       collectSettings,
     )
+    .addOption(dryRunOption())
     .printsNames()
     .example(
       'broker set b2 --weight 2 --max-shards 300 --zone c --wait',
@@ -44,15 +47,18 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
   withWait(command, 'it is within its cap and the cluster is level');
   clusterCommand(command, environment, async (session, options: SetOptions, [id = '']) => {
     const { weight, maxShards, zone, label, unset } = options;
-    const answer = await session.client.call('broker.set', {
+    const params = {
       id,
       ...(weight !== undefined && { weight }),
       ...(maxShards !== undefined && { maxShards: maxShards === false ? null : maxShards }),
       ...(zone !== undefined && { zone: zone === false ? null : zone }),
       ...(label && { labels: label }),
       ...(unset && { unset: unset === true ? OVERRIDABLE : unset }),
-    });
-    session.done(`changed ${id}`, answer, [id]);
+    };
+    const trial: Trial = (how) => session.client.call('broker.set', { ...params, ...how });
+    if (options.dryRun) return showPrice(session, trial, `would change ${id}`);
+    await statePrice(session, trial);
+    session.done(`changed ${id}`, await session.client.call('broker.set', params), [id]);
     if (options.wait !== true) return;
     await waitUntilLevel(
       session,

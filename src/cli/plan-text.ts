@@ -73,13 +73,15 @@ export function findingsLines(findings: Findings): string[] {
 }
 
 /** Returns one line for all shards that have the same reason, with the first of them. */
-function grouped(rows: readonly { shard: string; reason: string; detail: string }[]): string[] {
+function grouped(
+  rows: readonly { shard: string; reason: string; detail: string; count?: number }[],
+): string[] {
   const groups = new Map<string, { first: string; more: number }>();
-  for (const { shard, reason, detail } of rows) {
+  for (const { shard, reason, detail, count = 1 } of rows) {
     const why = `${reason}: ${detail}`;
     const group = groups.get(why);
-    if (group === undefined) groups.set(why, { first: shard, more: 0 });
-    else group.more += 1;
+    if (group === undefined) groups.set(why, { first: shard, more: count - 1 });
+    else group.more += count;
   }
   return [...groups].map(
     ([why, { first, more }]) => `${first}${more === 0 ? '' : ` and ${more} more`}: ${why}`,

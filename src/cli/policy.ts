@@ -6,6 +6,7 @@ import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
 import { parseSetting, settingText } from './policy-settings.ts';
+import { showPrice, statePrice, type Trial } from './price.ts';
 import { dryRunOption, withWait, type WaitOptions } from './wait.ts';
 import { waitUntilPlaced } from './wait-placed.ts';
 
@@ -57,18 +58,9 @@ async function change(session: Session, settings: readonly string[], options: Po
     ...Object.fromEntries(settings.map(parseSetting)),
     expectedRevision: options.expectedRevision,
   };
-  if (options.dryRun || 'leaderZones' in params) {
-    const { priceLines, priceOf, statePrice } = await import('./price.ts');
-    const preview = await client.call('placement.policy.set', { ...params, dryRun: true });
-    if (options.dryRun) {
-      const price = await priceOf(client, preview);
-      return session.show({
-        data: { ...preview, price },
-        text: () => [`would set ${settings.join(' ')}`, ...priceLines(price)].join('\n'),
-      });
-    }
-    await statePrice(session, preview);
-  }
+  const trial: Trial = (how) => client.call('placement.policy.set', { ...params, ...how });
+  if (options.dryRun) return showPrice(session, trial, `would set ${settings.join(' ')}`);
+  if ('leaderZones' in params) await statePrice(session, trial);
   session.done(`set ${settings.join(' ')}`, await client.call('placement.policy.set', params));
   if (options.wait === true) await waitUntilPlaced(session, []);
 }

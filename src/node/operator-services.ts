@@ -1,11 +1,14 @@
 import type {
   Assignment,
+  Broker,
   Cancellations,
   Cause,
   LayoutHeader,
   MoveRequest,
   Plan,
   PlannedMove,
+  Policy,
+  Resource,
   Step,
   StoppedMoves,
 } from '../../placement/index.ts';
@@ -78,6 +81,19 @@ export interface ExplainAnswer {
   } | null;
   readonly next: readonly Pick<Step, 'step' | 'role' | 'from' | 'to' | 'reason' | 'why'>[];
   readonly waiting: readonly { readonly reason: string; readonly detail: string }[];
+}
+
+/** Changes that are checked but not written. */
+export interface Intent {
+  /** By the key of a resource: its new row, or `null` if it is deleted. */
+  readonly changes?: readonly { readonly resource: string; readonly after: Resource | null }[];
+  readonly policy?: Policy;
+  readonly broker?: Broker;
+}
+
+/** The layout that would follow a change, and what it could not do. */
+export interface Price extends Pick<Plan, 'layout' | 'conflicts'> {
+  readonly unplaceable: readonly (Plan['unplaceable'][number] & { readonly count: number })[];
 }
 
 /** How far the cluster is from balance, by the last placement pass. */
@@ -154,6 +170,7 @@ export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
   'placement.plan': (params: NoParams) => Promise<Plan & { readonly revision: number }>;
+  'placement.price': (params: Intent) => Promise<Price>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */
   'cluster.time': (params: NoParams) => Promise<number>;

@@ -140,7 +140,10 @@ export interface AssignmentRow extends RowOf<typeof assignmentRowFields> {}
 /** The aims that one entry of a layout carries. */
 export const layoutPartFields = {
   part: { type: 'counter' },
-  aims: { type: 'list', of: { type: 'record', of: { shard: assignmentFields.shard, ...aimFields, home: assignmentFields.home } } },
+  aims: {
+    type: 'list',
+    of: { type: 'record', of: { shard: assignmentFields.shard, ...aimFields, home: assignmentFields.home } },
+  },
 } as const satisfies FieldTable;
 
 export interface LayoutPart extends RowOf<typeof layoutPartFields> {}

@@ -79,7 +79,10 @@ function rests({ layouts }: Phase): boolean {
 /** Under caps the search is not exhaustive. A further layout may move something, but only for a better end. */
 function judgeGain({ steps, layouts }: Phase): void {
   if (steps.length === 0) return;
-  expect(compareObjectives(layouts.at(-1)!.objective.after, layouts[0]!.objective.before), 'gain').toBeLessThan(0);
+  expect(
+    compareObjectives(layouts.at(-1)!.objective.after, layouts[0]!.objective.before),
+    'gain',
+  ).toBeLessThan(0);
 }
 
 function through(file: ClusterFile, ...actions: SimAction[]): readonly Phase[] {
@@ -108,12 +111,13 @@ describe('a random cluster with constraints, leader zones, maintenance, cordons 
       if (phase.cluster.assignments.some(({ aim }) => aim)) return;
       judgeLeaders(start, phase);
       if (isCutBack(start)) return;
-      if (!hasCaps(start) && !hasStaleSurplus(start)) expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
+      if (!hasCaps(start) && !hasStaleSurplus(start))
+        expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
       // A move by hand stands until the next layout.
       const end = isByHand(start) ? runToRest(rowsAlone(phase.cluster)) : phase;
       const again = runToRest(rowsAlone(end.cluster));
       if (hasCaps(start)) return judgeGain(again);
-      expect(again.steps.length, `simulated again ${rests(end)} ${rests(again)}`).toBe(0);
+      expect(again.steps.length, 'simulated again').toBe(0);
       const hasClosed = start.brokers.some(({ cordon, maintenance }) => cordon ?? maintenance);
       if (!rests(end) && !(hasClosed && end.unspread.length > 0)) judgeCopies(end);
     },
@@ -172,8 +176,13 @@ describe('a random cluster with constraints, leader zones, maintenance, cordons 
       ).toEqual([0, 0, 0, 0, 0]);
       expect(phases.at(-1)!.layouts.at(-1)!.objective.after.slice(1, 3), 'level leaders').toEqual([0, 0]);
       const end = phases.at(-1)!.cluster.assignments;
-      const away = cluster.assignments.filter(({ leader, home }, s) => leader === broker && !home && end[s]!.leader !== broker);
-      expect(away.map(({ shard }) => shard), `not back on ${broker}`).toEqual([]);
+      const away = cluster.assignments.filter(
+        ({ leader, home }, s) => leader === broker && !home && end[s]!.leader !== broker,
+      );
+      expect(
+        away.map(({ shard }) => shard),
+        `not back on ${broker}`,
+      ).toEqual([]);
     },
   );
 });

@@ -37,7 +37,10 @@ export class Stage {
     this.cluster = await Cluster.start({ flags: PATIENT_FLAGS, ...options });
     // Paused until the brokers have registered, because a fence whose leader never registered is reverted.
     const policy = file['policy'] as { readonly paused?: boolean } | undefined;
-    await this.cluster.import({ ...file, policy: { settleMs: 0, dampAfterDowns: 1, ...policy, paused: true } });
+    await this.cluster.import({
+      ...file,
+      policy: { settleMs: 0, dampAfterDowns: 1, ...policy, paused: true },
+    });
     this.watcher = new Watcher(this.endpoints);
     const { before, caps = {}, absent = [] } = options;
     for (const { id, zone } of file['brokers'] as { id: string; zone?: string }[]) {

@@ -59,11 +59,10 @@ async function alter(session: Session, patch: ResourcePatch, done: string): Prom
     return waitIfAsked(session, keys);
   }
   const { dryRun } = command.opts<{ dryRun?: true }>();
-  if (dryRun || patch.constraints !== undefined || patch.leaderZones !== undefined) {
-    const preview = await client.call('resource.alter', { ...target, ...patch, dryRun: true });
-    if (dryRun) return showPreview(session, preview);
-    await priceRules(session, preview);
-  }
+  const trial = (how: { dryRun: true }) => client.call('resource.alter', { ...target, ...patch, ...how });
+  if (dryRun) return showPreview(session, trial);
+  if (patch.constraints !== undefined || patch.leaderZones !== undefined)
+    await priceRules(session, await trial({ dryRun: true }), trial);
   const key = resourceKey(target);
   session.done(`${done} ${resourceText(key)}`, await client.call('resource.alter', { ...target, ...patch }), [
     key,

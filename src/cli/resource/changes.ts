@@ -2,6 +2,7 @@ import type { Resource } from '../../../placement/index.ts';
 import type { ResourceChangeItem } from '../../wire/index.ts';
 import type { Session } from '../cluster-command.ts';
 import { counted, resourceText } from '../output.ts';
+import { PRICED, priceLines, statePrice, type Trial } from '../price.ts';
 
 /** The answer of a dry run. */
 export interface Preview {
@@ -15,24 +16,23 @@ type Call = (
 ) => Promise<Preview & Record<'created' | 'altered' | 'deleted', number>>;
 
 /** Prints the result of `--dry-run`: the changes, and the layout that would follow. */
-export async function showPreview({ client, show }: Session, preview: Preview): Promise<void> {
-  const { changes = [] } = preview;
-  const { priceLines, priceOf } = await import('../price.ts');
-  const price = await priceOf(client, { changes });
+export async function showPreview({ show }: Session, trial: Trial<Preview>): Promise<void> {
+  const preview = await trial(PRICED);
+  const { changes = [], price } = preview;
   const lines =
     changes.length === 0 ? ['nothing would change'] : changes.map((each) => `would ${changeText(each)}`);
   show({
-    data: { ...preview, price },
+    data: preview,
     names: changes.map(({ resource }) => resource),
     text: () => [...lines, ...priceLines(price)].join('\n'),
   });
 }
 
 /** States what new constraints or leader zones cost, if the changes have any. */
-export async function priceRules(session: Session, { changes = [] }: Preview): Promise<void> {
+export async function priceRules(session: Session, { changes = [] }: Preview, trial: Trial): Promise<void> {
   const rulesOf = (row: Resource | null): string => JSON.stringify([row?.constraints, row?.leaderZones]);
   if (changes.every(({ before, after }) => after === null || rulesOf(before) === rulesOf(after))) return;
-  await (await import('../price.ts')).statePrice(session, { changes });
+  await statePrice(session, trial, changes);
 }
 
 /**
@@ -50,11 +50,11 @@ export async function changeMany(
   const { revision, changes = [] } = preview;
   const keys = changes.map(({ resource }) => resource);
   if (session.command.opts<{ dryRun?: true }>().dryRun) {
-    await showPreview(session, preview);
+    await showPreview(session, call);
     return keys;
   }
   for (const change of changes) session.environment.note(`to ${changeText(change)}\n`);
-  await priceRules(session, preview);
+  await priceRules(session, preview, call);
   const loss = lossText(changes, isFromFile);
   if (loss !== '') await session.confirm(loss);
   const answer = changes.length === 0 ? preview : await call({ unchangedSince: revision });

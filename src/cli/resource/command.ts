@@ -97,8 +97,8 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     const { shards, resourceRevision } = (await client.call('resource.show', { kind, name })).resource;
     // While the user thinks, a rename may give the name to another resource.
     const seen = { kind, name, expectedRevision: target.expectedRevision ?? resourceRevision };
-    const preview = await client.call('resource.delete', { ...seen, dryRun: true });
-    if (dryRun) return showPreview(session, preview);
+    if (dryRun) return showPreview(session, (how) => client.call('resource.delete', { ...seen, ...how }));
+    await client.call('resource.delete', { ...seen, dryRun: true });
     const key = resourceKey(target);
     await session.confirm(`delete ${key} and the records of its ${counted(shards, 'shard')}`);
     session.done(`deleted ${key}`, await client.call('resource.delete', seen), [key]);

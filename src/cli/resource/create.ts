@@ -1,3 +1,4 @@
+import { whyNoNewCopies } from '../../../placement/model/eligibility.ts';
 import { resourceKey, splitShard } from '../../../placement/model/names.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseCount, resourceArgument } from '../arguments.ts';
@@ -39,13 +40,13 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
       durable: ephemeral !== true,
       ...(protect && { protected: true }),
     };
-    if (options.dryRun || resource.constraints || resource.leaderZones) {
-      const preview = await client.call('resource.create', { ...resource, dryRun: true });
-      if (options.dryRun) return showPreview(session, preview);
-      await priceRules(session, preview);
-    }
+    const trial = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
+    if (options.dryRun) return showPreview(session, trial);
+    if (resource.constraints || resource.leaderZones)
+      await priceRules(session, await trial({ dryRun: true }), trial);
     const { items } = await client.call('broker.list');
     const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
+    const closed = items.filter((row) => row.lifecycle === 'live' && whyNoNewCopies(row) !== null);
     const answer = await client.call('resource.create', resource);
     const key = resourceKey(resource);
     session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
@@ -53,6 +54,9 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     if (live < replicationFactor) {
       const lack = `each shard wants ${counted(replicationFactor, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
       environment.note(`warning: ${lack}; it is unhealthy until more brokers run\n`);
+    } else if (live - closed.length < replicationFactor) {
+      const named = closed.map((row) => `${row.id} (${whyNoNewCopies(row)})`).join(', ');
+      environment.note(`warning: its shards lack copies while nothing new is put on ${named}\n`);
     }
     if (options.wait === true) await waitUntilServed(session, key, shards);
   });

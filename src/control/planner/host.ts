@@ -19,8 +19,10 @@ import {
   type Snapshot,
   type Step,
 } from '../../../placement/index.ts';
+import type { Intent, Price } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summaryOf, type PlanSummary } from './plan-summary.ts';
+import { priceOf } from './price.ts';
 import { STEPS_PER_MESSAGE } from './messages.ts';
 
 /** A planner's input besides the state. */
@@ -51,6 +53,7 @@ export interface PlannerAnswers {
   abandon: string | null;
   /** `null` if the shard does not exist. */
   explain: Explanation | null;
+  price: Price;
 }
 
 /** The subject of each question: a requested move, or a shard. */
@@ -60,6 +63,7 @@ export interface PlannerSubjects {
   cancelAll: Scope;
   abandon: string;
   explain: string;
+  price: Intent;
 }
 
 export type PlannerQuestion = {
@@ -81,6 +85,8 @@ export function answerQuestion(
       return operatorCancelAll(snapshot, reports, question.subject);
     case 'abandon':
       return abandonRefusal(snapshot, reports, question.subject);
+    case 'price':
+      return priceOf(snapshot, reports, question.subject);
     case 'explain':
       return explainShard(snapshot, reports, question.subject);
   }

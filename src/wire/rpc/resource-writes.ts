@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { resourceRow } from '../../../placement/index.ts';
+import { resourceEvent, resourceRow } from '../../../placement/index.ts';
 import {
   commandProblem,
   countChanges,
@@ -11,14 +11,10 @@ import {
 import { EvenkeelError } from '../../errors.ts';
 import { inTurns } from '../../views/index.ts';
 import type { Answer, RpcContext } from './method.ts';
+import { isDryRun, priceIfAsked, type Trial } from './price.ts';
 import { resourcePatchParams, resourceRowSchema } from './schemas.ts';
 
 const RESOURCES_PER_TURN = 200;
-
-export const dryRun = z
-  .boolean()
-  .default(false)
-  .describe('return the `changes`, or the refusal, and write nothing');
 
 const changeItem = z
   .object({
@@ -36,10 +32,10 @@ export const changes = z.array(changeItem).optional().describe('only in a dry ru
 export async function writeResources(
   context: RpcContext,
   command: ResourceCommand,
-  isDryRun: boolean,
+  trial: Trial,
 ): Promise<Answer> {
   const isOfMany = 'unchangedSince' in command;
-  if (!isDryRun) {
+  if (!isDryRun(trial)) {
     const { revision, value } = await context.propose(command);
     return { revision, ...(isOfMany && (value as object)) };
   }
@@ -56,7 +52,11 @@ export async function writeResources(
     const { action, before, after } = change;
     return { action, resource: keyOfChange(change), before: before && resourceRow(before), after };
   });
-  return { revision, ...(isOfMany && countChanges(found)), changes: items };
+  const placing = items
+    .filter(({ before, after }) => after === null || resourceEvent(before ?? undefined, after) !== null)
+    .map(({ resource, after }) => ({ resource, after: after && { ...after, labels: {} } }));
+  const priced = placing.length > 0 && (await priceIfAsked(context, trial, { changes: placing }));
+  return { revision, ...(isOfMany && countChanges(found)), changes: items, ...priced };
 }
 
 /** Returns the settings among the parameters of a call. Throws `invalid_argument` if there is none. */

@@ -82,7 +82,7 @@ describe('constraints', () => {
   it('state what they cost in zones, and under caps', () => {
     const [a, b] = [{ zone: 'a', maxShards: 10 }, { zone: 'b' }];
     expect(details(cluster([a, a, b, b], { constraints: { notZones: ['b'] } }))).toEqual([
-      'its constraints allow 2 of 4 live brokers; a shard spans at most 1 of 2 possible zones; their maxShards leave no room for all its copies; each should hold 12 of its copies instead of 6',
+      'its constraints allow 2 of 4 live brokers; a shard spans at most 1 of 2 possible zones; their maxShards leave no room for all its copies; each of these brokers should hold 12 of its copies instead of 6',
     ]);
   });
 

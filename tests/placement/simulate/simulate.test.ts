@@ -322,7 +322,8 @@ describe('events', () => {
       { type: 'up', broker: 'b2' },
     ]);
     const inSync = back.planner.seen.map(({ snapshot }) => rowIn(snapshot).inSync.length);
-    expect(inSync).toEqual([2, 1, 1, 2]);
+    // The last pass comes at the end of its quiet time.
+    expect(inSync).toEqual([2, 1, 1, 2, 2]);
   });
 
   it('the last in-sync copy stays in sync while its broker is down', () => {

@@ -83,7 +83,10 @@ export function judgeAllowed(start: ClusterFile, { steps, cluster }: Phase): voi
 }
 
 /** Whatever is not as the rules want it at the end is stated, and without caps it has no remedy. */
-export function judgeStated({ cluster, waiting, unplaceable, conflicts, steps }: Phase, isFree: boolean): void {
+export function judgeStated(
+  { cluster, waiting, unplaceable, conflicts, steps }: Phase,
+  isFree: boolean,
+): void {
   const listed = new Set([...waiting, ...unplaceable].map(({ shard }) => shard));
   const live = cluster.brokers.filter(({ lifecycle }) => lifecycle === 'live');
   const states = (rule: string, name: string): boolean =>
@@ -113,7 +116,13 @@ export function judgeStated({ cluster, waiting, unplaceable, conflicts, steps }:
           `${shard} could have another copy`,
         );
       const better = inSync.find((id) => open.includes(id) && rank(id) < rank(leader));
-      ok(better === undefined || row.aim || steps.some((each) => each.shard === shard && each.reason === 'operator') || rank(leader) === CORDONED, `${better} should lead ${shard}`);
+      ok(
+        better === undefined ||
+          row.aim ||
+          steps.some((each) => each.shard === shard && each.reason === 'operator') ||
+          rank(leader) === CORDONED,
+        `${better} should lead ${shard}`,
+      );
     }
   }
   if (cluster.assignments.some(({ aim }) => aim)) return;
@@ -139,11 +148,16 @@ export function judgeLeaders(start: ClusterFile, phase: Phase): void {
   const first = leadersAfterFirstPass(start, phase);
   for (const { step, role, shard, from } of steps)
     if (step === 'abandon' && role === 'leader') first.set(shard, from!);
-  const byHand = start.assignments.filter(({ shard, move }) => move?.reason === 'operator' && move.to === first.get(shard));
+  const byHand = start.assignments.filter(
+    ({ shard, move }) => move?.reason === 'operator' && move.to === first.get(shard),
+  );
   const mayCopy = layouts.at(-1)?.sparesCopies === undefined && !hasCaps(start);
   // More leaderships may move to bring one home, in a second layout, or for the copies if leaders end uneven.
-  const isEven = layouts.every(({ objective }) => objective.after[1]! + objective.after[2]! === 0);
-  const counts = (isEven || (!mayCopy && !hasCaps(start))) && layouts.length <= 1 && start.assignments.every(({ home }) => home === undefined);
+  const isEven = layouts.every(({ objective }) => objective.after[1] === 0 && objective.after[2] === 0);
+  const counts =
+    (isEven || (!mayCopy && !hasCaps(start))) &&
+    layouts.length <= 1 &&
+    start.assignments.every(({ home }) => home === undefined);
   const { brokers } = cluster;
   const sum = (of: (broker: Broker) => number): number => brokers.reduce((all, row) => all + of(row), 0);
   const byWeight =
@@ -166,7 +180,8 @@ export function judgeLeaders(start: ClusterFile, phase: Phase): void {
     (key: 'usual' | 'rest'): Share =>
     (row) =>
       all.reduce((n, each) => n + each[key](row), 0);
-  if (brokers.some((row) => (row.maxShards ?? Infinity) < Math.max(inAll('usual')(row), inAll('rest')(row)))) return;
+  if (brokers.some((row) => (row.maxShards ?? Infinity) < Math.max(inAll('usual')(row), inAll('rest')(row))))
+    return;
   const flow = new Flow();
   const [source, sink] = [flow.node(), flow.node()];
   let reached = 0;
@@ -192,12 +207,21 @@ export function judgeLeaders(start: ClusterFile, phase: Phase): void {
     for (const { shard, leader, replicas, inSync, home } of rows) {
       const [node, from] = [flow.node(), first.get(shard) ?? leader];
       const cost = (id: string): number => RANK * rank(id) + Number(counts && id !== from);
-      const isLent = brokers.some(({ id, maintenance, damping }) => (id === home || id === from) && matching.includes(id) && (maintenance ?? damping));
+      const isLent = brokers.some(
+        ({ id, maintenance, damping }) =>
+          (id === home || id === from) && matching.includes(id) && (maintenance ?? damping),
+      );
       const before = start.assignments.find((row) => row.shard === shard);
-      const lagged = (id: string): boolean => before?.replicas.includes(id) === true && !before.inSync.includes(id);
-      const stays = (id: string): boolean => id === leader || (id === from && (!hasCaps(start) || inSync.includes(id)));
+      const lagged = (id: string): boolean =>
+        before?.replicas.includes(id) === true && !before.inSync.includes(id);
+      const stays = (id: string): boolean =>
+        id === leader || (id === from && (!hasCaps(start) || inSync.includes(id)));
       const takes = (id: string): boolean =>
-        open.includes(id) && (inSync.includes(id) || (mayCopy && !isLent && !replicas.includes(id))) && !lagged(id) && !byHand.some((row) => row.shard === shard) && (rank(id) < DAMPED || rank(from) > DAMPED);
+        open.includes(id) &&
+        (inSync.includes(id) || (mayCopy && !isLent && !replicas.includes(id))) &&
+        !lagged(id) &&
+        !byHand.some((row) => row.shard === shard) &&
+        (rank(id) < DAMPED || rank(from) > DAMPED);
       flow.arc(source, node, 1, 0);
       for (const id of matching) if (stays(id) || takes(id)) flow.arc(node, cells.get(id)!, 1, cost(id));
       reached += cost(leader);

@@ -130,7 +130,13 @@ function after(file: ClusterFile, action: SimAction): ClusterFile | null {
     applyAction(cluster, action);
     // The end of damping would be a second event in the phase.
     if (action.type === 'up')
-      applyAction(cluster, { type: 'setMode', broker: action.broker, mode: 'damping', forMs: null, reason: '' });
+      applyAction(cluster, {
+        type: 'setMode',
+        broker: action.broker,
+        mode: 'damping',
+        forMs: null,
+        reason: '',
+      });
   } catch (error) {
     if (error instanceof EventRefused) return null;
     throw error;

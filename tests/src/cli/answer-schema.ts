@@ -16,15 +16,7 @@ const profile = z
   .object({ endpoints: z.string(), ca: path, cert: path, key: path, tokenFile: path })
   .partial();
 const paused = z.boolean().describe('whether placement is paused');
-const price = answerOf('placement.plan')
-  .pick({ layout: true, unplaceable: true, conflicts: true })
-  .meta({ id: 'Price' })
-  .nullable()
-  .optional()
-  .describe('only in a dry run: the layout that would follow; `null` if placement is not concerned');
-const resourceChanges = [
-  answerOf('resources.apply').partial().extend({ price }).meta({ id: 'ResourceChanges' }),
-];
+const resourceChanges = [answerOf('resources.apply').partial().meta({ id: 'ResourceChanges' })];
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
@@ -50,7 +42,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'move cancel': [answerOf('move.cancel'), answerOf('move.cancelAll')],
   'move list': [answerOf('move.list').extend({ paused })],
   'placement levels': [answerOf('placement.levels').extend({ paused })],
-  'placement policy': [answerOf('placement.policy.get'), answerOf('placement.policy.set').extend({ price })],
+  'placement policy': [answerOf('placement.policy.get'), answerOf('placement.policy.set')],
   plan: [answerOf('placement.plan')],
   'profile list': [z.object({ items: z.array(profile.extend({ name: z.string(), current: z.boolean() })) })],
   'profile set': [z.object({ name: z.string() })],

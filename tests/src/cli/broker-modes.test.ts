@@ -1,4 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
+import type { ClusterFile } from '../../../placement/index.ts';
 import { CliWorld } from '../../support/cli-world.ts';
 
 let world: CliWorld;
@@ -33,15 +34,45 @@ it('maintenance keeps the copies of a broker that is down, and off --wait waits 
     /b2 is down with 0 leaders, 3 copies, 3 out of sync/,
   );
   expect(await shown('b2')).toMatchObject({ leaders: 1, copies: 3, outOfSync: 0 });
-  expect(await run('shard explain orders/1')).toMatch(/comes home[^]*b2 leads and serves|b2 leads and serves[^]*comes home/);
+  expect(await run('shard explain orders/1')).toMatch(
+    /comes home[^]*b2 leads and serves|b2 leads and serves[^]*comes home/,
+  );
   expect(await run('export')).not.toMatch('home');
 });
 
-it('a shard without another copy is named, and a wait fails once maintenance has run out', async () => {
+it('a shard without another copy is named, and a wait for it fails at once', async () => {
   await run('resource create solo --shards 3 --replication-factor 1 --wait');
   const named = /b2 still leads stream:solo\/\d, because no other copy is in sync/;
   expect(await run('broker maintenance b2 on')).toMatch(named);
   expect(await run('cluster health', 10)).toMatch(named);
+  const { code, note } = await world.cli('broker maintenance b2 on --wait');
+  expect([code > 0, note]).toEqual([true, expect.stringContaining('has the only copy of stream:solo/')]);
+});
+
+it('an export tells how much of a mode is left', async () => {
+  await world.advance(30_000);
+  await run('broker cordon b1 --for 10s');
+  const { timeMs = 0, brokers } = JSON.parse(await run('export')) as ClusterFile;
+  expect(brokers[0]!.cordon!.untilMs - timeMs).toBeLessThanOrEqual(10_000);
+  expect(await run('resource create wide --shards 1 --replication-factor 3')).toMatch(
+    /lack copies .* b1 \(cordon\)/,
+  );
+});
+
+it('a change of a broker is priced first, and a dry run writes nothing', async () => {
+  await run('resource alter orders --replication-factor 3 --wait');
+  const conflict = /conflict: b2: it keeps 3 copies, above its maxShards 1/;
+  expect(await run('broker set b2 --max-shards 1 --dry-run')).toMatch(conflict);
+  expect(await shown('b2')).toMatchObject({ maxShards: null });
+  expect(await run('broker set b2 --max-shards 1')).toMatch(conflict);
+  expect(await run('resource create wide --shards 5 --replication-factor 3 --dry-run')).toMatch(
+    /unplaceable: stream:wide\/0 and 4 more: no_room/,
+  );
+});
+
+it('a wait fails once maintenance has run out', async () => {
+  await run('placement pause --broker b2');
+  expect(await run('broker maintenance b2 on')).toMatch(/warning: .*paused/);
   const { code, note } = await world.cli('broker maintenance b2 on --for 5s --wait');
   expect([code > 0, note]).toEqual([true, expect.stringContaining('ended during the wait')]);
 });
@@ -70,9 +101,9 @@ it('a broker that went down says how long it is damped, and leads again after un
     world.startBroker('b2');
     await world.advance(10_000);
     expect(await shown('b2')).toMatchObject({ leaders: 0, outOfSync: 0 });
-  for (const line of ['broker show b2', 'shard explain orders/1', 'cluster health'])
-    expect(await run(line)).toMatch(quiet);
-}
+    for (const line of ['broker show b2', 'shard explain orders/1', 'cluster health'])
+      expect(await run(line)).toMatch(quiet);
+  }
   expect(await run('broker undamp b2 --wait')).toMatch(/b2 is live with 1 leader, 3 copies\n$/);
 });
 

@@ -2,18 +2,24 @@ import { z } from 'zod';
 import {
   DEFAULT_MODE_MS,
   inOrder,
+  MODE_ENDS,
   modeChangeFields,
   overrideFields,
+  withOverride,
   type Mode,
 } from '../../../../placement/index.ts';
-import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
+import { commandProblem, labelsProblem, MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
+import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { defineWrite, type Answer, type RpcContext } from '../method.ts';
+import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
 import { labelPatchSchema, overrideSchema } from '../schemas.ts';
 import { byId } from './broker.ts';
 
+type OperatorMode = keyof typeof DEFAULT_MODE_MS;
+
 const { min, max } = modeChangeFields.forMs;
 
-const beginParams = (mode: keyof typeof DEFAULT_MODE_MS) => ({
+const beginParams = (mode: OperatorMode) => ({
   ...byId,
   forMs: z
     .int()
@@ -47,56 +53,33 @@ async function setMode(
   return { revision, ...(value as { wasOn: boolean }) };
 }
 
-const maintenance = defineWrite({
-  role: 'operate',
-  name: 'broker.maintenance',
-  summary:
-    'Hands the leaderships of a broker to copies in sync for a time, and keeps its copies even if it is down',
-  params: beginParams('maintenance'),
-  answer,
-  http: { verb: 'POST', path: '/brokers/{id}/maintenance' },
-  handler: (context, params) => setMode(context, 'maintenance', params),
-});
+function beginning<M extends OperatorMode>(mode: M, summary: string) {
+  return defineWrite({
+    role: 'operate',
+    name: `broker.${mode}` as const,
+    summary,
+    params: beginParams(mode),
+    answer,
+    http: { verb: 'POST', path: `/brokers/{id}/${mode}` },
+    handler: (context, params) => setMode(context, mode, params),
+  });
+}
 
-const endMaintenance = defineWrite({
-  role: 'operate',
-  name: 'broker.endMaintenance',
-  summary: 'Ends maintenance, so that the broker gets leaderships back',
-  params: byId,
-  answer,
-  http: { verb: 'DELETE', path: '/brokers/{id}/maintenance' },
-  handler: (context, params) => setMode(context, 'maintenance', params),
-});
-
-const cordon = defineWrite({
-  role: 'operate',
-  name: 'broker.cordon',
-  summary: 'Gives a broker nothing new for a time, and leaves it what it has',
-  params: beginParams('cordon'),
-  answer,
-  http: { verb: 'POST', path: '/brokers/{id}/cordon' },
-  handler: (context, params) => setMode(context, 'cordon', params),
-});
-
-const uncordon = defineWrite({
-  role: 'operate',
-  name: 'broker.uncordon',
-  summary: 'Ends a cordon, so that the broker gets shards again',
-  params: byId,
-  answer,
-  http: { verb: 'POST', path: '/brokers/{id}/uncordon' },
-  handler: (context, params) => setMode(context, 'cordon', params),
-});
-
-const undamp = defineWrite({
-  role: 'operate',
-  name: 'broker.undamp',
-  summary: 'Ends the quiet time of a broker that went down too often, and forgets these downs',
-  params: byId,
-  answer,
-  http: { verb: 'POST', path: '/brokers/{id}/undamp' },
-  handler: (context, params) => setMode(context, 'damping', params),
-});
+function ending<M extends Mode>(mode: M, summary: string) {
+  const verb = MODE_ENDS[mode];
+  return defineWrite({
+    role: 'operate',
+    name: `broker.${verb}` as const,
+    summary,
+    params: byId,
+    answer,
+    http:
+      mode === 'maintenance'
+        ? { verb: 'DELETE', path: '/brokers/{id}/maintenance' }
+        : { verb: 'POST', path: `/brokers/{id}/${verb}` },
+    handler: (context, params) => setMode(context, mode, params),
+  });
+}
 
 const changeIn = inOrder(overrideFields);
 
@@ -108,17 +91,32 @@ const set = defineWrite({
     ...byId,
     ...overrideSchema.shape,
     labels: labelPatchSchema.describe(overrideFields.labels.meaning).exactOptional(),
+    ...trialParams,
   },
-  answer: {},
+  answer: { price },
   http: { verb: 'PATCH', path: '/brokers/{id}' },
   async handler(context, params) {
-    const { revision } = await context.propose({
-      type: 'overrideBroker',
-      broker: params.id,
-      change: changeIn(params),
-    });
-    return { revision };
+    const command = { type: 'overrideBroker', broker: params.id, change: changeIn(params) } as const;
+    if (!isDryRun(params)) return { revision: (await context.propose(command)).revision };
+    await context.pass.readBarrier(context.remainingMs());
+    await context.admitLarge();
+    const row = context.node.state.brokers.get(params.id);
+    if (row === undefined) throw new EvenkeelError('not_found', noneNamed('broker', params.id));
+    const broker = withOverride(row, command.change);
+    const problem = commandProblem(command) ?? labelsProblem(`broker ${row.id}`, broker.labels);
+    if (problem !== null) throw new EvenkeelError(problem.code, problem.message);
+    return priceIfAsked(context, params, { broker });
   },
 });
 
-export const BROKER_MODE_METHODS = [maintenance, endMaintenance, cordon, uncordon, undamp, set];
+export const BROKER_MODE_METHODS = [
+  beginning(
+    'maintenance',
+    'Hands the leaderships of a broker to copies in sync for a time, and keeps its copies even if it is down',
+  ),
+  ending('maintenance', 'Ends maintenance, so that the broker gets its leaderships back'),
+  beginning('cordon', 'Gives a broker nothing new for a time, and leaves it what it has'),
+  ending('cordon', 'Ends a cordon, so that the broker gets shards again'),
+  ending('damping', 'Ends the quiet time of a broker that went down too often, and forgets these downs'),
+  set,
+];

@@ -13,6 +13,7 @@ import {
   unspreadRowSchema,
   waitingRowSchema,
 } from '../plan-schemas.ts';
+import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { STOP_METHODS } from './stop.ts';
 
@@ -157,6 +158,7 @@ async function tryPolicy(
   expectedRevision: number | null,
 ): Promise<{ policy: Policy }> {
   await context.pass.readBarrier(context.remainingMs());
+  await context.admitLarge();
   const command = { type: 'setPolicy', expectedRevision, patch } as const;
   const policy = commandProblem(command) ?? changedPolicy(context.node.state, command);
   if ('code' in policy) throw new EvenkeelError(policy.code, policy.message);
@@ -195,11 +197,11 @@ const changePolicy = defineWrite({
     expectedRevision: counterSchema
       .optional()
       .describe('refuse with `conflict` unless this is the `policyRevision`'),
-    dryRun: z.boolean().default(false).describe('return the new `policy`, or the refusal, and write nothing'),
+    ...trialParams,
   },
-  answer: { policy: policySchema.optional().describe('only in a dry run') },
+  answer: { policy: policySchema.optional().describe('only in a dry run'), price },
   http: { verb: 'PATCH', path: '/placement/policy' },
-  handler(context, { expectedRevision, dryRun, ...given }) {
+  async handler(context, { expectedRevision = null, ...given }) {
     const entries = Object.keys(changeable).flatMap((key) => {
       const value = given[key as keyof typeof changeable];
       return value === undefined ? [] : [[key, value]];
@@ -211,7 +213,10 @@ const changePolicy = defineWrite({
         `placement.policy.set: there is nothing to change; give one or more of ${keys}`,
       );
     }
-    return (dryRun ? tryPolicy : setPolicy)(context, Object.fromEntries(entries), expectedRevision ?? null);
+    const patch = Object.fromEntries(entries);
+    if (!isDryRun(given)) return setPolicy(context, patch, expectedRevision);
+    const tried = await tryPolicy(context, patch, expectedRevision);
+    return { ...tried, ...(await priceIfAsked(context, given, tried)) };
   },
 });
 

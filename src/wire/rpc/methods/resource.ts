@@ -3,7 +3,8 @@ import { compareStrings, resourceKey, resourceRow, type ResourceKind } from '../
 import { selects } from '../../../command/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
-import { changes, dryRun, patchIn, writeResources } from '../resource-writes.ts';
+import { price, trialParams } from '../price.ts';
+import { changes, patchIn, writeResources } from '../resource-writes.ts';
 import {
   counterSchema,
   kindSchema,
@@ -73,23 +74,23 @@ const create = defineWrite({
   role: 'operate',
   name: 'resource.create',
   summary: 'Creates a stream or cache; the next pass places its shards',
-  params: { ...newResourceParams, dryRun },
-  answer: { changes },
+  params: { ...newResourceParams, ...trialParams },
+  answer: { changes, price },
   http: { verb: 'POST', path: '/resources' },
   handler: (context, params) =>
-    writeResources(context, { type: 'createResource', resource: resourceRow(params) }, params.dryRun),
+    writeResources(context, { type: 'createResource', resource: resourceRow(params) }, params),
 });
 
 const alter = defineWrite({
   role: 'operate',
   name: 'resource.alter',
   summary: 'Changes the given fields and keeps the others; the number of shards can only grow',
-  params: { ...byName, expectedRevision, ...resourcePatchParams, dryRun },
-  answer: { changes },
+  params: { ...byName, expectedRevision, ...resourcePatchParams, ...trialParams },
+  answer: { changes, price },
   http: { verb: 'PATCH', path: '/resources/{kind}/{name}' },
   handler(context, { kind, name, ...params }) {
     const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
-    return writeResources(context, { type: 'alterResource', ...named, ...patchIn(params) }, params.dryRun);
+    return writeResources(context, { type: 'alterResource', ...named, ...patchIn(params) }, params);
   },
 });
 
@@ -116,12 +117,12 @@ const remove = defineWrite({
   role: 'admin',
   name: 'resource.delete',
   summary: 'Deletes a stream or cache and all its assignments, unless it is protected',
-  params: { ...byName, expectedRevision, dryRun },
-  answer: { changes },
+  params: { ...byName, expectedRevision, ...trialParams },
+  answer: { changes, price },
   http: { verb: 'DELETE', path: '/resources/{kind}/{name}' },
   handler(context, { kind, name, ...params }) {
     const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
-    return writeResources(context, { type: 'deleteResource', ...named }, params.dryRun);
+    return writeResources(context, { type: 'deleteResource', ...named }, params);
   },
 });
 

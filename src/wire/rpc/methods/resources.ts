@@ -2,7 +2,8 @@ import { z } from 'zod';
 import type { Selection } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { defineWrite } from '../method.ts';
-import { changes, dryRun, patchIn, writeResources } from '../resource-writes.ts';
+import { price, trialParams } from '../price.ts';
+import { changes, patchIn, writeResources } from '../resource-writes.ts';
 import {
   counterSchema,
   kindSchema,
@@ -15,7 +16,7 @@ const manyParams = {
   kind: kindSchema.optional().describe('only resources of this kind'),
   selector: selectorSchema.optional(),
   all: z.boolean().default(false).describe('resources with any labels, in place of `selector`'),
-  dryRun,
+  ...trialParams,
   unchangedSince: counterSchema
     .optional()
     .describe(
@@ -28,6 +29,7 @@ const answer = {
   altered: counterSchema.describe('resources altered; those that already have the settings do not count'),
   deleted: counterSchema.describe('resources deleted'),
   changes,
+  price,
 };
 
 function selectionIn({ kind, selector, all }: z.output<z.ZodObject<typeof manyParams>>): Selection {
@@ -50,7 +52,7 @@ const alterMany = defineWrite({
     return writeResources(
       context,
       { type: 'alterResources', selection, patch: patchIn(params), unchangedSince },
-      params.dryRun,
+      params,
     );
   },
 });
@@ -64,7 +66,7 @@ const deleteMany = defineWrite({
   http: { verb: 'DELETE', path: '/resources' },
   handler(context, params) {
     const [selection, unchangedSince] = [selectionIn(params), params.unchangedSince ?? null];
-    return writeResources(context, { type: 'deleteResources', selection, unchangedSince }, params.dryRun);
+    return writeResources(context, { type: 'deleteResources', selection, unchangedSince }, params);
   },
 });
 
@@ -100,11 +102,7 @@ const apply = defineWrite({
       params.prune ? selectionIn(params) : null,
       params.unchangedSince ?? null,
     ];
-    return writeResources(
-      context,
-      { type: 'applyResources', resources, prune, unchangedSince },
-      params.dryRun,
-    );
+    return writeResources(context, { type: 'applyResources', resources, prune, unchangedSince }, params);
   },
 });
 

@@ -1,0 +1,47 @@
+import { z } from 'zod';
+import { EvenkeelError } from '../../errors.ts';
+import type { Intent, Price } from '../../node/index.ts';
+import type { RpcContext } from './method.ts';
+import { conflictRowSchema, waitingRowSchema } from './plan-schemas.ts';
+import { counterSchema, layoutSchema } from './schemas.ts';
+
+/** The parameters of a write that can be tried first. */
+export const trialParams = {
+  dryRun: z.boolean().default(false).describe('return the result, or the refusal, and write nothing'),
+  price: z.boolean().default(false).describe('with `dryRun`: also return the `price`, which takes a layout'),
+};
+
+export type Trial = z.output<z.ZodObject<typeof trialParams>>;
+
+export const price = z
+  .object({
+    layout: layoutSchema.nullable().describe('the layout that would follow, with its moves and copies'),
+    unplaceable: z
+      .array(waitingRowSchema.extend({ count: counterSchema.describe('the shards that it stands for') }))
+      .readonly()
+      .describe('shards that no broker could serve: the first for each resource and reason'),
+    conflicts: z.array(conflictRowSchema).readonly().describe('all conflicts that the cluster would have'),
+  })
+  .meta({ id: 'Price' })
+  .optional()
+  .describe('only if it was asked for, and the change concerns placement');
+
+export type PriceItem = z.output<typeof price>;
+
+/** Whether to write nothing. Throws if the caller asks for a price but would get a write. */
+export function isDryRun(trial: Trial): boolean {
+  if (trial.dryRun || !trial.price) return trial.dryRun;
+  throw new EvenkeelError(
+    'invalid_argument',
+    'only a dry run has a price: give "dryRun" too, or leave "price" out',
+  );
+}
+
+/** Asks the leader what the changes would cost, if the caller wants to know. */
+export async function priceIfAsked(
+  context: RpcContext,
+  trial: Trial,
+  intent: Intent,
+): Promise<{ price?: Price }> {
+  return trial.price ? { price: await context.askLeader('placement.price', intent) } : {};
+}
