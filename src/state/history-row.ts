@@ -73,6 +73,7 @@ export type Phrase =
   /** For each field its name, old value and new value. */
   | readonly ['fields', ...triples: string[]]
   | readonly ['incarnation' | 'emptyIncarnation' | 'layout' | 'omitted', number: number]
+  | readonly ['downs', count: number]
   | readonly ['silent' | 'lasts', ms: number]
   | readonly ['expired' | 'unresponsive' | 'notStopped' | 'emptied']
   | readonly ['renamedTo' | 'renamedFrom' | 'replaced', name: string]

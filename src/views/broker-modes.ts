@@ -22,10 +22,15 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
     if (mode === undefined) return [];
     const left = nowMs === null ? '' : ` for ${durationText(Math.max(0, mode.untilMs - nowMs))} more`;
     const downs = name === 'damping' ? (broker.downsAtMs?.length ?? 0) : 0;
-    const why = downs === 0 ? mode.reason : `it went down ${downs === 1 ? 'once' : `${downs} times`}`;
+    const why = downs === 0 ? mode.reason : downsText(downs);
     const reason = why === '' ? '' : ` (${why})`;
     return [`${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${EFFECTS[name]}`];
   });
+}
+
+/** Says why a broker is damped. */
+export function downsText(count: number): string {
+  return `it went down ${count === 1 ? 'once' : `${count} times`}`;
 }
 
 /** When the copies of a broker that is gone are replaced if nobody acts, cluster time in ms. */

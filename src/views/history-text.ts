@@ -1,5 +1,6 @@
 import type { HistoryEvent, HistoryRow, Phrase } from '../state/index.ts';
 import { durationText } from './duration.ts';
+import { downsText } from './broker-modes.ts';
 
 type Wording = (...values: string[]) => string;
 
@@ -11,6 +12,7 @@ const WORDS: Readonly<Partial<Record<string, Wording>>> = {
   emptyIncarnation: (number) => `incarnation ${number}, with no copy in sync`,
   layout: (id) => `layout ${id}`,
   omitted: (count) => `${count} more changes of this revision are not listed`,
+  downs: (count) => downsText(Number(count)),
   silent: (ms) => `it was silent for ${spanText(ms)}`,
   lasts: (ms) => `for ${spanText(ms)}`,
   expired: () => 'its time is over',

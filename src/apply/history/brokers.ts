@@ -20,8 +20,9 @@ export function* brokerFacts(before: Row | undefined, after: Row, nowMs: number)
   if (before.drain !== after.drain) yield { event: after.drain ? 'broker_drained' : 'broker_undrained' };
   for (const mode of MODES) {
     const [was, is] = [before[mode], after[mode]];
+    const downs = mode === 'damping' && { because: ['downs', after.downsAtMs?.length ?? 0] as const };
     if (is !== undefined && is.untilMs !== was?.untilMs)
-      yield { event: `${mode}_began`, ...lasting(is, nowMs) };
+      yield { event: `${mode}_began`, ...lasting(is, nowMs), ...downs };
     if (is === undefined && was !== undefined) yield { event: `${mode}_ended`, ...ending(was, nowMs) };
   }
   const fields = ofSettings(before, after);

@@ -90,7 +90,9 @@ function judgeMoves(file: ClusterFile, phase: Phase): void {
     if (inFlight.delete(shard)) continue;
     if (role === 'leader' && led.has(shard)) fail(`${text(step)}: its leadership moved before`);
     // A resting broker hands over at once. A later layout may find a better stand-in among new copies.
-    const rests = file.brokers.some(({ id, maintenance, damping }) => id === from && (maintenance ?? damping));
+    const rests = file.brokers.some(
+      ({ id, maintenance, damping }) => id === from && (maintenance ?? damping),
+    );
     if (role === 'leader' && !(rests && phase.layouts.length > 1)) led.add(shard);
     if (went.has(`${shard} ${role} ${to}>${from}`)) fail(`${text(step)} undoes an earlier move`);
     went.add(`${shard} ${role} ${from}>${to}`);
