@@ -121,8 +121,8 @@ export const APPLY: readonly Fault[] = [
   {
     what: 'a move by hand does not let other shards move again',
     file: 'src/apply/placement.ts',
-    find: 'row.step, byHand)',
-    replace: 'row.step, false)',
+    find: 'row.step, byHand,',
+    replace: 'row.step, false,',
     tests: ['tests/src/apply/placement.test.ts'],
   },
   {

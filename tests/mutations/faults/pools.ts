@@ -67,7 +67,7 @@ export const POOLS: readonly Fault[] = [
   {
     what: 'a crash in the leader zone copies what the broker led',
     file: 'placement/layout/rest.ts',
-    find: 'return isAwaited &&',
+    find: 'return awaited[b] === 1 &&',
     replace: 'return false &&',
     tests: ['tests/placement/cases.test.ts'],
   },

@@ -30,7 +30,7 @@ describe('a broker that returns with its data', () => {
           resources: resources.map(({ shards, replicationFactor }, i) =>
             resource(`r${i}`, shards, { replicationFactor: Math.min(replicationFactor, count) }),
           ),
-          policy: { maxConcurrentMoves: slots, maxConcurrentHandovers: slots },
+          policy: { maxConcurrentMoves: slots, maxConcurrentHandovers: slots, dampForMs: 0 },
         });
         const events = [
           { action: { type: 'down', broker: 'b0' }, afterMs: null, source: 'down' },
