@@ -47,7 +47,15 @@ const level = measure('first placement, no rules', empty);
 measure('drain, no rules', withFirst(level, { drain: true }));
 measure('cordon', withFirst(level, { cordon: MODE }));
 const away = measure('maintenance on', withFirst(level, { maintenance: MODE }));
-measure('maintenance off', { ...away, brokers: level.brokers });
+const lent = away.assignments.map((row, s) =>
+  level.assignments[s]?.leader === 'b0' ? { ...row, home: 'b0' } : row,
+);
+measure('join during maintenance', {
+  ...away,
+  assignments: lent,
+  brokers: [...away.brokers, broker('new', { zone: 'z1' })],
+});
+measure('maintenance off', { ...away, assignments: lent, brokers: level.brokers });
 for (const [name, rules] of Object.entries({
   constraints: ON_SSD,
   'leader zones': { leaderZones: ['z0'] },

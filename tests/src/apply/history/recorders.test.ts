@@ -58,7 +58,7 @@ it('the life of a broker is told in these words', () => {
     cordon_ended | b3
     broker_down | b3 | incarnation 1 | it was silent for 6 s
     broker_registered | b3 | incarnation 2, with no copy in sync
-    damping_began | b3 | for 2 m | it went down 1 times
+    damping_began | b3 | for 2 m | it went down once
     broker_changed | b3 | zone a -> none, labels -disk
     broker_down | b3 | incarnation 2 | it was silent for 6 s
     broker_registered | b3 | incarnation 3
