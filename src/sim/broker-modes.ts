@@ -21,11 +21,12 @@ export const MODE_MAKERS: Readonly<Record<string, BrokerMaker>> = {
   },
 };
 
-/** The changes that end all damping and overrides. */
-export function resetsOf({ brokers }: StateView): OperatorCommand[] {
+/** The changes that end all overrides, and damping that would last beyond a cluster time. */
+export function resetsOf({ brokers }: StateView, byMs: number): OperatorCommand[] {
   const changes: OperatorCommand[] = [];
   for (const { id: broker, damping, registered } of brokers.values()) {
-    if (damping) changes.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
+    if (damping && (damping.untilMs ?? Infinity) > byMs)
+      changes.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
     if (registered) changes.push({ type: 'overrideBroker', broker, change: { unset: ['weight'] } });
   }
   return changes;

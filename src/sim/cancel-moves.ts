@@ -22,7 +22,9 @@ export async function cancelMoves(node: ControlNode, deadlineMs: number): Promis
   if (node.state.stops.length > 0) await rebalance(node, deadlineMs);
 }
 
-/** Ends all cancellations, and lets the planner undo moves by hand. */
+/** Ends all cancellations, and lets the planner undo moves by hand. Without them it must need no help. */
 export async function rebalance(node: ControlNode, deadlineMs: number): Promise<void> {
-  await node.propose({ type: 'rebalance' }, { deadlineMs });
+  const { stops, assignments } = node.state;
+  const isByHand = assignments.list().some(({ decision }) => decision?.reason === 'operator');
+  if (stops.length > 0 || isByHand) await node.propose({ type: 'rebalance' }, { deadlineMs });
 }

@@ -1,11 +1,8 @@
 import type { BrokerFaultHost } from './broker-faults.ts';
 import type { SimCluster } from './cluster.ts';
 import { ANY_LEADER, type BrokerAction } from './plan.ts';
-import type { AssignmentRow } from '../state/index.ts';
 
 const OPERATOR_MS = 5_000;
-/** With syncs slower than this, a client gives up before its append is acknowledged. */
-const CRAWLING_MS = 2_000;
 
 /** Shuts a broker down or evicts it, while clients append. A deaf broker learns nothing of what the cluster does next. */
 export function depart(
@@ -40,13 +37,4 @@ export function depart(
     if (process?.alive === true) cluster.kill(target, { powerCut: false, downMs: action.downMs });
   };
   cluster.copies.running.get(target)?.close(action.timeoutMs).then(exit, exit);
-}
-
-/**
- * Whether a shard may take no writes although a healthy broker has it in sync. A mute leader that has served it keeps it
- * until its process ends or it is evicted, and a crawling copy delays every append while it stays in sync.
- */
-export function isExcused({ served, leader, inSync }: AssignmentRow, cluster: SimCluster): boolean {
-  if (served === 'leader' && !cluster.isHeardOf(leader)) return true;
-  return inSync.some((id) => cluster.disk(id).faults.syncMaxMs > CRAWLING_MS);
 }

@@ -123,6 +123,11 @@ export class SimDisk {
     return this.#faultyUntilMs;
   }
 
+  /** How long a sync that begins now may take, behind those that have begun. */
+  get longestSyncMs(): number {
+    return Math.max(0, this.#idleAtMs - this.world.nowMs) + this.faults.syncMaxMs;
+  }
+
   /** Makes the next write or sync fail. */
   failNextWrite(): void {
     this.#failNext = true;

@@ -1,6 +1,6 @@
 import type { Configuration, ConfigurationChange } from '../../raft/index.ts';
 import type { Disk } from '../platform/disk.ts';
-import type { AssignmentRow } from '../state/index.ts';
+import type { AssignmentRow, StateView } from '../state/index.ts';
 import type { Net } from '../platform/net.ts';
 import type { BrokerLine } from './broker-net.ts';
 import type { CopyChecks, RunningBroker } from './copy-checks.ts';
@@ -68,6 +68,7 @@ export interface PlacementView {
   memberOf(id: string): { readonly directory: string; readonly voter: boolean } | undefined;
   /** Takes back a node that waits with an empty disk. */
   replaceMember(id: string, deadlineMs: number): Promise<void>;
+  readonly state: StateView;
   readonly clusterTimeMs: number;
   /** The address at which the shard's leader serves clients. `null`: no leader is known. */
   addressOf(shard: string): string | null;
@@ -75,8 +76,6 @@ export interface PlacementView {
   isSpare(broker: string): boolean;
   setDrain(broker: string, drain: boolean, deadlineMs: number): Promise<void>;
   operate(change: OperatorCommand, deadlineMs: number): Promise<void>;
-  /** Ends damping, which outlasts a run, and overrides. */
-  resetBrokers(deadlineMs: number): Promise<void>;
   /** The row of every shard. */
   readonly shards: readonly AssignmentRow[];
   /** Shards that take no writes by this state, for failure messages. */

@@ -114,7 +114,10 @@ export class SimNetwork {
     const isSafe = !cut && lossPart === 0 && resetPart === 0;
     // What was sent while the link was slow is still on its way, and everything after it waits.
     const soonMs = this.world.nowMs + WELL_MS;
-    return isFast && isSafe && this.#between(from, to).every(({ busyUntilMs }) => busyUntilMs <= soonMs);
+    if (!isFast || !isSafe) return false;
+    for (const { busyUntilMs, process, peer } of this.#sockets)
+      if (busyUntilMs > soonMs && process.host === from && peer.process.host === to) return false;
+    return true;
   }
 
   /** Whether this link neither reorders nor doubles frames. */
@@ -146,6 +149,10 @@ export class SimNetwork {
     for (const socket of [...this.#sockets]) {
       if (socket.process.host === host && socket.path === path) socket.break();
     }
+  }
+
+  isRefused(host: string, path: string): boolean {
+    return this.#refused.has(`${host} ${path}`);
   }
 
   isLossy(path: string): boolean {
@@ -237,7 +244,7 @@ export class SimNetwork {
     const { host, address, process } = attempt;
     if (!this.isUp(host)) return;
     const binding = this.#bindings.get(address);
-    const isRefused = this.#refused.has(`${host} ${attempt.options.path}`);
+    const isRefused = this.isRefused(host, attempt.options.path);
     if (binding === undefined || !binding.process.alive || isRefused) {
       this.#answer(attempt, () => refuse(attempt, `${address} refused the connection`));
       return;

@@ -55,7 +55,7 @@ export function operate(action: OperatorAction, host: OperatorHost): void {
   }
 }
 
-type Revert = (placement: PlacementView, deadlineMs: number) => Promise<void>;
+export type Revert = (placement: PlacementView, deadlineMs: number) => Promise<void>;
 
 /** Returns the requests that end what these actions may have left behind. */
 export function revertsOf(done: ReadonlySet<OperatorAction['type']>): Revert[] {

@@ -14,6 +14,12 @@ const RETRY_MS = 200;
 /** How often a client asks the broker that answered last, without looking up the leader. */
 const HABIT = 0.5;
 
+/** Which broker to ask, and how long to wait for its answer. */
+interface Route {
+  readonly address: string;
+  readonly waitMs: number;
+}
+
 type Answer =
   | { readonly type: 'append.ok'; readonly offset: number }
   | { readonly type: 'read.ok'; readonly records: readonly SeenRecord[]; readonly end: number }
@@ -56,12 +62,9 @@ export class RecordClient {
     this.done = true;
   }
 
-  /** Appends once to each of these shards, all at the same time and without retries. */
-  async appendOnce(shards: readonly string[], value: string): Promise<void> {
-    const tries = shards.map((shard) =>
-      this.#attempt({ client: this.name, type: 'append', shard, value, thinkMs: 0 }),
-    );
-    await Promise.all(tries);
+  /** Appends at this broker, without retries. */
+  async appendOnce(shard: string, value: string, route: Route): Promise<void> {
+    await this.#attempt({ client: this.name, type: 'append', shard, value, thinkMs: 0 }, route);
   }
 
   /** Reads each shard until it answers. */
@@ -74,14 +77,14 @@ export class RecordClient {
   }
 
   /** Returns true if the outcome is known or the operation may not be retried. */
-  async #attempt({ type, shard, value }: SimRecordOperation): Promise<boolean> {
-    const address = this.#leaderAddress(shard);
+  async #attempt({ type, shard, value }: SimRecordOperation, route?: Route): Promise<boolean> {
+    const address = route?.address ?? this.#leaderAddress(shard);
     if (address === null) return false;
     const leastEnd = this.#checks.acknowledgedEnd(shard);
     const target = this.#cluster.plan.faults.includes('rename') ? { shardId: shard } : { shard };
     const request = { type, ...target, ...(type === 'append' ? { records: [value] } : { from: 0 }) };
     const checkCopies = this.#cluster.copies.expectCopies(shard, minInSyncOf(this.#cluster.plan));
-    const answer = await this.#request(address, request);
+    const answer = await this.#request(address, request, route?.waitMs ?? REQUEST_MS);
     if (answer === 'unreachable') return false;
     if (answer === 'unanswered') return type === 'append';
     switch (answer.type) {
@@ -114,7 +117,11 @@ export class RecordClient {
     return this.#cluster.member(id)?.placement?.addressOf(shard) ?? null;
   }
 
-  async #request(address: string, request: object): Promise<Answer | 'unreachable' | 'unanswered'> {
+  async #request(
+    address: string,
+    request: object,
+    waitMs: number,
+  ): Promise<Answer | 'unreachable' | 'unanswered'> {
     const options = {
       path: DATA_PATH,
       subprotocol: DATA_SUBPROTOCOL,
@@ -124,7 +131,7 @@ export class RecordClient {
     const connection = await this.#net.connect(address, options).catch(() => null);
     if (connection === null) return 'unreachable';
     return new Promise((resolve) => {
-      const timer = this.#process.clock.setTimeout(() => connection.terminate(), REQUEST_MS);
+      const timer = this.#process.clock.setTimeout(() => connection.terminate(), waitMs);
       connection.onMessage = (data) => {
         resolve(JSON.parse(String(data)) as Answer);
         connection.close(1000, 'done');

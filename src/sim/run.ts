@@ -1,20 +1,20 @@
+import { Caretaker } from './caretaker.ts';
 import { SimClient } from './client.ts';
 import type { StoredCopies } from './copy-checks.ts';
 import { SimCluster } from './cluster.ts';
-import type { Member, PlacementView, SimKit } from './kit.ts';
+import type { Member, SimKit } from './kit.ts';
 import { KEYS } from './draw-actions.ts';
 import { FaultInjector } from './faults.ts';
-import { FenceChecks } from './fence-checks.ts';
 import { disksHealedAtMs, leaderStaysFromMs } from './healing.ts';
 import { History, type SimOperationRecord } from './history.ts';
-import { ANY_LEADER, type SimPlan } from './plan.ts';
+import type { SimPlan } from './plan.ts';
 import type { SimRandom } from './random.ts';
 import { RecordClient } from './record-client.ts';
 import { IMPORT_MS } from './reimport.ts';
 import { watchMembers } from './watch-members.ts';
+import { watchService } from './watch-service.ts';
 import { PROBE, Witness } from './witness.ts';
 import { SimWorld } from './world.ts';
-import { isExcused } from './departures.ts';
 
 /** The shortest run. */
 const LEAST_MS = 60_000;
@@ -29,7 +29,6 @@ const CONVERGE_MS = 5_000;
 const SETTLE_MS = 180_000;
 const DELETE_MS = 5_000;
 const READ_ALL_MS = 30_000;
-const TAKE_BACK_MS = 1_000;
 /** The number of stranded leaders in a run that clients keep asking. Each needs its own register. */
 const MAX_STRANDED = KEYS.length;
 const STRANDED_OPERATIONS = 15;
@@ -42,8 +41,6 @@ const AIMED_EVERY_MS = 80;
 const AIMED_READ_EACH = 4;
 /** How often the checks look for two leaders of one shard. */
 const SERVING_EVERY_MS = 50;
-/** How often the checks look for shards without service. */
-const SERVICE_EVERY_MS = 1_000;
 
 export interface SimOptions {
   readonly kit: SimKit;
@@ -104,12 +101,12 @@ class Run {
     const witness = new Witness(this.#cluster, this.#history);
     const faults = new FaultInjector(this.#cluster, {
       onStranded: (leader) => this.#askStranded(leader),
-      onSucceeded: (old, next) => this.#guard(witness.compare(old, next)),
+      onSucceeded: (old, next) => this.#world.guard(witness.compare(old, next)),
       onBroker: (broker) => this.#appendAt(broker),
     });
     this.#cluster.startAll();
     this.#watch();
-    this.#guard(witness.prepare());
+    this.#world.guard(witness.prepare());
     const clients = [...this.#startClients(), ...this.#startRecordClients()];
     await world.run({ untilMs: faultsEndMs });
     faults.heal();
@@ -119,12 +116,13 @@ class Run {
     await this.#progress();
     await world.run({ untilMs: leaderStaysFromMs(this.#cluster) });
     const leaders = this.#cluster.checks.leaderCount;
-    if (this.#plan.brokers.length > 0) this.#guard(this.#giveUpLost());
+    const caretaker = new Caretaker(this.#cluster, faults.toTakeBack);
+    if (this.#plan.brokers.length > 0) this.#world.guard(caretaker.run(() => this.#settled));
     const idle = (): boolean => clients.every((client) => client.done);
     const busy = (): string => clients.flatMap(({ name, done }) => (done ? [] : [name])).join(', ');
     await this.#within(REST_MS, () => `every client is done, and ${busy()} is not,`, idle);
     await world.run({ untilMs: Math.max(LEAST_MS, world.nowMs) });
-    if (this.#plan.brokers.length > 0) await this.#settle(faults.toTakeBack);
+    if (this.#plan.brokers.length > 0) await this.#settle(caretaker);
     await this.#converge();
     await this.#compareCopies();
     const since = this.#cluster.checks.leaderCount - leaders;
@@ -157,7 +155,7 @@ class Run {
     const keys = [...new Set(operations.map((operation) => operation.key))].sort();
     return names.map((name) => {
       const client = new SimClient(name, this.#cluster, this.#history, { members, keys });
-      this.#guard(client.run(operations.filter((operation) => operation.client === name)));
+      this.#world.guard(client.run(operations.filter((operation) => operation.client === name)));
       return client;
     });
   }
@@ -184,7 +182,7 @@ class Run {
         thinkMs: settings.electionTimeoutMs / 10,
         first: at[0] as string,
       }));
-      this.#guard(new SimClient(name, this.#cluster, this.#history, options).run(operations));
+      this.#world.guard(new SimClient(name, this.#cluster, this.#history, options).run(operations));
     };
     start(`writer ${round}`, others, 'write');
     for (let i = 0; i < STRANDED_READERS; i++) start(`reader ${round}.${i}`, [leader], 'read');
@@ -194,7 +192,7 @@ class Run {
     const { records } = this.#plan;
     return [...new Set(records.map((operation) => operation.client))].map((name) => {
       const client = new RecordClient(name, this.#cluster);
-      this.#guard(client.run(records.filter((operation) => operation.client === name)));
+      this.#world.guard(client.run(records.filter((operation) => operation.client === name)));
       return client;
     });
   }
@@ -214,15 +212,8 @@ class Run {
         value: `${name} ${shard} ${i}`,
         thinkMs: AIMED_EVERY_MS,
       }));
-      this.#guard(new RecordClient(`${name} ${shard}`, this.#cluster).run(operations));
+      this.#world.guard(new RecordClient(`${name} ${shard}`, this.#cluster).run(operations));
     }
-  }
-
-  /** An error in the simulator itself ends the run. */
-  #guard(promise: Promise<void>): void {
-    promise.catch((error: unknown) => {
-      this.#world.fail(error instanceof Error ? error : new Error(String(error)));
-    });
   }
 
   /** The healed core must take a write, and return it in a read, through each of its members. */
@@ -233,7 +224,7 @@ class Run {
       const options = { members: [id], keys: [PROBE] };
       return new SimClient(`probe ${id}`, this.#cluster, this.#history, options);
     });
-    for (const probe of probes) this.#guard(probe.probe(PROBE, probe.name));
+    for (const probe of probes) this.#world.guard(probe.probe(PROBE, probe.name));
     const done = (): boolean => probes.every((probe) => probe.done);
     const boundMs = PROGRESS_BASE_MS + PROGRESS_ELECTIONS * settings.electionTimeoutMs;
     await this.#within(boundMs, 'a write through every member of the healed core', done);
@@ -244,9 +235,8 @@ class Run {
    * Without faults, all copies must come in sync, all resources must become level, and every acknowledged
    * record must be readable.
    */
-  async #settle(toTakeBack: FaultInjector['toTakeBack']): Promise<void> {
-    const waiting = new Set(toTakeBack);
-    for (const step of toTakeBack) this.#guard(this.#takeBack(step).then(() => void waiting.delete(step)));
+  async #settle(caretaker: Caretaker): Promise<void> {
+    caretaker.clientsDone();
     let unbalanced: string | null = null;
     await this.#within(
       SETTLE_MS,
@@ -254,52 +244,14 @@ class Run {
       () => {
         const view = this.#cluster.member(this.#plan.core[0] as string)?.placement;
         unbalanced = view?.unbalanced() ?? (view === undefined ? 'no view' : null);
-        return unbalanced === null && waiting.size === 0;
+        return unbalanced === null && caretaker.hasReverted;
       },
     );
     this.#settled = true;
     const reader = new RecordClient('reader', this.#cluster);
     const shards = new Set(this.#plan.records.map((operation) => operation.shard));
-    this.#guard(reader.readAll([...shards].sort()));
+    this.#world.guard(reader.readAll([...shards].sort()));
     await this.#within(READ_ALL_MS, 'a read of every shard', () => reader.done);
-  }
-
-  /**
-   * Abandons shards that were on one broker alone, which returned with an empty disk. Faults never wipe the
-   * only copy of an acknowledged record, so no record may be missing afterwards (with the exception in
-   * `CopyChecks.wiped`). Also ends evictions, damping and overrides.
-   */
-  async #giveUpLost(): Promise<void> {
-    while (!this.#settled) {
-      const placement = this.#leaderPlacement;
-      await placement?.readmitAll(TAKE_BACK_MS).catch(() => undefined);
-      for (const shard of placement?.lost() ?? []) {
-        // If the leader changed, or the shard was placed meanwhile, the next round looks again.
-        await placement?.abandon(shard, TAKE_BACK_MS).catch(() => undefined);
-      }
-      await placement?.resetBrokers(TAKE_BACK_MS).catch(() => undefined);
-      await this.#pause(TAKE_BACK_MS);
-    }
-  }
-
-  get #leaderPlacement(): PlacementView | null {
-    return this.#cluster.member(this.#cluster.resolve(ANY_LEADER))?.placement ?? null;
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise<void>((resolve) => this.#world.schedule(ms, 'pause', resolve));
-  }
-
-  async #takeBack(step: FaultInjector['toTakeBack'][number]): Promise<void> {
-    for (;;) {
-      const placement = this.#leaderPlacement;
-      try {
-        if (placement !== null) return await step(placement, TAKE_BACK_MS);
-      } catch {
-        // The leader changed, or there is none yet.
-      }
-      await this.#pause(TAKE_BACK_MS);
-    }
   }
 
   /** Without new work, the members of the core must reach the same state. */
@@ -317,7 +269,7 @@ class Run {
   async #compareCopies(): Promise<void> {
     await this.#world.run({ untilMs: this.#world.nowMs + DELETE_MS });
     let stored: StoredCopies | null = null;
-    this.#guard(this.#cluster.storedCopies().then((copies) => void (stored = copies)));
+    this.#world.guard(this.#cluster.storedCopies().then((copies) => void (stored = copies)));
     await this.#within(READ_ALL_MS, 'a look at every disk', () => stored !== null);
     if (stored !== null) this.#cluster.copies.atRest(stored);
   }
@@ -336,27 +288,7 @@ class Run {
     watchMembers(this.#cluster);
     if (this.#plan.brokers.length === 0) return;
     this.#watchServing();
-    this.#guard(this.#watchService());
-  }
-
-  /** Runs until the end of the run. */
-  async #watchService(): Promise<void> {
-    const cluster = this.#cluster;
-    const client = new RecordClient('trier', cluster);
-    const fences = new FenceChecks();
-    for (let round = 0; !this.#settled; round++) {
-      await this.#pause(SERVICE_EVERY_MS);
-      const nowMs = this.#world.nowMs;
-      const leader = cluster.quorumIsWell ? this.#leaderPlacement : null;
-      cluster.service.lookAtTime(nowMs, leader?.clusterTimeMs ?? null);
-      const isWell = (broker: string): boolean => cluster.isWell(broker);
-      const shards = leader?.shards ?? null;
-      const linkOf = (from: string, to: string): string => JSON.stringify(cluster.network.link(from, to));
-      fences.look({ nowMs, shards, isWell, linkOf });
-      const owed = shards?.filter((row) => !isExcused(row, cluster)) ?? null;
-      const toTry = cluster.service.look({ nowMs, shards: owed, isWell });
-      if (toTry.length > 0) await client.appendOnce(toTry, `try ${round}`);
-    }
+    this.#world.guard(watchService(this.#cluster, () => this.#settled));
   }
 
   #watchServing(): void {

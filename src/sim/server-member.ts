@@ -27,9 +27,8 @@ import { byId, rename } from './renames.ts';
 import { RowChecks } from './row-checks.ts';
 import { unbalancedPart } from './unbalanced.ts';
 import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
-import { assignmentWithId, shardIdOf, type AssignmentRow } from '../state/index.ts';
+import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
 import { guarded, type SimWorld } from './world.ts';
-import { resetsOf } from './broker-modes.ts';
 
 const CLUSTER_ID = 'simulated';
 const PEER_PORT = 7501;
@@ -224,10 +223,6 @@ class ServerMember implements Member, PlacementView {
     await this.#node.propose(change, { deadlineMs });
   }
 
-  async resetBrokers(deadlineMs: number): Promise<void> {
-    for (const change of resetsOf(this.#node.state)) await this.operate(change, deadlineMs);
-  }
-
   async setDrain(broker: string, drain: boolean, deadlineMs: number): Promise<void> {
     await this.#node.propose({ type: 'setDrain', broker, drain }, { deadlineMs });
   }
@@ -254,6 +249,10 @@ class ServerMember implements Member, PlacementView {
 
   async abandon(shard: string, deadlineMs: number): Promise<void> {
     await this.#node.propose({ type: 'abandonShard', shard, expectedGeneration: null }, { deadlineMs });
+  }
+
+  get state(): StateView {
+    return this.#node.state;
   }
 
   get clusterTimeMs(): number {

@@ -1,3 +1,5 @@
+import type { AssignmentRow } from '../state/index.ts';
+
 /** A shard with a healthy copy in sync must take a write within this time. */
 const UNSERVED_BOUND_MS = 35_000;
 /** After this long without a write, a client tries the shard. */
@@ -10,14 +12,16 @@ const TIME_BOUND_MS = 10_000;
 export interface ServiceView {
   readonly nowMs: number;
   /** Every shard with its copies in sync, in the newest state. `null`: no leader reaches a quorum. */
-  readonly shards: readonly { readonly shard: string; readonly inSync: readonly string[] }[] | null;
+  readonly shards: readonly Pick<AssignmentRow, 'shard' | 'leader' | 'replicas' | 'inSync'>[] | null;
   /** Whether a broker runs, is registered, has a healthy disk and reaches the nodes. */
   readonly isWell: (broker: string) => boolean;
+  /** Whether records get from one broker to another. */
+  readonly canCopy: (from: string, to: string) => boolean;
 }
 
 /**
  * Checks that no shard is without service for long while the control plane works and a healthy broker has the
- * shard in sync. Each new failure restarts the time.
+ * shard in sync. Towards `minInSync`, a healthy copy that could catch up counts too.
  */
 export class ServiceChecks {
   /** By shard: since when it should take a write and has not. */
@@ -49,8 +53,11 @@ export class ServiceChecks {
   }
 
   /** Returns the shards that a client should try now. Throws if one has been without service for too long. */
-  look({ nowMs, shards, isWell }: ServiceView): string[] {
-    const owed = (shards ?? []).filter(({ inSync }) => inSync.filter(isWell).length >= this.#minInSync);
+  look({ nowMs, shards, isWell, canCopy }: ServiceView): string[] {
+    const owed = (shards ?? []).filter(({ leader, replicas, inSync }) => {
+      const able = replicas.filter((id) => isWell(id) && (inSync.includes(id) || canCopy(leader, id)));
+      return able.length >= this.#minInSync && able.some((id) => inSync.includes(id));
+    });
     const names = new Set(owed.map(({ shard }) => shard));
     for (const shard of this.#sinceMs.keys()) if (!names.has(shard)) this.#sinceMs.delete(shard);
     const toTry: string[] = [];

@@ -65,6 +65,15 @@ export class SimWorld {
     this.#failure ??= error;
   }
 
+  /** Ends the run if the promise rejects. */
+  guard(promise: Promise<void>): void {
+    promise.catch((error: unknown) => this.fail(error instanceof Error ? error : new Error(String(error))));
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.schedule(ms, 'pause', resolve));
+  }
+
   schedule(
     delayMs: number,
     label: string,

@@ -4,8 +4,9 @@ import { ServiceChecks } from '../../../src/sim/service-checks.ts';
 const SHARD = 'stream:s/0';
 const view = (nowMs: number, well: readonly string[], inSync: readonly string[] | null) => ({
   nowMs,
-  shards: inSync === null ? null : [{ shard: SHARD, inSync }],
+  shards: inSync === null ? null : [{ shard: SHARD, leader: 'b1', replicas: ['b1', 'b2'], inSync }],
   isWell: (broker: string) => well.includes(broker),
+  canCopy: () => true,
 });
 
 describe('ServiceChecks', () => {
@@ -40,5 +41,15 @@ describe('ServiceChecks', () => {
     checks.lookAtTime(20_000, 6);
     checks.lookAtTime(30_000, 6);
     expect(() => checks.lookAtTime(30_001, 6)).toThrow('unserved: cluster time stays at 6');
+  });
+
+  it('excuses a shard below minInSync only while too few copies could catch up', () => {
+    const after36s = (well: string[], canCopy: boolean) => () => {
+      const checks = new ServiceChecks(2);
+      for (const nowMs of [0, 36_000]) checks.look({ ...view(nowMs, well, ['b1']), canCopy: () => canCopy });
+    };
+    expect(after36s(['b1', 'b2'], true)).toThrow('unserved');
+    expect(after36s(['b1', 'b2'], false)).not.toThrow();
+    expect(after36s(['b1'], true)).not.toThrow();
   });
 });
