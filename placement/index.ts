@@ -27,6 +27,8 @@ export {
   DISK_HEALTHS,
   evicted,
   EvictionCost,
+  evictionUnderWay,
+  delaysShutdown,
   failureCounts,
   inOrder,
   orderingOf,

@@ -1,5 +1,6 @@
 import type { Assignment } from './assignment.ts';
 import { isServing, type Broker } from './broker.ts';
+import { compareStrings } from './order.ts';
 import type { Resource } from './resource.ts';
 import { withoutCondition } from './shutdown.ts';
 
@@ -27,6 +28,18 @@ export function readmitted<Row extends Broker>({ evicted: _why, ...broker }: Row
 export function admittedFromMs({ evicted: why, downSinceMs }: Broker): number {
   if (why === undefined) return 0;
   return why === 'operator' ? Infinity : (downSinceMs ?? 0) + UNRESPONSIVE_EVICTION_MS;
+}
+
+/** Why the cluster evicts no broker by itself now, or `null`. It takes one at a time, so that a shared fault cannot take all. */
+export function evictionUnderWay(
+  brokers: Iterable<Broker>,
+  hasCopies: (id: string) => boolean,
+): string | null {
+  const [other] = [...brokers]
+    .filter(({ id, evicted: why }) => why === 'unresponsive' || (why === 'operator' && hasCopies(id)))
+    .map(({ id }) => id)
+    .sort(compareStrings);
+  return other === undefined ? null : `${other} is evicted already`;
 }
 
 /** Collects the shards that depend on a broker which is to be evicted. */

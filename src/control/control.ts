@@ -1,5 +1,6 @@
 import { EvenkeelError } from '../errors.ts';
-import { disconnected, heartbeat, leave, register, shutdown } from './brokers/session-service.ts';
+import { disconnected, heartbeat, register, shutdown } from './brokers/session-service.ts';
+import { leave } from './brokers/leave.ts';
 import { newPassStats, type LastPlan, type PassStats } from './passes.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';

@@ -126,6 +126,10 @@ export class LeaderTerm {
     });
   }
 
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.#options.clock.setTimeout(resolve, ms));
+  }
+
   /** Returns whether the promise resolves within `ms`. The promise must not reject. */
   async within(promise: Promise<void>, ms: number): Promise<boolean> {
     const { clock } = this.#options;
@@ -145,13 +149,12 @@ export class LeaderTerm {
    * entry and waits for it, since entries are applied in order. Never rejects.
    */
   async proposalsResolved(): Promise<void> {
-    const { clock } = this.#options;
     while (!this.isOver) {
       try {
         await this.propose({ type: 'placement', rows: [] });
         return;
       } catch {
-        await new Promise<void>((resolve) => void clock.setTimeout(resolve, RESOLVE_RETRY_MS));
+        await this.sleep(RESOLVE_RETRY_MS);
       }
     }
   }

@@ -2,8 +2,6 @@ import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type {
   HeartbeatAnswer,
-  LeaveAnswer,
-  LeaveParams,
   ParamsOf,
   RegisterAnswer,
   RegisterParams,
@@ -143,28 +141,6 @@ export async function heartbeat(
     throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
   }
   return { lifecycle: row.lifecycle, leaseMs: timings.leaseMs, term: leaderTerm.term };
-}
-
-/**
- * Lets a broker leave: at once, or, with `drain`, once no assignment names it. A repeated call returns how far the
- * broker is.
- */
-export async function leave(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  params: LeaveParams,
-): Promise<LeaveAnswer> {
-  const { broker, incarnation } = params;
-  const before = state.brokers.get(broker);
-  if (before?.incarnation === incarnation && before.lifecycle === 'left') return { lifecycle: 'left' };
-  const row = recordContact(leaderTerm, state, params);
-  if (!params.drain || !leaderTerm.isNamed(broker)) {
-    await leaderTerm.declare(broker, incarnation, 'left', params);
-  } else {
-    if (!row.drain) await leaderTerm.propose({ type: 'setDrain', broker, drain: true });
-    leaderTerm.leaving.set(broker, incarnation);
-  }
-  return { lifecycle: state.brokers.get(broker)?.lifecycle ?? 'left' };
 }
 
 /** Takes a step of a controlled shutdown. A repeated step writes nothing. */

@@ -1,0 +1,53 @@
+import { delaysShutdown } from '../../../placement/index.ts';
+import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
+import type { StateView } from '../../state/index.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import { recordContact, shutdown } from './session-service.ts';
+
+/** How long a `leave` waits for its hand-overs, ms: half the time after which the calling node gives up. */
+const HAND_OVER_MS = 5_000;
+const LOOK_MS = 50;
+
+/**
+ * Lets a broker leave: once its leaderships are handed over, or, with `drain`, once no assignment names it. A repeated
+ * call returns how far the broker is.
+ */
+export async function leave(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: LeaveParams,
+): Promise<LeaveAnswer> {
+  const { broker, incarnation } = params;
+  const before = state.brokers.get(broker);
+  if (before?.incarnation === incarnation && before.lifecycle === 'left') return { lifecycle: 'left' };
+  const row = recordContact(leaderTerm, state, params);
+  const isNamed = leaderTerm.isNamed(broker);
+  if (params.drain && isNamed) {
+    if (!row.drain) await leaderTerm.propose({ type: 'setDrain', broker, drain: true });
+    leaderTerm.leaving.set(broker, incarnation);
+  } else {
+    if (isNamed && params.leaseEnded !== true) await handOver(leaderTerm, state, params);
+    await leaderTerm.declare(broker, incarnation, 'left', params);
+  }
+  return { lifecycle: state.brokers.get(broker)?.lifecycle ?? 'left' };
+}
+
+/** Takes the first step of a shutdown for a broker that has not, and waits while it is connected and may drain. */
+async function handOver(leaderTerm: LeaderTerm, state: StateView, params: LeaveParams): Promise<void> {
+  const { broker } = params;
+  const untilMs = leaderTerm.nowMs() + HAND_OVER_MS;
+  await shutdown(leaderTerm, state, { ...params, step: 'stopping' });
+  const led = state.assignments.list().filter(({ leader, move }) => leader === broker || move?.to === broker);
+  const isAwaited = ({ shard }: { shard: string }): boolean => {
+    const row = state.assignments.get(shard);
+    return row !== undefined && delaysShutdown(row, broker, state.brokers);
+  };
+  const isConnected = (): boolean => {
+    const row = state.brokers.get(broker);
+    return row?.incarnation === params.incarnation && leaderTerm.liveness.sessionLives(row);
+  };
+  while (leaderTerm.nowMs() < untilMs && isConnected() && led.some(isAwaited)) {
+    await leaderTerm.sleep(LOOK_MS);
+    leaderTerm.assertLeading();
+  }
+}
