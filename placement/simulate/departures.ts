@@ -2,7 +2,9 @@ import {
   delaysShutdown,
   evicted,
   EvictionCost,
+  evictionUnderWay,
   isServing,
+  policyInForce,
   readmitted,
   silenced,
   withCondition,
@@ -15,7 +17,7 @@ import type { SimCluster } from './cluster.ts';
 
 /** An event by which a broker stops, is evicted, or reports its disk. */
 export type DepartureAction = { readonly broker: string } & (
-  | { readonly type: 'shutdown' | 'readmit' }
+  | { readonly type: 'shutdown' | 'readmit' | 'unresponsive' }
   | { readonly type: 'evict'; readonly force: boolean }
   | { readonly type: 'disk'; readonly health: DiskHealth }
 );
@@ -23,17 +25,34 @@ export type DepartureAction = { readonly broker: string } & (
 /** Applies the event, or returns why the cluster refuses it. */
 export function depart(cluster: SimCluster, broker: Broker, action: DepartureAction): string | null {
   if (action.type === 'evict') {
-    const cost = new EvictionCost(broker.id, cluster.brokers);
-    for (const row of cluster.rowsOn(broker.id)) cost.add(row, cluster.resourceOf(row.shard));
+    const cost = costOf(cluster, broker);
     if (cost.refusal !== null && !action.force) return cost.refusal;
     putGone(cluster, evicted(broker, 'operator', cluster.nowMs));
   } else if (action.type === 'readmit') cluster.putBroker(readmitted(broker));
   else if (!isServing(broker)) return `broker ${broker.id} is ${broker.lifecycle}`;
+  else if (action.type === 'unresponsive') return evictUnresponsive(cluster, broker);
   else
     cluster.putBroker(
       withCondition(broker, action.type === 'disk' ? { disk: action.health } : { stopping: true }),
     );
   return null;
+}
+
+/** The broker has missed its last deadline. Simulated brokers always answer, so one that would stay cannot be shown. */
+function evictUnresponsive(cluster: SimCluster, broker: Broker): string | null {
+  const spared = policyInForce(cluster.facts.policy).evictUnresponsive
+    ? (evictionUnderWay(cluster.brokers.values(), (id) => cluster.copiesOn(id) > 0) ??
+      costOf(cluster, broker).text)
+    : 'evictUnresponsive is off';
+  if (spared !== null) return `the cluster would not evict ${broker.id}: ${spared}`;
+  putGone(cluster, evicted(broker, 'unresponsive', cluster.nowMs));
+  return null;
+}
+
+function costOf(cluster: SimCluster, { id }: Broker): EvictionCost {
+  const cost = new EvictionCost(id, cluster.brokers);
+  for (const row of cluster.rowsOn(id)) cost.add(row, cluster.resourceOf(row.shard));
+  return cost;
 }
 
 /** Stops the stopping brokers that no shard waits for; with `isLate`, all of them. Returns whether one stopped. */

@@ -149,6 +149,7 @@ function applyChange(
     case 'shutdown':
     case 'evict':
     case 'readmit':
+    case 'unresponsive':
     case 'disk': {
       const refusal = depart(cluster, brokerOf(cluster, action.broker), action);
       if (refusal !== null) throw new EventRefused(refusal);

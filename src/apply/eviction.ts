@@ -1,4 +1,4 @@
-import { compareStrings, evicted, EvictionCost, isServing, readmitted } from '../../placement/index.ts';
+import { evicted, EvictionCost, evictionUnderWay, isServing, readmitted } from '../../placement/index.ts';
 import type { Command } from '../command/index.ts';
 import type { BrokerRow, ClusterState } from '../state/index.ts';
 import { silenceCopies, unknownBroker } from './broker.ts';
@@ -26,14 +26,9 @@ export function* evictBroker(state: ClusterState, command: Of<'evictBroker'>): S
   return done({ loss });
 }
 
-/** The cluster evicts one broker at a time, so that a fault which they share cannot take them all. */
 function whySpared(state: ClusterState, row: BrokerRow, incarnation: number): string | null {
   if (row.incarnation !== incarnation || !isServing(row)) return `incarnation ${incarnation} has ended`;
-  const [other] = [...state.brokers.values()]
-    .filter(({ id, evicted: why }) => why === 'unresponsive' || (why === 'operator' && state.copies.has(id)))
-    .map(({ id }) => id)
-    .sort(compareStrings);
-  return other === undefined ? null : `${other} is evicted already`;
+  return evictionUnderWay(state.brokers.values(), (id) => state.copies.has(id));
 }
 
 function* costOf(state: ClusterState, command: Of<'evictBroker'>): Sliced<EvictionCost> {

@@ -20,7 +20,9 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
     async (session, { wait, force }: WaitOptions & { force?: boolean }, [id = '']) => {
       const { client } = session;
       const { copies } = (await client.call('broker.show', { id })).broker;
-      await session.confirm(`evict ${id} and replace its ${counted(copies, 'copy', 'copies')}`);
+      const { loss } = await client.call('broker.evict', { id, force, dryRun: true });
+      const although = loss === null ? '' : ` (${loss})`;
+      await session.confirm(`evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}`);
       const answer = await client.call('broker.evict', { id, force });
       session.done(`evicted ${id}; undo it with: evenkeel broker readmit ${id}`, answer, [id]);
       if (answer.loss !== null) environment.note(`warning: ${answer.loss}\n`);

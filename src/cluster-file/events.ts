@@ -69,6 +69,7 @@ const ACTIONS = {
   shutdown: id,
   evict: z.strictObject({ id, force: z.boolean().default(false) }),
   readmit: id,
+  unresponsive: id,
   disk: z.strictObject({ id, health: z.enum(DISK_HEALTHS) }),
   create: resourceSchema,
   delete: z.string(),
@@ -156,6 +157,7 @@ const READERS: Record<ActionName, Reader> = {
     return { type: 'evict', broker, force };
   },
   readmit: (value, name) => ({ type: 'readmit', broker: checked(id, value, name) }),
+  unresponsive: (value, name) => ({ type: 'unresponsive', broker: checked(id, value, name) }),
   disk: (value, name) => {
     const { id: broker, health } = checked(ACTIONS.disk, value, name);
     return { type: 'disk', broker, health };

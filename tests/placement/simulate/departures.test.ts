@@ -56,6 +56,12 @@ describe('simulated departures', () => {
     ]);
   });
 
+  it('an unresponsive broker is evicted and replaced, and may return after ten minutes', () => {
+    const phases = run([{ unresponsive: 'b1' }, { up: 'b1', afterMs: 600_000 }]);
+    expect(phases[0]?.cluster.brokers[0]?.evicted).toBe('unresponsive');
+    expect([copies(phases.slice(0, 1)), ...phases.map(led)]).toEqual([9, [0, 4, 4, 4], [3, 3, 3, 3]]);
+  });
+
   it('a forced eviction leaves last copies where they are', () => {
     const [phase] = run([{ evict: { id: 'b1', force: true } }], { replicationFactor: 1 });
     expect(phase?.unplaceable.map(({ reason }) => reason)).toEqual(Array(3).fill('only_copy_unavailable'));
@@ -105,6 +111,10 @@ describe('simulated departures', () => {
     ],
     ['minInSync 0 must be', [], { minInSync: 0 }],
     ['readmit it first', [{ evict: 'b1' }, { up: 'b1' }], {}],
+    ['b1 is evicted: readmit', [{ unresponsive: 'b1' }, { up: 'b1', afterMs: 599_999 }], {}],
+    ['not evict b1: b1 has the last copy', [{ unresponsive: 'b1' }], { replicationFactor: 1 }],
+    ['b1 is evicted already', [{ unresponsive: 'b1' }, { unresponsive: 'b2' }], {}],
+    ['evictUnresponsive is off', [{ setPolicy: { evictUnresponsive: false } }, { unresponsive: 'b1' }], {}],
     ['broker b1 is down', [{ shutdown: 'b1' }, { shutdown: 'b1' }], {}],
     ['no broker named b9', [{ evict: 'b9' }], {}],
     ['health', [{ disk: { id: 'b1', health: 'bad' } }], {}],

@@ -1,4 +1,8 @@
 import { z } from 'zod';
+import { EvictionCost, splitShard } from '../../../../placement/index.ts';
+import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { inShardOrder } from '../../../state/index.ts';
+import { inSlices, inTurns } from '../../../views/index.ts';
 import { defineWrite } from '../method.ts';
 import { idSchema } from '../schemas.ts';
 
@@ -14,6 +18,7 @@ const evict = defineWrite({
       .boolean()
       .default(false)
       .describe('evict it even if it has the last copy in sync of a shard, or one that `minInSync` needs'),
+    dryRun: z.boolean().default(false).describe('return the `loss`, or the refusal, and write nothing'),
   },
   answer: {
     loss: z
@@ -22,8 +27,23 @@ const evict = defineWrite({
       .describe('the shards that depend on the broker, for people; `null` if none does'),
   },
   http: { verb: 'POST', path: '/brokers/{id}/evict' },
-  handler: (context, { id: broker, force }) =>
-    context.askLeader('broker.evict', { broker, force, request: context.request, by: context.by }),
+  async handler(context, { id: broker, force, dryRun }) {
+    const { node, clock, request, by } = context;
+    if (!dryRun) return context.askLeader('broker.evict', { broker, force, request, by });
+    const { unheard } = await context.askLeader('cluster.concerns', {});
+    await node.readBarrier(context.remainingMs());
+    const { state } = node;
+    const known = state.brokers.get(broker);
+    if (known === undefined) throw new EvenkeelError('not_found', noneNamed('broker', broker));
+    const cost = new EvictionCost(broker, state.brokers, new Set(unheard.map((one) => one.broker)));
+    await inSlices(await inTurns(inShardOrder(state.assignments.list()), clock), clock, (row) => {
+      const resource = state.resources.get(splitShard(row.shard).resource);
+      if (resource !== undefined && row.served !== 'never') cost.add(row, resource);
+    });
+    if (cost.refusal !== null && !force && known.evicted !== 'operator')
+      throw new EvenkeelError('refused', cost.refusal);
+    return { revision: state.revision, loss: cost.text };
+  },
 });
 
 const readmit = defineWrite({
