@@ -42,7 +42,14 @@ for (const name of named.length > 0 ? named : Object.keys(SCENES)) {
     const calmMs = takeGapMs();
     const copies = await rig.copiesMadeBy(() => scene(rig));
     const gapMs = takeGapMs();
-    console.log(name, { calmMs, gapMs, copies, failures: await rig.verify(), records: rig.ledger.total });
+    console.log(name, {
+      calmMs,
+      gapMs,
+      copies,
+      unknown: rig.unknownAppends,
+      failures: await rig.verify(),
+      records: rig.ledger.total,
+    });
   } catch (error) {
     console.log(name, { gapMs: takeGapMs(), gaveUp: String(error) });
     process.exitCode = 1;

@@ -1,6 +1,6 @@
 import type { Assignment } from './assignment.ts';
 import { isLive, isServing, type Broker, type DiskHealth } from './broker.ts';
-import { whyNoNewLeaders } from './eligibility.ts';
+import { whyLeadsNothing } from './eligibility.ts';
 import type { Resource } from './resource.ts';
 
 type Brokers = ReadonlyMap<string, Broker>;
@@ -37,7 +37,7 @@ export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
 export function successorsOf({ leader, inSync, move }: Assignment, brokers: Brokers): string[] {
   if (move !== null || !inSync.includes(leader)) return [];
   return inSync.filter(
-    (id) => id !== leader && isLive(brokers.get(id)) && whyNoNewLeaders(brokers.get(id)) === null,
+    (id) => id !== leader && isLive(brokers.get(id)) && whyLeadsNothing(brokers.get(id)) === null,
   );
 }
 

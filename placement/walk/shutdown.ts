@@ -4,6 +4,7 @@ import {
   compareStrings,
   SHUTDOWN_HANDOVERS,
   successorsOf,
+  whyNoNewLeaders,
   type AimRow,
   type Assignment,
 } from '../model/index.ts';
@@ -31,6 +32,8 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
   }
   const aimedAt = new Map(aims.map(({ shard, leader }) => [shard, leader]));
   const load = (id: string): number => (led.get(id) ?? 0) / (brokers.get(id)?.weight ?? 1);
+  // A failover would give the shard to a cordoned or damped broker too, if no other has it.
+  const isLastChoice = (id: string): boolean => whyNoNewLeaders(brokers.get(id)) !== null;
   for (const row of rows.sort((a, b) => compareShards(a.shard, b.shard))) {
     if (pass.slots.handovers >= SHUTDOWN_HANDOVERS) return;
     const aim = aimedAt.get(row.shard) ?? row.aim?.leader;
@@ -40,6 +43,7 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
       .sort(
         (a, b) =>
           failed(a) - failed(b) ||
+          Number(isLastChoice(a)) - Number(isLastChoice(b)) ||
           Number(b === aim) - Number(a === aim) ||
           load(a) - load(b) ||
           compareStrings(a, b),

@@ -72,6 +72,8 @@ export class Broker {
   readonly #disk = new DiskJudge();
   #parts: Parts | null = null;
   #term = 0;
+  /** It takes no more requests, and is about to end its lease. */
+  #isClosing = false;
   /** The incarnation at which this broker last took a new store id. */
   #renewedAfter = 0;
   /** The revision of its registration. An older view shows rows of an earlier incarnation. */
@@ -106,9 +108,9 @@ export class Broker {
   }
 
   /** Hands its leaderships over, ends its lease and stops. Its copies wait for its return. */
-  async close(options: CloseOptions = {}): Promise<void> {
+  async close(options: Pick<CloseOptions, 'timeoutMs'> = {}): Promise<void> {
     if (this.#parts === null) return;
-    const { stillLed, leaseEnded } = await this.#parts.client.close(options);
+    const { stillLed, leaseEnded } = await this.#parts.client.close({ ...options, quiesce: this.#quiesce });
     const level = leaseEnded && stillLed.length === 0 ? 'info' : 'warn';
     this.#options.log[level]({ stillLed: stillLed.length, leaseEnded }, 'shut down');
     await this.stop();
@@ -135,7 +137,7 @@ export class Broker {
     const { clock, log } = this.#options;
     while (this.#parts !== null) {
       try {
-        if ((await this.#parts.client.leave(options.drain)) === 'left') break;
+        if ((await this.#parts.client.leave(options.drain, { quiesce: this.#quiesce })) === 'left') break;
       } catch (error) {
         if (!options.drain && this.incarnation === null) break;
         log.warn({ error: String(error) }, 'could not ask the cluster to leave; trying again');
@@ -158,6 +160,11 @@ export class Broker {
   /** Shards that this broker may serve as leader right now. */
   get serving(): readonly string[] {
     return [...(this.#parts?.keeper.led.keys() ?? [])].filter((shard) => this.#mayServe(shard));
+  }
+
+  /** Whether it may acknowledge records of the shard that it has taken: it serves the shard, or drains it. */
+  mayAcknowledge(shard: string): boolean {
+    return this.#leads(shard, 'active') || this.#leads(shard, 'draining');
   }
 
   /**
@@ -289,7 +296,15 @@ export class Broker {
       subprotocols: [DATA_SUBPROTOCOL],
       maxPayloadBytes: MAX_DATA_FRAME_BYTES,
       onConnection: (connection) =>
-        serveData({ idOf: (name) => this.#idOf(name), serve: (shard) => this.#serve(shard) }, connection),
+        serveData(
+          {
+            idOf: (name) => this.#idOf(name),
+            serve: (shard) => this.#serve(shard),
+            mayAcknowledge: (led) =>
+              this.#parts?.keeper.led.get(led.log.shard) === led && this.mayAcknowledge(led.log.shard),
+          },
+          connection,
+        ),
     };
   }
 
@@ -304,7 +319,7 @@ export class Broker {
 
   #serve(shard: string): LedShard {
     const led = this.#parts?.keeper.led.get(shard);
-    if (led === undefined || !this.#mayServe(shard)) {
+    if (led === undefined || this.#isClosing || !this.#mayServe(shard)) {
       const leader = this.#parts?.client.view.assignments.get(shard)?.leader;
       const message = `broker ${this.#options.id} does not lead ${shard} now; resolve the leader of ${shard} and retry`;
       throw new EvenkeelError('unavailable', message, leader === undefined ? {} : { leader });
@@ -312,8 +327,17 @@ export class Broker {
     return led;
   }
 
-  /** It may if it has a lease and a confirmed row, at the newest epoch, that is not older than its registration. */
+  readonly #quiesce = (): boolean => {
+    this.#isClosing = true;
+    return [...(this.#parts?.keeper.led.values() ?? [])].every(({ isIdle }) => isIdle);
+  };
+
   #mayServe(shard: string): boolean {
+    return this.#leads(shard, 'active');
+  }
+
+  /** Whether it has a lease and a row in this state, at the newest epoch, that is not older than its registration. */
+  #leads(shard: string, state: 'active' | 'draining'): boolean {
     if (this.#parts === null) return false;
     const { client, keeper } = this.#parts;
     const row = client.view.assignments.get(shard);
@@ -321,7 +345,7 @@ export class Broker {
     return (
       client.hasLease() &&
       client.view.revision >= this.#servesFrom &&
-      row?.state === 'active' &&
+      row?.state === state &&
       led !== undefined &&
       !led.isBehind &&
       led.epoch === row.epoch

@@ -17,6 +17,8 @@ export interface DataHost {
   idOf(name: string): string;
   /** Returns the shard with this id if this broker may serve it as leader right now; throws `unavailable` (retriable) if not. */
   serve(shard: string): LedShard;
+  /** Whether the records that it has taken may still be acknowledged: it is served, or drains under the lease. */
+  mayAcknowledge(led: LedShard): boolean;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -91,13 +93,13 @@ async function append(host: DataHost, shard: string, { records }: Fields): Promi
     );
   }
   // The copies have the records, but after the lease another leader may have removed them.
-  if (!stillServes(host, shard, led)) {
+  if (!host.mayAcknowledge(led)) {
     throw new EvenkeelError(
       'outcome_unknown',
       `the lease on ${shard} ended during the append; ask its leader whether it has the records`,
     );
   }
-  return { offset, epoch: led.epoch };
+  return { offset, epoch: led.recordEpoch };
 }
 
 async function read(host: DataHost, shard: string, { from, limit }: Fields): Promise<object> {
@@ -122,15 +124,6 @@ async function read(host: DataHost, shard: string, { from, limit }: Fields): Pro
     })),
     end,
   };
-}
-
-/** Whether this broker still serves the shard at the same epoch. */
-function stillServes(host: DataHost, shard: string, led: LedShard): boolean {
-  try {
-    return host.serve(shard) === led;
-  } catch {
-    return false;
-  }
 }
 
 function isCount(value: unknown): value is number {

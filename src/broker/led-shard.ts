@@ -36,12 +36,13 @@ interface Waiter {
 }
 
 /**
- * A shard that this broker leads at one epoch. It takes records, sends them to the other copies, acknowledges those that
- * every required copy has on disk, and returns what the broker must report. `InSyncState` decides which copies are
- * required.
+ * A shard that this broker leads at one epoch, and at the fence that ends it. It takes records, sends them to the other
+ * copies, acknowledges those that every required copy has on disk, and returns what the broker must report.
+ * `InSyncState` decides which copies are required.
  */
 export class LedShard {
-  readonly epoch: number;
+  /** The epoch of the records that it takes. */
+  readonly recordEpoch: number;
   readonly log: ShardLog;
   readonly #clock: Clock;
   readonly #copyRate: number;
@@ -55,6 +56,7 @@ export class LedShard {
   readonly #opened: LogPosition;
   #isBehind = false;
   #state: InSyncState;
+  #acknowledged = 0;
   #appending = 0;
   #closed = false;
 
@@ -70,7 +72,7 @@ export class LedShard {
     readonly onFailure: (error: unknown) => void;
   }) {
     this.#row = options.row;
-    this.epoch = options.row.epoch;
+    this.recordEpoch = options.row.epoch;
     this.log = options.log;
     this.#opened = { lastEpoch: options.log.epochBefore(options.log.end), end: options.log.end };
     this.#clock = options.clock;
@@ -79,6 +81,16 @@ export class LedShard {
     this.#onFailure = options.onFailure;
     const { self, row, log, clock } = options;
     this.#state = openInSync({ self, row, end: log.end, nowMs: clock.now() });
+    this.#answerWaiters();
+  }
+
+  get epoch(): number {
+    return this.#row.epoch;
+  }
+
+  /** Whether every append has its answer. */
+  get isIdle(): boolean {
+    return this.#appending === 0 && this.#waiters.length === 0;
   }
 
   get row(): WatchedAssignment {
@@ -93,28 +105,35 @@ export class LedShard {
     return this.#isBehind;
   }
 
-  /** Every record below this offset is on the disk of every in-sync copy. */
+  /** Every record below this offset is on the disk of every in-sync copy, and has reached `minInSync` of them. */
   get acknowledged(): number {
-    return this.#state.acknowledged;
+    return this.#acknowledged;
   }
 
   /**
    * The offset at which reads end. A new leader does not know how far its predecessors acknowledged. Until the in-sync
-   * copies have every record that was in its log at the start, this throws `unavailable` (as in KIP-207).
+   * copies have every record that was in its log at the start, this throws `unavailable` (as in KIP-207), or
+   * `too_few_in_sync`.
    */
   get readableEnd(): number {
     if (this.#isBehind) throw this.#behind();
     if (this.acknowledged < this.#opened.end) {
-      throw new EvenkeelError(
-        'unavailable',
-        `${this.#row.shard} has a new leader that is not ready yet; retry`,
+      throw (
+        this.#tooFew() ??
+        new EvenkeelError('unavailable', `${this.#row.shard} has a new leader that is not ready yet; retry`)
       );
     }
     return this.acknowledged;
   }
 
-  /** Takes a newer row of the same epoch from the watch. */
+  /** Whether `update` may take this row. A fence keeps the appends under way, so that they get their answers. */
+  continuesWith({ epoch, state }: WatchedAssignment): boolean {
+    return epoch === this.epoch || (state === 'draining' && this.#row.state === 'active' && !this.#closed);
+  }
+
+  /** Takes a newer row from the watch. At a fence, each copy must compare its log again. */
   update(row: WatchedAssignment): void {
+    if (row.epoch !== this.epoch) for (const id of this.#followers.keys()) this.forget(id, Infinity);
     this.#row = row;
     for (const id of this.#followers.keys()) if (!row.replicas.includes(id)) this.#followers.delete(id);
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
@@ -148,7 +167,7 @@ export class LedShard {
     this.#appending++;
     let end: number;
     try {
-      const records = payloads.map((payload) => ({ epoch: this.epoch, payload }));
+      const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
       end = await this.log.append(records, () => this.#assertOpen());
     } finally {
       this.#appending--;
@@ -260,7 +279,7 @@ export class LedShard {
    */
   #compare(broker: string, position: LogPosition): void {
     if (this.#isBehind || !requiredCopies(this.#state).includes(broker)) return;
-    if (position.lastEpoch === this.epoch || !isAhead(position, this.#opened)) return;
+    if (position.lastEpoch === this.recordEpoch || !isAhead(position, this.#opened)) return;
     this.#isBehind = true;
     this.close();
     this.#onChange();
@@ -275,8 +294,12 @@ export class LedShard {
         `${shard} is moving to another leader; resolve its leader and retry`,
       );
     }
-    const refusal = appendRefusal(this.#row, this.#state.row.inSync);
+    const refusal = this.#tooFew();
     if (refusal !== null) throw refusal;
+  }
+
+  #tooFew(): EvenkeelError | null {
+    return appendRefusal(this.#row, this.#state.row.inSync);
   }
 
   #behind(): EvenkeelError {
@@ -293,12 +316,18 @@ export class LedShard {
 
   #take(event: InSyncEvent): void {
     this.#state = afterEvent(this.#state, event);
-    if (this.#waiters.length > 0 && appendRefusal(this.#row, this.#state.row.inSync) !== null) {
+    this.#answerWaiters();
+  }
+
+  #answerWaiters(): void {
+    if (this.#tooFew() !== null) {
       this.#giveUp(
         `${this.#row.shard} fell below minInSync during the append; too few copies may have the records`,
       );
+      return;
     }
     const { acknowledged } = this.#state;
+    this.#acknowledged = acknowledged;
     while (this.#waiters[0] !== undefined && this.#waiters[0].end <= acknowledged) {
       this.#waiters.shift()?.resolve();
     }

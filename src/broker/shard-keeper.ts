@@ -124,11 +124,12 @@ export class ShardKeeper {
     }
     const leads = row.leader === self && row.inSync.includes(self);
     const open = this.led.get(shard);
-    if (open !== undefined && (!leads || open.epoch !== row.epoch)) this.#stopLeading(shard);
+    if (leads && open?.continuesWith(row) === true) return this.#lead(row, open.log);
+    this.#stopLeading(shard);
     if (row.leader === self) this.#unfollow(shard);
     const log = await records.openShard(shard, row.resourceRevision);
     // An epoch begins at the end of the log, and a write of the last epoch may still move that end.
-    if (leads && !this.led.has(shard)) await log.idle();
+    if (leads) await log.idle();
     // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
     if (this.#closed || this.#options.incarnation() !== incarnation) return;
     if (this.#options.view.assignments.get(shard) !== row) return;

@@ -7,13 +7,20 @@ import type { BrokerView } from './broker-view.ts';
 const DEFAULT_TIMEOUT_MS = 20_000;
 /** How long a broker tries to tell the cluster that its lease has ended, ms. It covers an election. */
 const FAREWELL_MS = 3_000;
+/** How long the last appends may take. Their shards take no others meanwhile, ms. */
+const QUIESCE_MS = 1_000;
 const LOOK_MS = 10;
 const RETRY_MS = 100;
 
-/** The limit of a controlled shutdown. */
+/** How a controlled shutdown runs. */
 export interface CloseOptions {
   /** How long the hand-over may take: 0 to 300,000 ms, by default 20,000. Ending the lease takes up to 3 s more. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Called after the hand-over until it returns `true`, for 1 s at most. From its first call take no more appends, and
+   * return whether all have their answers. Then no append fails on a shard that could not be handed over.
+   */
+  readonly quiesce?: () => boolean;
 }
 
 /** How a controlled shutdown went. */
@@ -47,7 +54,7 @@ export class Shutdown {
   /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
   async handOver(
     announce: () => Promise<unknown>,
-    { timeoutMs = DEFAULT_TIMEOUT_MS }: CloseOptions,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, quiesce = () => true }: CloseOptions,
   ): Promise<string[]> {
     if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
       throw new EvenkeelError(
@@ -65,6 +72,11 @@ export class Shutdown {
       async () => (isAnnounced() ? null : announce()),
       () => this.#isCutOff || (isAnnounced() && !this.#isNeeded()),
       timeoutMs,
+    );
+    await this.#repeat(
+      async () => null,
+      () => quiesce() || !session.hasLease(),
+      QUIESCE_MS,
     );
     return [...view.assignments.values()]
       .filter(({ leader }) => leader === this.#id)

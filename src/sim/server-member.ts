@@ -47,7 +47,14 @@ export const SERVER_KIT: SimKit = { member: bootNode, broker: { boot: bootBroker
 async function bootBroker(context: BootContext): Promise<RunningBroker> {
   const { id, members, process, disk, maxShards, copyChecks } = context;
   const net = brokerNet(context.net, process, context.line, (type, shard) =>
-    guarded(process.world, () => copyChecks.served(id, type, shard, broker.serving.includes(shard))),
+    guarded(process.world, () =>
+      copyChecks.served(
+        id,
+        type,
+        shard,
+        type === 'append' ? broker.mayAcknowledge(shard) : broker.serving.includes(shard),
+      ),
+    ),
   );
   const broker: Broker = new Broker({
     id,

@@ -10,6 +10,8 @@ const RETRY_MS = 50;
 export class ShardClient {
   /** By id: the present name of a shard that may be renamed. Brokers are asked for it by its id. */
   readonly names = new Map<string, string>();
+  /** How many requests were answered with `outcome_unknown`. */
+  unknown = 0;
   readonly #cluster: Cluster;
   readonly #links = new Map<string, DataLink>();
   readonly #leaders = new Map<string, string>();
@@ -57,6 +59,7 @@ export class ShardClient {
         { ...request, [this.names.has(shard) ? 'shardId' : 'shard']: shard },
         (answer) => {
           if (answer['type'] !== 'error') taken(answer, address);
+          else if ((answer['error'] as Answer)['code'] === 'outcome_unknown') this.unknown++;
           settle(answer);
         },
         () => settle(null),

@@ -34,7 +34,7 @@ describe('reference brokers under load', () => {
       }
       await rig.inSync();
     });
-    expect([copies, await rig.verify()]).toEqual([0, []]);
+    expect([copies, rig.unknownAppends, await rig.verify()]).toEqual([0, 0, []]);
   });
 
   it('refuse appends below minInSync, and take them again once the copy is back', async () => {
@@ -50,21 +50,29 @@ describe('reference brokers under load', () => {
     await rig.rpc('resource.alter', { name: 's', minInSync: 2 });
   });
 
-  it('report a disk that hangs, and lose no record when an operator evicts and readmits its broker', async () => {
+  it('lose no record when an operator evicts and readmits a broker that runs', async () => {
     await rig.inSync();
     const { leader: id } = (await rig.rows())[0]!;
-    rig.hangDisk(id);
-    await until('the report', async () => /reports a (slow|failed) disk/.test(await health()));
-    await metric(/^evenkeel_broker_disk_health\S* [12]$/m);
     expect(await rig.cluster.cli('broker', 'evict', id, '--yes', '--wait')).toMatchObject({ code: 0 });
     expect([await ledBy(id), await rig.verify()]).toEqual([[], []]);
     expect(await health()).toContain(`evenkeel broker readmit ${id}`);
     await metric(/^evenkeel_broker_evicted\S* 1$/m);
-    await rig.process(id).kill();
-    rig.spawn(id);
     await until('its refusal', async () => rig.process(id).stderr.includes('was evicted by an operator'));
     expect(await rig.cluster.cli('broker', 'readmit', id, '--wait')).toMatchObject({ code: 0 });
     expect(await rig.verify()).toEqual([]);
+  });
+
+  it('report a disk that hangs, and lose no record when the cluster evicts its broker', async () => {
+    await rig.inSync();
+    await rig.rpc('placement.policy.set', { evictUnresponsive: true, fenceTimeoutMs: 2_000 });
+    const { leader: id } = (await rig.rows())[0]!;
+    rig.hangDisk(id);
+    await until('the report', async () => /reports a (slow|failed) disk/.test(await health()));
+    await metric(/^evenkeel_broker_disk_health\S* [12]$/m);
+    expect([await rig.verify(), await ledBy(id)]).toEqual([[], []]);
+    expect(await rig.rpc('broker.show', { id })).toMatchObject({ broker: { evicted: 'unresponsive' } });
+    await rig.process(id).kill();
+    rig.spawn(id);
   });
 
   it('keep every record when the quorum is lost, and a new one recovers from an export older than all this', async () => {

@@ -13,6 +13,8 @@ export class LoadedWorld extends BrokerWorld {
   longestGapMs = 0;
   /** Copies that were added to placed shards. */
   copiesMade = 0;
+  /** Appends that were answered with `outcome_unknown`: a client that repeats them may store a record twice. */
+  unknownAppends = 0;
   readonly #running = new Map<string, WorldBroker & { line: BrokerLine; client?: DataClient }>();
   readonly #records = new RecordChecks();
   #writers: Promise<void>[] = [];
@@ -131,6 +133,8 @@ export class LoadedWorld extends BrokerWorld {
       new Promise((resolve) => void this.world.schedule(ms, 'writer', () => resolve(null)));
     for (let n = 0, servedAtMs = this.world.nowMs; ; await sleep(pauseMs)) {
       const answer = await Promise.race([this.request('append', shard, { records: [`${n}`] }), sleep(1_000)]);
+      if ((answer?.['error'] as { code: string } | undefined)?.code === 'outcome_unknown')
+        this.unknownAppends++;
       if (answer?.['type'] !== 'append.ok') continue;
       this.#records.acknowledged(shard, Number(answer['offset']), `${n++}`, 'the leader');
       this.longestGapMs = Math.max(this.longestGapMs, this.world.nowMs - servedAtMs);

@@ -52,6 +52,10 @@ export class StoppingRig {
     await this.cluster.stop();
   }
 
+  get unknownAppends(): number {
+    return this.#client.unknown;
+  }
+
   rpc<T>(method: string, params = {}): Promise<T> {
     return rpc<T>(this.cluster.address(0), method, params);
   }

@@ -51,7 +51,7 @@ describe('the data API of a broker', () => {
       if (served === null) throw new EvenkeelError('unavailable', 'not served here', { leader: 'b2' });
       return served;
     };
-    serveData({ idOf: (name) => name, serve }, connection);
+    serveData({ idOf: (name) => name, serve, mayAcknowledge: (one) => one === served }, connection);
     ask = (type, fields) => connection.onMessage?.(JSON.stringify({ id: 1, type, shard: SHARD, ...fields }));
   });
 

@@ -34,6 +34,24 @@ describe('minInSync', () => {
     expect(await append(w)).toMatchObject({ error: { code: 'outcome_unknown' } });
   });
 
+  it('lets nobody read a record that too few copies have, not even from a leader that has restarted', async () => {
+    const w = await LoadedWorld.start(2, { replicationFactor: 2, minInSync: 2 });
+    const [leader = '', follower = ''] = w.rows[0]!.replicas;
+    const read = () => w.settled(w.request('read', shard, {}));
+    await append(w);
+    await w.settled(w.of(follower).broker.stop());
+    await append(w);
+    expect(await read()).toMatchObject({ end: 1 });
+    await w.settled(w.of(leader).broker.close());
+    w.add(leader);
+    await w.run(1_000);
+    expect(await read()).toMatchObject(REFUSED);
+    w.add(follower);
+    await w.calm();
+    await w.run(100);
+    expect(await read()).toMatchObject({ end: 2 });
+  });
+
   it('reaches a serving leader when it is raised and when it is lowered', async () => {
     const w = await LoadedWorld.start(2, { replicationFactor: 2 });
     await w.settled(w.of(w.rows[0]!.replicas[1]!).broker.close());

@@ -28,7 +28,7 @@ describe('a controlled shutdown', () => {
       await w.verify();
       await w.run(30_000);
       expect(w.longestGapMs).toBeLessThan(150);
-      expect(w.copiesMade).toBe(0);
+      expect([w.copiesMade, w.unknownAppends]).toEqual([0, 0]);
       expect(w.ledBy('b4')).not.toEqual([]);
     },
   );
@@ -44,19 +44,62 @@ describe('a controlled shutdown', () => {
         { type: 'setCondition', broker, incarnation: w.row(broker).incarnation, stopping: true },
         { deadlineMs: 1_000 },
       );
-      await w.settled(
+      const [, ...answers] = await w.settled(
         Promise.all([
           stopping,
           ...['a', 'b', 'c', 'd'].map((record) => w.request('append', shard, { records: [record] })),
         ]),
         150,
       );
+      expect(answers[0]).toMatchObject({ type: 'append.ok', offset: 1 });
+      expect(JSON.stringify(answers)).not.toContain('outcome_unknown');
       await w.run(100);
       expect(w.ledBy(broker)).toEqual([]);
       expect(await w.settled(w.request('append', shard, { records: ['last'] }))).toMatchObject({
         type: 'append.ok',
       });
       expect(w.rows[0]).toMatchObject({ decision: { reason: 'shutdown' }, inSync: { length: 3 } });
+    },
+  );
+
+  it.each([1, 2])(
+    'finishes the appends of shards that it cannot hand over (%i copies)',
+    async (replicationFactor) => {
+      const w = await LoadedWorld.start(2, { shards: 4, replicationFactor });
+      await w.write({ type: 'setMode', broker: 'b2', mode: 'maintenance', forMs: 60_000, reason: '' });
+      Object.assign(w.disk('b1').faults, { syncMinMs: 100, syncMaxMs: 100 });
+      await w.run(10_000);
+      const appends = Promise.all(
+        w.ledBy('b1').map((shard) => w.request('append', shard, { records: ['r'] })),
+      );
+      await w.run(20);
+      expect(await close(w, 'b1')).toBeLessThan(300);
+      expect(new Set((await w.settled(appends)).map(({ type }) => type))).toEqual(new Set(['append.ok']));
+    },
+  );
+
+  it('ends the lease after a second if such an append hangs', async () => {
+    const w = await LoadedWorld.start(1, {});
+    Object.assign(w.disk('b1').faults, { syncMinMs: 5_000, syncMaxMs: 5_000 });
+    w.startLoad(10_000);
+    await w.run(20);
+    const closed = w.of('b1').broker.close();
+    await w.until('the lease has ended', () => w.row('b1').shutdown === 'stopped', 1_100);
+    await w.settled(closed);
+  });
+
+  it.each([2, 3])(
+    'hands over to a cordoned broker only if no other has a copy (%i copies)',
+    async (copies) => {
+      const w = await LoadedWorld.start(copies, { shards: 6, replicationFactor: copies });
+      await w.write({ type: 'setMode', broker: 'b2', mode: 'cordon', forMs: 60_000, reason: '' });
+      const led = w.ledBy('b1');
+      await close(w, 'b1');
+      for (const shard of led)
+        expect(w.state.assignments.get(shard)).toMatchObject({
+          leader: `b${copies}`,
+          decision: { reason: 'shutdown' },
+        });
     },
   );
 
