@@ -64,7 +64,7 @@ export const CONTROL: readonly Fault[] = [
   },
   {
     what: 'a broker that has left is asked to leave again',
-    file: 'src/control/brokers/session-service.ts',
+    file: 'src/control/brokers/leave.ts',
     find: "if (before?.incarnation === incarnation && before.lifecycle === 'left') return { lifecycle: 'left' };",
     replace: '',
     tests: ['tests/src/control/brokers/sessions.test.ts', 'tests/src/control/brokers/registration.test.ts'],

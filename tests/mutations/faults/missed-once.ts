@@ -86,8 +86,8 @@ export const MISSED_ONCE: readonly Fault[] = [
   {
     what: 'an append does not check the lease again after the copies have it',
     file: 'src/broker/data-api.ts',
-    find: 'if (!stillServes(host, shard, led)) {',
-    replace: 'if (offset < 0 && !stillServes(host, shard, led)) {',
+    find: 'if (!host.mayAcknowledge(led)) {',
+    replace: 'if (offset < 0 && !host.mayAcknowledge(led)) {',
     tests: ['tests/src/broker/data-api.test.ts', 'tests/src/broker/paused-machine.test.ts'],
   },
   {

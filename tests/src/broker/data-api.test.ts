@@ -32,7 +32,7 @@ describe('the data API of a broker', () => {
 
   function led(epoch: number): LedShard {
     const one = {
-      epoch,
+      recordEpoch: epoch,
       readableEnd: 1,
       append: () => disk.wait(7),
       log: { read: (from: number, limit: number) => disk.wait(records.slice(from, from + limit)) },
