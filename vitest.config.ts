@@ -31,6 +31,7 @@ export default defineConfig({
             ...ISOLATED,
           ],
           testTimeout: 60_000,
+          setupFiles: ['tests/support/fixed-seed.ts'],
           isolate: false,
           maxWorkers: '100%',
         },
