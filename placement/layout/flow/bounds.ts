@@ -55,7 +55,7 @@ export class Heights extends CostTable {
  */
 export class Bounds {
   readonly #problem: Problem;
-  readonly #rows: CostTable;
+  #rows = new CostTable(ENTRIES * (SAMPLES + 1));
   /** By shard: where its row begins; NONE until it is needed. */
   readonly #rowOf: Int32Array;
   readonly #vacant: number;
@@ -63,7 +63,7 @@ export class Bounds {
 
   constructor(problem: Problem) {
     const shards = problem.seats.end.length;
-    const rows = (this.#rows = new CostTable(ENTRIES * (shards + SAMPLES + 1)));
+    const rows = this.#rows;
     this.#problem = problem;
     this.#rowOf = new Int32Array(shards).fill(NONE);
     this.#vacant = problem.groupOf.at(-1)!;
@@ -134,6 +134,7 @@ export class Bounds {
 
   #newRow(s: number): number {
     const row = this.#nextRow;
+    if (row === this.#rows.major.length) this.#rows = this.#rows.doubled();
     this.#measure(s, row);
     for (let entry = 0; entry < ENTRIES; entry++) {
       if (this.#compare(row, USUAL, entry) === 0) continue;

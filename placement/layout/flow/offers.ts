@@ -25,7 +25,8 @@ export class Offers {
     network.total.forEach((count, b) => (first[b + 1] = first[b]! + count));
     this.#network = network;
     this.#potentials = potentials;
-    this.#draws = network.total.map((_, b) => b);
+    // Brokers that drew in step would pick the same resources, and heap the shards with a doubled zone there.
+    this.#draws = network.total.map((_, b) => network.problem.score(0, b) >>> 12);
     this.#stock = new Sets(first);
     for (let s = 0; s < seats.end.length; s++) {
       for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {

@@ -18,6 +18,8 @@ export class Potentials {
   /** By resource. */
   readonly flat: Uint8Array;
   readonly #mayBeUnbalanced: Uint8Array;
+  /** By resource: 1 if all its shards were found usual, and none has changed since. */
+  readonly #allUsual: Uint8Array;
   /** By resource: the seats that may have a tight arc, unless that is a usual one to a stranger. */
   readonly notable: number[][];
   /** The seats that lowered a potential. They connect every broker with its source. */
@@ -44,6 +46,7 @@ export class Potentials {
     this.cell = new CostTable(cellOf.length);
     this.flat = new Uint8Array(problem.shares.length);
     this.#mayBeUnbalanced = this.flat.slice();
+    this.#allUsual = this.flat.slice();
     for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
     this.notable = problem.shares.map(() => []);
     this.#promising = new Uint8Array(cellOf.length);
@@ -87,6 +90,7 @@ export class Potentials {
     const { seats, pinned } = this.#network.problem;
     for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) this.#promising[seat] = 1 - pinned[seat]!;
     this.bounds.update(s);
+    this.#allUsual[r] = 0;
     this.#mayBeUnbalanced[r] = 1 - this.flat[r]!;
   }
 
@@ -104,6 +108,7 @@ export class Potentials {
     const end = firstShard[r + 1]!;
     const isCalm = this.#steep.length === 0;
     if (this.notable[r]!.length > 0) this.notable[r] = [];
+    if (isCalm && (this.#allUsual[r] ||= Number(bounds.skipUsual(firstShard[r]!, end) === end))) return true;
     for (let s = firstShard[r]!; s < end; s++) {
       if (isCalm && (s = bounds.skipUsual(s, end)) === end) break;
       for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {

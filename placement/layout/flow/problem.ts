@@ -76,6 +76,14 @@ export class CostTable {
     this.minor = new Float64Array(size);
   }
 
+  /** A copy with twice as many entries. */
+  doubled(): CostTable {
+    const table = new CostTable(2 * this.major.length);
+    table.major.set(this.major);
+    table.minor.set(this.minor);
+    return table;
+  }
+
   set(i: number, major: number, minor: number): void {
     this.major[i] = major;
     this.minor[i] = minor;

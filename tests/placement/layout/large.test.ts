@@ -48,6 +48,20 @@ describe('a large layout', { timeout: 120_000 * RUNS }, () => {
     }
   });
 
+  it('spreads the shards that double a zone over the resources, so that a new broker can take from each', () => {
+    const { aims } = layout(
+      cluster(
+        racks(`${'ABC'.repeat(33)}A`),
+        streams(2_000, () => 12, 3),
+      ),
+    );
+    const doubled = aims.filter(
+      ({ replicas }) => new Set(replicas.map((id) => Number(id.slice(1)) % 3)).size < 3,
+    );
+    const resources = new Set(doubled.map(({ shard }) => shard.split('/')[0]));
+    expect(resources.size / doubled.length).toBeGreaterThan(0.8);
+  });
+
   it('of 101 brokers in uneven zones searches few resources after the join, and then wants nothing', () => {
     const { end } = place(
       cluster(
