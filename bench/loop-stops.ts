@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { pid } from 'node:process';
+import { cpuUsage, pid } from 'node:process';
 import { percentile } from './support.ts';
 
 const EVERY_MS = 1;
@@ -34,6 +34,13 @@ export function watchLoop(): () => LoopStops {
     stops.sort((a, b) => a - b);
     return { longestMs: stops.at(-1) ?? 0, p99Ms: percentile(stops, 0.99) };
   };
+}
+
+/** The CPU time of the main thread alone, without the helpers of the compiler and the garbage collector. */
+export function threadCpuMs(): number {
+  // This call makes the kernel count the running time slice.
+  cpuUsage();
+  return Number(readFileSync(SCHEDULED, 'utf8').split(' ')[0]) / 1e6;
 }
 
 function waitedMs(): number {

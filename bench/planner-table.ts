@@ -43,15 +43,16 @@ export interface Measured {
 export function printTables({ layout, rows }: Measured, before: Measured | null): void {
   console.log(`\n### ${layout.name}\n`);
   console.log(
-    '| pass | time | CPU | growth exponent | peak memory | time in the planner thread | its peak memory | longest stall of the main thread (p99) | steps | fewest leadership moves |',
+    '| pass | time | CPU of its thread | CPU | growth exponent | peak memory | time in the planner thread | its peak memory | longest stall of the main thread (p99) | steps | fewest leadership moves |',
   );
-  console.log('| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |');
+  console.log('| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |');
   for (const row of rows) {
     if (row.kind !== 'pass') continue;
     const stop = rows.find((other) => other.kind === 'stop' && other.name === row.name);
     const cells = [
       row.name,
       ms(row.ms),
+      ms(row.threadMs),
       ms(row.cpuMs),
       growth(row, layout, before),
       `${count(row.peakMib)} MiB`,

@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { threadCpuMs } from './loop-stops.ts';
 
 export interface Used {
   readonly ms: number;
@@ -7,6 +8,8 @@ export interface Used {
    * the time.
    */
   readonly cpuMs: number;
+  /** Of the planning thread alone: about the time that an idle machine needs. */
+  readonly threadMs: number;
   readonly peakMib: number;
 }
 
@@ -15,9 +18,16 @@ export function timed<T>(run: () => T): Used & { readonly value: T } {
   resetPeak();
   const began = performance.now();
   const before = process.cpuUsage();
+  const threadBefore = threadCpuMs();
   const value = run();
   const { user, system } = process.cpuUsage(before);
-  return { value, ms: performance.now() - began, cpuMs: (user + system) / 1_000, peakMib: peakMib() };
+  return {
+    value,
+    ms: performance.now() - began,
+    cpuMs: (user + system) / 1_000,
+    threadMs: threadCpuMs() - threadBefore,
+    peakMib: peakMib(),
+  };
 }
 
 /** Of the whole process, from now on. Linux only. */

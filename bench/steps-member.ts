@@ -12,7 +12,7 @@ const { encodeCommand } = await built<typeof commandModule>('src/command/index.j
 const { Machine } = await built<typeof applyModule>('src/apply/index.js');
 const { ChangeRing } = await built<typeof watchModule>('src/watch/index.js');
 
-const ROWS_PER_PART = 1_000;
+const ROWS_PER_PART = 500;
 
 /** The state at an index, from which a member starts. */
 export interface Log {
@@ -74,7 +74,7 @@ export class Member {
   }
 }
 
-function inParts<Row>(rows: readonly Row[]): Row[][] {
+export function inParts<Row>(rows: readonly Row[]): Row[][] {
   return Array.from({ length: Math.ceil(rows.length / ROWS_PER_PART) }, (_, n) =>
     rows.slice(n * ROWS_PER_PART, (n + 1) * ROWS_PER_PART),
   );

@@ -1,8 +1,9 @@
 /**
  * The CPU time of each turn of a node's event loop, for each kind of work, at 100,000 shards on 100 brokers. Raft runs in the
- * same thread. Prints the table of docs/benchmarks.md.
+ * same thread. Prints the table of docs/benchmarks.md. Linux only.
  *   npm run bench:steps -- [--layout 1] [--rounds 3] [--match 'export|snapshot']
  */
+import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { MessageChannel } from 'node:worker_threads';
 import { parseArgs } from 'node:util';
 import type * as placementModule from '../placement/index.ts';
@@ -18,6 +19,7 @@ import type * as turnsModule from '../src/platform/one-per-turn.ts';
 import type * as wireModule from '../src/wire/index.ts';
 import { StepClock } from '../tests/support/step-clock.ts';
 import { built } from './built.ts';
+import { threadCpuMs } from './loop-stops.ts';
 import {
   brokersOf,
   LAYOUTS,
@@ -27,7 +29,7 @@ import {
   resourcesOf,
   shardCount,
 } from './planner-layouts.ts';
-import { Member, type Log } from './steps-member.ts';
+import { inParts, Member, type Log } from './steps-member.ts';
 
 const { values } = parseArgs({
   options: {
@@ -60,11 +62,6 @@ const shared = onePerTurn(clock);
  */
 type Begin = () => () => boolean | Promise<boolean>;
 
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
-}
-
 /** Prints the round with the shortest longest turn, because other processes disturb the others. */
 async function measure(name: string, begin: Begin): Promise<void> {
   if (!wanted.test(name)) return;
@@ -72,10 +69,15 @@ async function measure(name: string, begin: Begin): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     const next = begin();
     const turns: number[] = [];
+    // The garbage of the preparation is not part of the work.
+    globalThis.gc?.();
+    await endOfTurn();
     for (let more = true; more;) {
-      const before = cpuMs();
+      const before = threadCpuMs();
       more = await next();
-      turns.push(cpuMs() - before);
+      // V8 collects garbage in small tasks between turns. Without them, it would all fall into one turn.
+      await endOfTurn();
+      turns.push(threadCpuMs() - before);
     }
     turns.sort((a, b) => a - b);
     if (round === 0 || (turns.at(-1) ?? 0) < (best.at(-1) ?? 0)) best = turns;
@@ -94,7 +96,7 @@ function deferring(start: () => unknown): Begin {
       if (isBegun) await clock.turn();
       else result = start();
       isBegun = true;
-      if (clock.isIdle) await Promise.race([result, new Promise((resolve) => setImmediate(resolve))]);
+      if (clock.isIdle) await Promise.race([result, endOfTurn()]);
       return !clock.isIdle;
     };
   };
@@ -222,7 +224,8 @@ const empty = {
   assignments: [],
 };
 const { DEFAULT_POLICY } = await built<typeof placementModule>('placement/index.js');
-const placed = placedBy(plan({ ...empty, policy: DEFAULT_POLICY }, NO_REPORTS));
+const first = plan({ ...empty, policy: DEFAULT_POLICY }, NO_REPORTS);
+const placed = placedBy(first);
 const log = logOf(resources, placed);
 const view = new Member(log).machine.view;
 const led = view.assignments
@@ -265,6 +268,21 @@ if (wanted.test(IMPORTED)) {
   if (commit === undefined) throw new Error('an import has a closing entry');
   for (const command of commands) member.apply(command);
   await measure(IMPORTED, applying(member.log(), commit));
+}
+const AIMED = 'a layout that moves 100,000 shards becomes visible';
+if (wanted.test(AIMED)) {
+  const member = new Member(log);
+  const parts = inParts(
+    placed.map(({ shard, replicas }) => ({
+      shard,
+      leader: replicas[1]!,
+      replicas,
+      reason: 'balance' as const,
+    })),
+  );
+  parts.forEach((aims, part) => member.apply({ type: 'layout', part, aims, last: null }));
+  const last = { header: first.layout!, answers: 0 };
+  await measure(AIMED, applying(member.log(), { type: 'layout', part: parts.length, aims: [], last }));
 }
 await measure(
   'a registration of 3,000 rows is sent to 100 watches',
