@@ -1,7 +1,8 @@
 /**
  * Judges this planner and that of another build on the same random clusters. Both start each phase from the same rows.
  *   npm run bench:versus -- --other PATH/dist [--clusters 2000] [--seed 0] [--record FILE]
- * It names on stderr each phase that this planner loses. `--record` saves how the other ends each first phase.
+ * It names on stderr each phase that this planner loses, or in which it copies in vain. `--record` saves how the other
+ * ends each phase.
  */
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -13,6 +14,8 @@ import { compareObjectives } from '../placement/layout/objective.ts';
 import { judgeCopies } from '../tests/placement/support/least.ts';
 import {
   copiesOf,
+  detoursOf,
+  fingerprintOf,
   hasCaps,
   hasStaleSurplus,
   isByHand,
@@ -46,7 +49,7 @@ const other = (await import(
 )) as typeof Placement;
 const own = await built<typeof Placement>('placement/index.js');
 const table = new Map<string, (number | undefined)[]>();
-const ends: Record<number, string> = {};
+const ends: Record<number, string[]> = {};
 const [first, clusters] = [Number(values.seed), Number(values.clusters)];
 
 for (let seed = first; seed < first + clusters; seed++) {
@@ -63,12 +66,17 @@ for (let seed = first; seed < first + clusters; seed++) {
       console.error(
         `seed ${seed}, phase ${phases}, ${COLUMNS[column + 1]} ${ours.objective.join()}, other ${theirs.objective.join()}`,
       );
-    if (phases++ === 0 && theirs.objective.some((part) => part > 0)) ends[seed] = theirs.objective.join();
+    const { inVain } = copiesOf(start, ours.phase);
+    const detours = inVain > 0 ? detoursOf(start, needsApproval(seed)) : 0;
+    add(column + 1, { 'phases whose copies in vain are all detours': inVain > 0 && inVain <= detours });
+    if (inVain > 0)
+      console.error(`seed ${seed}, phase ${phases}: ${inVain} copies in vain, ${detours} detours`);
+    const parts = theirs.objective.some((part) => part > 0) ? theirs.objective : [];
+    (ends[seed] ??= [])[phases++] = [fingerprintOf(start), ...parts].join();
     return ours.phase.cluster;
   });
 }
-if (values.record !== undefined)
-  writeFileSync(values.record, JSON.stringify({ seed: first, clusters, ends }));
+if (values.record !== undefined) writeFileSync(values.record, JSON.stringify(ends));
 console.log(
   `| ${values.clusters} clusters | ${COLUMNS.join(' | ')} |\n| --- |${' ---: |'.repeat(COLUMNS.length)}`,
 );

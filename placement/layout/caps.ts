@@ -43,11 +43,20 @@ export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Pe
   }
 }
 
-/** Targets that any count of copies meets. Only missing copies, caps and zones are left to cost something. */
-export function withoutBalance(targets: Targets): Targets {
+/** Targets that all sets meet. Only missing copies and caps are left to cost something. */
+export function capsAlone(targets: Targets): Targets {
   const { shares, totals } = targets.copies;
-  const any = { ...totals, floor: totals.floor.map(() => 0), ceiling: totals.ceiling.map(() => NO_CAP) };
-  return { ...targets, copies: { shares: shares.map(() => any), totals: any } };
+  const unbounded = {
+    ...totals,
+    floor: totals.floor.map(() => 0),
+    ceiling: totals.ceiling.map(() => NO_CAP),
+  };
+  return {
+    ...targets,
+    copies: { shares: shares.map(() => unbounded), totals: unbounded },
+    zones: targets.zones.map((rule) => ({ ...rule, span: 0, limit: rule.limit.map(() => rule.factor) })),
+    mayDouble: targets.mayDouble.map(() => 0xff),
+  };
 }
 
 /** By broker: the placed shards of which it gets a copy. */
@@ -87,7 +96,14 @@ export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): 
     seats.tally(others, s, s + 1);
   });
   const wall = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
-  balanceCopies(cluster, { ...targets, cap: wall, wall }, { leader, isLoose, seats, pinned });
+  notePacked(cluster, targets);
+  // A new copy in a place that another is on its way to could close a ring of full brokers.
+  const cap = wall.map((most, b) => Math.min(most, targets.cap[b]!));
+  balanceCopies(
+    cluster,
+    { ...targets, cap, wall, capYieldsToZones: true },
+    { leader, isLoose, seats, pinned },
+  );
   for (const s of [...leader.keys()].filter(isLoose)) {
     const set = seats.of(s);
     const heard = set.filter((b) => cluster.heard[b] === 1);
@@ -95,4 +111,13 @@ export function placeToday(cluster: Cluster, targets: Targets, wanted: Places): 
     cluster.state[s] = LEADERLESS;
     cluster.successors.set(s, cluster.pool(s).best(heard.length > 0 ? heard : set));
   }
+}
+
+function notePacked({ brokers, shards, copies, free, packed }: Cluster, targets: Targets): void {
+  const counts = brokers.counts();
+  for (const b of brokers.liveList) if (free[b] === 0) packed.add(b);
+  targets.copies.shares.forEach(({ ceiling }, r) => {
+    copies.tally(counts.fill(0), shards.first[r], shards.first[r + 1]);
+    for (const b of packed) if (counts[b]! > ceiling[b]!) packed.delete(b);
+  });
 }

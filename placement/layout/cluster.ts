@@ -59,6 +59,8 @@ export class Cluster {
   readonly awaited: Uint8Array;
   /** By broker: the copies that its cap allows right now, before any leaves. */
   readonly free: Int32Array;
+  /** Full brokers that are above their ceiling of no resource, so no copy would leave them by itself. */
+  readonly packed = new Set<number>();
   readonly waiting: WaitingRow[] = [];
   readonly unplaceable: WaitingRow[] = [];
   expiresAtMs = Infinity;
@@ -179,7 +181,12 @@ export class Cluster {
 
   #noteStale(s: number, factor: number): void {
     const live = this.copies.of(s).filter((b) => this.pool(s).live[b] === 1);
-    const behind = live.map((b) => this.copies.seatOf(s, b)).filter((seat) => this.behind[seat] === 1);
+    const { zone } = this.brokers;
+    const crowding = (b: number): number => live.filter((other) => zone[other] === zone[b]).length;
+    const behind = live
+      .toSorted((a, b) => crowding(b) - crowding(a))
+      .map((b) => this.copies.seatOf(s, b))
+      .filter((seat) => this.behind[seat] === 1);
     for (const seat of behind.slice(0, Math.max(0, live.length - factor))) this.stale.add(seat);
   }
 

@@ -175,7 +175,7 @@ class LeaderCosts implements ShardCosts {
     const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
     const canWait = catchingUp[b] === 1 && this.#pool.live[leader[this.#s]!] === 1;
     const isNewLog = shards.rows[this.#s] === undefined && shards.resource(this.#s).durable;
-    const stays = isNewLog && this.#spread.live === 1 && this.#cluster.free[b] === 0;
+    const stays = isNewLog && this.#spread.live === 1 && this.#cluster.packed.has(b);
     return !stays && !canWait && !failures.shuns(b) && !this.#isSpared(brokers.groupOf[b]!);
   }
 

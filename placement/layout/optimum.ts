@@ -1,4 +1,4 @@
-import { chooseWithinCaps, fitsInTheEnd, fitsToday, placeToday, withoutBalance } from './caps.ts';
+import { capsAlone, chooseWithinCaps, fitsInTheEnd, fitsToday, placeToday } from './caps.ts';
 import type { Cluster } from './cluster.ts';
 import { chooseCopies, type CopyTerms } from './copies.ts';
 import { copiesMade, leadersMoved } from './figures.ts';
@@ -10,7 +10,7 @@ import type { Targets } from './targets.ts';
 import { minorFor } from './weights.ts';
 
 /** How often a small cluster tries other leaders for the sake of its copies. */
-const MOST_TRIES = 4;
+const TRIES = { toSave: 4, toBalance: 12 };
 /** The most shards of all tries together: a lost leader waits for them. */
 const MOST_SHARDS = 600;
 
@@ -48,14 +48,18 @@ class Search {
   /** Tries other destinations for the leaderships that move anyway. */
   saveCopies(): void {
     const today = this.#cluster.leader;
-    this.#steer((leader) => ({ leader, isLoose: (s) => leader[s] !== today[s] }));
+    this.#steer(
+      this.#targets,
+      (leader) => ({ leader, isLoose: (s) => leader[s] !== today[s] }),
+      TRIES.toSave,
+    );
   }
 
   /** If leaders keep the copies from balance, tries to move other leaderships instead. */
   balanceCopies(): void {
     const objective = objectiveOf(this.#cluster, this.#targets, this.best);
     if (objective.slice(3).every((part) => part === 0)) return;
-    this.#steer((leader) => this.#insisting(leader));
+    this.#steer(this.#targets, (leader) => this.#insisting(leader), TRIES.toBalance);
     // Leaders that end uneven claim no minimum, so more of them may move.
     if (objective[1] + objective[2] === 0) return;
     const ideal = this.#ideal(this.#targets, this.#insisting(this.best.leader));
@@ -65,11 +69,12 @@ class Search {
   /** A missing copy is worse than uneven leaders, so a full broker leads only shards that it can afford to have. */
   #completeSets(): void {
     const [cluster, targets] = [this.#cluster, this.#targets];
+    if (fitsInTheEnd(cluster, targets, this.best) || onlyWaits(cluster, this.best.leader)) return;
+    this.#steer(capsAlone(targets), (leader) => this.#insisting(leader), TRIES.toBalance);
     const { leader, copies } = this.best;
-    if (fitsInTheEnd(cluster, targets, this.best) || onlyWaits(cluster, leader)) return;
     const counts = copies.tally(cluster.brokers.counts());
     const terms = this.#insisting(leader, (b) => counts[b]! >= targets.cap[b]!);
-    const ideal = this.#ideal(withoutBalance(targets), terms);
+    const ideal = this.#ideal(capsAlone(targets), terms);
     const total = ideal.copies.tally(cluster.brokers.counts());
     // Brokers that are not full may become so. The second attempt rules that out.
     for (const room of [1, Infinity]) {
@@ -79,18 +84,30 @@ class Search {
     }
   }
 
-  /** Leaders that the flow of these terms leaves without a copy cost more in each further attempt. */
-  #steer(termsOf: (leader: Int32Array) => CopyTerms): void {
+  /**
+   * Lets the two flows bargain. A leader that the copies leave out costs more in each further attempt. One that is
+   * chosen even so keeps its copy next time, if something is still to be gained then.
+   */
+  #steer(targets: Targets, termsOf: (leader: Int32Array) => CopyTerms, tries: number): void {
     const { shards, brokers, leader: today } = this.#cluster;
-    const mostTries = Math.min(MOST_TRIES, Math.floor(MOST_SHARDS / shards.count));
+    const mostTries = Math.min(tries, Math.floor(MOST_SHARDS / shards.count));
+    if (mostTries === 0) return;
     const width = brokers.nowhere;
     const penalties = new Uint8Array(shards.count * width);
-    for (let tries = 0, { leader } = this.best; tries < mostTries; tries++) {
+    const firm = new Set<number>();
+    for (let tried = 0, { leader } = this.best; tried < mostTries; tried++) {
       if (leader.every((b, s) => b === today[s])) return;
-      const { copies } = this.#ideal(this.#targets, termsOf(leader));
-      if (!this.#isBetter({ leader, copies })) return;
+      const terms = termsOf(leader);
+      const isLoose = (s: number): boolean => !firm.has(s * width + terms.leader[s]!) && terms.isLoose!(s);
+      const { copies } = this.#ideal(targets, { ...terms, isLoose });
+      if (!this.#isBetter({ leader, copies })) {
+        if (firm.size === 0) return;
+        firm.clear();
+        continue;
+      }
       leader.forEach((b, s) => b !== NONE && !copies.has(s, b) && penalties[s * width + b]!++);
       leader = this.#attempt((s, b) => penalties[s * width + b]! + (copies.has(s, b) ? 0 : 2)).leader;
+      if (terms.insists) leader.forEach((b, s) => b !== NONE && !copies.has(s, b) && firm.add(s * width + b));
     }
   }
 
@@ -121,8 +138,10 @@ class Search {
   #rank(places: Places): number[] {
     const objective = objectiveOf(this.#cluster, this.#targets, places);
     const at = objective[1] + objective[2] === 0 ? 3 : objective.length;
+    const isStrict = this.#targets.zones.every(({ policy }) => policy !== 'broker');
+    const parts = isStrict ? objective.toSpliced(4, 2, objective[5], objective[4]) : objective;
     return [
-      ...objective.toSpliced(at, 0, leadersMoved(this.#cluster, places)),
+      ...parts.toSpliced(at, 0, leadersMoved(this.#cluster, places)),
       copiesMade(this.#cluster, places),
     ];
   }

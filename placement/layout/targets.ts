@@ -22,6 +22,8 @@ export interface Targets {
   readonly cap: Int32Array;
   /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
   readonly wall: Int32Array;
+  /** Whether passing `cap` costs less than breaking a zone rule. */
+  readonly capYieldsToZones?: true;
 }
 
 /** Resources with the same pool, zone policy and number of copies. */

@@ -45,9 +45,10 @@ export function scoreCost(cluster: Cluster, s: number, b: number): number {
 /** The part of a problem that leaders and copies have in common. */
 export function commonProblem(
   cluster: Cluster,
-  { shares, totals, cap, wall }: Target & Pick<Targets, 'cap' | 'wall'>,
+  { shares, totals, cap, wall, capYieldsToZones }: Target & Targets,
   { totalShare }: Minor,
 ): Omit<Problem, 'seats' | 'pinned' | 'costs' | 'cellStep'> {
+  const overCap = capYieldsToZones ? MAJOR.zoneLostStrictly : MAJOR.overCap;
   return {
     firstShard: cluster.shards.first,
     known: cluster.copies,
@@ -59,7 +60,7 @@ export function commonProblem(
     cellUnit: MAJOR.resourceShare,
     totalUnit: totalShare,
     score: (s, b) => cluster.score(s, b),
-    capStep: (b, count) => (count >= wall[b]! ? MAJOR.overWall : count >= cap[b]! ? MAJOR.overCap : 0),
+    capStep: (b, count) => (count >= wall[b]! ? MAJOR.overWall : count >= cap[b]! ? overCap : 0),
     totalStep: (b, count) => totalShare * squaredStep(totals, b, count),
   };
 }

@@ -1,7 +1,7 @@
 import { compareStrings, whyNoNewLeaders, zonesOf } from '../model/index.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
-import type { Entry } from './queue.ts';
+import type { Entry, Queue } from './queue.ts';
 
 /**
  * Handles moves to full brokers when nothing else moves. If they wait for each other in a ring, one shard goes by
@@ -22,11 +22,14 @@ export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
     const { row, drops } = entry;
     const zones = (id: string): number =>
       zonesOf([id, ...row.replicas.filter((one) => one !== drops)], brokers);
+    const aimed = row.aim?.replicas ?? [];
+    const fewestZones = Math.min(2, zonesOf(row.replicas, brokers), zonesOf(aimed, brokers));
+    const stays = (id: string): number => Number(aimed.includes(id));
     const [via] = free
       .filter((id) => !row.replicas.includes(id) && !pass.failures(row).some(({ to }) => to === id))
-      .filter((id) => pass.mayHold(row, id) && zones(id) >= Math.min(2, zonesOf(row.replicas, brokers)))
+      .filter((id) => pass.mayHold(row, id) && zones(id) >= fewestZones)
       .filter((to) => pass.stopped.by({ ...entry, to }) === undefined)
-      .sort((a, b) => zones(b) - zones(a) || compareStrings(a, b));
+      .sort((a, b) => stays(b) - stays(a) || zones(b) - zones(a) || compareStrings(a, b));
     if (via === undefined) continue;
     const detail = `${entry.to} is in a ring of full brokers: it goes by way of ${via}, which costs one more copy`;
     const role = drops === row.leader ? 'leader' : 'follower';
@@ -60,4 +63,44 @@ function ringOf({ cluster }: Pass, blocked: readonly Entry[]): Entry[] {
     path.push(next);
   }
   return [];
+}
+
+/** Keeps rings from closing: the last free place in a ring of full brokers must go to a move of that ring. */
+export class OpenRings {
+  readonly #pass: Pass;
+  readonly #queue: Queue;
+  /** By broker: the moves that take a copy off it. Few passes need them. */
+  #leaving: Map<string | null, Entry[]> | undefined;
+
+  constructor(pass: Pass, queue: Queue) {
+    this.#pass = pass;
+    this.#queue = queue;
+  }
+
+  /** The moves that would need a detour if this one took the last free place of its destination. */
+  shutOutBy({ to, drops, adds }: Entry): Entry[] {
+    if (to === null || !adds || this.#pass.freeCapacity(to) !== 1) return [];
+    const [full, closing] = [new Set([to]), [] as Entry[]];
+    for (const id of full) {
+      for (const next of this.#movesOff(id)) {
+        if (next.to === null || !next.adds || next.to === drops) return [];
+        if (next.to === to) closing.push(next);
+        else if (this.#pass.hasCapacity(next.to)) return [];
+        full.add(next.to);
+      }
+    }
+    return closing;
+  }
+
+  #movesOff(id: string): readonly Entry[] {
+    if (this.#leaving === undefined) {
+      this.#leaving = new Map([...this.#pass.cluster.brokers.keys()].map((each) => [each, []]));
+      for (const entry of Object.values(this.#queue.lanes).flat())
+        this.#leaving.get(entry.drops)?.push(entry);
+    }
+    const { written } = this.#pass;
+    return (this.#leaving.get(id) ?? []).filter(({ row }) =>
+      (written.get(row.shard) ?? row).replicas.includes(id),
+    );
+  }
 }

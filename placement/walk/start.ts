@@ -7,7 +7,7 @@ import {
   type Wait,
   type Why,
 } from '../model/index.ts';
-import { resolveFull } from './full.ts';
+import { OpenRings, resolveFull } from './full.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
@@ -28,13 +28,19 @@ export function startMoves(pass: Pass, queue: Queue, hold: Hold | null, why: (en
     { entries: queue.lanes.copies, isFull: () => slots.copies >= policy.maxConcurrentMoves },
   ];
   const withoutRoom: Entry[] = [];
+  const rings = new OpenRings(pass, queue);
+  // Only what is about to start is waited for, so no move waits for ever.
+  const isNear = (entry: Entry): boolean =>
+    entry.row.move !== null ||
+    pass.written.has(entry.row.shard) ||
+    [null, 'slot'].includes(obstacleTo(pass, entry, hold));
   for (const { entries, isFull } of lanes) {
     for (const entry of entries) {
       if (isFull() || (hold !== null && isOptional(entry.reason))) break;
       const { row, to } = entry;
       const obstacle = obstacleTo(pass, entry, hold);
       if (obstacle === 'no_room') withoutRoom.push(entry);
-      if (obstacle !== null) continue;
+      if (obstacle !== null || (isOptional(entry.reason) && rings.shutOutBy(entry).some(isNear))) continue;
       if (to === null) pass.write(row, entry, {}, { step: 'drop', why: why(entry) });
       else startMove(pass, row, { ...entry, to }, why(entry));
     }

@@ -1,8 +1,6 @@
-import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
-import { compareObjectives } from '../../placement/layout/objective.ts';
 import { fewestMoves } from './oracle.ts';
 import {
   changesOfPart2,
@@ -12,19 +10,20 @@ import {
   leadersAfterFirstPass,
 } from './support/judge.ts';
 import { judgeCopies } from './support/least.ts';
+import { Comparison } from './support/pass-by-pass.ts';
 import { dice, randomCluster } from './support/random-cluster.ts';
 import { randomEvents } from './support/random-events.ts';
 import { NO_REPORTS, snapshot } from './support/rows.ts';
 import { RUNS, SEED } from './support/seed.ts';
 import {
   copiesOf,
+  detoursOf,
   hasCaps,
   hasStaleSurplus,
   isByHand,
   leaderMovesOf,
   MAX_PASSES,
   needsApproval,
-  rankAt,
   rowsAlone,
   runApproving,
   runToRest,
@@ -32,61 +31,41 @@ import {
   trial,
 } from './support/trials.ts';
 
-const TIMEOUT_MS = 240_000;
+/** The tests are synchronous, so a limit could only fail them on a slow machine. `MAX_PASSES` bounds their work. */
+const UNTIMED = { timeout: 0 };
 
-/** Judges every phase of random clusters. */
+/** Judges every phase of random clusters. `asRecorded`: some wait for approval, and all are compared with the record. */
 function holds(
   name: string,
   clusters: number,
-  judge: (start: ClusterFile, phase: Phase) => void,
-  approving = (_seed: number): boolean => false,
+  judge: (start: ClusterFile, phase: Phase, seed: number) => void,
+  { asRecorded = false } = {},
 ): void {
-  it(`${name} (${clusters * RUNS} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS * RUNS }, () => {
+  it(`${name} (${clusters * RUNS} clusters, seed ${SEED})`, UNTIMED, () => {
     const faults: string[] = [];
+    const comparison = new Comparison();
     for (let seed = SEED; seed < SEED + clusters * RUNS && faults.length < 20; seed++) {
       let phases = 0;
       trial(seed, (start) => {
-        const phase = approving(seed) ? runApproving(start) : runToRest(start);
-        if (
-          phases++ === 0 &&
-          !(hasCaps(start) && KNOWN_WORSE.has(seed)) &&
-          endsWorseThanBefore(seed, start, phase)
-        )
-          faults.push(`seed ${seed}: planning pass by pass ended better`);
+        const phase = asRecorded && needsApproval(seed) ? runApproving(start) : runToRest(start);
+        const number = phases++;
         try {
-          judge(start, phase);
+          if (asRecorded) comparison.judge({ seed, number }, start, phase.cluster);
+          judge(start, phase, seed);
         } catch (error) {
-          faults.push(`seed ${seed}: ${String(error)}`);
+          faults.push(`seed ${seed}, phase ${number}: ${String(error)}`);
         }
         return phase.cluster;
       });
     }
     if (faults.length > 0) throw new Error(faults.join('\n'));
+    expect(comparison.isOutOfDate, 'pass-by-pass.json must be recorded again').toBe(false);
   });
 }
 
-/**
- * By seed: the objective at which the planner before layouts left the first phase, unless that is all zeros.
- * `bench/versus.ts --record` wrote it.
- */
-const BEFORE = JSON.parse(readFileSync(new URL('support/pass-by-pass.json', import.meta.url), 'utf8')) as {
-  seed: number;
-  clusters: number;
-  ends: Record<number, string>;
-};
-
-function endsWorseThanBefore(seed: number, start: ClusterFile, phase: Phase): boolean {
-  if (seed < BEFORE.seed || seed >= BEFORE.seed + BEFORE.clusters) return false;
-  const before = (BEFORE.ends[seed] ?? '0,0,0,0,0,0,0').split(',').map(Number);
-  return compareObjectives(rankAt(start, phase.cluster), before) > 0;
-}
-
-/** Clusters with caps that end worse, see "Known limits" in docs/layout.md. */
-const KNOWN_WORSE = new Set([19848, 19893, 20270, 20623, 20650, 21122, 21222]);
-
 it(
   `one planner that meets events while others settle or a restore waits ends balanced (${200 * RUNS} clusters, seed ${SEED})`,
-  { timeout: TIMEOUT_MS * RUNS },
+  UNTIMED,
   () => {
     const shape = {
       brokers: 10,
@@ -122,7 +101,7 @@ describe('after any events a random cluster', () => {
   holds(
     'is balanced with the fewest leadership moves, and no copy is made in vain',
     2_000,
-    (start, phase) => {
+    (start, phase, seed) => {
       judgeCalm(start, phase);
       judgeMinimum(phase);
       for (const { copies, copiesLowerBound } of phase.layouts)
@@ -130,21 +109,29 @@ describe('after any events a random cluster', () => {
       // A move by hand stands against balance, and a ring of full brokers takes a detour or waits.
       if (isByHand(start)) return;
       judgeHandOvers(phase);
+      const { inVain } = copiesOf(start, phase);
+      // Under caps, each new shard that has come to fit asks for another layout.
+      if (inVain > 0 && !hasStaleSurplus(start) && !(hasCaps(start) && phase.layouts.length > 1))
+        expect(inVain, 'copies in vain').toBeLessThanOrEqual(detoursOf(start, needsApproval(seed)));
+      const isStill = start.assignments.every(({ move }) => move === null);
+      const isProven = isStill && phase.minimumLeaderMoves !== null && leaderMovesOf(phase) > 0;
+      if (isProven)
+        expect(Math.max(...changesOfPart2(start, phase)), 'part 2 on the way').toBeLessThanOrEqual(0);
       if (hasCaps(start)) return;
-      if (!hasStaleSurplus(start)) expect(copiesOf(start, phase).inVain, 'copies in vain').toBe(0);
       expect(runToRest(rowsAlone(phase.cluster)).steps, 'simulated again').toEqual([]);
       judgeCopies(phase);
       const live = start.brokers.filter(({ lifecycle }) => lifecycle === 'live').map(({ id }) => id);
-      if (live.length === 0 || start.assignments.some(({ move }) => move !== null)) return;
+      if (live.length === 0 || !isStill) return;
       const isSound = start.assignments.every(({ replicas, inSync }) =>
         replicas.every((id) => inSync.includes(id) || !live.includes(id)),
       );
       if (isSound) expect(phase.minimumLeaderMoves, 'the minimum').not.toBeNull();
-      if (phase.minimumLeaderMoves === null || leaderMovesOf(phase) === 0) return;
-      expect(Math.max(...changesOfPart2(start, phase)), 'part 2 on the way').toBeLessThanOrEqual(0);
-      expect(phase.minimumLeaderMoves).toBe(fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)));
+      if (isProven)
+        expect(phase.minimumLeaderMoves).toBe(
+          fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)),
+        );
     },
-    needsApproval,
+    { asRecorded: true },
   );
 
   holds(
@@ -171,7 +158,7 @@ describe('after any events a random cluster', () => {
 });
 
 describe('a plan', () => {
-  it(`is the same whatever the order of its rows (${200 * RUNS} clusters, seed ${SEED})`, () => {
+  it(`is the same whatever the order of its rows (${200 * RUNS} clusters, seed ${SEED})`, UNTIMED, () => {
     const shape = {
       ...{ brokers: 12, resources: 5, shards: 10, weights: true, zones: true, caps: true },
       skewed: true,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { planFile, type Broker, type ClusterFile } from '../../../placement/index.ts';
 import { changesOfPart2 } from '../support/judge.ts';
 import { assignment, broker, brokers, clusterOf, resource } from '../support/rows.ts';
-import { copiesOf, objectiveAt, rowsAlone, runToRest, sameFromHalfWay } from '../support/trials.ts';
+import { copiesOf, objectiveAt, rowsAlone, runToRest, sameFromHalfWay, trial } from '../support/trials.ts';
 
 /** A replication factor, and for each shard the numbers of its brokers with the leader first; `-`: it is new. */
 type Stream = readonly [factor: number, shards: string];
@@ -39,6 +39,42 @@ describe('where leaders and copies compete, a layout', () => {
   it('moves a new single copy on to a broker that had only part of the capacity', () => {
     expect(endOf(cluster(capped(3, null), [1, '0 0'], [1, '- - - -']))).toBe('0000000');
   });
+
+  it('moves a new single copy on to a full broker that gives copies up anyway', () => {
+    expect(endOf(cluster(capped(2, null), [1, '0 0'], [1, '- -']))).toBe('0000000');
+  });
+
+  it('keeps leaders even at the cost of zones where caps do not allow both', () => {
+    const rows = capped(4, null, 5).map((row, i) => ({ ...row, zone: i === 0 ? 'x' : 'y' }));
+    expect(endOf(cluster(rows, [2, '- - -'], [1, '- - - - - - - - - -']))).toMatch(/^000/);
+  });
+
+  it('gives a small broker the leaderships of the resources whose copies it should have', () => {
+    const rows = capped(3, null, null, null, null, 0, null).map((row, i) => ({
+      ...row,
+      zone: 'xyyyxyx'[i]!,
+    }));
+    const file = cluster(rows, [2, '- - - - - - - - - -'], [1, '-']);
+    const resources = [...file.resources, resource('r2', 7, { kind: 'cache' })];
+    expect(endOf({ ...file, resources, policy: { ...file.policy, zonePolicy: 'zone' } })).toBe('0000000');
+  });
+
+  it('drops that one of two stale copies which costs no zone', () => {
+    const stale = assignment('stream:r0/0', ['b0', 'b2', 'b1'], { inSync: ['b0'] });
+    const file = { ...cluster(zoned('xxy'), [2, '-']), assignments: [stale] };
+    expect(runToRest(file).steps).toMatchObject([{ step: 'drop', drops: 'b1' }]);
+  });
+
+  it.each([3151, 3545, 5225])(
+    'places no new copy where it would close a ring of full brokers (seed %i)',
+    (seed) => {
+      trial(seed, (start) => {
+        const phase = runToRest(start);
+        expect(copiesOf(start, phase).inVain).toBe(0);
+        return phase.cluster;
+      });
+    },
+  );
 
   it('moves those leaderships that let the copies end balanced too', () => {
     const rows = zoned('xxyyzx').with(2, broker('b2', { zone: 'y', weight: 3 }));
@@ -97,6 +133,15 @@ describe('the known limits (docs/layout.md)', () => {
     const stale = assignment('stream:r0/0', ['b0', 'b1', 'b2'], { inSync: ['b0', 'b1'] });
     const file = { ...cluster(zoned('xxy'), [2, '-']), assignments: [stale] };
     expect(copiesOf(file, runToRest(file))).toEqual({ made: 1, inVain: 1 });
+  });
+
+  it('a shard keeps a zone that it gained while a broker was awaited, and another loses one for it', () => {
+    const ends: string[] = [];
+    trial(10_368, (start) => {
+      ends.push(endOf(start));
+      return runToRest(start).cluster;
+    });
+    expect(ends[0]).toBe('0000020');
   });
 
   it('a copy that is made already changes which leader is cheapest half-way', () => {

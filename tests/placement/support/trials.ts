@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import {
   EventRefused,
@@ -173,6 +174,30 @@ export function copiesOf(start: ClusterFile, { steps, cluster }: Phase): { made:
     .map(({ shard, to }) => `${shard} ${to}`);
   const kept = new Set(made.filter((copy) => last!.has(copy) && !first!.has(copy)));
   return { made: made.length, inVain: made.length - kept.size };
+}
+
+/** How often a shard goes round a ring of full brokers by way of another. */
+export function detoursOf(start: ClusterFile, approving: boolean): number {
+  let detours = 0;
+  class Counting extends Planner {
+    override pass(...args: Parameters<Planner['pass']>): ReturnType<Planner['pass']> {
+      const result = super.pass(...args);
+      detours += result.steps.filter(({ why }) => why.rule === 'detour').length;
+      return result;
+    }
+  }
+  if (approving) runApproving(start, { simulate, Planner: Counting });
+  else simulate(start, { events: [], maxPasses: MAX_PASSES }, (rows) => new Counting(rows));
+  return detours;
+}
+
+/** Tells whether a phase starts from the same rows as when another planner's result was recorded. */
+export function fingerprintOf({ brokers, assignments }: ClusterFile): string {
+  const rows = assignments.map(({ shard, leader, replicas, inSync, move }) =>
+    [shard, leader, replicas.toSorted(), inSync.toSorted(), move?.to].join(),
+  );
+  const text = [...brokers.map(({ lifecycle }) => lifecycle), ...rows.sort()].join();
+  return createHash('sha256').update(text).digest('base64url').slice(0, 4);
 }
 
 export function leaderMovesOf({ moves }: Phase): number {

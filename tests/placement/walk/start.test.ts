@@ -128,6 +128,29 @@ describe('the walk', () => {
     expect(movesOf(aimed([...brokers('a', 'e'), full('b'), full('c')], ring))).toEqual(['b>e', 'c>b', 'e>c']);
   });
 
+  it.each([
+    ['level', ['c>b', 'b>c', 'e>b']],
+    ['restore', ['>b', 'b>e', 'c>b', 'e>c']],
+  ] as const)('gives the last free place to a ring, unless a missing copy needs it: %s', (reason, moves) => {
+    const rows = [...brokers('a', 'e'), broker('b', { maxShards: 2 }), full('c')];
+    expect(movesOf(aimed(rows, [[reason === 'level' ? 'ae' : 'a', 'ab', reason], ...ring]))).toEqual(moves);
+  });
+
+  it('opens a ring within one zone if the shard is to end in that zone', () => {
+    const rows = [...brokers('a', 'e'), full('b'), full('c')].map((row) => ({
+      ...row,
+      zone: row.id === 'b' ? 'y' : 'x',
+    }));
+    expect(
+      movesOf(
+        aimed(rows, [
+          ['ab', 'ac'],
+          ['aec', 'aeb'],
+        ]),
+      ),
+    ).toEqual(['b>e', 'c>b', 'e>c']);
+  });
+
   it('lists a ring of full brokers if no other broker has capacity', () => {
     const phase = walked(aimed([broker('a'), full('b'), full('c')], ring));
     expect(phase).toMatchObject({ steps: [], waiting: [{ reason: 'no_room' }, { reason: 'no_room' }] });
