@@ -25,6 +25,7 @@ const UNMET: readonly string[] = [
   'rule last_choice',
   'rule without_layout',
   'rule leads_nothing',
+  'rule home',
   'rule frees_capacity',
   'rule destination_renewed',
   'rule copy_returned',
