@@ -52,14 +52,15 @@ describe('a large layout', { timeout: 120_000 * RUNS }, () => {
     const { aims } = layout(
       cluster(
         racks(`${'ABC'.repeat(33)}A`),
-        streams(2_000, () => 12, 3),
+        streams(4_000, () => 12, 3),
       ),
     );
     const doubled = aims.filter(
       ({ replicas }) => new Set(replicas.map((id) => Number(id.slice(1)) % 3)).size < 3,
     );
     const resources = new Set(doubled.map(({ shard }) => shard.split('/')[0]));
-    expect(resources.size / doubled.length).toBeGreaterThan(0.8);
+    // Chance alone gives 0.89.
+    expect(resources.size / doubled.length).toBeGreaterThan(0.85);
   });
 
   it('of 101 brokers in uneven zones searches few resources after the join, and then wants nothing', () => {
