@@ -159,7 +159,10 @@ async function answering(member: Member, name: string, params: object): Promise<
   const method = RPC_METHODS.find((each) => each.name === name);
   if (method === undefined) throw new Error(`no method ${name}`);
   // A copy, so that results cached for a revision are computed again.
-  const node = { state: { ...member.machine.view }, leadership: () => ({ leaderId: null }) } as unknown as ControlNode;
+  const node = {
+    state: { ...member.machine.view },
+    leadership: () => ({ leaderId: null }),
+  } as unknown as ControlNode;
   const context = {
     node,
     clock: shared,

@@ -96,6 +96,8 @@ function isSmall(value: unknown): boolean {
 /** Counts the nodes of a value. Stops soon after `most`. */
 function nodes(value: unknown, most: number): number {
   if (typeof value !== 'object' || value === null) return 1;
+  // `for in` would first list all indices of a long array.
+  if (Array.isArray(value) && value.length > most) return value.length;
   let count = 1;
   // `Object.values` would first list all values of a large object.
   for (const key in value) {

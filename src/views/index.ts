@@ -4,7 +4,7 @@ export { countLevels, countSpreads } from './levels.ts';
 export { countLoads, emptyLoad, type Load } from './loads.ts';
 export { countBelowMinInSync } from './min-in-sync.ts';
 export { MOVE_RESULTS, moveResult, type MoveResult } from './move-result.ts';
-export { inSlices, inTurns, perRevisionInSlices } from './per-revision.ts';
+export { inSlices, inTurns, mapInSlices, perRevisionInSlices } from './per-revision.ts';
 export { countReplication, sumReplication, type ReplicationRow } from './replication.ts';
 export { SHARD_PROBLEMS, shardProblem, type ShardProblem } from './unserved.ts';
 export { MoveCount, type MoveTotals } from './move-totals.ts';

@@ -35,6 +35,17 @@ export async function inSlices<Row>(
   }
 }
 
+/** Like `rows.map(to)`, in slices. */
+export async function mapInSlices<Row, T>(
+  rows: readonly Row[],
+  clock: Clock,
+  to: (row: Row) => T,
+): Promise<T[]> {
+  const mapped: T[] = [];
+  await inSlices(rows, clock, (row) => mapped.push(to(row)));
+  return mapped;
+}
+
 /**
  * Runs a generator to its end, by default one step per turn.
  * @returns its result

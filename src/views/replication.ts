@@ -1,5 +1,5 @@
 import type { Clock } from '../../raft/index.ts';
-import { compareStrings, resourceKey, splitShard } from '../../placement/index.ts';
+import { compareStrings, splitShard } from '../../placement/index.ts';
 import type { StateView } from '../state/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 import { PASSING, unservedReason } from './unserved.ts';
@@ -25,8 +25,10 @@ export const countReplication = perRevisionInSlices(takeReplication);
 async function takeReplication(state: StateView, clock: Clock): Promise<ReplicationRow[]> {
   const wanted = new Map<string, number>();
   const rows = new Map<string, { -readonly [K in keyof ReplicationRow]: ReplicationRow[K] }>();
-  for (const resource of state.resources.values()) {
-    const key = resourceKey(resource);
+  const lifecycles = new Map(Array.from(state.brokers, ([id, { lifecycle }]) => [id, lifecycle]));
+  // Rows are immutable, so these lists show the state as it is now.
+  const [resources, assignments] = [[...state.resources], state.assignments.list()];
+  await inSlices(resources, clock, ([key, resource]) => {
     const { shards, replicationFactor } = resource;
     wanted.set(key, replicationFactor);
     rows.set(key, {
@@ -39,10 +41,8 @@ async function takeReplication(state: StateView, clock: Clock): Promise<Replicat
       handingOver: 0,
       short: shards,
     });
-  }
-  const lifecycles = new Map(Array.from(state.brokers, ([id, { lifecycle }]) => [id, lifecycle]));
-  // Rows are immutable, so this list shows the state as it is now.
-  await inSlices(state.assignments.list(), clock, (assignment) => {
+  });
+  await inSlices(assignments, clock, (assignment) => {
     const { shard, replicas, inSync } = assignment;
     const key = splitShard(shard).resource;
     const row = rows.get(key);

@@ -2,7 +2,14 @@ import { z } from 'zod';
 import type { Policy } from '../../../../placement/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { countLevels, countReplication, countRules, inSlices, MoveCount } from '../../../views/index.ts';
+import {
+  countLevels,
+  countReplication,
+  countRules,
+  mapInSlices,
+  inSlices,
+  MoveCount,
+} from '../../../views/index.ts';
 import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import {
@@ -92,7 +99,7 @@ const replication = defineRead({
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,
-      items: rows.map((row) => ({
+      items: await mapInSlices(rows, clock, (row) => ({
         ...row,
         leaders: leaders[row.resource] ?? {},
         ...rules.get(row.resource),

@@ -3,6 +3,7 @@ import { compareStrings, resourceKey, resourceRow, type ResourceKind } from '../
 import { selects } from '../../../command/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
+import { mapInSlices } from '../../../views/index.ts';
 import { price, trialParams } from '../price.ts';
 import { changes, patchIn, writeResources } from '../resource-writes.ts';
 import {
@@ -44,11 +45,11 @@ const list = defineRead({
   },
   answer: { items: z.array(resourceItem).describe('sorted by kind and name') },
   http: { verb: 'GET', path: '/resources' },
-  async handler({ node: { state }, admitLarge }, { kind = null, selector = null }) {
+  async handler({ node: { state }, clock, admitLarge }, { kind = null, selector = null }) {
     await admitLarge();
     const rows = [...state.resources.values()].filter(selects({ kind, selector }));
-    rows.sort((a, b) => compareStrings(resourceKey(a), resourceKey(b)));
-    return { items: rows.map(resourceView) };
+    rows.sort((a, b) => compareStrings(a.kind, b.kind) || compareStrings(a.name, b.name));
+    return { revision: state.revision, items: await mapInSlices(rows, clock, resourceView) };
   },
 });
 

@@ -12,6 +12,7 @@ import {
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
+  mapInSlices,
   filterHistory,
   worded,
   inSlices,
@@ -122,15 +123,10 @@ const list = defineRead({
       leader === undefined && broker === undefined && !unhealthy
         ? assignmentsInOrder(state, wanted)
         : await assignmentsWhere(state, wanted, matches, clock);
-    const items: Assignment[] = [];
-    let next: string | null = null;
-    for (const row of rows) {
-      if (items.length === limit) {
-        next = items.at(-1)?.shard ?? null;
-        break;
-      }
-      items.push(assignmentRow(row));
-    }
+    const page: AssignmentRow[] = [];
+    for (const row of rows) if (page.push(row) > limit) break;
+    const next = page.length > limit ? (page[limit - 1]?.shard ?? null) : null;
+    const items = await mapInSlices<AssignmentRow, Assignment>(page.slice(0, limit), clock, assignmentRow);
     if (!unhealthy) return { revision, items, next };
     const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
     const listed = Object.fromEntries(items.map(({ shard }) => [shard, problems.get(shard)]));
