@@ -21,7 +21,7 @@ export interface ServiceView {
 
 /**
  * Checks that no shard is without service for long while the control plane works and a healthy broker has the
- * shard in sync. Towards `minInSync`, a healthy copy that could catch up counts too.
+ * shard in sync. Towards `minInSync`, the healthy copies count that a healthy leader reaches.
  */
 export class ServiceChecks {
   /** By shard: since when it should take a write and has not. */
@@ -55,8 +55,10 @@ export class ServiceChecks {
   /** Returns the shards that a client should try now. Throws if one has been without service for too long. */
   look({ nowMs, shards, isWell, canCopy }: ServiceView): string[] {
     const owed = (shards ?? []).filter(({ leader, replicas, inSync }) => {
-      const able = replicas.filter((id) => isWell(id) && (inSync.includes(id) || canCopy(leader, id)));
-      return able.length >= this.#minInSync && able.some((id) => inSync.includes(id));
+      const counts = (id: string): boolean =>
+        isWell(leader) ? id === leader || canCopy(leader, id) : inSync.includes(id);
+      const hasEnough = replicas.filter((id) => isWell(id) && counts(id)).length >= this.#minInSync;
+      return hasEnough && inSync.some(isWell);
     });
     const names = new Set(owed.map(({ shard }) => shard));
     for (const shard of this.#sinceMs.keys()) if (!names.has(shard)) this.#sinceMs.delete(shard);

@@ -44,7 +44,7 @@ export async function watchService(cluster: SimCluster, isOver: () => boolean): 
 
 /**
  * A mute leader that has served a shard keeps it until its process ends or it is evicted. One whose disk crawls keeps it
- * while no other copy in sync may take it.
+ * while no other copy in sync may take it, or if operators cancel its hand-overs.
  */
 function isExcused(
   { served, leader, inSync }: AssignmentRow,
@@ -53,5 +53,6 @@ function isExcused(
 ): boolean {
   if (served === 'leader' && !cluster.isHeardOf(leader)) return true;
   const mayTakeIt = (id: string): boolean => cluster.isWell(id) && whyNoNewLeaders(brokers.get(id)) === null;
-  return cluster.disk(leader).longestSyncMs > TRY_MS && !inSync.some(mayTakeIt);
+  if (cluster.disk(leader).longestSyncMs <= TRY_MS) return false;
+  return !inSync.some(mayTakeIt) || cluster.plan.faults.includes('movesCancelled');
 }

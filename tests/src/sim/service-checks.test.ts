@@ -44,12 +44,16 @@ describe('ServiceChecks', () => {
   });
 
   it('excuses a shard below minInSync only while too few copies could catch up', () => {
-    const after36s = (well: string[], canCopy: boolean) => () => {
-      const checks = new ServiceChecks(2);
-      for (const nowMs of [0, 36_000]) checks.look({ ...view(nowMs, well, ['b1']), canCopy: () => canCopy });
-    };
+    const after36s =
+      (well: string[], canCopy: boolean, inSync = ['b1']) =>
+      () => {
+        const checks = new ServiceChecks(2);
+        for (const nowMs of [0, 36_000])
+          checks.look({ ...view(nowMs, well, inSync), canCopy: () => canCopy });
+      };
     expect(after36s(['b1', 'b2'], true)).toThrow('unserved');
     expect(after36s(['b1', 'b2'], false)).not.toThrow();
+    expect(after36s(['b1', 'b2'], false, ['b1', 'b2'])).not.toThrow();
     expect(after36s(['b1'], true)).not.toThrow();
   });
 });
