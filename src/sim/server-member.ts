@@ -25,7 +25,7 @@ import { cancelMoves, rebalance } from './cancel-moves.ts';
 import { reimport } from './reimport.ts';
 import { byId, rename } from './renames.ts';
 import { RowChecks } from './row-checks.ts';
-import { unbalancedPart } from './unbalanced.ts';
+import { unbalancedPart, unservedPart } from './unbalanced.ts';
 import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
 import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
 import { guarded, type SimWorld } from './world.ts';
@@ -271,16 +271,7 @@ class ServerMember implements Member, PlacementView {
   }
 
   get unserved(): string[] {
-    const { brokers, assignments } = this.#node.state;
-    const serves = ({ state, leader, inSync }: AssignmentRow): boolean =>
-      state === 'active' && inSync.includes(leader) && brokers.get(leader)?.lifecycle !== 'down';
-    return assignments.list().flatMap((row) => {
-      const { shard, state, leader, replicas, inSync } = row;
-      const copies = `replicas ${replicas.join(' ')}, in sync ${inSync.join(' ')}`;
-      return serves(row)
-        ? []
-        : [`${shard} ${state}: leader ${leader} (${brokers.get(leader)?.lifecycle}), ${copies}`];
-    });
+    return unservedPart(this.#node.state);
   }
 
   ledBy(broker: string): string[] {

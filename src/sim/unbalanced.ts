@@ -57,3 +57,17 @@ class Counts {
     return [...this.#counts].map(([id, count]) => `${id}=${count}`).join(',');
   }
 }
+
+/** The shards that take no writes by this state, as lines of a failure message. */
+export function unservedPart(state: StateView): string[] {
+  const { brokers, assignments } = state;
+  const serves = ({ state, leader, inSync }: AssignmentRow): boolean =>
+    state === 'active' && inSync.includes(leader) && brokers.get(leader)?.lifecycle !== 'down';
+  return assignments.list().flatMap((row) => {
+    const { shard, state, leader, replicas, inSync } = row;
+    const copies = `replicas ${replicas.join(' ')}, in sync ${inSync.join(' ')}`;
+    return serves(row)
+      ? []
+      : [`${shard} ${state}: leader ${leader} (${brokers.get(leader)?.lifecycle}), ${copies}`];
+  });
+}
