@@ -6,7 +6,7 @@ import { EvenkeelError } from '../errors.ts';
 import { SILENT_LOGGER } from '../platform/logger.ts';
 import { askForChange, type LocalNode } from '../node/index.ts';
 import { startNode } from '../server.ts';
-import { Broker, DATA_ADDRESS, openBrokerDirectory } from '../broker/index.ts';
+import { DATA_ADDRESS } from '../broker/index.ts';
 import type {
   BootContext,
   OperatorCommand,
@@ -18,8 +18,8 @@ import type {
   WriteRequest,
 } from './kit.ts';
 import { checkConditions } from './condition-checks.ts';
-import type { CopyChecks, RunningBroker } from './copy-checks.ts';
-import { brokerNet } from './broker-net.ts';
+import type { CopyChecks } from './copy-checks.ts';
+import { bootBroker, CLUSTER_ID, PORT, storedRecords } from './server-broker.ts';
 import { SHARDS } from './draw-brokers.ts';
 import { cancelMoves, rebalance } from './cancel-moves.ts';
 import { reimport } from './reimport.ts';
@@ -30,11 +30,7 @@ import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
 import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
 import { guarded, type SimWorld } from './world.ts';
 
-const CLUSTER_ID = 'simulated';
 const PEER_PORT = 7501;
-const PORT = 7401;
-const BROKER_PORT = 9001;
-const DATA_DIR = 'data';
 const RESERVE_BYTES = 2 ** 29;
 const TRANSFER_MS = 2_000;
 const CHANGE_MS = 2_000;
@@ -43,65 +39,6 @@ const LABEL = 'value';
 
 /** The whole system: nodes as `evenkeel serve` runs them, and reference brokers. */
 export const SERVER_KIT: SimKit = { member: bootNode, broker: { boot: bootBroker, stored: storedRecords } };
-
-async function bootBroker(context: BootContext): Promise<RunningBroker> {
-  const { id, members, process, disk, maxShards, copyChecks } = context;
-  const net = brokerNet(context.net, process, context.line, (type, shard) =>
-    guarded(process.world, () =>
-      copyChecks.served(
-        id,
-        type,
-        shard,
-        type === 'append' ? broker.mayAcknowledge(shard) : broker.serving.includes(shard),
-      ),
-    ),
-  );
-  const broker: Broker = new Broker({
-    id,
-    clusterId: CLUSTER_ID,
-    endpoints: members.map((member) => `${member}:${PORT}`),
-    listen: `${id}:${BROKER_PORT}`,
-    dataDir: DATA_DIR,
-    copyRate: 1_000,
-    seedRecords: 0,
-    ...(maxShards === null ? {} : { maxShards }),
-    net,
-    clock: process.clock,
-    random: process.random,
-    disk,
-    log: SILENT_LOGGER,
-    onStopped: (error) => context.onFatal(error),
-  });
-  await broker.start();
-  return {
-    get description() {
-      return `incarnation ${broker.incarnation}, serves ${broker.serving.length} shards`;
-    },
-    get isRegistered() {
-      return broker.incarnation !== null;
-    },
-    get serving() {
-      return broker.serving;
-    },
-    endOf: (shard) => broker.offsets(shard)?.end ?? 0,
-    close: (timeoutMs) => broker.close({ timeoutMs }),
-  };
-}
-
-async function storedRecords({ id, disk, process }: BootContext): Promise<ReadonlyMap<string, string[]>> {
-  const options = { random: process.random, clusterId: CLUSTER_ID, id };
-  const { records } = await openBrokerDirectory(disk, DATA_DIR, options);
-  const stored = new Map<string, string[]>();
-  for (const shard of records.shards) {
-    const log = records.get(shard);
-    const rows = (await log?.read(0, log.end)) ?? [];
-    stored.set(
-      shard,
-      rows.map(({ payload }) => Buffer.from(payload).toString('utf8')),
-    );
-  }
-  return stored;
-}
 
 async function bootNode(context: BootContext): Promise<Member> {
   const { process, net, disk, tap } = context;
