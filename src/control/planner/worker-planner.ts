@@ -81,10 +81,12 @@ export class WorkerPlanner implements PlannerHost {
 
   async plan(input: () => PlanInput): Promise<OpenPlan> {
     if (this.#inline !== null) return this.#inline.plan(input);
-    return this.#queue(input, async (link, facts) => {
+    const work = async (link: PlannerLink, facts: PlannerFacts): Promise<OpenPlan> => {
       const { plan: id, summary } = await link.ask('plan', facts);
       return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
-    });
+    };
+    // A failover needs a pass, and each question that waits may take a whole layout.
+    return this.#queue(input, work, { isFirst: true });
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
@@ -123,10 +125,11 @@ export class WorkerPlanner implements PlannerHost {
     await this.#ended;
   }
 
-  /** Runs `work` once the thread's copy of the state is current and all earlier jobs are done. */
+  /** Runs `work` once the thread's copy of the state is current and the jobs ahead of it are done. */
   #queue<T>(
     input: () => PlanInput,
     work: (link: PlannerLink, facts: PlannerFacts) => Promise<T>,
+    { isFirst } = { isFirst: false },
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#link === null) {
@@ -142,7 +145,8 @@ export class WorkerPlanner implements PlannerHost {
           reject(error);
         }
       };
-      this.#jobs.push({ run, reject });
+      if (isFirst) this.#jobs.unshift({ run, reject });
+      else this.#jobs.push({ run, reject });
       this.#pump();
     });
   }

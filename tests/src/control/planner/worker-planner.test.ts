@@ -57,6 +57,17 @@ describe('WorkerPlanner', () => {
     await same();
   });
 
+  it('makes the plan of a pass before the prices that wait, and then answers them in order', async () => {
+    const f = new Fixture();
+    f.importAll(brokersOf(3), 20, (i) => [`b0${i % 2}`, 'b02']);
+    const host = (worker = workerFor(f));
+    host.start();
+    const order: string[] = [];
+    const prices = ['a', 'b', 'c'].map((name) => host.ask('price', {}, input).then(() => order.push(name)));
+    await Promise.all([...prices, host.plan(input).then(() => order.push('pass'))]);
+    expect(order).toEqual(['pass', 'a', 'b', 'c']);
+  });
+
   it('starts again from the whole state in each leader term, and after a snapshot is installed', async () => {
     const f = new Fixture();
     const ids = brokersOf(3);
