@@ -3,6 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Planner, simulate, type ClusterFile, type PassResult } from '../../placement/index.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
+import { layoutHeader } from '../support/rows.ts';
+import { assignment, broker, clusterOf, resource } from './support/rows.ts';
 import { randomCluster } from './support/random-cluster.ts';
 
 /** The codes in the tables of the README, by heading. Scripts may rely on this closed set. */
@@ -55,6 +57,17 @@ const cases = ['cases/cases.json', 'cases/own.json', 'cases/pools.json'].flatMap
   (file) => JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as Case[],
 );
 
+/** Two full brokers swap their copies, which takes a detour. That is too rare in random clusters. */
+const RING = clusterOf({
+  brokers: [broker('a'), broker('b', { maxShards: 1 }), broker('c', { maxShards: 1 }), broker('e')],
+  resources: [resource('s', 2, { replicationFactor: 2 })],
+  assignments: [
+    assignment('stream:s/0', ['a', 'b'], { aim: { leader: 'a', replicas: ['a', 'c'], reason: 'level' } }),
+    assignment('stream:s/1', ['a', 'c'], { aim: { leader: 'a', replicas: ['a', 'b'], reason: 'level' } }),
+  ],
+  layout: layoutHeader(),
+});
+
 describe('codes', () => {
   const known = documented();
   const seen = new Map([...known.keys()].map((heading) => [heading, new Set<string>()]));
@@ -96,8 +109,7 @@ describe('codes', () => {
       fc.property(randomCluster(shape), (file) => run(file)),
       { numRuns: 300, seed: 19_507 },
     );
-    // A ring of full brokers, which takes a detour, is too rare for these.
-    for (const file of fc.sample(randomCluster(shape), { numRuns: 1, seed: 2_625 })) run(file);
+    run(RING);
   });
 
   it('in the README all occur, except those that need time, reports or an operator', () => {
