@@ -136,7 +136,8 @@ function lineageOf(reports: readonly StoreReport[]): number {
   const other = rest.find(({ content }) => content.lineage !== first?.content.lineage);
   if (other === undefined) return first?.content.lineage ?? 0;
   throw invalid(
-    `brokers ${first?.id} and ${other.id} last belonged to different clusters: leave one of them out`,
+    `brokers ${first?.id} and ${other.id} last belonged to different clusters: check that each report is of the right directory. ` +
+      'If one never joined after an earlier recovery, it may have the last copy of a record: see docs/recovery.md',
   );
 }
 
