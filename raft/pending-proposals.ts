@@ -70,8 +70,7 @@ export class PendingProposals {
 
   add(data: Uint8Array, deadlineMs: number): Promise<Applied> {
     return new Promise((resolve, reject) => {
-      const ends = { deadlineMs, sequence: 0, hasEnded: false };
-      const proposal = { ...ends, data, resolve, reject, term: 0, index: 0 };
+      const proposal = { deadlineMs, sequence: 0, hasEnded: false, data, resolve, reject, term: 0, index: 0 };
       this.#inbox.add(proposal);
       this.#deadlines.add(proposal);
       this.inboxBytes += data.length;

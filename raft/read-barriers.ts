@@ -58,8 +58,16 @@ export class ReadBarriers {
 
   add(deadlineMs: number, waitsForApply = true): Promise<number> {
     return new Promise((resolve, reject) => {
-      const ends = { deadlineMs, sequence: 0, hasEnded: false };
-      const barrier = { ...ends, waitsForApply, resolve, reject, group: this.#new, index: 0 };
+      const barrier = {
+        deadlineMs,
+        sequence: 0,
+        hasEnded: false,
+        waitsForApply,
+        resolve,
+        reject,
+        group: this.#new,
+        index: 0,
+      };
       this.#new.add(barrier);
       this.#deadlines.add(barrier);
       this.#count(barrier, 1);

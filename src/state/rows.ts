@@ -19,7 +19,17 @@ export const canonicalBroker = canonical(brokerRowFields);
 export const canonicalResource = canonical(resourceRowFields);
 export const hashAssignment = rowHasherOf('assignment', assignmentRowFields);
 /** The policy in the form of the cluster file. */
-const canonicalPolicy = canonical(policyFields);
+const headerPolicy = remembered(canonical(policyFields));
+const headerValue = remembered<object>(canonicalValue);
+
+/** The header is hashed far more often than its immutable values are replaced. */
+function remembered<T extends object>(toCanonical: (value: T) => Plain): (value: T) => Plain {
+  const known = new WeakMap<T, Plain>();
+  return (value) => {
+    if (!known.has(value)) known.set(value, toCanonical(value));
+    return known.get(value) as Plain;
+  };
+}
 
 type Nested = 'policy' | 'layout' | 'events';
 type Optional = 'stops' | 'origin';
@@ -35,9 +45,9 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
 }: Header): Omit<Header, Nested | Optional> & Record<Nested, Plain> {
   return {
     ...rest,
-    policy: canonicalPolicy(policy),
-    layout: canonicalValue(layout),
-    events: canonicalValue(events),
+    policy: headerPolicy(policy),
+    layout: layout && headerValue(layout),
+    events: headerValue(events),
     ...(stops.length > 0 && { stops: stops.map(stopRow) }),
     ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
   };

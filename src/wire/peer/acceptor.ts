@@ -287,14 +287,16 @@ function refusalOf(hello: HelloFrame, lane: Lane, self: PeerIdentity): EvenkeelE
 
 /** Returns why a frame is void: it is from or for an older process or data directory. `null` if it is valid. */
 function misdirected(frame: MessagesFrame, hello: HelloFrame, self: PeerIdentity): string | null {
-  const checks: [given: string, expected: string, what: string][] = [
-    [frame.clusterId, self.clusterId, 'cluster'],
-    [frame.from, hello.memberId, 'sender'],
-    [frame.to, self.memberId, 'receiver'],
-    [frame.fromDirectory, hello.directoryId, "sender's directory"],
-    [frame.toDirectory, self.directoryId, "receiver's directory"],
-    [frame.bootId, hello.bootId, "sender's boot"],
-  ];
-  const wrong = checks.find(([given, expected]) => given !== expected);
-  return wrong === undefined ? null : `its ${wrong[2]} is ${wrong[0]}, not ${wrong[1]}`;
+  return (
+    mismatch('cluster', frame.clusterId, self.clusterId) ??
+    mismatch('sender', frame.from, hello.memberId) ??
+    mismatch('receiver', frame.to, self.memberId) ??
+    mismatch("sender's directory", frame.fromDirectory, hello.directoryId) ??
+    mismatch("receiver's directory", frame.toDirectory, self.directoryId) ??
+    mismatch("sender's boot", frame.bootId, hello.bootId)
+  );
+}
+
+function mismatch(what: string, given: string, expected: string): string | null {
+  return given === expected ? null : `its ${what} is ${given}, not ${expected}`;
 }

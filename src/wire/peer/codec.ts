@@ -278,12 +278,13 @@ function readFrame(reader: MsgpackReader, code: number, values: number, last: La
 }
 
 function readMessages(reader: MsgpackReader, last: LastHeader): MessagesFrame {
-  const header = last.read(reader);
+  const { clusterId, from, to, fromDirectory, toDirectory, bootId } = last.read(reader);
   const messages: Message[] = [];
   for (let left = reader.array(MAX_MESSAGES_PER_FRAME); left > 0; left -= 1) {
-    messages.push(readMessage(reader, header.from, header.to));
+    messages.push(readMessage(reader, from, to));
   }
-  return { ...header, kind: 'messages', messages };
+  // Spreading the header would cost more than all the rest of this function.
+  return { clusterId, from, to, fromDirectory, toDirectory, bootId, kind: 'messages', messages };
 }
 
 function begin(writer: MsgpackWriter, frame: PeerFrame, values: number): void {
