@@ -65,7 +65,8 @@ export class SimNetwork {
   readonly world: SimWorld;
   readonly random: SimRandom;
   readonly tcpTimeoutMs = TCP_TIMEOUT_MS;
-  readonly #links = new Map<string, Link>();
+  /** By sender, then by receiver. */
+  readonly #links = new Map<string, Map<string, Link>>();
   readonly #bindings = new Map<string, Binding>();
   readonly #sockets = new Set<SimSocket>();
   readonly #downHosts = new Set<string>();
@@ -73,6 +74,8 @@ export class SimNetwork {
   readonly #refused = new Set<string>();
   readonly #lossyPaths: ReadonlySet<string>;
   #nextPort = FIRST_EPHEMERAL_PORT;
+  /** No frame that keeps its order arrives later. */
+  #busyUntilMs = 0;
 
   constructor(world: SimWorld, options: { lossyPaths: readonly string[] }) {
     this.world = world;
@@ -90,12 +93,10 @@ export class SimNetwork {
 
   /** The link from one host to another. Change its fields directly, but use `setCut` to cut and heal it. */
   link(from: string, to: string): Link {
-    const key = `${from}>${to}`;
-    let link = this.#links.get(key);
-    if (link === undefined) {
-      link = { ...HEALTHY_LINK };
-      this.#links.set(key, link);
-    }
+    let links = this.#links.get(from);
+    if (links === undefined) this.#links.set(from, (links = new Map()));
+    let link = links.get(to);
+    if (link === undefined) links.set(to, (link = { ...HEALTHY_LINK }));
     return link;
   }
 
@@ -115,9 +116,15 @@ export class SimNetwork {
     // What was sent while the link was slow is still on its way, and everything after it waits.
     const soonMs = this.world.nowMs + WELL_MS;
     if (!isFast || !isSafe) return false;
+    if (this.#busyUntilMs <= soonMs) return true;
     for (const { busyUntilMs, process, peer } of this.#sockets)
       if (busyUntilMs > soonMs && process.host === from && peer.process.host === to) return false;
     return true;
+  }
+
+  /** A socket has sent a frame that holds up all later ones until this time. */
+  busyUntil(arrivalMs: number): void {
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, arrivalMs);
   }
 
   /** Whether this link neither reorders nor doubles frames. */

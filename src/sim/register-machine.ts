@@ -9,6 +9,9 @@ export type RegisterResult =
   | { readonly type: 'written' }
   | { readonly type: 'refused'; readonly code: 'conflict' | 'session_expired'; readonly message: string };
 
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
 interface Session {
   readonly answers: Record<number, RegisterResult>;
 }
@@ -46,11 +49,11 @@ export class RegisterMachine implements StateMachine {
 
   snapshot(): Uint8Array {
     const state = [this.#index, this.#registers, this.#sessions, this.#hash];
-    return new TextEncoder().encode(JSON.stringify(state));
+    return encoder.encode(JSON.stringify(state));
   }
 
   restore(data: Uint8Array, index: number): void {
-    const [at, registers, sessions, hash] = JSON.parse(new TextDecoder().decode(data)) as [
+    const [at, registers, sessions, hash] = JSON.parse(decoder.decode(data)) as [
       number,
       Record<string, RegisterValue>,
       Record<number, Session>,
@@ -95,17 +98,17 @@ export class RegisterMachine implements StateMachine {
 }
 
 export function encodeCommand(command: RegisterCommand): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(command));
+  return encoder.encode(JSON.stringify(command));
 }
 
 function decodeCommand(data: Uint8Array): RegisterCommand {
-  return JSON.parse(new TextDecoder().decode(data)) as RegisterCommand;
+  return JSON.parse(decoder.decode(data)) as RegisterCommand;
 }
 
 export function encodeResult(result: RegisterResult): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(result));
+  return encoder.encode(JSON.stringify(result));
 }
 
 export function decodeResult(data: Uint8Array): RegisterResult {
-  return JSON.parse(new TextDecoder().decode(data)) as RegisterResult;
+  return JSON.parse(decoder.decode(data)) as RegisterResult;
 }

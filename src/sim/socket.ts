@@ -192,6 +192,7 @@ export class SimSocket implements Connection {
     let arrivalMs = this.#lineFreeMs + random.between(link.delayMinMs, link.delayMaxMs);
     if (loose) arrivalMs += random.between(0, Math.max(link.delayMaxMs * 4, link.lateMs));
     else this.#lastArrivalMs = arrivalMs = Math.max(arrivalMs, this.#lastArrivalMs);
+    this.#network.busyUntil(this.#lastArrivalMs);
     this.#arrivalLabel ||= `${this.process.host}>${this.peer.process.host} ${this.path}`;
     world.schedule(arrivalMs - world.nowMs, this.#arrivalLabel, () => this.#arrive(frame));
   }

@@ -49,7 +49,7 @@ export class SimStoreImage {
           : { type: 'put', key: operation.key, value: before },
       );
       if (operation.type === 'put') {
-        if (!this.#values.has(key)) this.#keys.splice(this.#find(key), 0, key);
+        if (before === undefined) this.#keys.splice(this.#find(key), 0, key);
         this.#values.set(key, operation.value);
       } else if (this.#values.delete(key)) {
         this.#keys.splice(this.#find(key), 1);
@@ -106,5 +106,6 @@ export class SimStoreImage {
 }
 
 function latin1(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+  // Asking a small array for its `buffer` moves it off the heap, which is slow.
+  return Reflect.apply(String.fromCharCode, null, key) as string;
 }

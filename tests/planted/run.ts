@@ -7,7 +7,7 @@ import { parseArgs, promisify } from 'node:util';
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 const PLANTED = import.meta.dirname;
-const SETTINGS = ['package.json', 'tsconfig.json', 'tsconfig.sim.json'];
+const SETTINGS = ['package.json', 'tsconfig.json', 'scripts/bundle-sim.mjs'];
 const PARTS = ['raft', 'placement', 'src', 'tests/sim', 'tests/support', ...SETTINGS];
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
@@ -57,7 +57,7 @@ async function plant(planted: Planted): Promise<Outcome> {
     if (applied.code !== 0) return { planted, foundAt: null, detail: `does not apply: ${applied.output}` };
     const built = await attempt('npm', ['run', '--silent', 'build:sim'], tree);
     if (built.code !== 0) return { planted, foundAt: null, detail: `no build: ${built.output}` };
-    const args = ['dist-sim/tests/sim/main.js', '--stop', '--jobs', '1'];
+    const args = ['dist-sim/main.js', '--stop', '--jobs', '1'];
     if (planted.kit === 'raft') args.push('--raft');
     if (planted.faults !== null) args.push('--only', planted.faults);
     const played = await attempt(process.execPath, [...args, '--seeds', String(planted.seeds)], tree);

@@ -26,7 +26,7 @@ describe('the simulated world', () => {
     let played = 0;
     await playInWorkers(TASKS, {
       jobs: availableParallelism(),
-      worker: join(ROOT, 'dist-sim/tests/sim/worker.js'),
+      worker: join(ROOT, 'dist-sim/worker.js'),
       onPlayed: ({ task, result }) => {
         played++;
         const which = `seed ${task.seed}${task.raft ? ' --raft' : ''}`;

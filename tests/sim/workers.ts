@@ -1,6 +1,9 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import type { SimResult } from '../../src/sim/index.ts';
 
+/** A seed makes much garbage, little of it lives long, and other seeds need the other cores. */
+const WORKER_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'];
+
 /** A seed to run, and the options for drawing its plan. */
 export interface SeedTask {
   readonly seed: number;
@@ -40,7 +43,9 @@ export async function playInWorkers(tasks: Iterable<SeedTask>, options: WorkersO
       goesOn = options.onPlayed(await ask(worker, next.value)) && goesOn;
     }
   };
-  const workers = Array.from({ length: options.jobs }, () => fork(options.worker));
+  const workers = Array.from({ length: options.jobs }, () =>
+    fork(options.worker, { execArgv: WORKER_FLAGS }),
+  );
   try {
     await Promise.all(workers.map(work));
   } finally {
