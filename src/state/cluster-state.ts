@@ -14,7 +14,7 @@ import {
   type Stop,
 } from '../../placement/index.ts';
 import { CopyIndex } from './copy-index.ts';
-import { hashRow, StateHash } from './hash.ts';
+import { hashRow, StateHash, type RowHash } from './hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
 import { History } from './history.ts';
 import {
@@ -44,6 +44,8 @@ import type {
 
 /** `hashAt` is updated at every multiple of this index, so that members can compare their states under load. */
 export const HASH_INTERVAL = 1_000;
+
+const NO_REPLICAS: readonly string[] = [];
 
 type MutableHeader = { -readonly [K in keyof Header]: Header[K] };
 
@@ -348,8 +350,9 @@ export class ClusterState implements StateView {
     this.#ids.add(row);
   }
 
-  loadAssignment(row: AssignmentRow): void {
-    this.#tally(row, this.#assignments.put(row.shard, row) ?? null);
+  loadAssignments(rows: readonly AssignmentRow[], sumOfHashes: RowHash): void {
+    this.#assignments.load(rows, sumOfHashes);
+    for (const row of rows) this.#tally(row, null);
   }
 
   #release(): void {
@@ -370,8 +373,8 @@ export class ClusterState implements StateView {
   /** Updates the counts and indexes for a row and the one that it replaces. */
   #tally(row: AssignmentRow | null, previous: AssignmentRow | null): void {
     const shard = (row ?? previous)?.shard ?? '';
-    const now = row?.replicas ?? [];
-    const before = previous?.replicas ?? [];
+    const now = row?.replicas ?? NO_REPLICAS;
+    const before = previous?.replicas ?? NO_REPLICAS;
     for (const broker of before) if (!now.includes(broker)) this.#copies.remove(broker, shard);
     for (const broker of now) if (!before.includes(broker)) this.#copies.add(broker, shard);
     this.#tallyMove(shard, row, previous);

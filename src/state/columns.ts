@@ -1,6 +1,6 @@
 import { inOrder, type Field, type FieldTable, type RowOf } from '../../placement/index.ts';
-import { asInteger, asList, Fields, Malformed } from './fields.ts';
-import type { Plain } from './hash.ts';
+import { asInteger, Fields, Malformed } from './fields.ts';
+import type { Column, Plain } from './hash.ts';
 import { fieldReaderOf } from './read-table.ts';
 
 /** The pick of a row that lacks an optional field. */
@@ -36,36 +36,71 @@ function columnOf(rows: readonly PlainRow[], key: string): { values: Plain[]; pi
   return { values, picks };
 }
 
+/** The rows of a block, and the columns from which they were made. */
+export interface Block<Row> {
+  readonly rows: Row[];
+  readonly columns: ReadonlyMap<string, Column>;
+}
+
 /** Returns a function that reads and checks a block of `columnWriterOf`. It throws `Malformed`. */
-export function columnReaderOf<T extends FieldTable>(table: T): (block: unknown, path: string) => RowOf<T>[] {
+export function columnReaderOf<T extends FieldTable>(
+  table: T,
+): (block: unknown, path: string) => Block<RowOf<T>> {
   const fields = Object.entries<Field>(table).map(([key, field]) => {
     return { key, isOptional: field.optional === true, read: fieldReaderOf(field) };
   });
-  // Copies of one object share its shape, and are much faster to fill than empty ones.
-  const blank = Object.fromEntries(
-    fields.filter(({ isOptional }) => !isOptional).map(({ key }) => [key, null]),
-  );
+  const required = fields.filter(({ isOptional }) => !isOptional).map(({ key }) => key);
   return (block, path) => {
-    const columns = new Fields(block, path);
-    let rows: Record<string, unknown>[] | undefined;
+    const written = new Fields(block, path);
+    const columns = new Map<string, Column>();
+    let length: number | undefined;
     for (const { key, isOptional, read } of fields) {
-      if (isOptional && !columns.has(key)) continue;
-      const column = columns.fields(key);
+      if (isOptional && !written.has(key)) continue;
+      const column = written.fields(key);
       const values = column.list('values', read);
       const picks = column.take('picks');
       column.end();
       const at = `${path}.${key}.picks`;
-      rows ??= asList(picks, at, () => ({ ...blank }));
-      if (!Array.isArray(picks) || picks.length !== rows.length)
-        throw new Malformed(at, `must be a list of ${rows.length} numbers`);
-      rows.forEach((row, i) => {
-        if (isOptional && picks[i] === ABSENT) return;
-        const value = values[asInteger(picks[i], at) - 1];
-        if (value === undefined) throw new Malformed(`${at}[${i}]`, 'picks no value');
-        row[key] = value;
-      });
+      if (!Array.isArray(picks)) throw new Malformed(at, 'must be a list');
+      length ??= picks.length;
+      if (picks.length !== length) throw new Malformed(at, `must be a list of ${length} numbers`);
+      checkPicks(picks, { least: isOptional ? ABSENT : 1, most: values.length }, at);
+      columns.set(key, { values, picks: picks as number[] });
     }
-    columns.end();
-    return (rows ?? []) as RowOf<T>[];
+    written.end();
+    return { rows: rowsOf(columns, required, length ?? 0) as RowOf<T>[], columns };
   };
+}
+
+function checkPicks(
+  picks: readonly unknown[],
+  { least, most }: { least: number; most: number },
+  path: string,
+): void {
+  for (let i = 0; i < picks.length; i++) {
+    const pick = asInteger(picks[i], path);
+    if (pick < least || pick > most) throw new Malformed(`${path}[${i}]`, 'picks no value');
+  }
+}
+
+function rowsOf(columns: ReadonlyMap<string, Column>, required: readonly string[], length: number): object[] {
+  // Copies of one object share its shape, and have the values that all rows share already.
+  const first = Object.fromEntries(required.map((key) => [key, columns.get(key)?.values[0]]));
+  const rows: Record<string, unknown>[] = [];
+  while (rows.length < length) rows.push({ ...first });
+  for (const [key, column] of columns) fill(rows, key, column, Object.hasOwn(first, key) ? 1 : ABSENT);
+  return rows;
+}
+
+/** @param present the pick that the rows have already */
+function fill(
+  rows: readonly Record<string, unknown>[],
+  key: string,
+  { values, picks }: Column,
+  present: number,
+): void {
+  for (let i = 0; i < picks.length; i++) {
+    const pick = picks[i] as number;
+    if (pick !== present) (rows[i] as Record<string, unknown>)[key] = values[pick - 1];
+  }
 }

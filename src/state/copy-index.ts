@@ -26,8 +26,8 @@ export class CopyIndex {
   }
 
   add(broker: string, shard: string): void {
-    const shards = this.#shards.get(broker) ?? new ShardSet();
-    this.#shards.set(broker, shards);
+    let shards = this.#shards.get(broker);
+    if (shards === undefined) this.#shards.set(broker, (shards = new ShardSet()));
     shards.add(shard);
     this.#count(broker, 1);
   }

@@ -1,4 +1,7 @@
 import { orderingOf, type Field, type FieldTable, type RowOf } from '../../placement/index.ts';
+import { Words, type Plain } from './words.ts';
+
+export type { Plain };
 
 /**
  * A 64-bit hash of the state, in two int32 lanes. It is the sum of the hashes of all rows, so a change costs one row,
@@ -32,110 +35,162 @@ export interface RowHash {
   readonly bytes: number;
 }
 
-/** Data that MessagePack can encode. Keys are hashed in their order, so rows must be in canonical form. */
-export type Plain = null | boolean | number | string | readonly Plain[] | { readonly [key: string]: Plain };
-
 export function hashRow(table: string, row: Plain): RowHash {
-  const mixer = new Mixer();
-  mixer.text(table);
-  mixer.value(row);
-  return mixer.finish();
+  words.clear();
+  words.text(table);
+  words.value(row);
+  return hashOfWords();
 }
 
 /** Returns a function that gives the `hashRow` of a row's canonical form, without making that form. */
 export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
-  const columns = Object.entries<Field>(fields).map(([key, field]) => ({ key, order: orderingOf(field) }));
+  const writers = writersOf(fields);
   return (row) => {
-    const mixer = new Mixer();
-    mixer.text(table);
-    mixer.openMap();
-    for (const { key, order } of columns) {
-      const value = (row as Readonly<Record<string, Plain | undefined>>)[key];
-      if (value === undefined) continue;
-      mixer.text(key);
-      mixer.value(order === undefined || value === null ? value : (order(value as never) as Plain));
+    words.clear();
+    words.text(table);
+    words.openMap();
+    for (const { key, write } of writers) {
+      const value = (row as Readonly<Record<string, unknown>>)[key];
+      if (value !== undefined) write(value);
     }
-    mixer.closeMap();
-    return mixer.finish();
+    words.closeMap();
+    return hashOfWords();
   };
 }
 
-const MAP_HEADER_BYTES = 3;
-/** The most bytes of one UTF-16 unit in UTF-8. */
-const MAX_UTF8_BYTES = 3;
-/** A mask for two UTF-16 units. The result is 0 if both are ASCII. */
-const NOT_ASCII = 0xff80ff80 | 0;
+/** One field of many rows: each value once, and for each row its place among them, from 1. 0: the row lacks the field. */
+export interface Column {
+  readonly values: readonly unknown[];
+  readonly picks: readonly number[];
+}
 
-/** Two multiply-xor lanes with different odd constants, finished by murmur3's avalanche. */
-class Mixer {
-  #a = 0x9e3779b9 | 0;
-  #b = 0x85ebca6b | 0;
+/**
+ * Returns a function that gives the sum of the hashes of a block of rows. It spells each value of a column only once,
+ * which is several times faster than `rowHasherOf`.
+ */
+export function blockHasherOf(
+  table: string,
+  fields: FieldTable,
+): (columns: ReadonlyMap<string, Column>, rows: number) => RowHash {
+  const writers = writersOf(fields);
+  return (columns, rows) => {
+    const block = new BlockHash(rows);
+    const all = { values: [null], picks: new Array<number>(rows).fill(1) };
+    block.mix(all, () => {
+      words.text(table);
+      words.openMap();
+    });
+    for (const { key, write } of writers) {
+      const column = columns.get(key);
+      if (column !== undefined) block.mix(column, write);
+    }
+    block.mix(all, () => words.closeMap());
+    return block.sum();
+  };
+}
+
+/** For each field, a function that adds its key and a value in canonical form to `words`. */
+function writersOf(fields: FieldTable): { key: string; write: (value: unknown) => void }[] {
+  return Object.entries<Field>(fields).map(([key, field]) => {
+    const order = orderingOf(field);
+    const write = (value: unknown): void => {
+      words.text(key);
+      words.value((order === undefined || value === null ? value : order(value as never)) as Plain);
+    };
+    return { key, write };
+  });
+}
+
+/** Shared by all hashes, each of which is made at once. */
+const words = new Words();
+
+/** A row's words go through two multiply-xor lanes with different odd constants, and murmur3's avalanche. */
+const START = { a: 0x9e3779b9 | 0, b: 0x85ebca6b | 0 };
+
+function hashOfWords(): RowHash {
+  const { list, length, bytes } = words;
+  let { a, b } = START;
+  for (let at = 0; at < length; at++) {
+    a = mixA(a, list[at] as number);
+    b = mixB(b, list[at] as number);
+  }
+  return { a: finishA(a, b), b: finishB(a, b), bytes };
+}
+
+/** The lanes of many rows, which take one column after the other. */
+class BlockHash {
+  /** Two for each row. */
+  readonly #lanes: Int32Array;
   #bytes = 0;
 
-  value(value: Plain): void {
-    if (value === null) this.#word(1, 1);
-    else if (typeof value === 'boolean') this.#word(value ? 2 : 3, 1);
-    else if (typeof value === 'number') this.#number(value);
-    else if (typeof value === 'string') this.text(value);
-    else if (isList(value)) {
-      this.#word(6, value.length < 16 ? 1 : 5);
-      this.#word(value.length);
-      for (const item of value) this.value(item);
-    } else {
-      this.openMap();
-      for (const key in value) {
-        this.text(key);
-        this.value(value[key] as Plain);
-      }
-      this.closeMap();
+  constructor(rows: number) {
+    this.#lanes = new Int32Array(2 * rows);
+    for (let at = 0; at < 2 * rows; at++) this.#lanes[at] = at % 2 === 0 ? START.a : START.b;
+  }
+
+  mix({ values, picks }: Column, write: (value: unknown) => void): void {
+    words.clear();
+    const ends = [0];
+    const sizes = [0];
+    for (const value of values) {
+      const before = words.bytes;
+      write(value);
+      ends.push(words.length);
+      sizes.push(words.bytes - before);
     }
+    this.#bytes += mixPicks(this.#lanes, words.list, ends, sizes, picks);
   }
 
-  openMap(): void {
-    this.#word(7, MAP_HEADER_BYTES);
+  sum(): RowHash {
+    const sum = { a: 0, b: 0, bytes: this.#bytes };
+    for (let at = 0; at < this.#lanes.length; at += 2) {
+      const a = this.#lanes[at] as number;
+      const b = this.#lanes[at + 1] as number;
+      sum.a = (sum.a + finishA(a, b)) | 0;
+      sum.b = (sum.b + finishB(a, b)) | 0;
+    }
+    return sum;
   }
+}
 
-  closeMap(): void {
-    this.#word(8);
-  }
-
-  /** Hashes two UTF-16 units at a time. The lanes are local variables in the loop, which is faster. */
-  text(text: string): void {
-    this.#word(5);
-    this.#word(text.length);
-    let a = this.#a;
-    let b = this.#b;
-    let bits = 0;
-    for (let i = 0; i < text.length; i += 2) {
-      const word = text.charCodeAt(i) | (i + 1 < text.length ? text.charCodeAt(i + 1) << 16 : 0);
-      bits |= word;
+/**
+ * Mixes the words of each row's pick into its lanes. It stands alone, so that V8 compiles it early and once.
+ *
+ * @param ends by pick: where its words end in `list`
+ * @param sizes by pick: its bytes
+ * @returns the bytes of all rows
+ */
+function mixPicks(
+  lanes: Int32Array,
+  list: Int32Array,
+  ends: readonly number[],
+  sizes: readonly number[],
+  picks: readonly number[],
+): number {
+  let bytes = 0;
+  for (let row = 0; row < picks.length; row++) {
+    const pick = picks[row] as number;
+    if (pick === 0) continue;
+    let a = lanes[2 * row] as number;
+    let b = lanes[2 * row + 1] as number;
+    for (let at = ends[pick - 1] as number, end = ends[pick] as number; at < end; at++) {
+      const word = list[at] as number;
       a = mixA(a, word);
       b = mixB(b, word);
     }
-    this.#a = a;
-    this.#b = b;
-    const isAscii = (bits & NOT_ASCII) === 0;
-    const header = isAscii && text.length < 32 ? 1 : 5;
-    this.#bytes += header + (isAscii ? text.length : MAX_UTF8_BYTES * text.length);
+    lanes[2 * row] = a;
+    lanes[2 * row + 1] = b;
+    bytes += sizes[pick] as number;
   }
+  return bytes;
+}
 
-  finish(): RowHash {
-    const a = avalanche(this.#a ^ this.#b);
-    return { a, b: avalanche(Math.imul(this.#b, 0x27d4eb2f) + this.#a), bytes: this.#bytes };
-  }
+function finishA(a: number, b: number): number {
+  return avalanche(a ^ b);
+}
 
-  /** Every number of the state is a safe integer. */
-  #number(value: number): void {
-    this.#word(4, value < 128 ? 1 : value <= 0xffffffff ? 5 : 9);
-    this.#word(value | 0);
-    this.#word(Math.floor(value / 0x100000000));
-  }
-
-  #word(word: number, bytes = 0): void {
-    this.#bytes += bytes;
-    this.#a = mixA(this.#a, word);
-    this.#b = mixB(this.#b, word);
-  }
+function finishB(a: number, b: number): number {
+  return avalanche(Math.imul(b, 0x27d4eb2f) + a);
 }
 
 function mixA(lane: number, word: number): number {
@@ -145,10 +200,6 @@ function mixA(lane: number, word: number): number {
 
 function mixB(lane: number, word: number): number {
   return (Math.imul((lane << 13) | (lane >>> 19), 5) + Math.imul(word, 0xcc9e2d51)) | 0;
-}
-
-function isList(value: readonly Plain[] | { readonly [key: string]: Plain }): value is readonly Plain[] {
-  return Array.isArray(value);
 }
 
 function avalanche(seed: number): number {

@@ -6,7 +6,7 @@ import {
   type FieldTable,
   type RowOf,
 } from '../../placement/index.ts';
-import { rowHasherOf, type Plain } from './hash.ts';
+import { blockHasherOf, rowHasherOf, type Plain } from './hash.ts';
 import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from './types.ts';
 
 /**
@@ -18,6 +18,7 @@ const canonical = <T extends FieldTable>(table: T): ((row: RowOf<T>) => Plain) =
 export const canonicalBroker = canonical(brokerRowFields);
 export const canonicalResource = canonical(resourceRowFields);
 export const hashAssignment = rowHasherOf('assignment', assignmentRowFields);
+export const hashAssignments = blockHasherOf('assignment', assignmentRowFields);
 /** The policy in the form of the cluster file. */
 const headerPolicy = remembered(canonical(policyFields));
 const headerValue = remembered<object>(canonicalValue);

@@ -20,11 +20,12 @@ import {
   readTokenRow,
 } from './read-rows.ts';
 import { readResult } from './result.ts';
+import { hashAssignment, hashAssignments } from './rows.ts';
 import { atOnce, SequenceReader, type Steps } from './sequence-reader.ts';
 import type { AnswerRow, SessionRow } from './sessions.ts';
 import { SNAPSHOT_KEYS, SNAPSHOT_VERSION, snapshotParts } from './snapshot-parts.ts';
 import type { StagedPart } from './staged-imports.ts';
-import type { AssignmentRow, LayoutPart } from './types.ts';
+import type { LayoutPart } from './types.ts';
 
 /** Rows that one step of `decodeInSteps` loads: about 4 ms. */
 export const ROWS_PER_STEP = 200;
@@ -85,7 +86,7 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   const header = readHeader(new Fields(yield* reader.value(), 'snapshot.header'));
   yield* list(reader, 'brokers', (item, at) => state.loadBroker(readBrokerRow(item, at)));
   yield* list(reader, 'resources', (item, at) => state.loadResource(readResourceRow(item, at)));
-  yield* assignments(reader, version, (row) => state.loadAssignment(row));
+  yield* assignments(reader, version, state);
   const loadPart = (part: LayoutPart): unknown => state.layoutParts.put(part.part, part);
   yield* list(reader, 'layoutParts', (item, at) => loadPart(readLayoutPart(item, at)), 1);
   yield* list(reader, 'sessions', (item, at) => state.sessions.load(readSession(item, at)));
@@ -104,14 +105,18 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   return state;
 }
 
-function assignments(
-  reader: SequenceReader,
-  version: number,
-  load: (row: AssignmentRow) => void,
-): Steps<void> {
+function assignments(reader: SequenceReader, version: number, state: ClusterState): Steps<void> {
+  const loadRow = (item: unknown, path: string): void => {
+    const row = readAssignmentRow(item, path);
+    state.loadAssignments([row], hashAssignment(row));
+  };
+  const loadBlock = (item: unknown, path: string): void => {
+    const { rows, columns } = readAssignmentBlock(item, path);
+    state.loadAssignments(rows, hashAssignments(columns, rows.length));
+  };
   return version === OLDEST_VERSION
-    ? list(reader, 'assignments', (item, at) => load(readAssignmentRow(item, at)))
-    : list(reader, 'assignments', (item, at) => readAssignmentBlock(item, at).forEach(load), 1);
+    ? list(reader, 'assignments', loadRow)
+    : list(reader, 'assignments', loadBlock, 1);
 }
 
 function* list(

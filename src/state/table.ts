@@ -51,8 +51,7 @@ abstract class HashedRows<Key, Row> {
     this.#frozen?.keep(key, previous);
     if (previous !== undefined) this.#uncount(key, previous);
     const hash = this.#hashOf(row);
-    this.#hash.add(hash);
-    this.#bytes += hash.bytes;
+    this.count(hash);
     this.#hashes?.set(key, hash);
     this.#rows.set(key, row);
     return previous;
@@ -71,6 +70,11 @@ abstract class HashedRows<Key, Row> {
   protected freezeIn<F extends FrozenRows<Key, Row>>(frozen: F): F {
     this.#frozen = frozen;
     return frozen;
+  }
+
+  protected count(hash: RowHash): void {
+    this.#hash.add(hash);
+    this.#bytes += hash.bytes;
   }
 
   #uncount(key: Key, row: Row): void {
@@ -101,7 +105,7 @@ export class Table<Key, Row> extends HashedRows<Key, Row> {
 }
 
 /** A hashed table by shard, fast with a million rows. */
-export class ShardTable<Row> extends HashedRows<string, Row> {
+export class ShardTable<Row extends { readonly shard: string }> extends HashedRows<string, Row> {
   readonly #shards: ShardMap<Row>;
 
   constructor(hash: StateHash, hashOf: (row: Row) => RowHash) {
@@ -112,6 +116,19 @@ export class ShardTable<Row> extends HashedRows<string, Row> {
 
   get rows(): ShardRows<Row> {
     return this.#shards;
+  }
+
+  /**
+   * Adds the rows of a snapshot to a table that is not frozen.
+   *
+   * @param sum the sum of their hashes
+   * @throws Error if a shard has a row already
+   */
+  load(rows: readonly Row[], sum: RowHash): void {
+    const size = this.#shards.size + rows.length;
+    for (const row of rows) this.#shards.set(row.shard, row);
+    if (this.#shards.size !== size) throw new Error('it has two rows for one shard');
+    this.count(sum);
   }
 
   /** Returns a view of the current rows that later writes do not change, until `release`. */

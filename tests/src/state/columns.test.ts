@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { columnReaderOf, columnWriterOf } from '../../../src/state/columns.ts';
+import { blockHasherOf, rowHasherOf } from '../../../src/state/hash.ts';
 
 const table = {
   name: { type: 'text', nullable: true },
@@ -10,18 +11,31 @@ const table = {
 const write = columnWriterOf(table);
 const read = columnReaderOf(table);
 
+const text = fc.constantFrom('', 'a', 'b', 'a,b', 'null', 'é'.repeat(3_000));
+const row = fc.record(
+  { name: fc.option(text), brokers: fc.array(text, { maxLength: 2 }), labels: fc.dictionary(text, text) },
+  { requiredKeys: ['name', 'brokers'] },
+);
+
 describe('a block of rows by column', () => {
   it('gives the same rows back', () => {
-    const text = fc.constantFrom('', 'a', 'b', 'a,b', 'null');
-    const row = fc.record(
-      { name: fc.option(text), brokers: fc.array(text, { maxLength: 2 }), labels: fc.dictionary(text, text) },
-      { requiredKeys: ['name', 'brokers'] },
-    );
     fc.assert(
       fc.property(fc.array(row, { minLength: 1 }), (rows) => {
-        const again = read(write(rows), 'block');
+        const again = read(write(rows), 'block').rows;
         expect(again).toEqual(rows);
         expect(again.map((one) => 'labels' in one)).toEqual(rows.map((one) => 'labels' in one));
+      }),
+    );
+  });
+
+  it('has the hash and the size of its rows together', () => {
+    const [hashOne, hashAll] = [rowHasherOf('t', table), blockHasherOf('t', table)];
+    fc.assert(
+      fc.property(fc.array(row, { minLength: 1 }), (rows) => {
+        const sum = rows
+          .map(hashOne)
+          .reduce((x, y) => ({ a: (x.a + y.a) | 0, b: (x.b + y.b) | 0, bytes: x.bytes + y.bytes }));
+        expect(hashAll(read(write(rows), 'block').columns, rows.length)).toEqual(sum);
       }),
     );
   });

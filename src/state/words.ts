@@ -1,0 +1,93 @@
+/** Data that MessagePack can encode. Keys are hashed in their order, so rows must be in canonical form. */
+export type Plain = null | boolean | number | string | readonly Plain[] | { readonly [key: string]: Plain };
+
+const MAP_HEADER_BYTES = 3;
+/** The most bytes of one UTF-16 unit in UTF-8. */
+const MAX_UTF8_BYTES = 3;
+/** A mask for two UTF-16 units. The result is 0 if both are ASCII. */
+const NOT_ASCII = 0xff80ff80 | 0;
+
+/** Spells plain values as 32-bit words for the state's hash. Different values have different words. */
+export class Words {
+  /** Valid up to `length`. It is replaced when it grows. */
+  list = new Int32Array(1_024);
+  length = 0;
+  /** The size of the values in MessagePack, or slightly more. */
+  bytes = 0;
+
+  clear(): void {
+    this.length = 0;
+    this.bytes = 0;
+  }
+
+  value(value: Plain): void {
+    if (value === null) this.#word(1, 1);
+    else if (typeof value === 'boolean') this.#word(value ? 2 : 3, 1);
+    else if (typeof value === 'number') this.#number(value);
+    else if (typeof value === 'string') this.text(value);
+    else if (isList(value)) {
+      this.#word(6, value.length < 16 ? 1 : 5);
+      this.#word(value.length);
+      for (const item of value) this.value(item);
+    } else {
+      this.openMap();
+      for (const key in value) {
+        this.text(key);
+        this.value(value[key] as Plain);
+      }
+      this.closeMap();
+    }
+  }
+
+  openMap(): void {
+    this.#word(7, MAP_HEADER_BYTES);
+  }
+
+  closeMap(): void {
+    this.#word(8);
+  }
+
+  /** One word takes two UTF-16 units. */
+  text(text: string): void {
+    const list = this.#reserve(3 + (text.length >> 1));
+    let at = this.length;
+    list[at++] = 5;
+    list[at++] = text.length;
+    let bits = 0;
+    for (let i = 0; i < text.length; i += 2) {
+      const word = text.charCodeAt(i) | (i + 1 < text.length ? text.charCodeAt(i + 1) << 16 : 0);
+      bits |= word;
+      list[at++] = word;
+    }
+    this.length = at;
+    const isAscii = (bits & NOT_ASCII) === 0;
+    const header = isAscii && text.length < 32 ? 1 : 5;
+    this.bytes += header + (isAscii ? text.length : MAX_UTF8_BYTES * text.length);
+  }
+
+  /** Every number of the state is a safe integer. */
+  #number(value: number): void {
+    this.#word(4, value < 128 ? 1 : value <= 0xffffffff ? 5 : 9);
+    this.#word(value | 0);
+    this.#word(Math.floor(value / 0x100000000));
+  }
+
+  #word(word: number, bytes = 0): void {
+    this.#reserve(1)[this.length++] = word;
+    this.bytes += bytes;
+  }
+
+  /** Returns the list, with capacity for this many more words. */
+  #reserve(count: number): Int32Array {
+    if (this.length + count > this.list.length) {
+      const larger = new Int32Array(2 * (this.length + count));
+      larger.set(this.list);
+      this.list = larger;
+    }
+    return this.list;
+  }
+}
+
+function isList(value: readonly Plain[] | { readonly [key: string]: Plain }): value is readonly Plain[] {
+  return Array.isArray(value);
+}
