@@ -7,6 +7,9 @@ import type { RestoreSteps, StateMachine } from './state-machine.ts';
 import type { RaftStorage } from './storage.ts';
 import type { Entry, Snapshot } from './types.ts';
 
+/** A short entry may take many turns to apply. Each turn is about as much work as entries of this size. */
+const SLICE_BYTES = 64 * 1024;
+
 interface ApplierParts {
   readonly core: RaftCore;
   readonly stateMachine: StateMachine;
@@ -21,6 +24,8 @@ export class Applier {
   readonly #parts: ApplierParts;
   #appliedIndex = 0;
   #bytesSinceSnapshot = 0;
+  /** Turns since the snapshot that ended in the middle of an entry. */
+  #slicesSinceSnapshot = 0;
   #appliedAtMs = 0;
   /** The snapshot being restored. Nothing is applied meanwhile. */
   #restoring: Snapshot | null = null;
@@ -62,6 +67,7 @@ export class Applier {
     this.#restoring = null;
     this.#appliedIndex = index;
     this.#bytesSinceSnapshot = 0;
+    this.#slicesSinceSnapshot = 0;
   }
 
   async #chunkOf(snapshot: Snapshot, offset: number): Promise<Uint8Array | null> {
@@ -89,6 +95,7 @@ export class Applier {
     }
     this.#appliedIndex += results.length;
     this.#appliedAtMs = clock.now();
+    if (stateMachine.isPartWay === true) this.#slicesSinceSnapshot += 1;
     entries.slice(0, results.length).forEach((entry, at) => {
       this.#bytesSinceSnapshot += entry.data.length;
       onApplied(entry, results[at]);
@@ -114,9 +121,8 @@ export class Applier {
   get #restsAfterMuchWork(): boolean {
     const { core, clock, limits } = this.#parts;
     const muchBytes = Math.max(limits.snapshotAtRestBytes, (core.log.snapshot?.bytes ?? 0) / 4);
-    return (
-      this.#bytesSinceSnapshot >= muchBytes && clock.now() - this.#appliedAtMs >= limits.snapshotAtRestMs
-    );
+    const workBytes = this.#bytesSinceSnapshot + this.#slicesSinceSnapshot * SLICE_BYTES;
+    return workBytes >= muchBytes && clock.now() - this.#appliedAtMs >= limits.snapshotAtRestMs;
   }
 
   /**
@@ -131,6 +137,7 @@ export class Applier {
   takeParts(): Iterator<Uint8Array> {
     const { stateMachine } = this.#parts;
     this.#bytesSinceSnapshot = 0;
+    this.#slicesSinceSnapshot = 0;
     return stateMachine.snapshotParts?.() ?? [stateMachine.snapshot()].values();
   }
 }

@@ -47,7 +47,7 @@ export interface RaftLimits {
   readonly snapshotEveryBytes: number;
   /** It also takes one, to restart faster, once it has applied nothing for this long… */
   readonly snapshotAtRestMs: number;
-  /** …if the entry data since the last one are this much, and a quarter of that snapshot's size. */
+  /** …if the entry data since the last one are this much, and a quarter of that snapshot's size. Long applies count too. */
   readonly snapshotAtRestBytes: number;
   /** Entries kept in memory behind a snapshot, so that a follower slightly behind needs no snapshot. */
   readonly trailingEntries: number;

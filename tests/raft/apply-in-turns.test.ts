@@ -145,6 +145,19 @@ describe('work that takes more than one turn', () => {
     },
   );
 
+  test('a short entry that took many turns makes a snapshot due at rest, and only one', async () => {
+    const { applier, log, clock } = fixture((index) => (index === 1 ? 3 : 1), 1, 100);
+    const isDueAtRest = async (): Promise<boolean> => {
+      while (applier.isBehind) applier.applySlice();
+      await clock.advance(1_000);
+      return applier.snapshotIsDue;
+    };
+    expect(await isDueAtRest()).toBe(true);
+    applier.takeParts();
+    Object.assign(log, { snapshotIndex: 1, commitIndex: 2 });
+    expect(await isDueAtRest()).toBe(false);
+  });
+
   test('a snapshot is restored one step per turn, and nothing is applied or snapshotted meanwhile', async () => {
     const { applier, stateMachine, log, clock } = fixture(() => 1, 1);
     applier.applySlice();
