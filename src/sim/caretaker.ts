@@ -66,7 +66,7 @@ export class Caretaker {
     await placement.readmitAll(ROUND_MS);
     for (const change of resetsOf(state, this.#healedAtMs + this.#patienceMs))
       await placement.operate(change, ROUND_MS);
-    while (!this.hasReverted && (this.#clientsAreDone || lacksRoom(state))) {
+    while (!this.hasReverted && (this.#clientsAreDone || lacksRoom(state) || lacksBrokers(state))) {
       await this.#reverts[0]?.(placement, ROUND_MS);
       this.#reverts.shift();
     }
@@ -88,6 +88,12 @@ function lacksRoom({ brokers, resources, assignments }: StateView): boolean {
     free -= resource.shards * resource.replicationFactor;
   }
   return free < 0 && assignments.list().length < shards;
+}
+
+/** Whether so many brokers drain that a new shard cannot have the copies that its writes need. */
+function lacksBrokers({ brokers, resources }: StateView): boolean {
+  const staying = [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'draining').length;
+  return [...resources.values()].some(({ minInSync = 1 }) => minInSync > Math.max(1, staying));
 }
 
 /** Brokers to which moves failed before a cluster time. The planner avoids them for an hour, or until they restart. */

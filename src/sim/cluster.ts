@@ -94,7 +94,7 @@ export class SimCluster {
       return `${id} ${state}: ${(member ?? broker)?.description ?? 'not serving'}`;
     });
     const leader = this.leader === null ? null : this.member(this.leader);
-    return [...hosts, ...(leader?.placement?.unserved ?? [])].join('\n  ');
+    return [...hosts, ...(leader?.placement?.troubles ?? [])].join('\n  ');
   }
 
   get leader(): string | null {

@@ -78,8 +78,8 @@ export interface PlacementView {
   operate(change: OperatorCommand, deadlineMs: number): Promise<void>;
   /** The row of every shard. */
   readonly shards: readonly AssignmentRow[];
-  /** Shards that take no writes by this state, for failure messages. */
-  readonly unserved: readonly string[];
+  /** Brokers and shards that are not at rest, for failure messages. */
+  readonly troubles: readonly string[];
   /** The shards that the broker leads. */
   ledBy(broker: string): string[];
   setPolicy(changes: Readonly<Record<string, number>> | null, deadlineMs: number): Promise<void>;

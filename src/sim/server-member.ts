@@ -25,7 +25,7 @@ import { cancelMoves, rebalance } from './cancel-moves.ts';
 import { reimport } from './reimport.ts';
 import { byId, rename } from './renames.ts';
 import { RowChecks } from './row-checks.ts';
-import { unbalancedPart, unservedPart } from './unbalanced.ts';
+import { unbalancedPart, troubledPart } from './unbalanced.ts';
 import { tapStateMachine, tapStorage, tapTransport } from './taps.ts';
 import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
 import { guarded, type SimWorld } from './world.ts';
@@ -207,8 +207,8 @@ class ServerMember implements Member, PlacementView {
     return this.#node.state.assignments.list().map(byId);
   }
 
-  get unserved(): string[] {
-    return unservedPart(this.#node.state);
+  get troubles(): string[] {
+    return troubledPart(this.#node.state);
   }
 
   ledBy(broker: string): string[] {

@@ -1,4 +1,4 @@
-import { MODES } from '../../placement/index.ts';
+import { MODES, splitShard } from '../../placement/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
 
 /** What is not balanced in a cluster of equal live brokers without faults. `null`: nothing. */
@@ -58,16 +58,27 @@ class Counts {
   }
 }
 
-/** The shards that take no writes by this state, as lines of a failure message. */
-export function unservedPart(state: StateView): string[] {
-  const { brokers, assignments } = state;
-  const serves = ({ state, leader, inSync }: AssignmentRow): boolean =>
-    state === 'active' && inSync.includes(leader) && brokers.get(leader)?.lifecycle !== 'down';
-  return assignments.list().flatMap((row) => {
-    const { shard, state, leader, replicas, inSync } = row;
+/** The brokers that are not simply live, and the shards that take no writes or move, as lines of a failure message. */
+export function troubledPart({ brokers, resources, assignments }: StateView): string[] {
+  const lines: string[] = [];
+  for (const broker of brokers.values()) {
+    const states = [
+      broker.lifecycle,
+      ...MODES.filter((mode) => broker[mode] !== undefined),
+      broker.shutdown,
+      broker.disk,
+    ];
+    const text = states.filter((state) => state !== undefined).join(', ');
+    if (text !== 'live') lines.push(`${broker.id} is ${text}`);
+  }
+  for (const { shard, state, leader, replicas, inSync, move, failures } of assignments.list()) {
+    const { minInSync = 1 } = resources.get(splitShard(shard).resource) ?? {};
+    const serves = state === 'active' && inSync.includes(leader) && brokers.get(leader)?.lifecycle !== 'down';
+    if (serves && inSync.length >= minInSync && move === null && failures === undefined) continue;
     const copies = `replicas ${replicas.join(' ')}, in sync ${inSync.join(' ')}`;
-    return serves(row)
-      ? []
-      : [`${shard} ${state}: leader ${leader} (${brokers.get(leader)?.lifecycle}), ${copies}`];
-  });
+    lines.push(
+      `${shard} ${state}: leader ${leader}, ${copies} ${JSON.stringify({ move: move ?? undefined, failures })}`,
+    );
+  }
+  return lines;
 }
