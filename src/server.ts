@@ -340,6 +340,7 @@ async function joinGroup(
     ask: (member, deadlineMs) => askPeer(peers, member, 'node.bootstrap', {}, deadlineMs),
     serve: (answer) => serveToPeers(peers, clock, 'node.bootstrap', answer),
     roster: () => peers.roster,
+    onRoster: (listener) => peers.onRoster(listener),
     applicants: () => peers.applicants,
     onWaiting: (reason) => {
       logger.info({}, reason);

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { NO_MEMBERS, newGroup, type Clock, type Configuration, type MemberRecord } from '../../raft/index.ts';
 import type { Disk } from '../platform/disk.ts';
 import { EvenkeelError } from '../errors.ts';
@@ -60,6 +60,8 @@ export interface BootstrapOptions {
   serve(answer: () => Promise<BootstrapAnswer>): void;
   /** The newest committed configuration that members tell each other when they connect. */
   readonly roster: () => Roster | null;
+  /** Calls the listener when a peer has told a newer roster. Returns a function that ends this. */
+  readonly onRoster: (listener: () => void) => () => void;
   /** Other members that the group does not let in either. */
   readonly applicants: () => readonly Applicant[];
   /** Called with each new reason to wait. */
@@ -146,8 +148,25 @@ class Search {
       const known = await this.#askAll();
       const found = known === null ? this.#formed() : this.#joined(known);
       if (found !== null) return found;
-      await new Promise<void>((resolve) => this.#options.clock.setTimeout(resolve, ASK_EVERY_MS));
+      await this.#pause();
     }
+  }
+
+  /** Resolves when it is time to ask again, or as soon as a change of the group names this member. */
+  #pause(): Promise<void> {
+    const { clock, memberId, directoryId, roster, onRoster } = this.#options;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        clock.clearTimeout(timer);
+        unsubscribe();
+        resolve();
+      };
+      const timer = clock.setTimeout(end, ASK_EVERY_MS);
+      const unsubscribe = onRoster(() => {
+        const { learners = [], members = {} } = roster()?.configuration ?? {};
+        if (learners.includes(memberId) && members[memberId]?.directory === directoryId) end();
+      });
+    });
   }
 
   /** Asks every member for its directory and its group. Returns the newest group. */

@@ -16,6 +16,7 @@ import { PeerAcceptor } from './acceptor.ts';
 import { Admission } from './admission.ts';
 import { CHUNK_METHOD, decodeChunkRequest, encodeChunk } from './chunks.ts';
 import type { HelloFrame, PeerIdentity, RequestFrame, Roster } from './codec.ts';
+import { FirstProbe } from './first-probe.ts';
 import { PeerLink } from './link.ts';
 import { listenTls, netTo, type PeerTls } from './tls.ts';
 
@@ -65,6 +66,8 @@ export class PeerTransport implements Transport {
   readonly #options: PeerTransportOptions;
   readonly #links = new Map<MemberId, PeerLink>();
   readonly #services = new Map<string, PeerService>();
+  readonly #rosterListeners = new Set<() => void>();
+  readonly #firstProbe: FirstProbe;
   readonly #acceptor: PeerAcceptor;
   readonly #admission: Admission;
   /** Rosters that wait until the log is read, by the member that told them; null from then on. */
@@ -82,6 +85,10 @@ export class PeerTransport implements Transport {
     this.#toldEarly = tls !== undefined && hasLog ? new Map() : null;
     this.#unsubscribe = tls?.keys.onDistrust(() => this.#links.forEach((link) => link.distrust()));
     this.#admission = new Admission(self, peers, clock);
+    this.#firstProbe = new FirstProbe(
+      options.hasLog === false,
+      (peer) => this.#handler !== null && this.isConnected(peer),
+    );
     this.#acceptor = new PeerAcceptor({
       clock,
       logger,
@@ -92,7 +99,7 @@ export class PeerTransport implements Transport {
       onHello: (identity) => this.#links.get(identity.memberId)?.heard(identity),
       onMessages: (messages, from) => {
         const counted = this.#admission.counted(from, messages);
-        if (counted.length > 0) this.#handler?.onMessages(counted);
+        if (counted.length > 0 && !this.#firstProbe.keeps(counted)) this.#handler?.onMessages(counted);
       },
       run: (from, frame) => this.#run(from, frame),
     });
@@ -111,7 +118,13 @@ export class PeerTransport implements Transport {
       for (const [peer, { isReported, identity }] of connected) {
         if (isReported && identity !== null) handler.onPeerUp(peer, identity.bootId);
       }
+      this.#passProbe();
     });
+  }
+
+  #passProbe(): void {
+    const probe = this.#firstProbe.take();
+    if (probe !== null) this.#handler?.onMessages([probe]);
   }
 
   /** Listens and dials; a second call waits for the first. Rejects with `address_in_use`. */
@@ -170,6 +183,12 @@ export class PeerTransport implements Transport {
     return this.#admission.roster;
   }
 
+  /** Calls the listener when a peer has told a newer roster. Returns a function that ends this. */
+  onRoster(listener: () => void): () => void {
+    this.#rosterListeners.add(listener);
+    return () => void this.#rosterListeners.delete(listener);
+  }
+
   /** Members that the group does not know, or not with this data directory, and that try to connect. */
   get applicants(): readonly Applicant[] {
     return this.#admission.applicants;
@@ -200,7 +219,10 @@ export class PeerTransport implements Transport {
   #learn(roster: Roster | null, from: MemberId): void {
     if (this.#options.tls !== undefined && this.#admission.isRemoved(from)) return;
     if (this.#toldEarly !== null) this.#toldEarly.set(from, roster);
-    else if (this.#admission.learn(roster)) this.#follow();
+    else if (this.#admission.learn(roster)) {
+      this.#follow();
+      for (const listener of this.#rosterListeners) listener();
+    }
   }
 
   /**
@@ -282,7 +304,10 @@ export class PeerTransport implements Transport {
         onRefused: (code, message) => {
           if (code === 'old_directory') this.#exclude(new EvenkeelError(code, message));
         },
-        onUp: (identity) => this.#handler?.onPeerUp(peer, identity.bootId),
+        onUp: (identity) => {
+          this.#handler?.onPeerUp(peer, identity.bootId);
+          this.#passProbe();
+        },
         onDown: () => this.#handler?.onPeerDown(peer),
       });
       this.#links.set(peer, link);

@@ -69,6 +69,20 @@ describe('members that come and go', () => {
     expect(again.changed).toBe(false);
   });
 
+  it.each([1_000, 1_050, 1_100, 1_150])(
+    'a node that has waited for %i ms has the log within a heartbeat of being added',
+    async (waitedMs) => {
+      const w = new ServerWorld();
+      const [n1] = await w.quorum();
+      await write(w, n1, 'before');
+      const n4 = w.begin('n4', { initialClusterState: 'existing' }, ['n1', 'n4']);
+      await w.advance(waitedMs);
+      await change(w, n1, { action: 'add', id: 'n4', address: null, promote: false });
+      await w.advance(70);
+      expect(has(n4, 'before')).toBe(true);
+    },
+  );
+
   it('a plain learner becomes a voter once `add` asks for that', async () => {
     const w = new ServerWorld();
     const lives = await w.quorum();
