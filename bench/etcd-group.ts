@@ -2,6 +2,7 @@
  * Three etcd processes on this machine (Debian's etcd-server). Builds gRPC frames by hand, so that the client uses little CPU.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { tmpdir } from 'node:os';
@@ -47,13 +48,33 @@ export class EtcdGroup {
     this.#spawn(n, [0, 1, 2], 'new');
   }
 
-  /** Adds a fourth member as a learner. Start it with `startJoined`. */
-  async addLearner(): Promise<void> {
-    const body = JSON.stringify({ peerURLs: [this.#url(7)], isLearner: true });
-    // For a few seconds after a restart etcd refuses as unhealthy.
-    await until('etcd to take a learner', async () => {
-      const answer = await fetch(`${this.#url(0)}/v3/cluster/member/add`, { method: 'POST', body });
-      return answer.ok;
+  async kill(n: number): Promise<void> {
+    const child = this.children[n];
+    if (child?.kill('SIGKILL') === true) await once(child, 'exit');
+  }
+
+  /**
+   * Adds a fourth member as a learner. Start it with `startJoined`.
+   * @returns its id
+   */
+  async addLearner(): Promise<string> {
+    const answer = await this.#changeMembers('add', { peerURLs: [this.#url(7)], isLearner: true });
+    return (answer as { member: { ID: string } }).member.ID;
+  }
+
+  /** Kills the fourth member, removes it from the group and deletes its directory. */
+  async removeLearner(id: string): Promise<void> {
+    await this.kill(3);
+    await this.#changeMembers('remove', { ID: id });
+    rmSync(join(this.#directory, 'e3'), { recursive: true });
+  }
+
+  /** For a few seconds after a restart etcd refuses as unhealthy. */
+  #changeMembers(verb: 'add' | 'remove', request: object): Promise<unknown> {
+    return until(`etcd to ${verb} a learner`, async () => {
+      const body = JSON.stringify(request);
+      const answer = await fetch(`${this.#url(0)}/v3/cluster/member/${verb}`, { method: 'POST', body });
+      return answer.ok && (await answer.json());
     });
   }
 

@@ -3,7 +3,7 @@
  * them as a learner; and the same for etcd with as many keys. Both end when the member has applied what the others have.
  *   npm run bench:members -- [--shards 100000] [--rounds 5] [--alone]
  */
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,8 +30,17 @@ const VALUE = Buffer.alloc(350, 'x');
 const IN_FLIGHT = 200;
 /** Both systems rest between the last write and the first kill. */
 const REST_MS = 15_000;
+/** And between two measurements, so that neither pays for the other's aftermath. */
+const PAUSE_MS = 500;
 
-type Times = Record<'restart' | 'join', number[]>;
+/** A group of three that has the data. Each function does the thing once, and returns how long it took, ms. */
+interface System {
+  readonly name: string;
+  restart(): Promise<number>;
+  join(): Promise<number>;
+  /** A join takes an operator two steps. This times only the second. */
+  lastStep(): Promise<number>;
+}
 
 async function took(run: () => Promise<void>): Promise<number> {
   const startedAt = performance.now();
@@ -39,110 +48,126 @@ async function took(run: () => Promise<void>): Promise<number> {
   return performance.now() - startedAt;
 }
 
-function report(name: string, { restart, join: joined }: Times): void {
-  const text = (times: readonly number[]): string => {
-    const [least, most] = [Math.min(...times), Math.max(...times)];
-    return `${Math.round(median(times))} ms (${Math.round(least)}–${Math.round(most)})`;
+async function ours(cluster: Cluster): Promise<System> {
+  await cluster.reservePorts();
+  await Promise.all([0, 1, 2].map((node) => cluster.startNode(node)));
+  const leaders = BROKERS.map(() => PER_STREAM / BROKERS.length);
+  const streams = Array.from({ length: count / PER_STREAM }, (_, n) =>
+    skewed({ name: `s${n}`, brokers: BROKERS, leaders, replicationFactor: 2 }),
+  );
+  const file = join(cluster.directory, 'cluster.json');
+  writeFileSync(file, JSON.stringify(clusterFile(BROKERS, streams)));
+  const imported = await cluster.cli('import', '-f', file, '--timeout', '60s');
+  if (imported.code !== 0) throw new Error(imported.stderr);
+  const caughtUp = async (node: number, leader: number): Promise<void> => {
+    const { appliedIndex } = await raftStatus(cluster, leader);
+    await until('it to catch up', async () => (await raftStatus(cluster, node)).appliedIndex >= appliedIndex);
   };
-  console.log(`| ${name} | ${text(restart)} | ${text(joined)} |`);
-}
-
-async function ours(): Promise<Times> {
-  const times: Times = { restart: [], join: [] };
-  const cluster = new Cluster({ nodes: 4, membersOf: (node) => (node < 3 ? [0, 1, 2] : [0, 1, 2, 3]) });
-  try {
-    await cluster.reservePorts();
-    await Promise.all([0, 1, 2].map((node) => cluster.startNode(node)));
-    const leaders = BROKERS.map(() => PER_STREAM / BROKERS.length);
-    const streams = Array.from({ length: count / PER_STREAM }, (_, n) =>
-      skewed({ name: `s${n}`, brokers: BROKERS, leaders, replicationFactor: 2 }),
-    );
-    const file = join(cluster.directory, 'cluster.json');
-    writeFileSync(file, JSON.stringify(clusterFile(BROKERS, streams)));
-    const imported = await cluster.cli('import', '-f', file, '--timeout', '60s');
-    if (imported.code !== 0) throw new Error(imported.stderr);
-    await sleep(REST_MS);
-    const caughtUp = async (node: number): Promise<void> => {
-      const { appliedIndex } = await raftStatus(cluster, await cluster.leader());
-      await until(
-        'it to catch up',
-        async () => (await raftStatus(cluster, node)).appliedIndex >= appliedIndex,
-      );
-    };
-    for (let round = 0; round < rounds; round++) {
-      const follower = ((await cluster.leader()) + 1) % 3;
-      await cluster.killNode(follower);
-      times.restart.push(
-        await took(async () => {
-          await cluster.startNode(follower);
-          await caughtUp(follower);
-        }),
-      );
-    }
-    const joined = async (method: string): Promise<void> => {
-      const ready = cluster.startNode(3);
+  let method = 'member.add';
+  const joins = async ({ startsFirst }: { startsFirst: boolean }): Promise<number> => {
+    const leader = await cluster.leader();
+    const early = startsFirst ? cluster.startNode(3) : null;
+    if (startsFirst)
+      await until('it to wait', async () => cluster.nodes[3]?.stderr.includes('evenkeel member'));
+    const tookMs = await took(async () => {
+      const ready = early ?? cluster.startNode(3);
       // Until the new process knocks, the call counts as a retry of the last round's, and changes nothing.
       await until('the group to take it', async () => {
-        return (await rpc<{ changed: boolean }>(cluster.address(0), method, { id: 'n4' })).changed;
+        return (await rpc<{ changed: boolean }>(cluster.address(leader), method, { id: 'n4' })).changed;
       });
       await ready;
-      await caughtUp(3);
-    };
-    times.join.push(await took(() => joined('member.add')));
-    for (let round = 1; round < rounds; round++) {
-      await cluster.killNode(3);
-      rmSync(join(cluster.directory, 'n4'), { recursive: true });
-      times.join.push(await took(() => joined('member.replace')));
-    }
-    return times;
-  } finally {
-    await cluster.stop();
-  }
+      await caughtUp(3, leader);
+    });
+    await cluster.killNode(3);
+    rmSync(join(cluster.directory, 'n4'), { recursive: true });
+    method = 'member.replace';
+    return tookMs;
+  };
+  return {
+    name: `evenkeel, ${count} shards`,
+    async restart() {
+      const leader = await cluster.leader();
+      const follower = (leader + 1) % 3;
+      await cluster.killNode(follower);
+      return took(async () => {
+        await cluster.startNode(follower);
+        await caughtUp(follower, leader);
+      });
+    },
+    join: () => joins({ startsFirst: false }),
+    lastStep: () => joins({ startsFirst: true }),
+  };
 }
 
-async function etcd(): Promise<Times> {
-  const times: Times = { restart: [], join: [] };
+async function etcd(group: EtcdGroup): Promise<System> {
+  await group.ready();
+  const session = group.connect(0);
+  let next = 0;
+  const writer = async (): Promise<void> => {
+    while (next < count) await put(session, `stream:s${next++}`, VALUE, 60_000);
+  };
+  await Promise.all(Array.from({ length: IN_FLIGHT }, writer));
+  session.destroy();
+  const caughtUp = async (n: number, leader: number): Promise<void> => {
+    const applied = await group.applied(leader);
+    await until('it to catch up', async () => (await group.applied(n)) >= applied);
+  };
+  /** etcd's learner is added first, and started second. */
+  const joins = async (): Promise<number> => {
+    const leader = await group.leader();
+    const id = await group.addLearner();
+    const tookMs = await took(async () => {
+      group.startJoined();
+      await caughtUp(3, leader);
+    });
+    await group.removeLearner(id);
+    return tookMs;
+  };
+  return {
+    name: `etcd, ${count} keys`,
+    async restart() {
+      const leader = await group.leader();
+      const follower = (leader + 1) % 3;
+      await group.kill(follower);
+      return took(async () => {
+        group.startMember(follower);
+        await caughtUp(follower, leader);
+      });
+    },
+    join: joins,
+    lastStep: joins,
+  };
+}
+
+/** The systems take turns, because the speed of a shared machine changes from minute to minute. */
+async function measure(systems: readonly System[], what: Exclude<keyof System, 'name'>): Promise<string> {
+  const times = systems.map((): number[] => []);
   for (let round = 0; round < rounds; round++) {
-    const group = await EtcdGroup.start();
-    try {
-      await group.ready();
-      const session = group.connect(0);
-      let next = 0;
-      const writer = async (): Promise<void> => {
-        while (next < count) await put(session, `stream:s${next++}`, VALUE, 60_000);
-      };
-      await Promise.all(Array.from({ length: IN_FLIGHT }, writer));
-      session.destroy();
-      await sleep(REST_MS);
-      const caughtUp = async (n: number): Promise<void> => {
-        const applied = await group.applied(await group.leader());
-        await until('it to catch up', async () => (await group.applied(n)) >= applied);
-      };
-      const follower = ((await group.leader()) + 1) % 3;
-      const child = group.children[follower];
-      child?.kill('SIGKILL');
-      if (child !== undefined) await once(child, 'exit');
-      times.restart.push(
-        await took(async () => {
-          group.startMember(follower);
-          await caughtUp(follower);
-        }),
-      );
-      await group.addLearner();
-      times.join.push(
-        await took(async () => {
-          group.startJoined();
-          await caughtUp(3);
-        }),
-      );
-    } finally {
-      group.stop();
+    for (const [i, system] of systems.entries()) {
+      execFileSync('sync');
+      await sleep(PAUSE_MS);
+      times[i]?.push(Math.round(await system[what]()));
     }
   }
-  return times;
+  const cells = times.map((each) => `${median(each)} ms (${each.join(', ')})`);
+  const [own = NaN, other = NaN] = times.map(median);
+  return [...cells, ...(values.alone ? [] : [(own / other).toFixed(2)])].join(' | ');
 }
 
 if (!values.alone && !etcdIsInstalled()) process.exit(0);
-console.log('| | restart after kill -9 | an empty member joins |\n| --- | ---: | ---: |');
-report(`evenkeel, ${count} shards`, await ours());
-if (!values.alone) report(`etcd, ${count} keys`, await etcd());
+// Node reads the file that this names before it runs a line, which no node needs.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+const cluster = new Cluster({ nodes: 4, membersOf: (node) => (node < 3 ? [0, 1, 2] : [0, 1, 2, 3]) });
+const group = values.alone ? null : await EtcdGroup.start();
+try {
+  const systems = [await ours(cluster), ...(group === null ? [] : [await etcd(group)])];
+  await sleep(REST_MS);
+  const names = [...systems.map(({ name }) => name), ...(values.alone ? [] : ['ratio'])];
+  console.log(`| | ${names.join(' | ')} |\n| --- |${' ---: |'.repeat(names.length)}`);
+  console.log(`| restart after kill -9 | ${await measure(systems, 'restart')} |`);
+  console.log(`| an empty member joins | ${await measure(systems, 'join')} |`);
+  console.log(`| the second step of a join | ${await measure(systems, 'lastStep')} |`);
+} finally {
+  group?.stop();
+  await cluster.stop();
+}
