@@ -2,10 +2,11 @@ import { parseArgs } from 'node:util';
 import { FAULTS } from './faults/index.ts';
 import { playRound, type Fault, type Report } from './round.ts';
 
-const USAGE = `npm run chaos -- [--rounds N] [--seed S] [--only A,B]
+const USAGE = `npm run chaos -- [--rounds N] [--seed S] [--jobs J] [--only A,B]
 
   --rounds N   rounds of each kind of fault (default 1)
   --seed S     the seed of the first round (default 1); each next round adds 1
+  --jobs J     rounds at a time (default 1); most of a round is waiting
   --only A,B   kinds of fault (default all): ${FAULTS.map(({ name }) => name).join(', ')}
 `;
 
@@ -13,6 +14,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '1' },
     seed: { type: 'string', default: '1' },
+    jobs: { type: 'string', default: '1' },
     only: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
@@ -53,13 +55,20 @@ if (values.help) {
 }
 const faults = chosen(values.only);
 const first = count('--seed', values.seed);
+const seeds = Array.from({ length: count('--rounds', values.rounds) }, (_, round) => first + round);
+const rounds = seeds.flatMap((seed) => faults.map((fault) => ({ fault, seed })));
+const waiting = rounds.values();
 let failed = 0;
-for (let seed = first; seed < first + count('--rounds', values.rounds); seed++) {
-  for (const fault of faults) {
+
+async function work(): Promise<void> {
+  for (const { fault, seed } of waiting) {
     const startedAt = performance.now();
     const report = await playRound(fault, seed);
     if (report.failures.length > 0) failed++;
     print(fault, seed, (performance.now() - startedAt) / 1000, report);
   }
 }
+
+await Promise.all(Array.from({ length: Math.max(1, count('--jobs', values.jobs)) }, work));
+console.log(`\n${rounds.length} rounds, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);
