@@ -1,35 +1,74 @@
-// Joins the modules of the binary and of the planner's thread into a few files: Node takes longer to find and link
-// hundreds of modules than to run them. Packages stay outside, and the library keeps the files that tsc has written.
-import { chmodSync, rmSync } from 'node:fs';
+// Builds the binary. Node takes longer to find, link and compile hundreds of modules than to run them, so this joins
+// the program and its packages into a few files, and compiles these. The library keeps the files that tsc has written.
+import { execFileSync } from 'node:child_process';
+import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 
 const SOURCES = join(import.meta.dirname, '..', 'src');
 const BUILT = join(import.meta.dirname, '..', 'dist', 'src');
-const CHUNKS = 'chunks';
+const BUNDLE = join(BUILT, 'bundle');
+/** Files that Node loads by their paths. They import no package. */
+const ALONE = ['main', 'platform/bundle', 'control/planner/worker', 'cli/dev/leash'];
+/** Optional native code, which its package tries to load. */
+const NATIVE = ['msgpackr-extract', 'bufferutil', 'utf-8-validate'];
 
-/** A module that looks for a file beside itself still finds it from a chunk. */
+/** A module that looks for a file beside itself still finds it from the bundle. */
 const keepPlaces = {
   name: 'keep-places',
   transform: {
-    filter: { code: 'import.meta.url' },
+    filter: { id: /\.ts$/, code: 'import.meta.url' },
     handler(code, id) {
       const place = relative(SOURCES, id).replaceAll(sep, '/').replace(/\.ts$/, '.js');
       return code.replaceAll('import.meta.url', `new URL('../${place}', import.meta.url).href`);
     },
   },
+  load: {
+    filter: { id: /classic-level[\\/]binding\.js$/ },
+    handler: () =>
+      "module.exports = require('node:module').createRequire(require.resolve('level'))('classic-level/binding.js');",
+  },
 };
 
-rmSync(join(BUILT, CHUNKS), { recursive: true, force: true });
-await build(
-  ['main', 'control/planner/worker'].map((entry) => ({
-    input: { [entry]: join(SOURCES, `${entry}.ts`) },
+/** The licences of the packages that these chunks contain. */
+function licences(chunks) {
+  const ids = chunks.flatMap(({ moduleIds = [] }) => moduleIds.map((id) => id.replaceAll(sep, '/')));
+  const folders = new Set(ids.flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []));
+  return [...folders].sort().map((folder) => {
+    const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
+    const texts = files.map((file) => readFileSync(join(folder, file), 'utf8').trim());
+    return [`${name} ${version} (${license})`, ...texts].join('\n\n');
+  });
+}
+
+rmSync(BUNDLE, { recursive: true, force: true });
+const [{ output }] = await build([
+  {
+    input: join(SOURCES, 'program.ts'),
     platform: 'node',
-    external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith('.'),
-    treeshake: { moduleSideEffects: (id, isExternal) => !isExternal || id === 'reflect-metadata' },
+    external: NATIVE,
+    treeshake: { moduleSideEffects: (id, isExternal) => !isExternal },
     plugins: [keepPlaces],
-    output: { dir: BUILT, chunkFileNames: `${CHUNKS}/[name].js`, comments: false },
+    output: {
+      ...{ dir: BUNDLE, format: 'cjs', entryFileNames: '[name].cjs', chunkFileNames: '[name].cjs' },
+      ...{ dynamicImportInCjs: false, strict: true, comments: false },
+    },
+  },
+  ...ALONE.map((entry) => ({
+    input: join(SOURCES, `${entry}.ts`),
+    platform: 'node',
+    external: ['./program.ts'],
+    output: { file: join(BUILT, `${entry}.js`), comments: false },
   })),
-);
+]);
+writeFileSync(join(BUNDLE, 'LICENSES.txt'), `${licences(output).join(`\n\n${'-'.repeat(80)}\n\n`)}\n`);
 // npm links the binary only where the file may be executed.
 chmodSync(join(BUILT, 'main.js'), 0o755);
+
+// V8 takes bytecode only from a process with the same flags.
+const [, flags] = /^#!.* node (.*)$/m.exec(readFileSync(join(SOURCES, 'main.ts'), 'utf8'));
+execFileSync(process.execPath, [...flags.split(' '), join(import.meta.dirname, 'bytecode.mjs'), BUNDLE], {
+  env: { ...process.env, NODE_OPTIONS: '' },
+  stdio: 'inherit',
+});

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
 import { ACCESS_FLAGS, accessConfigOf, accessFlags, type AccessConfig } from './access/index.ts';
 import { exactDuration, parseDurationMs } from './platform/durations.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { MAX_STATE_BYTES } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseBytes } from '../platform/byte-sizes.ts';

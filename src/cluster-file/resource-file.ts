@@ -1,5 +1,5 @@
 import type { Document, LineCounter } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { newResourceFields, resourceKey, type Resource } from '../../placement/index.ts';
 import { MAX_RESOURCE_CHANGES, resourceProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { EvenkeelError } from '../errors.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
 import { checked } from './parse.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Field, FieldTable, Shape, ValueOf } from '../../placement/index.ts';
 
 /** The schemas of single values. A cluster file and the RPC use different ones. */

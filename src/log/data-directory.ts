@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Random } from '../../raft/index.ts';
 import type { Disk, KeyValueStore } from '../platform/disk.ts';
 import { EvenkeelError } from '../errors.ts';

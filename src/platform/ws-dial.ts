@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
-import { WebSocket } from './ws-package.ts';
+import { WebSocket } from 'ws';
 import { EvenkeelError } from '../errors.ts';
 import { describeCertificate } from './handshake.ts';
 import type { ConnectOptions, Connection, DialTls } from './net.ts';

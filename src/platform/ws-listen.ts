@@ -1,7 +1,7 @@
 import { createServer as createHttpServer, type IncomingMessage, type Server as HttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { WebSocketServer } from './ws-package.ts';
+import { WebSocketServer } from 'ws';
 import { EvenkeelError } from '../errors.ts';
 import { parseAddress } from './address.ts';
 import { BROWSER_HEADERS, isForKnownHost, isFromForeignPage } from './browser-rules.ts';

@@ -33,18 +33,19 @@ function deferredBy(file: string): string[] {
   return [...source.matchAll(/import\('\.\/(.+?)'\)/g)].map(([, name]) => `src/cli/${name}`);
 }
 
+const LIGHT = ['commander', 'ws'];
 const NOUN_FILES = ['nouns.ts', 'broker.ts', 'cluster.ts'].flatMap(deferredBy);
 
 test('the binary starts without loading any noun', () => {
   expect(NOUN_FILES).toContain('src/cli/broker.ts');
-  expect(NOUN_FILES.filter((file) => loadedBy('src/main.ts').has(file))).toEqual([]);
+  expect(NOUN_FILES.filter((file) => loadedBy('src/program.ts').has(file))).toEqual([]);
 });
 
 // `plan` and `simulate` need the planner.
-test.each(['src/main.ts', ...new Set(NOUN_FILES)].filter((file) => file !== 'src/cli/offline.ts'))(
-  '%s loads no whole room, and no package but commander',
+test.each(['src/program.ts', ...new Set(NOUN_FILES)].filter((file) => file !== 'src/cli/offline.ts'))(
+  '%s loads no whole room, and no package but commander and ws',
   (file) =>
-    expect([...packagesOf(file), ...roomsOf(file)].filter((name) => name !== 'commander')).toEqual([]),
+    expect([...packagesOf(file), ...roomsOf(file)].filter((name) => !LIGHT.includes(name))).toEqual([]),
 );
 
 test('a node loads what a client command does not', () => {

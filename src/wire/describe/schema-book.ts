@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { ERRORS } from '../../errors.ts';
 import { VERSION } from '../../version.ts';
 import type { RpcMethod } from '../rpc/method.ts';

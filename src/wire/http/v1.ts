@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../raft/index.ts';
 import type { Pass } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../raft/index.ts';
 import { blame, compareStrings, failureCounts, MOST_TRIES, type Failure } from '../../../placement/index.ts';
 import type { Concerns } from '../../node/index.ts';

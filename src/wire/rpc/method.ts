@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../raft/index.ts';
 import type { Guard, Pass } from '../../access/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
@@ -163,18 +163,26 @@ function define<
   P extends z.ZodRawShape,
   A extends z.ZodRawShape,
 >(kind: K, common: C, definition: Definition<N, P, A>): TypedMethod<N, K, P & C, A> {
-  const params = z.strictObject({ ...definition.params, ...common });
+  // Made at the first use: a node that starts needs none of them.
+  let params: z.ZodObject<P & C> | undefined;
+  let answer: z.ZodObject<A> | undefined;
+  const paramsSchema = (): z.ZodObject<P & C> =>
+    (params ??= z.strictObject({ ...definition.params, ...common }));
   return {
     name: definition.name,
     kind,
     role: definition.role,
     summary: definition.summary,
-    params,
-    answer: z.object(definition.answer),
+    get params() {
+      return paramsSchema();
+    },
+    get answer() {
+      return (answer ??= z.object(definition.answer));
+    },
     isDocument: definition.isDocument ?? false,
     http: definition.http,
     async run(raw, start) {
-      const checked = parseParams(definition.name, params, raw);
+      const checked = parseParams(definition.name, paramsSchema(), raw);
       const given = commonParams(checked);
       const context = start(given);
       const isLinearizable = !definition.isDocument && given.consistency === 'linearizable';

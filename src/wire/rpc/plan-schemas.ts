@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { CONFLICT_RULES, WAITS, type Wait } from '../../../placement/index.ts';
 import { counterSchema, idSchema, shardSchema, stepRowSchema } from './schemas.ts';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { EvenkeelError } from '../../errors.ts';
 import type { Intent, Price } from '../../node/index.ts';
 import type { RpcContext } from './method.ts';

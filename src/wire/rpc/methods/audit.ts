@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { AUDIT_TAIL_LINES } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { counterSchema } from '../schemas.ts';

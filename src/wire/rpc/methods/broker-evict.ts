@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { EvictionCost, splitShard } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { inShardOrder } from '../../../state/index.ts';

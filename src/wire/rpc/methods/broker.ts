@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { brokerRow, compareStrings, isServing } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { counterSchema } from '../schemas.ts';

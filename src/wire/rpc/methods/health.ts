@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Concerns, ControlNode, DiskStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { bytesText } from '../../../platform/byte-sizes.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { splitShard } from '../../../../placement/index.ts';
 import { EvenkeelError, noneNamed, noResource } from '../../../errors.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';

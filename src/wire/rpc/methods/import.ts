@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { exportCluster } from '../../../cluster-file/index.ts';
 import { MAX_IMPORT_PARTS } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineRead, defineWrite } from '../method.ts';
 import { waitSchema } from '../plan-schemas.ts';
 import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas.ts';

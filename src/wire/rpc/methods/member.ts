@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { askForChange, type MemberChange } from '../../../node/index.ts';
 import { parseAddress } from '../../../platform/address.ts';
 import { defineRead, defineWrite, type Answer, type RpcContext } from '../method.ts';

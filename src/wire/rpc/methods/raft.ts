@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { counterSchema, idSchema } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';

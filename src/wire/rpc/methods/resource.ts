@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { compareStrings, resourceKey, resourceRow, type ResourceKind } from '../../../../placement/index.ts';
 import { selects } from '../../../command/index.ts';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';

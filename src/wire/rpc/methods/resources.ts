@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Selection } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { defineWrite } from '../method.ts';

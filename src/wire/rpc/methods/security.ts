@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { compareStrings } from '../../../../placement/index.ts';
 import { ANONYMOUS, isRole } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';

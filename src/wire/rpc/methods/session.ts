@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { generationSchema } from '../schemas.ts';
 import { defineWrite, type RpcContext } from '../method.ts';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { DEFAULT_PAUSE_MS, pauseFields, type PauseChange } from '../../../../placement/index.ts';
 import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';

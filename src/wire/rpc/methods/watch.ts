@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock, Timer } from '../../../../raft/index.ts';
 import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/index.ts';
 import type { ControlNode, OpenWatch } from '../../../node/index.ts';

@@ -1,0 +1,20 @@
+import { buildProgram, processEnvironment, runProgram } from './cli/index.ts';
+import { hardenProcess } from './platform/harden-process.ts';
+
+/** Runs the command line of this process, and ends the process with its exit code. */
+export async function run(): Promise<never> {
+  await hardenProcess();
+  const environment = processEnvironment();
+  const program = buildProgram(environment, [
+    {
+      name: 'serve',
+      summary: 'run one control-plane node',
+      load: async () => (await import('./serve.ts')).defineServe,
+    },
+  ]);
+  const code = await runProgram(program, process.argv, environment);
+  // Output to a pipe may still be under way: exit once it is written.
+  process.exitCode = code;
+  await environment.flush();
+  process.exit(code);
+}
