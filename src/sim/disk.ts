@@ -1,6 +1,7 @@
 import type { Disk } from '../platform/disk.ts';
 import { EvenkeelError } from '../errors.ts';
 import { ProcessDisk } from './process-disk.ts';
+import { copyOf } from './bytes.ts';
 import type { SimRandom } from './random.ts';
 import { SimStoreImage } from './store-image.ts';
 import type { SimProcess, SimWorld } from './world.ts';
@@ -239,7 +240,7 @@ export class SimDisk {
     sync: boolean,
   ): Promise<void> {
     const apply = (image: Image, bytes: Uint8Array): void => {
-      const file = (image.files.get(path) ?? new Uint8Array(offset + bytes.length)).slice();
+      const file = copyOf(image.files.get(path) ?? new Uint8Array(offset + bytes.length));
       file.set(bytes, offset);
       image.files.set(path, file);
     };

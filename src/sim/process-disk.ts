@@ -1,5 +1,6 @@
 import type { Disk, FixedFile, KeyValueStore, StoreOperation } from '../platform/disk.ts';
 import { EvenkeelError } from '../errors.ts';
+import { copyOf } from './bytes.ts';
 import type { SimDisk } from './disk.ts';
 import type { SimStoreImage } from './store-image.ts';
 import type { SimProcess } from './world.ts';
@@ -55,7 +56,7 @@ export class ProcessDisk implements Disk {
     return {
       read: async () => (await this.readFile(path)) ?? new Uint8Array(sizeBytes),
       writeAt: (offset, data, options) =>
-        this.#disk.overwrite(this.#process, path, offset, data.slice(), options.sync),
+        this.#disk.overwrite(this.#process, path, offset, copyOf(data), options.sync),
       close: () => Promise.resolve(),
     };
   }
@@ -109,8 +110,8 @@ class ProcessStore implements KeyValueStore {
   async write(operations: readonly StoreOperation[]): Promise<void> {
     const batch = operations.map((operation) =>
       operation.type === 'put'
-        ? { type: 'put' as const, key: operation.key.slice(), value: operation.value.slice() }
-        : { type: 'delete' as const, key: operation.key.slice() },
+        ? { type: 'put' as const, key: copyOf(operation.key), value: copyOf(operation.value) }
+        : { type: 'delete' as const, key: copyOf(operation.key) },
     );
     await this.#disk.commit(this.#process, this.#directory, (image) =>
       image.stores.get(this.#directory)?.apply(batch),

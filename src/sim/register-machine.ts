@@ -1,4 +1,5 @@
 import type { Entry, StateMachine } from '../../raft/index.ts';
+import { copyOf } from './bytes.ts';
 import { hashString } from './random.ts';
 import type { RegisterValue, WriteRequest } from './kit.ts';
 
@@ -9,7 +10,6 @@ export type RegisterResult =
   | { readonly type: 'written' }
   | { readonly type: 'refused'; readonly code: 'conflict' | 'session_expired'; readonly message: string };
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Session {
@@ -49,7 +49,7 @@ export class RegisterMachine implements StateMachine {
 
   snapshot(): Uint8Array {
     const state = [this.#index, this.#registers, this.#sessions, this.#hash];
-    return encoder.encode(JSON.stringify(state));
+    return encode(JSON.stringify(state));
   }
 
   restore(data: Uint8Array, index: number): void {
@@ -97,8 +97,12 @@ export class RegisterMachine implements StateMachine {
   }
 }
 
+function encode(text: string): Uint8Array {
+  return copyOf(Buffer.from(text));
+}
+
 export function encodeCommand(command: RegisterCommand): Uint8Array {
-  return encoder.encode(JSON.stringify(command));
+  return encode(JSON.stringify(command));
 }
 
 function decodeCommand(data: Uint8Array): RegisterCommand {
@@ -106,7 +110,7 @@ function decodeCommand(data: Uint8Array): RegisterCommand {
 }
 
 export function encodeResult(result: RegisterResult): Uint8Array {
-  return encoder.encode(JSON.stringify(result));
+  return encode(JSON.stringify(result));
 }
 
 export function decodeResult(data: Uint8Array): RegisterResult {

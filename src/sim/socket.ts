@@ -1,5 +1,6 @@
 import type { Connection } from '../platform/net.ts';
 import { Liveness, PING_EVERY_MS } from '../platform/silence.ts';
+import { copyOf } from './bytes.ts';
 import type { Link, SimNetwork } from './net.ts';
 import type { SimProcess } from './world.ts';
 
@@ -90,7 +91,7 @@ export class SimSocket implements Connection {
     const bytes = typeof data === 'string' ? Buffer.byteLength(data) : data.length;
     this.#inFlightBytes += bytes;
     this.#framesSent++;
-    const frame: Frame = { type: 'data', data: typeof data === 'string' ? data : data.slice(), bytes };
+    const frame: Frame = { type: 'data', data: typeof data === 'string' ? data : copyOf(data), bytes };
     const link = this.#link;
     const random = this.#network.random;
     const lossy = this.#framesSent > 1 && this.#network.isLossy(this.path);
@@ -107,7 +108,7 @@ export class SimSocket implements Connection {
     if (lossy && link.duplicatePart > 0 && random.chance(link.duplicatePart)) {
       this.#inFlightBytes += bytes;
       // Each receiver of a frame owns its bytes.
-      this.#transmit({ ...frame, data: typeof data === 'string' ? data : data.slice() }, true);
+      this.#transmit({ ...frame, data: typeof data === 'string' ? data : copyOf(data) }, true);
     }
   }
 

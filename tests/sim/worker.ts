@@ -4,6 +4,8 @@ import type { PlayedSeed, SeedTask } from './workers.ts';
 
 // Stack traces are expensive, and a failing seed is run again alone.
 Error.stackTraceLimit = 0;
+// Every frame and write takes its bytes from the pool.
+Buffer.poolSize = 256 * 1024;
 
 async function playTask(task: SeedTask): Promise<PlayedSeed> {
   const { seed, raft, only } = task;
