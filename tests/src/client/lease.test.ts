@@ -106,3 +106,37 @@ describe('a lease', () => {
     );
   });
 });
+
+it.each([
+  [-500, true],
+  [-501, false],
+])('a lease with a margin of 500 ms whose wall clock is set by %d ms is valid: %s', (stepMs, isValid) => {
+  const machine = new Machine();
+  const lease = new Lease(machine.clock);
+  lease.renew(lease.moment(), { leaseMs: 4_000, marginMs: 500 });
+  machine.wallMs += stepMs;
+  expect(lease.isValid()).toBe(isValid);
+});
+
+it('a lease that has ended can be renewed, but not one that was given up', () => {
+  const lease = new Lease(new Machine().clock);
+  const renew = (leaseMs: number) => lease.renew(lease.moment(), { leaseMs, marginMs: 500 });
+  renew(4_000);
+  lease.end();
+  expect(lease.isValid()).toBe(false);
+  renew(1_000);
+  expect([lease.isValid(), lease.isGivenUp]).toEqual([true, false]);
+  lease.giveUp();
+  renew(4_000);
+  expect([lease.isValid(), lease.isGivenUp]).toEqual([false, true]);
+});
+
+it('a lease is not shortened by a later heartbeat that grants less', () => {
+  const machine = new Machine();
+  const lease = new Lease(machine.clock);
+  lease.renew(lease.moment(), { leaseMs: 4_000, marginMs: 500 });
+  machine.pass(1_000);
+  lease.renew(lease.moment(), { leaseMs: 1_000, marginMs: 500 });
+  machine.pass(2_999);
+  expect(lease.isValid()).toBe(true);
+});

@@ -20,3 +20,11 @@ it('each registration without an answer explains one newer incarnation, for a mi
   clock.ms += 1;
   expect([1, 2].map(() => registrations.explainOne())).toEqual([true, false]);
 });
+
+it('a registration without an answer still counts after exactly a minute, and after another was answered', () => {
+  const registrations = new UnansweredRegistrations(clock);
+  registrations.sent();
+  clock.ms += 60_000;
+  registrations.answered(registrations.sent());
+  expect([1, 2].map(() => registrations.explainOne())).toEqual([true, false]);
+});
