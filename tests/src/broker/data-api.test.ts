@@ -3,6 +3,8 @@ import { serveData } from '../../../src/broker/data-api.ts';
 import type { LedShard } from '../../../src/broker/led-shard.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import type { Connection } from '../../../src/platform/net.ts';
+import { someRecords } from '../../support/manual-disk.ts';
+import { ScriptedConnection } from '../../support/scripted-net.ts';
 
 const SHARD = 'stream:orders/0';
 
@@ -82,6 +84,63 @@ describe('the data API of a broker', () => {
     ask('append', { records: ['a'] });
     await disk.release();
     expect(answers).toMatchObject([{ type: 'error', error: { code: 'outcome_unknown' } }]);
+  });
+
+  it.each([
+    ['append', { records: [] }, 'invalid_argument'],
+    ['append', { records: 'a' }, 'invalid_argument'],
+    ['append', { records: ['a', 1] }, 'invalid_argument'],
+    ['read', { from: -1 }, 'invalid_argument'],
+    ['read', { from: 0.5 }, 'invalid_argument'],
+    ['read', { limit: -1 }, 'invalid_argument'],
+    ['read', { shardId: SHARD }, 'invalid_argument'],
+    ['read', { shard: 7 }, 'invalid_argument'],
+    ['read', { shard: undefined, shardId: 7 }, 'invalid_argument'],
+    ['delete', {}, 'unknown_method'],
+  ])('refuses %s %j with %s', async (type, fields, code) => {
+    ask(type, fields);
+    await disk.release();
+    expect(answers).toMatchObject([{ id: 1, type: 'error', error: { code, retriable: false } }]);
+  });
+
+  it.each([
+    [{}, 0, 1_000],
+    [{ limit: 1_001 }, 0, 1_000],
+    [{ from: 7, limit: 2 }, 7, 2],
+    [{ limit: 0 }, undefined, 0],
+    [{ from: 1_499 }, 1_499, 1],
+    [{ from: 1_501 }, undefined, 0],
+  ])('reads %j of 1,500 acknowledged records from %s on: %d records', async (fields, first, count) => {
+    const read = async (_from: number, limit: number) => someRecords(limit, 1);
+    served = Object.assign(led(3), { readableEnd: 1_500, log: { read } });
+    ask('read', fields);
+    await disk.release();
+    const found = answers[0]?.['records'] as { offset: number }[];
+    expect([answers[0]?.['end'], found[0]?.offset, found.length]).toEqual([1_500, first, count]);
+  });
+
+  it.each([
+    [new EvenkeelError('too_few_in_sync', 'one copy'), 'too_few_in_sync'],
+    [new Error('input/output error'), 'outcome_unknown'],
+  ])('answers an append that fails with %s by %s', async (error, code) => {
+    served = Object.assign(led(3), { append: () => Promise.reject(error) });
+    ask('append', { records: ['a'] });
+    await disk.release();
+    expect(answers).toMatchObject([{ error: { code, retriable: true } }]);
+  });
+
+  it('answers a read that fails for an unknown reason as internal', async () => {
+    served = Object.assign(led(3), { log: { read: () => Promise.reject(new Error('broken')) } });
+    ask('read', {});
+    await disk.release();
+    expect(answers).toMatchObject([{ error: { code: 'internal' } }]);
+  });
+
+  it.each(['{', 'null', '{"type":"read"}', '{"id":1.5}'])('closes with 4002 after the frame %s', (frame) => {
+    const connection = new ScriptedConnection();
+    serveData({ idOf: (name) => name, serve: () => led(3), mayAcknowledge: () => true }, connection);
+    connection.onMessage(frame);
+    expect(connection.closedWith).toBe(4002);
   });
 
   it('returns no records that were read from disk while the lease or the epoch ended', async () => {

@@ -9,6 +9,10 @@ it.each([
   ['three slow syncs in eleven looks', 'ok', [1_000, 1_000, ...calm(8), 1_000]],
   ['three slow syncs in ten looks', 'slow', [1_000, 1_000, ...calm(7), 9_999]],
   ['a sync that hangs', 'failed', [8_000, 9_000, 10_000]],
+  ['a hang and one calm second', 'slow', [8_000, 9_000, 10_000, 999]],
+  ['a hang and a slow sync', 'slow', [8_000, 9_000, 10_000, 1_000]],
+  ['a hiccup during its recovery', 'slow', [1_000, 1_000, 1_000, ...calm(20), 1_000, ...calm(29)]],
+  ['a hiccup after its recovery', 'ok', [1_000, 1_000, 1_000, ...calm(30), 1_000]],
   ['29 calm seconds', 'slow', [8_000, 9_000, 10_000, ...calm(29)]],
   ['30 calm seconds', 'ok', [8_000, 9_000, 10_000, ...calm(30)]],
 ])('after %s a disk is %s', (_, health, syncs) => {

@@ -118,3 +118,47 @@ describe('the in-sync set that a leader reports', () => {
     expect(setToReport(back, 30_001 + REPLICA_LAG_MS)).toEqual(['b1']);
   });
 });
+
+describe('what a leader knows of a copy', () => {
+  it('goes back when the copy connects with less, but not by a late acknowledgement', () => {
+    const known = after(open(5), attached('b2', 4), acked('b2', 2, 0));
+    expect(known.copies.get('b2')?.end).toBe(4);
+    const less = after(known, attached('b2', 1));
+    expect([less.copies.get('b2')?.end, less.acknowledged]).toEqual([1, 4]);
+  });
+
+  it('is kept through a new row, and lost while the copy is not in the row', () => {
+    const row = (generation: number, ...replicas: string[]): InSyncEvent => ({
+      ...{ type: 'row', nowMs: 0 },
+      row: { ...ROW, generation, replicas },
+    });
+    const kept = after(open(5), attached('b3', 5), row(6, 'b1', 'b2', 'b3'));
+    expect(setToReport(kept, 0)).toEqual(['b1', 'b2', 'b3']);
+    const gone = after(kept, row(7, 'b1', 'b2'), attached('b3', 5), { type: 'detached', copy: 'b3' });
+    expect(setToReport(after(gone, row(8, 'b1', 'b2', 'b3')), 0)).toBeNull();
+  });
+
+  it('counts its lag from the first record that it lacks, whatever is appended or acknowledged below that', () => {
+    const state = after(open(5), attached('b2', 1, 3_000), appended(6, 6_000), acked('b2', 4, 9_000));
+    expect(setToReport(state, REPLICA_LAG_MS + 1)).toEqual(['b1']);
+  });
+
+  it('counts its lag again from the moment it has just what it lacked', () => {
+    const state = after(open(1), attached('b2', 0), appended(2, 1_000), acked('b2', 1, 5_000));
+    expect(setToReport(state, 5_000 + REPLICA_LAG_MS)).toBeNull();
+    expect(setToReport(state, 5_001 + REPLICA_LAG_MS)).toEqual(['b1']);
+  });
+
+  it('lets one report replace a lagging copy, which makes a new generation', () => {
+    const state = after(open(1), attached('b3', 1));
+    expect(setToReport(state, REPLICA_LAG_MS + 1)).toEqual(['b1', 'b3']);
+    const replaced = after(state, reported('b1', 'b3'), answered(true));
+    expect([replaced.row.generation, replaced.acknowledged]).toEqual([6, 1]);
+  });
+
+  it('names it once, however many lost reports may have added it, until a newer generation', () => {
+    const lost = [reported('b1', 'b2', 'b3'), answered(false)];
+    const state = after(open(0), ...lost, ...lost, { type: 'row', row: ROW, nowMs: 0 });
+    expect(requiredCopies(state)).toEqual(['b1', 'b2', 'b3']);
+  });
+});

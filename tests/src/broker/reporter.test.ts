@@ -162,6 +162,46 @@ describe('reports of a broker to the control plane', () => {
     expect(client.asked).toEqual(['s/0 s/1', 's/0 s/1']);
   });
 
+  it('each heartbeat reports the offsets of shards with a copy out of sync, and of no others', async () => {
+    await lead('s/0');
+    await lead('s/1', { inSync: ['b1', 'b2'] });
+    for (let beats = 0; beats < 2; beats++) {
+      reporter.beat(false);
+      reporter.changed('s/9');
+      await w.run(10);
+    }
+    expect(client.asked).toEqual(['s/0', 's/0']);
+  });
+
+  it('the result for offsets alone is not taken for that of a change under way', async () => {
+    const one = await lead('s/0');
+    follow(one);
+    await w.run(10);
+    reporter.beat(false);
+    await w.run(10);
+    client.requests[1]?.accept();
+    await w.run(10);
+    expect(one.offsets().generation).toBe(5);
+    client.requests[0]?.accept();
+    await w.run(10);
+    expect(one.offsets().generation).toBe(6);
+  });
+
+  it('the late result of a confirmation does not repeat that of a newer generation', async () => {
+    const confirmer = new Confirmer(client.client, w.process('b1').clock, led);
+    const one = await lead('s/0', { state: 'assigning' });
+    for (const generation of [6, 7]) {
+      one.update(rowOf('s/0', { state: 'assigning', generation }));
+      confirmer.opened('s/0');
+      await w.run(10);
+    }
+    client.requests[0]?.refuse();
+    await w.run(10);
+    confirmer.beat();
+    await w.run(10);
+    expect(client.requests).toHaveLength(2);
+  });
+
   it('only a limited number of requests are under way, and later changes share the next one', async () => {
     for (let i = 0; i < 12; i++) {
       follow(await lead(`s/${i}`));

@@ -49,16 +49,35 @@ describe("the identity of a broker's store", () => {
     expect(identity.storeId).not.toBe(storeId);
   });
 
-  it.each([{ starts: -1 }, { starts: 1.5 }, { starts: 'x' }, { starts: undefined }])(
-    'refuses a file with %j',
-    async (over) => {
-      await open();
-      const raw = disk();
-      const known = JSON.parse(
-        Buffer.from((await w.settled(raw.readFile('broker.json'))) ?? []).toString(),
-      ) as object;
-      await w.settled(raw.replaceFile('broker.json', Buffer.from(JSON.stringify({ ...known, ...over }))));
-      await expect(open()).rejects.toMatchObject({ code: 'wrong_directory' });
-    },
-  );
+  it('keeps its lineage through a new store id and a restart, and tells of each new id', async () => {
+    const identity = await open();
+    let renewals = 0;
+    identity.onRenewal = () => void renewals++;
+    expect(identity.lineage).toBeNull();
+    await w.settled(Promise.all([identity.join(0), identity.renew()]));
+    await w.settled(identity.count(1));
+    expect([(await open()).lineage, renewals]).toEqual([0, 2]);
+  });
+
+  it('has its id on disk before it is used', async () => {
+    const { storeId } = await open();
+    expect((await open()).storeId).toBe(storeId);
+  });
+
+  it.each([
+    { starts: -1 },
+    { starts: 1.5 },
+    { starts: 'x' },
+    { starts: undefined },
+    { formatVersion: 2 },
+    { storeId: 7 },
+  ])('refuses a file with %j', async (over) => {
+    await open();
+    const raw = disk();
+    const known = JSON.parse(
+      Buffer.from((await w.settled(raw.readFile('broker.json'))) ?? []).toString(),
+    ) as object;
+    await w.settled(raw.replaceFile('broker.json', Buffer.from(JSON.stringify({ ...known, ...over }))));
+    await expect(open()).rejects.toMatchObject({ code: 'wrong_directory' });
+  });
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { StoreMark } from '../../../src/broker/store-mark.ts';
 import type { Disk, FixedFile } from '../../../src/platform/disk.ts';
+import { ManualDisk } from '../../support/manual-disk.ts';
 
 /** A file whose next write may be torn by a power cut. */
 class TornFile {
@@ -74,4 +75,36 @@ test('one raise in 256 is synced, also where the number jumps over the one that 
     await new Promise((resolve) => setImmediate(resolve));
   }
   expect(file.synced).toEqual([false, true, false, true, true]);
+});
+
+test.each([
+  [0, 3],
+  [4_096, 2],
+])('a mark raised to 1, 2 and 3 whose slot at byte %d is damaged counts %d', async (at, value) => {
+  const file = new TornFile();
+  const { mark } = await open(file);
+  for (const writes of [1, 2, 3]) {
+    mark.raise(writes);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  file.bytes[at + 10] = 0xff;
+  expect((await open(file)).value).toBe(value);
+});
+
+test('a mark file that is cut short cannot be read', async () => {
+  const file = new TornFile();
+  file.bytes = new Uint8Array(11);
+  expect((await open(file)).value).toBeNull();
+});
+
+test('a mark that could not be written says so once, and writes no more', async () => {
+  const disk = new ManualDisk();
+  const failures: unknown[] = [];
+  const { mark } = await StoreMark.open(disk, 'mark', (error) => failures.push(error));
+  disk.overwriting.failure = new Error('cannot write');
+  for (const writes of [1, 2]) {
+    mark.raise(writes);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  expect(failures).toEqual([disk.overwriting.failure]);
 });
