@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { filterChanges } from '../../../src/watch/index.ts';
 import { Harness } from '../apply/harness.ts';
-import { decided } from '../../support/rows.ts';
+import { assignmentRow, decided, staged } from '../../support/rows.ts';
 
 let h: Harness;
 let told: string[];
@@ -68,4 +68,17 @@ describe('a watch of everything', () => {
     h.create('t');
     expect(all).toEqual([1, 0]);
   });
+});
+
+it('a broker gets the row of a shard that is moving to it before it has a copy', () => {
+  const assignment = assignmentRow('stream:s/0', ['b1'], { move: staged({ to: 'b2' }) });
+  const count = (broker: string) =>
+    filterChanges([{ kind: 'assignment', assignment, previous: null }], { broker }).length;
+  expect(['b2', 'b3'].map(count)).toEqual([1, 0]);
+});
+
+it('a broker is not told that a shard is removed when it is only renamed', () => {
+  const previous = assignmentRow('stream:s/0', ['b2']);
+  const renamed = { kind: 'removed', shard: previous.shard, previous, renamedTo: 'stream:t/0' } as const;
+  expect(filterChanges([renamed], { broker: 'b2' })).toEqual([]);
 });

@@ -127,3 +127,45 @@ describe('the ring', () => {
     expect(() => ring.push(set(4))).toThrow(/came after those of 4/);
   });
 });
+
+describe('a ring that changes during a delivery', () => {
+  it('gives a set once to a watcher that subscribes while it is delivered', () => {
+    const ring = new ChangeRing();
+    const late: number[][] = [];
+    ring.subscribe(
+      0,
+      () => late.push(follow(ring, 0).seen),
+      () => undefined,
+    );
+    ring.push(set(1));
+    expect(late).toEqual([[1]]);
+  });
+
+  it('sends no more of a backlog once it is reset', () => {
+    const ring = new ChangeRing();
+    for (const revision of [1, 2]) ring.push(set(revision));
+    const events: unknown[] = [];
+    const take = ({ revision }: ChangeSet): void => {
+      events.push(revision);
+      ring.reset(9);
+    };
+    ring.subscribe(0, take, () => events.push('lost'));
+    expect(events).toEqual([1, 'lost']);
+  });
+});
+
+it('a ring that was full has room for exactly its limits again after a snapshot', () => {
+  const ring = new ChangeRing({ maxSets: 3, maxRows: 6 });
+  for (const revision of [1, 2, 3, 4]) ring.push(set(revision, 2));
+  ring.reset(10);
+  for (const revision of [11, 12, 13]) ring.push(set(revision, 2));
+  expect([ring.floor, follow(ring, 10).seen]).toEqual([10, [11, 12, 13]]);
+});
+
+it('a ring keeps to its limit of rows after it has dropped many sets', () => {
+  const ring = new ChangeRing({ maxSets: 100, maxRows: 6 });
+  for (let revision = 1; revision <= 30; revision++) {
+    ring.push(set(revision, 2));
+    expect(ring.floor).toBe(Math.max(0, revision - 3));
+  }
+});

@@ -59,3 +59,36 @@ it('a frame without an integer id and a type is a protocol fault', () => {
   const malformed = [null, [], new Uint8Array(1), { type: 'watch' }, { id: 0.5, type: 'watch' }, { id: 1 }];
   for (const frame of malformed) expect(() => readEnvelope(frame)).toThrow(ProtocolFault);
 });
+
+const BROKER = { id: 'b1', addresses: {} };
+
+it.each([
+  ['register', { clusterId: 'c', incarnation: 0, lineage: 0, broker: registration('b1', { weight: 2 }) }],
+  ['lastStart', { broker: 'b1', storeId: 's' }],
+  ['report', { incarnation: 1, disk: 'slow', shards: [{ ...report, inSync: ['b1'], drained: true }] }],
+  ['confirm', { incarnation: 2 ** 53 - 1, shards: [{ shard: 's/0', generation: 0 }] }],
+  ['leave', { incarnation: 1, drain: false, leaseEnded: true }],
+  ['leave', { incarnation: 1, drain: true }],
+  ['shutdown', { incarnation: 1, step: 'stopped' }],
+])('the request %s keeps every field of %j', (type, fields) => {
+  expect(readRequest(type, fields)).toEqual({ type, ...fields });
+});
+
+it.each([
+  ['register', { clusterId: 'c', lineage: -1, broker: BROKER }, 'lineage'],
+  ['register', { clusterId: 'c', broker: { addresses: {} } }, 'id'],
+  ['register', { clusterId: 'c', broker: { ...BROKER, labels: { rack: 1 } } }, 'rack'],
+  ['register', { clusterId: 'c', broker: { ...BROKER, labels: { ['__proto__']: 'x' } } }, 'labels'],
+  ['lastStart', { broker: 'b1' }, 'storeId'],
+  ['watch', { fromRevision: -1 }, 'fromRevision'],
+  ['report', { incarnation: 1, shards: {} }, 'shards'],
+  ['report', { incarnation: 1, shards: [], disk: 'wet' }, 'disk'],
+  ['report', { incarnation: 1, shards: [{ ...report, inSync: 'b1' }] }, 'inSync'],
+  ['report', { incarnation: 1, shards: [{ ...report, leaderOffset: -1 }] }, 'leaderOffset'],
+  ['report', { incarnation: 1, shards: [{ ...report, drained: 1 }] }, 'drained'],
+  ['confirm', { incarnation: 1, shards: [{ shard: 's/0' }] }, 'generation'],
+  ['leave', { incarnation: 1, drain: true, leaseEnded: true }, 'leaseEnded'],
+  ['shutdown', { incarnation: 1, step: 'soon' }, 'step'],
+])('the request %s with %j is refused for its %s', (type, fields, name) => {
+  expect(() => readRequest(type, fields)).toThrow(`${name} must be`);
+});
