@@ -29,22 +29,21 @@ export function* inChunks(
   parts: Iterator<Uint8Array>,
   chunkBytes: number,
 ): Generator<Uint8Array | null, void> {
-  let chunk = new Uint8Array(chunkBytes);
+  let pieces: Uint8Array[] = [];
   let filled = 0;
   for (let part = parts.next(); part.done !== true; part = parts.next()) {
     let rest = part.value;
     while (filled + rest.length >= chunkBytes) {
-      chunk.set(rest.subarray(0, chunkBytes - filled), filled);
+      yield joined([...pieces, rest.subarray(0, chunkBytes - filled)]);
       rest = rest.subarray(chunkBytes - filled);
-      yield chunk;
-      chunk = new Uint8Array(chunkBytes);
+      pieces = [];
       filled = 0;
     }
-    chunk.set(rest, filled);
+    pieces.push(rest);
     filled += rest.length;
     yield null;
   }
-  if (filled > 0) yield chunk.subarray(0, filled);
+  if (filled > 0) yield joined(pieces);
 }
 
 /** Joins chunks into one array. */

@@ -19,7 +19,7 @@ export interface StateMachine {
   /**
    * Returns the same bytes in parts, for a state too large to encode in one turn. All parts show the state at
    * the time of this call, even if entries are applied in between. Each part takes a few milliseconds at
-   * most.
+   * most, and the node may keep it.
    */
   snapshotParts?(): Iterator<Uint8Array>;
   /**
