@@ -49,6 +49,7 @@ export class StoreMark {
 
   /** Writes the new value soon. Values set during a write share the next one. */
   raise(value: number): void {
+    if (value <= this.#value) return;
     this.#value = value;
     this.#writing ??= this.#drain();
   }

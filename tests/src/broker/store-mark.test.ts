@@ -108,3 +108,12 @@ test('a mark that could not be written says so once, and writes no more', async 
   }
   expect(failures).toEqual([disk.overwriting.failure]);
 });
+
+test('a mark that is given the value that it has still writes the next one', async () => {
+  const file = new TornFile();
+  const { mark } = await open(file);
+  mark.raise(0);
+  mark.raise(1);
+  await mark.close();
+  expect((await open(file)).value).toBe(1);
+});
