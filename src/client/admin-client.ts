@@ -51,6 +51,8 @@ export class AdminClient {
   readonly #timeoutMs: number;
   readonly #token: TokenSource | undefined;
   #link: RpcLink | null = null;
+  /** Calls at the same time share one connection. */
+  #dialing: Promise<RpcLink> | null = null;
   /** The endpoint to try first for the next connection, counted on and on. */
   #next = 0;
   #session: Promise<number> | null = null;
@@ -169,6 +171,11 @@ export class AdminClient {
   /** Returns the open link, or connects to the first endpoint that accepts. Rejects with `unreachable`. */
   async #connect(expiresAt: number): Promise<RpcLink> {
     if (this.#link !== null && !this.#link.lost) return this.#link;
+    this.#dialing ??= this.#dial(expiresAt).finally(() => (this.#dialing = null));
+    return this.#dialing;
+  }
+
+  async #dial(expiresAt: number): Promise<RpcLink> {
     const failures: EvenkeelError[] = [];
     for (let i = 0; i < this.#endpoints.length; i += 1) {
       const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';

@@ -94,7 +94,13 @@ export class RpcLink {
   }
 
   #take(data: string | Uint8Array): void {
-    const message: unknown = typeof data === 'string' ? JSON.parse(data) : null;
+    let message: unknown;
+    try {
+      message = typeof data === 'string' ? JSON.parse(data) : null;
+    } catch {
+      this.#connection.terminate();
+      this.#lose('it sent a message that is not valid JSON');
+    }
     if (!isObject(message)) return;
     if (typeof message['method'] === 'string' && isObject(message['params'])) {
       this.onNotification({ method: message['method'], params: message['params'] });

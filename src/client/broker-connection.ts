@@ -91,10 +91,8 @@ export class BrokerConnection {
   #take(frame: string | Uint8Array, onPush: (push: BrokerPush) => void): void {
     if (this.#closed) return;
     this.heardAtMs = this.#clock.now();
-    let message: { id?: unknown; type?: unknown };
-    try {
-      message = this.#codec.decode(frame) as typeof message;
-    } catch {
+    const message = this.#decode(frame);
+    if (message === null) {
       this.terminate();
       return;
     }
@@ -109,12 +107,22 @@ export class BrokerConnection {
     if (message.type === 'error') pending.reject(readError((message as { error?: unknown }).error));
     else pending.resolve(message);
   }
+
+  /** Returns `null` if the frame is malformed. */
+  #decode(frame: string | Uint8Array): { id?: unknown; type?: unknown } | null {
+    try {
+      const message = this.#codec.decode(frame);
+      return typeof message === 'object' ? message : null;
+    } catch {
+      return null;
+    }
+  }
 }
 
 /** Reads an error that a node sent. A code that this version does not know becomes `internal`. */
 function readError(body: unknown): EvenkeelError {
   const { code, message, data } = (body ?? {}) as { code?: unknown; message?: unknown; data?: unknown };
-  const known = typeof code === 'string' && code in ERRORS ? (code as ErrorCode) : 'internal';
+  const known = typeof code === 'string' && Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'internal';
   const text = typeof message === 'string' ? message : String(code);
   return new EvenkeelError(known, text, (data ?? {}) as Readonly<Record<string, unknown>>);
 }

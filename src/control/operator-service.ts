@@ -162,7 +162,7 @@ async function carryOut(
 
 function refusal(result: RowResult | undefined): EvenkeelError {
   const code = result?.result ?? 'internal';
-  const known: ErrorCode = code in ERRORS ? (code as ErrorCode) : 'refused';
+  const known: ErrorCode = Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'refused';
   return new EvenkeelError(known, result?.detail ?? 'the entry was applied without a result');
 }
 

@@ -24,6 +24,14 @@ function admin(options: Partial<AdminClientOptions> = {}) {
 }
 
 describe('an admin client', () => {
+  it('opens one connection for calls at the same time, and leaves none open', async () => {
+    const { net, client, ended } = admin();
+    await ended(Promise.all([client.call(READ), client.call(READ)]));
+    expect(net.open).toEqual(['n1:1']);
+    client.close();
+    expect(net.open).toEqual([]);
+  });
+
   it('needs at least one endpoint', () => {
     expect(() => admin({ endpoints: [] })).toThrow(/no endpoints given/);
   });

@@ -99,3 +99,11 @@ it('a link that cannot be opened is unreachable, whatever the network throws', a
     message: 'cannot connect to n1:1: bad address',
   });
 });
+
+it('a message that is not valid JSON ends the link and fails its requests', async () => {
+  const { link, ask, clock, socket } = await asking();
+  const waiting = ask();
+  socket.onMessage('{');
+  await clock.settle();
+  expect([link.lost, waiting.now]).toMatchObject([true, { code: 'unreachable' }]);
+});

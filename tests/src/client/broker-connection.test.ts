@@ -56,6 +56,7 @@ describe('the connection of a broker to a node', () => {
     ['the broker closes it', 1000, ({ connection }: Rig) => connection.close(1000, '')],
     ['the broker drops it', 1006, ({ connection }: Rig) => connection.terminate()],
     ['a frame is malformed', 1006, ({ socket }: Rig) => socket.onMessage('{')],
+    ['a frame is not a map', 1006, ({ socket }: Rig) => socket.onMessage('null')],
   ])('fails every request and takes no more pushes once %s', async (_, code, end) => {
     const rig = connected();
     const waiting = [rig.ask(), rig.ask()];
