@@ -10,6 +10,7 @@ import {
   type Move,
 } from '../../../placement/index.ts';
 import { assignment, staged } from '../../support/rows.ts';
+import { joining } from '../support/scene.ts';
 
 const row = (over: Partial<Assignment> = {}): Assignment =>
   assignment('stream:s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'], generation: 7, epoch: 4, ...over });
@@ -66,4 +67,17 @@ describe("an assignment's row", () => {
     const fenced = row({ state: 'draining', move: move({ step: 'fenced' }) });
     expect(reopened(fenced)).toEqual({ state: 'assigning', move: move() });
   });
+});
+
+it('a report that swaps one copy in sync for another is a change', () => {
+  expect(synced(row(), new Set(['b1', 'b3']), 50)?.inSync).toEqual(['b1', 'b3']);
+});
+
+it('a move makes no progress by a report about another copy once its destination is in sync', () => {
+  const arrived = row({ inSync: ['b1', 'b2', 'b3'], move: move() });
+  expect(synced(arrived, new Set(['b1', 'b3']), 50)?.move?.progressAtMs).toBe(10);
+});
+
+it('a copy goes on joining when the leader registers again', () => {
+  expect(reopened(row({ move: joining() })).move).toEqual(joining());
 });

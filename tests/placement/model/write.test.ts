@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
   DEFAULT_POLICY,
-  MoveSlots,
   malformed,
+  malformedAim,
+  MoveSlots,
   refusalOf,
   writeStep,
   type Assignment,
@@ -13,6 +14,7 @@ import {
   type WriteContext,
 } from '../../../placement/index.ts';
 import { assignment, broker, staged } from '../../support/rows.ts';
+import { aimAt, DOWN, DRAINING, joining } from '../support/scene.ts';
 
 const move = (over: Partial<Move> = {}): Move => staged({ startedAtMs: 5, progressAtMs: 5, ...over });
 
@@ -282,4 +284,112 @@ describe('refusalOf', () => {
     });
     expect(refused(fence, row({ move: move() }), context({ slots }))).toBeNull();
   });
+});
+
+describe('a row is malformed', () => {
+  const replicas = ['b1', 'b2', 'b3'];
+  const failures = (ids: string) => ids.split('').map((to) => ({ to, times: 1, atMs: 0 }));
+
+  it.each<[string, Partial<Assignment>]>([
+    ['its home b9 holds no copy', { home: 'b9' }],
+    ['listed twice among the failures', { failures: failures('aba') }],
+    ['b9 holds no copy to move', { replicas, move: joining({ from: 'b9' }) }],
+    ['a follower move cannot be at step staged', { replicas, move: joining({ step: 'staged' }) }],
+    ['a follower move names the leader', { move: joining({ to: 'b1' }) }],
+    ['state draining does not fit step staged', { state: 'draining', move: move() }],
+  ])('if %s', (message, over) => {
+    expect(malformed(row(over))).toContain(message);
+  });
+
+  it('only above four failures, and not for a home that has a copy', () => {
+    expect(malformed(row({ failures: failures('abcd'), home: 'b2' }))).toBeNull();
+  });
+});
+
+it('an aim needs a copy on its leader, and at most one on each broker', () => {
+  expect(malformedAim(aimAt(['b1', 'b2']))).toBeNull();
+  expect(malformedAim(aimAt(['b1', 'b1']))).toContain('two copies');
+  expect(malformedAim({ ...aimAt(['b1']), leader: 'b2' })).toContain('no copy');
+});
+
+describe('a write is refused if', () => {
+  const needs = (id: string, allowDraining = false) => [{ broker: id, incarnation: 1, allowDraining }];
+  const b2 = (fields: Partial<Broker>) => ({
+    brokers: [broker('b1'), broker('b2', fields)],
+    stagedIncarnation: 1,
+  });
+  const promote = { opensEpoch: true, next: decided({ leader: 'b2' }) };
+  const fenced = row({ state: 'draining', move: move({ step: 'fenced' }) });
+  const toB3 = decided({ replicas: ['b1', 'b2', 'b3'], move: move({ to: 'b3', reason: 'operator' }) });
+
+  it.each<[string, Assignment | undefined, Partial<DecidedStep>, Parameters<typeof context>[0], string]>([
+    ['it expects a later generation', row(), { expect: 8 }, {}, 'decided for 8'],
+    [
+      'the first leader is not in sync',
+      undefined,
+      { expect: 0, next: decided({ inSync: ['b2'] }) },
+      {},
+      'new leader is not in sync',
+    ],
+    [
+      'a follower leads without a condition',
+      row(),
+      { ...promote, requires: [] },
+      {},
+      'b2 carries no condition',
+    ],
+    [
+      'a broker that may drain is down',
+      row(),
+      { ...promote, requires: needs('b2', true) },
+      b2(DOWN),
+      'b2 is down',
+    ],
+    ['a broker is at an earlier incarnation', row(), {}, b2({ incarnation: 0 }), 'incarnation 0'],
+    ['a fence ends without a new epoch', fenced, { next: decided() }, {}, 'fence changes'],
+    [
+      'a move changes its role',
+      row({ move: joining({ from: null, to: 'b2', drops: null }) }),
+      { next: decided({ move: move({ reason: 'operator' }) }) },
+      {},
+      'in flight',
+    ],
+    [
+      'a step that starts no move replaces one',
+      row({ move: move() }),
+      { step: 'abandon', next: toB3, requires: needs('b3') },
+      {},
+      'in flight',
+    ],
+    [
+      'a stale copy goes while the complete one is down',
+      row({ leader: 'b2', inSync: ['b2'] }),
+      { requires: [], next: decided({ leader: 'b2', replicas: ['b2'], inSync: ['b2'] }) },
+      b2(DOWN),
+      'without b1',
+    ],
+    [
+      'it cuts over to a draining broker',
+      fenced,
+      { ...promote, step: 'cutOver', requires: needs('b2', true) },
+      b2(DRAINING),
+      'b2 is draining',
+    ],
+    [
+      'it seats a copy that is not in sync',
+      row({ inSync: ['b1'], move: joining({ from: null, to: 'b2', drops: null }) }),
+      { step: 'seat', next: decided({ inSync: ['b1'] }) },
+      {},
+      'b2 is not in sync',
+    ],
+  ])('%s', (_, current, over, state, detail) => {
+    expect(refusalOf(current, step(over), context(state))?.detail).toContain(detail);
+  });
+});
+
+it('a copy in sync is seated although its broker has registered again', () => {
+  const current = row({ move: joining({ from: null, to: 'b2', drops: null }) });
+  expect(
+    refusalOf(current, step({ step: 'seat', next: decided() }), context({ stagedIncarnation: 0 })),
+  ).toBeNull();
 });
