@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   failover,
   type Assignment,
@@ -7,6 +7,8 @@ import {
   type Resource,
 } from '../../placement/index.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from './support/rows.ts';
+import { staged } from '../support/rows.ts';
+import { DOWN, other, reportsOf, snapshotOf } from './support/scene.ts';
 
 const MODE = { untilMs: 9_000, reason: '' };
 
@@ -45,4 +47,39 @@ it.each<[string, Scene, [b2: number, b3: number]]>([
   const steps = failover(rows, { ...NO_REPORTS, ...reports });
   expect(['b2', 'b3'].map((id) => steps.filter(({ to }) => to === id).length)).toEqual(led);
   expect(steps).toHaveLength(led[0] + led[1]);
+});
+
+describe('without a layout', () => {
+  const fenced = { state: 'draining', move: staged({ step: 'fenced' }) } as const;
+
+  it.each<[string, Parameters<typeof snapshotOf>[0], string[]]>([
+    ['a drained leader hands over', { row: fenced, report: { drained: true } }, ['cutOver']],
+    ['a fence that takes too long ends', { row: fenced, facts: { nowMs: 11_000 } }, ['abandon']],
+    ['no new fence begins', { row: { move: staged() } }, []],
+    [
+      'a fenced shard whose leader died gets one promotion',
+      { row: fenced, brokers: { b1: DOWN } },
+      ['promote'],
+    ],
+    [
+      'a shard without a successor holds back no other',
+      { row: { inSync: ['b1'] }, others: [other(1, ['b1', 'b2'])], brokers: { b1: DOWN } },
+      ['promote'],
+    ],
+  ])('%s', (_, scene, steps) => {
+    expect(failover(snapshotOf(scene), reportsOf(scene)).map(({ step }) => step)).toEqual(steps);
+  });
+
+  it('promotions come in shard order, under a rule of their own', () => {
+    const rows = snapshotOf({ others: [2, 1].map((n) => other(n, ['b1', 'b2'])), brokers: { b1: DOWN } });
+    expect(failover(rows, NO_REPORTS).map(({ shard, why }) => `${shard} ${why.rule}`)).toEqual(
+      [0, 1, 2].map((n) => `stream:s/${n} without_layout`),
+    );
+  });
+});
+
+it('a failover without a layout does not depend on the order of the copies', () => {
+  const leader = (replicas: string[]) =>
+    failover(snapshotOf({ row: { replicas }, brokers: { b1: DOWN } }), NO_REPORTS)[0]?.to;
+  expect(leader(['b1', 'b2', 'b3'])).toBe(leader(['b1', 'b3', 'b2']));
 });

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
 import { canCutOver, isNearEnough } from '../../../placement/walk/fence.ts';
 import type { Move, Reports, ShardReport } from '../../../placement/model/index.ts';
-import { Cluster, Pass } from '../../../placement/walk/index.ts';
+import { advanceMove, Cluster, Pass } from '../../../placement/walk/index.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
+import { DOWN, passOver } from '../support/scene.ts';
 
 const policy = { fenceMaxLagRecords: 1_000, fenceTimeoutMs: 10_000 };
 
@@ -67,4 +68,31 @@ it.each<[string, Case]>([
   ['the successor is down', { lifecycle: 'down' }],
 ])('a successor does not take over a shard if %s', (_, change) => {
   expect(takesOver(change)).toBe(false);
+});
+
+it('a fence starts the clock of its time-out, and records the copy that is to leave', () => {
+  const move = staged({ to: 'b3', copied: true, drops: 'b1' });
+  const { pass, row } = passOver({
+    row: { replicas: ['b1', 'b2', 'b3'], move },
+    brokers: { b2: DOWN },
+    facts: { nowMs: 4_000 },
+  });
+  advanceMove(pass, row);
+  expect(pass.steps).toMatchObject([
+    {
+      drops: null,
+      requires: [{ broker: 'b3' }],
+      next: { move: { drops: 'b2', startedAtMs: 1_000, progressAtMs: 4_000 } },
+    },
+  ]);
+});
+
+it('a cut-over forgets the failures at the new leader only', () => {
+  const failures = ['b2', 'b3'].map((to) => ({ to, times: 1, atMs: 0 }));
+  const { pass, row } = passOver({
+    row: { state: 'draining', move: staged({ step: 'fenced' }), failedMoves: 2, failures },
+    report: { drained: true },
+  });
+  advanceMove(pass, row);
+  expect(pass.steps).toMatchObject([{ step: 'cutOver', next: { failedMoves: 0, failures: [{ to: 'b3' }] } }]);
 });

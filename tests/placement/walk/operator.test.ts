@@ -11,7 +11,20 @@ import {
   type MoveRequest,
   type Policy,
 } from '../../../placement/index.ts';
+import { staged } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
+import {
+  aimAt,
+  DOWN,
+  DRAINING,
+  joining,
+  MODE,
+  other,
+  reportsOf,
+  SHARD,
+  snapshotOf,
+  type Scene,
+} from '../support/scene.ts';
 
 const ROWS = [
   broker('b1', { zone: 'a' }),
@@ -244,4 +257,96 @@ describe("an operator's replacement of a move", () => {
       })),
     );
   });
+});
+
+describe('a move by hand', () => {
+  const asked = (scene: Scene, fields: Partial<MoveRequest>) =>
+    operatorMove(snapshotOf(scene), reportsOf(scene), request(fields));
+
+  it.each<[string, Scene, Partial<MoveRequest>]>([
+    ['no broker named b9', {}, { role: 'follower', from: 'b9' }],
+    ['b3 is draining, not live', { brokers: { b3: DRAINING } }, {}],
+    ['b3 takes nothing new (cordon)', { brokers: { b3: { cordon: MODE } } }, {}],
+    ['b3 is not in zone a', { rules: { constraints: { zones: ['a'] } } }, {}],
+  ])('is refused because %s', (why, scene, fields) => {
+    expect(asked(scene, fields)).toEqual({ refused: expect.stringContaining(why) });
+  });
+
+  it.each<[string, Scene, Partial<MoveRequest>, object]>([
+    [
+      'hands over to a copy on a full broker',
+      { brokers: { b2: { maxShards: 1 } } },
+      { to: 'b2' },
+      { to: 'b2' },
+    ],
+    [
+      'adds a missing copy',
+      { rules: { replicationFactor: 3 } },
+      { role: 'follower' },
+      { next: { move: { drops: null } } },
+    ],
+    [
+      'copies nothing for an ephemeral shard',
+      { rules: { durable: false } },
+      {},
+      { copies: false, next: { inSync: ['b1', 'b2', 'b3'] } },
+    ],
+    [
+      'ignores the aim when it chooses the copy to drop',
+      { row: { aim: aimAt(['b4', 'b2']) } },
+      {},
+      { next: { move: { drops: 'b2' } } },
+    ],
+    [
+      'may ask to replace a move that has ended',
+      {},
+      { replace: true },
+      { step: 'stage', why: { rule: 'operator' } },
+    ],
+  ])('%s', (_, scene, fields, step) => {
+    expect(asked(scene, fields)).toMatchObject({ step });
+  });
+
+  it('reports the zone that it costs, and so does its cancellation', () => {
+    const brokers = { b1: { zone: 'a' }, b3: { zone: 'a' } };
+    expect(asked({ brokers }, { role: 'follower', from: 'b2' })).toMatchObject({
+      zonesBefore: 2,
+      zonesAfter: 1,
+    });
+    const moving = snapshotOf({ row: { replicas: ['b1', 'b2', 'b3'], move: joining() } });
+    expect(operatorCancel(moving, NO_REPORTS, SHARD)).toMatchObject({ zonesBefore: 3, zonesAfter: 2 });
+  });
+});
+
+it('a cancellation of many moves ends those in its scope, and no others', () => {
+  const rows = snapshotOf({
+    row: { move: staged() },
+    others: [2, 1].map((n) => other(n, ['b1', 'b2', 'b3'], { move: joining() })),
+  });
+  const { steps, refused } = operatorCancelAll(rows, NO_REPORTS, { scope: 'broker', name: 'b3' });
+  expect(refused).toEqual([]);
+  expect(steps.map(({ shard }) => shard)).toEqual(['stream:s/1', 'stream:s/2']);
+});
+
+it('an unknown shard can neither be cancelled nor abandoned', () => {
+  const why = 'no shard named stream:s/2';
+  expect(operatorCancel(at(), NO_REPORTS, 'stream:s/2')).toEqual({ refused: why });
+  expect(abandonRefusal(at(), NO_REPORTS, 'stream:s/2')).toBe(why);
+});
+
+it.each<[string, Scene, boolean]>([
+  [
+    'the moment the lease ends',
+    { brokers: { b1: DOWN, b2: DOWN }, leasedUntilMs: { b1: 5 }, facts: { nowMs: 5 } },
+    true,
+  ],
+  ['while a draining follower has all records', { brokers: { b1: DOWN, b2: DRAINING } }, false],
+  ['while an unconfirmed leader has the records of an earlier one', { unconfirmed: 'before' }, false],
+])('whether a log may be abandoned %s', (_, scene, may) => {
+  expect(abandonRefusal(snapshotOf(scene), reportsOf(scene), SHARD) === null).toBe(may);
+});
+
+it('a move can be cancelled before its fence although its leader is down', () => {
+  const rows = snapshotOf({ row: { move: staged() }, brokers: { b1: DOWN } });
+  expect(operatorCancel(rows, NO_REPORTS, SHARD)).toMatchObject({ step: { step: 'abandon' } });
 });

@@ -5,12 +5,28 @@ import {
   type Assignment,
   type Broker,
   type ClusterFile,
+  type Hold,
   type Phase,
   type Policy,
   type Reason,
+  type Wait,
 } from '../../../placement/index.ts';
-import { layoutHeader } from '../../support/rows.ts';
+import { layoutHeader, staged } from '../../support/rows.ts';
 import { assignment, broker, brokers, clusterOf, resource } from '../support/rows.ts';
+import { byRule, obstacleTo, startMoves } from '../../../placement/walk/index.ts';
+import {
+  aimAt,
+  cancelled,
+  DOWN,
+  DRAINING,
+  joining,
+  MODE,
+  other,
+  passOver,
+  paused,
+  SHARD,
+  type Scene,
+} from '../support/scene.ts';
 
 /** The copies of a shard and those of its aim, one letter a broker and the leader first. */
 type Way = readonly [from: string, to: string, reason?: Reason, more?: Partial<Assignment>];
@@ -172,4 +188,149 @@ describe('the walk', () => {
     expect(planFile(file).steps).toMatchObject([{ step: 'drop', drops: 'b' }]);
     expect(planFile({ ...file, resources: [resource('0', 1, { replicationFactor: 2 })] }).steps).toEqual([]);
   });
+});
+
+const THREE = ['b1', 'b2', 'b3'];
+const SWAP = { aim: aimAt(['b2', 'b1']) };
+const COPY = { aim: aimAt(['b1', 'b3']) };
+const DROP = { replicas: THREE, aim: aimAt(['b1', 'b2'], 'surplus') };
+const RESTORE = { row: { aim: aimAt(['b1', 'b3'], 'restore') }, brokers: { b2: DOWN } };
+const DROP_BESIDE_STALE = { ...DROP, inSync: ['b1', 'b3'] };
+
+it.each<[string, Scene, Hold | null, Wait | null]>([
+  ['a hand-over', { row: SWAP }, null, null],
+  ['a restore during a pause', RESTORE, 'paused', 'paused'],
+  ['a restore while events settle', RESTORE, 'settling', null],
+  ['a restore without approval', RESTORE, 'awaits_approval', null],
+  ['a hand-over without approval', { row: SWAP }, 'awaits_approval', 'awaits_approval'],
+  [
+    'a copy to a paused broker',
+    { row: COPY, facts: { stops: [cancelled('all'), paused('broker', 'b3')] } },
+    null,
+    'broker_paused',
+  ],
+  [
+    'a drop in a paused resource',
+    { row: DROP, facts: { stops: [paused('resource', 'stream:s')] } },
+    null,
+    'resource_paused',
+  ],
+  ['a drop after a cancellation', { row: DROP, facts: { stops: [cancelled('all')] } }, null, null],
+  [
+    'a copy from a busy broker',
+    {
+      row: COPY,
+      others: [other(1, ['b2', 'b4'], { move: joining({ to: 'b4' }) })],
+      policy: { maxConcurrentMoves: 2, maxMovesPerBroker: 1 },
+    },
+    null,
+    'slot',
+  ],
+  [
+    'a drop without a free slot',
+    { row: DROP, others: [other(1, ['b1', 'b2'], { move: staged() })] },
+    null,
+    null,
+  ],
+  [
+    'a hand-over behind a move in flight',
+    { row: { replicas: THREE, move: joining(), aim: aimAt(['b3', 'b1']) } },
+    null,
+    'earlier_move',
+  ],
+  ['a copy under an unconfirmed leader', { row: { ...COPY, state: 'assigning' } }, null, 'leader'],
+  ['a copy under a dead leader', { row: COPY, brokers: { b1: DOWN } }, null, 'leader'],
+  ['a restore within the lease', { ...RESTORE, leasedUntilMs: { b2: 1 } }, null, 'leased'],
+  ['a copy off a broker that serves on its lease', { row: COPY, leasedUntilMs: { b2: 1 } }, null, null],
+  ['a drop while events settle', { row: DROP }, 'settling', 'settling'],
+  ['a drop beside a stale copy', { row: DROP_BESIDE_STALE }, null, 'out_of_sync'],
+  ['a drop of a stale copy beside another', { row: { ...DROP, inSync: ['b1'] } }, null, null],
+  [
+    'an ephemeral drop beside a stale copy',
+    { row: DROP_BESIDE_STALE, rules: { durable: false } },
+    null,
+    null,
+  ],
+  ['a draining drop beside a stale copy', { row: DROP_BESIDE_STALE, brokers: { b3: DRAINING } }, null, null],
+  [
+    'a draining drop that minInSync can spare',
+    {
+      row: {
+        replicas: [...THREE, 'b4'],
+        inSync: ['b1', 'b3', 'b4'],
+        aim: aimAt(['b1', 'b2', 'b4'], 'surplus'),
+      },
+      brokers: { b3: DRAINING },
+      rules: { replicationFactor: 3, minInSync: 2 },
+    },
+    null,
+    null,
+  ],
+  [
+    'a draining drop that minInSync needs',
+    { row: DROP_BESIDE_STALE, brokers: { b3: DRAINING }, rules: { minInSync: 2 } },
+    null,
+    'out_of_sync',
+  ],
+  ['a drop while the other copies are silent', { row: DROP, unheard: ['b1', 'b2'] }, null, 'unheard'],
+  ['a copy to a draining broker', { row: COPY, brokers: { b3: DRAINING } }, null, 'settling'],
+  [
+    'a copy against the constraints',
+    { row: COPY, brokers: { b3: { zone: 'x' } }, rules: { constraints: { notZones: ['x'] } } },
+    null,
+    'settling',
+  ],
+  ['a copy to a cordoned broker', { row: COPY, brokers: { b3: { cordon: MODE } } }, null, 'settling'],
+  ['a hand-over to a cordoned broker', { row: SWAP, brokers: { b2: { cordon: MODE } } }, null, null],
+  [
+    'a hand-over to a broker in maintenance',
+    { row: SWAP, brokers: { b2: { maintenance: MODE } } },
+    null,
+    'settling',
+  ],
+  ['a copy to a silent broker', { row: COPY, unheard: ['b3'] }, null, 'unheard'],
+  ['a copy to a full broker', { row: COPY, brokers: { b3: { maxShards: 0 } } }, null, 'no_room'],
+  ['a hand-over to a full broker', { row: SWAP, brokers: { b2: { maxShards: 1 } } }, null, null],
+  ['a hand-over to a stale copy', { row: { ...SWAP, inSync: ['b1'] } }, null, 'out_of_sync'],
+  [
+    'an ephemeral hand-over to a stale copy',
+    { row: { ...SWAP, inSync: ['b1'] }, rules: { durable: false } },
+    null,
+    null,
+  ],
+  ['a second attempt at a stale copy', { row: { aim: aimAt(['b2']), inSync: ['b1'] } }, null, null],
+])('what a move waits for: %s', (_, scene, hold, wait) => {
+  const { pass } = passOver({ ...scene, policy: { passIntervalMs: 70, ...scene.policy } });
+  const { queue } = pass.cluster;
+  expect(obstacleTo(pass, queue.list()[0]!, hold)).toBe(wait);
+  expect(pass.nextDeadlineMs === 70).toBe(wait === 'unheard');
+  expect(pass.waiting.get(SHARD)?.reason).toBe(
+    wait === 'out_of_sync' || wait === 'leased' ? wait : undefined,
+  );
+  startMoves(pass, queue, hold, () => byRule('test', ''));
+  expect(pass.steps).toHaveLength(wait === null ? 1 : 0);
+});
+
+it.each<[string, Scene]>([
+  ["the leader's copy waits until the leadership has left", { row: { aim: aimAt(['b2', 'b3']) } }],
+  [
+    'a hand-over waits until its destination has a copy',
+    { row: { aim: aimAt(['b3', 'b1', 'b2'], 'restore') } },
+  ],
+])('on a route of two moves, %s', (_, scene) => {
+  const { pass } = passOver(scene);
+  expect(pass.cluster.queue.list().map((entry) => obstacleTo(pass, entry, null))).toEqual([
+    null,
+    'earlier_move',
+  ]);
+});
+
+it('a move that waits does not hold back the next one in its lane', () => {
+  const { pass } = passOver({
+    row: COPY,
+    unheard: ['b3'],
+    others: [other(1, ['b1', 'b2'], { aim: aimAt(['b1', 'b4']) })],
+  });
+  startMoves(pass, pass.cluster.queue, null, () => byRule('test', ''));
+  expect(pass.steps).toMatchObject([{ to: 'b4' }]);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { planFile, simulate, type Phase } from '../../../placement/index.ts';
 import { parseClusterFile, parseEvents } from '../../../src/cluster-file/index.ts';
+import { aimAt, cancelled, joining, other, passOver, paused } from '../support/scene.ts';
 
 const COPYING = { role: 'leader', to: 'b3', step: 'staged', reason: 'balance', drops: 'b1' };
 /** b1 leads everything, and b3 is empty. */
@@ -139,4 +140,21 @@ describe('bad stops are refused', () => {
   ])('in a file: %j', (stops, message) => {
     expect(() => run([], { stops })).toThrow(message);
   });
+});
+
+it('each waiting move counts for one stop, a pause before a cancellation', () => {
+  const { pass } = passOver({
+    row: { aim: aimAt(['b1', 'b3']) },
+    others: [
+      other(1, ['b1'], { aim: aimAt(['b1', 'b3'], 'restore') }),
+      other(2, ['b1', 'b2', 'b3'], { aim: aimAt(['b1', 'b2'], 'surplus') }),
+      other(3, ['b1', 'b2'], { aim: aimAt(['b2', 'b1']) }),
+      other(4, ['b1', 'b2', 'b3'], { move: joining() }),
+    ],
+    facts: { stops: [cancelled('all'), paused('broker', 'b3'), paused('broker', 'b5')] },
+  });
+  const counts = pass.stopped
+    .count(pass.cluster.queue)
+    .map(({ needed, optional }) => `${needed} ${optional}`);
+  expect(counts).toEqual(['0 1', '2 1', '0 0']);
 });
