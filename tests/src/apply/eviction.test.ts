@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { brokersToForget } from '../../../src/control/brokers/forget.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
 import { LoadedWorld } from '../../support/loaded-world.ts';
+import { decided } from '../../support/rows.ts';
+import { serving } from './harness.ts';
 
 const evict = (w: LoadedWorld, broker: string, force = false) =>
   w.ask('broker.evict', { broker, force, request: null }, 5_000);
@@ -97,5 +99,59 @@ describe('an eviction', () => {
     await report(generation, [leader]);
     await evict(w, replicas[1]!);
     expect(await report(generation + 1, replicas)).toMatchObject({ value: [{ result: 'stale' }] });
+  });
+});
+
+describe('the entry of an eviction', () => {
+  const entry = (broker: string, unresponsive: number | null = null, unheard: string[] = []) =>
+    ({ type: 'evictBroker', broker, unresponsive, force: false, unheard }) as const;
+
+  it('spares an unresponsive broker that has registered again or is down', () => {
+    const h = serving();
+    h.register('b2');
+    h.ok({ type: 'setLifecycle', broker: 'b3', incarnation: 1, lifecycle: 'down', silentSinceMs: 0 });
+    for (const id of ['b2', 'b3']) expect(h.refused(entry(id, 1)).message).toContain('has ended');
+  });
+
+  it('takes no unresponsive broker while another evicted one still has copies', () => {
+    const h = serving();
+    h.ok(entry('b2'));
+    expect(h.refused(entry('b3', 1)).message).toContain('b2 is evicted already');
+    h.place({ step: 'drop', next: decided(['b1']) });
+    h.ok(entry('b3', 1));
+  });
+
+  it('keeps an unresponsive broker out for ten minutes, and says how long', () => {
+    const h = serving();
+    h.ok(entry('b3', 1));
+    h.timeMs = 599_999;
+    expect(() => h.register('b3')).toThrow('as unresponsive: wait 1 s');
+    h.timeMs = 600_000;
+    h.register('b3');
+    expect(h.broker('b3')).not.toHaveProperty('evicted');
+  });
+
+  it('by an operator makes that of an unresponsive broker last, and changes nothing the second time', () => {
+    const h = serving();
+    h.ok(entry('b2', 1));
+    h.ok(entry('b2'));
+    const { revision } = h.state;
+    h.ok(entry('b2'));
+    h.ok({ type: 'readmitBroker', broker: 'b3' });
+    expect([h.broker('b2').evicted, h.state.revision]).toEqual(['operator', revision]);
+  });
+
+  it('takes a follower out of sync at once, and does not rely on a silent one', () => {
+    const h = serving();
+    expect(h.refused(entry('b2', null, ['b1'])).message).toContain('last copy');
+    h.ok(entry('b2'));
+    expect(h.assignment().inSync).toEqual(['b1']);
+  });
+
+  it('costs nothing for a shard that was never served', () => {
+    const h = serving();
+    h.create('t');
+    h.place({ shard: 'stream:t/0', next: decided(['b3']) });
+    expect(h.ok(entry('b3'))).toEqual({ loss: null });
   });
 });

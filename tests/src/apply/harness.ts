@@ -13,7 +13,7 @@ import {
 import type { AssignmentRow, BrokerRow } from '../../../src/state/index.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
 import type { Entry } from '../../../raft/index.ts';
-import { registration, replicated } from '../../support/rows.ts';
+import { decided, registration, replicated } from '../../support/rows.ts';
 
 /** A state machine with its change ring and its log. Commands are applied as log entries, as on a member. */
 export class Harness {
@@ -143,6 +143,17 @@ export class Harness {
     if (row === undefined) throw new Error(`there is no broker ${id}`);
     return row;
   }
+}
+
+/** b1 leads stream:s/0 and has confirmed it. The copy on b2 is in sync, and b3 has none. */
+export function serving(timeMs = 0): Harness {
+  const h = new Harness();
+  h.timeMs = timeMs;
+  for (const id of ['b1', 'b2', 'b3']) h.register(id);
+  h.create('s');
+  h.place({ next: decided(['b1', 'b2']) });
+  h.confirm('b1');
+  return h;
 }
 
 interface Reported {

@@ -1,16 +1,22 @@
-import { resourceFields } from '../../../placement/index.ts';
+import { MAX_COUNTER, resourceFields } from '../../../placement/index.ts';
 import { applyAll } from '../../support/apply-all.ts';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it, vi } from 'vitest';
 import type { Entry } from '../../../raft/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
-import { COMMAND_VERSION, encodeCommand, MAX_SHARDS, UnknownCommand } from '../../../src/command/index.ts';
-import { decodeSnapshot, encodeSnapshot } from '../../../src/state/index.ts';
+import {
+  COMMAND_VERSION,
+  encodeCommand,
+  MAX_SHARDS,
+  UnknownCommand,
+  type Command,
+} from '../../../src/command/index.ts';
+import { ClusterState, decodeSnapshot, encodeSnapshot } from '../../../src/state/index.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
-import { Harness } from './harness.ts';
-import { decided, replicated } from '../../support/rows.ts';
+import { Harness, importOf } from './harness.ts';
+import { decided, registration, replicated } from '../../support/rows.ts';
 
 const RUNS = { numRuns: 150 } as const;
 
@@ -268,4 +274,55 @@ describe('after random commands', () => {
       RUNS,
     );
   });
+});
+
+it('at the limit of generations, commands that write assignments are refused, and others are not', () => {
+  const state = new ClusterState();
+  state.loadHeader({ ...state.header, maxGeneration: MAX_COUNTER });
+  const h = new Harness();
+  h.machine.restore(encodeSnapshot(state), 0);
+  const from = { broker: 'b1', incarnation: 1 };
+  const commands: Command[] = [
+    { type: 'registerBroker', broker: registration('b1') },
+    { type: 'setLifecycle', ...from, lifecycle: 'down', silentSinceMs: 0 },
+    { type: 'evictBroker', broker: 'b1', unresponsive: null, force: false, unheard: [] },
+    { type: 'placement', rows: [] },
+    { type: 'report', ...from, shards: [] },
+    { type: 'confirm', ...from, shards: [] },
+    { type: 'renameResource', kind: 'stream', name: 's', to: 't', expectedRevision: null },
+    importOf({})[1],
+  ];
+  for (const command of commands)
+    expect(h.refused(command).message, command.type).toContain('generations have reached');
+  h.create('s');
+});
+
+it("the leader's limit on the size of the state holds for its own entry only", () => {
+  const h = new Harness();
+  Object.assign(h.stamp, { maxStateBytes: 1 });
+  expect(() => h.create('s')).toThrow('limit_exceeded');
+  h.stamp = {};
+  h.create('s');
+});
+
+it('a command that was decided for a term before that of its entry is refused', () => {
+  const envelope = {
+    version: COMMAND_VERSION,
+    timeMs: 0,
+    request: null,
+    inTerm: 0,
+    command: { type: 'openSession' },
+  } as const;
+  const h = new Harness();
+  expect(h.append('command', encodeCommand(envelope))).toMatchObject({ error: { code: 'no_leader' } });
+  expect(h.machine.sessionCount).toBe(0);
+});
+
+it.each<Command>([
+  { type: 'setMode', broker: 'b9', mode: 'cordon', forMs: 1, reason: '' },
+  { type: 'overrideBroker', broker: 'b9', change: { weight: 2 } },
+  { type: 'readmitBroker', broker: 'b9' },
+  { type: 'removeBroker', broker: 'b9', incarnation: null },
+])('$type of an unknown broker is not_found', (command) => {
+  expect(new Harness().refused(command).code).toBe('not_found');
 });

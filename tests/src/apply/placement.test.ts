@@ -3,6 +3,7 @@ import type { Move } from '../../../placement/index.ts';
 import { MAX_DETAIL_CHARS, MAX_PLACEMENT_ROWS, type RowResult } from '../../../src/command/index.ts';
 import { Harness } from './harness.ts';
 import { decided } from '../../support/rows.ts';
+import { joining } from '../../placement/support/scene.ts';
 
 let h: Harness;
 
@@ -218,4 +219,104 @@ describe('a move', () => {
     expect(h.ok({ type: 'placement', rows: [row] })).toMatchObject([{ result: 'stale' }]);
     expect(h.assignment()).toBe(before);
   });
+});
+
+describe('the planner is asked for a layout', () => {
+  const eventsOf = (write: () => unknown) => {
+    write();
+    return h.state.events
+      .filter(({ serial }) => serial === h.state.appliedIndex)
+      .map(({ cause }) => cause.event);
+  };
+
+  it('after a row of its own is refused', () => {
+    expect(eventsOf(() => h.place({ expect: 9, next: decided(['b1']) }))).toEqual(['row_refused']);
+  });
+
+  it('after a promotion that could not wait for it, but not after one of its own', () => {
+    place();
+    const promote = (rule: string, ids: string[]) => () =>
+      h.place({ step: 'promote', opensEpoch: true, rule, next: decided(ids) });
+    expect(eventsOf(promote('level', ['b2', 'b1']))).toEqual([]);
+    expect(eventsOf(promote('without_layout', ['b1', 'b2']))).toEqual(['leader_needed']);
+  });
+
+  it('after a copy is seated beside a leader in maintenance', () => {
+    place();
+    h.place({
+      step: 'join',
+      next: decided(['b1', 'b2'], { move: joining({ from: null, to: 'b2', drops: null }) }),
+    });
+    h.ok({ type: 'setMode', broker: 'b1', mode: 'maintenance', forMs: 9, reason: '' });
+    expect(eventsOf(() => h.place({ step: 'seat', next: decided(['b1', 'b2']) }))).toEqual([
+      'in_sync_changed',
+    ]);
+  });
+});
+
+it.each(['fence', 'seat', 'drop', 'abandon'] as const)(
+  'a shard keeps the decision that started its move through the step %s',
+  (step) => {
+    place();
+    stage();
+    const { decision } = h.assignment();
+    expect(decision?.revision).toBe(h.state.appliedIndex);
+    expect(h.place({ step, next: decided(['b1', 'b2']) }).result).toBe('accepted');
+    expect(h.assignment().decision).toEqual(decision);
+  },
+);
+
+it('a move that replaces another is bound to the process of its own destination', () => {
+  h.register('b3');
+  place();
+  stage();
+  h.place({
+    next: decided(['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'], move: toB2({ to: 'b3', reason: 'operator' }) }),
+  });
+  expect(h.assignment().stagedIncarnation).toBe(2);
+});
+
+it('a step keeps what is known of a leader that stays, and of its report that it has drained', () => {
+  place();
+  h.confirm('b1');
+  stage();
+  fence();
+  h.report('b1', [{ drained: true }]);
+  h.place({
+    step: 'drop',
+    next: decided(['b1', 'b2'], { state: 'draining', move: toB2({ step: 'fenced' }) }),
+  });
+  expect(h.assignment()).toMatchObject({ served: 'leader', drained: true, decision: { step: 'stage' } });
+});
+
+it('only an ephemeral copy may be declared in sync by a step', () => {
+  h.create('e', { durable: false });
+  const results = ['stream:s/0', 'stream:e/0'].map((shard) => {
+    place(shard);
+    return h.place({ shard, step: 'join', next: decided(['b1', 'b2', 'b3']) }).result;
+  });
+  expect(results).toEqual(['refused', 'accepted']);
+});
+
+it('a step does not make a fenced leader count as drained', () => {
+  place();
+  stage();
+  fence();
+  h.place({
+    step: 'drop',
+    next: decided(['b1', 'b2'], { state: 'draining', move: toB2({ step: 'fenced' }) }),
+  });
+  expect(h.assignment().drained).toBe(false);
+});
+
+it('an operator may replace a move by that of a copy, and the history tells both', () => {
+  place();
+  stage();
+  h.stamp = { wallMs: 1 };
+  const next = decided(['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'], move: joining({ reason: 'operator' }) });
+  expect(h.place({ step: 'join', rule: 'operator', next }).result).toBe('accepted');
+  expect(h.state.history.list()).toMatchObject([
+    { event: 'move_cancelled', brokers: ['b2'] },
+    { event: 'move_started' },
+  ]);
 });

@@ -227,3 +227,18 @@ describe('the `served` field of a shard', () => {
     expect(g.assignment().served).toBe(served());
   });
 });
+
+it('a confirm does not end a fence, and a later report does not take back that the leader has drained', () => {
+  const next = decided(['b1', 'b2', 'b3'], { state: 'draining', move: staged({ step: 'fenced' }) });
+  h.place({ step: 'fence', opensEpoch: true, next });
+  h.report('b1', [{ drained: true }]);
+  const { revision } = h.state;
+  expect([h.confirm('b1'), ...h.report('b1', [{}, { drained: true }])]).toEqual([
+    'accepted',
+    'accepted',
+    'accepted',
+  ]);
+  expect(h.state.revision).toBe(revision);
+  h.report('b1', [{ inSync: ['b1', 'b2'] }]);
+  expect(h.assignment()).toMatchObject({ state: 'draining', drained: true });
+});

@@ -212,3 +212,54 @@ it('a label named __proto__ is refused before it is proposed', () => {
     message: expect.stringContaining('__proto__'),
   });
 });
+
+it('brokers get the rows of a resource again when its minInSync changes, at the same generation', () => {
+  h.place({ shard: 'stream:s/1', next: decided(['b1', 'b2']) });
+  const before = h.assignment('stream:s/1');
+  h.ok(alter({ minInSync: 2 }));
+  const sent = h.assignment('stream:s/1');
+  expect(sent).toEqual({ ...before, revision: h.state.appliedIndex });
+  h.ok(alter({ minInSync: 2, shards: 3 }));
+  expect(h.assignment('stream:s/1')).toBe(sent);
+});
+
+it('a full state lets a resource shrink or go, but not trade labels for shards', () => {
+  h.ok(alter({ labels: { long: 'x'.repeat(1_000) } }));
+  Object.assign(h.stamp, { maxStateBytes: 1 });
+  expect(h.refused(alter({ labels: { more: '' } })).code).toBe('limit_exceeded');
+  expect(h.refused(alter({ labels: { long: null }, shards: 3 })).code).toBe('limit_exceeded');
+  h.ok(alter({ labels: { long: null } }));
+  expect(h.ok({ type: 'deleteResource', kind: 'stream', name: 's', expectedRevision: null })).toEqual({
+    shards: 2,
+  });
+});
+
+it('the resources of one command must fit the state together', () => {
+  Object.assign(h.stamp, { maxStateBytes: h.state.bytes + 2 * 400 + 700 });
+  const create = (...names: string[]): Command => ({
+    type: 'applyResources',
+    resources: names.map((name) => replicated(name)),
+    prune: null,
+    unchangedSince: null,
+  });
+  expect(h.refused(create('t', 'u')).code).toBe('limit_exceeded');
+  h.ok(create('t'));
+});
+
+it('a shard is not abandoned at an earlier generation, nor if only earlier leaders have served it', () => {
+  h.place({ next: decided(['b1', 'b2']) });
+  h.confirm('b1');
+  h.register('b1');
+  const codes = [1, null].map(
+    (expectedGeneration) => h.refused({ type: 'abandonShard', shard: 'stream:s/0', expectedGeneration }).code,
+  );
+  expect(codes).toEqual(['stale', 'refused']);
+});
+
+it('the policy refuses an earlier revision, and leader zones that no broker has', () => {
+  h.ok({ type: 'setPolicy', expectedRevision: 0, patch: { paused: true } });
+  expect(h.refused({ type: 'setPolicy', expectedRevision: 0, patch: {} }).code).toBe('conflict');
+  expect(
+    h.refused({ type: 'setPolicy', expectedRevision: null, patch: { leaderZones: ['a'] } }).message,
+  ).toContain('give brokers their zones first');
+});

@@ -1,7 +1,7 @@
 import { applyAll } from '../../support/apply-all.ts';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Command, CommandResult } from '../../../src/command/index.ts';
-import { MAX_SESSIONS, SESSION_WINDOW } from '../../../src/state/index.ts';
+import { decodeSnapshot, MAX_SESSIONS, SESSION_WINDOW } from '../../../src/state/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
 import { Harness } from './harness.ts';
@@ -94,4 +94,33 @@ describe('with too many sessions', () => {
     expect(code(h.do(create('a'), { session: sessions[2] ?? 0, n: 1 }))).toBe('session_expired');
     expect(code(h.do(create('a'), { session: sessions[3] ?? 0, n: 1 }))).toBe('already_exists');
   });
+});
+
+it('a session serves only the principal that opened it, and tells others no answers', () => {
+  const owned = h.ok({ type: 'openSession', owner: 'ann' }) as { session: number };
+  const as = (principal: string, n: number, opened = owned) => {
+    const request = { ...opened, n, principal };
+    return code(h.do(create(`r${n}`), request));
+  };
+  expect([as('ann', 1), as('eve', 1), as('eve', 2), as('ann', 2)]).toEqual([
+    'ok',
+    'permission_denied',
+    'permission_denied',
+    'ok',
+  ]);
+  expect([as('eve', 3, { session }), code(h.do(create('r4'), { ...owned, n: 4 }))]).toEqual(['ok', 'ok']);
+});
+
+it('the window of a session forgets its lowest request, in whatever order they came', () => {
+  const ask = (n: number) => code(h.do({ type: 'setDrain', broker: 'x', drain: true }, { session, n }));
+  for (let n = SESSION_WINDOW; n >= 1; n--) ask(2 * n);
+  expect(ask(2)).toBe('not_found');
+  ask(1_000);
+  expect([ask(2), code(h.do(create('a'), { session, n: 4 })), ask(3)]).toEqual([
+    'session_expired',
+    'not_found',
+    'not_found',
+  ]);
+  expect(ask(3)).toBe('session_expired');
+  expect(decodeSnapshot(h.machine.snapshot()).sessions.answers.size).toBe(SESSION_WINDOW);
 });

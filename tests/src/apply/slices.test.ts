@@ -8,7 +8,15 @@ import type { ChangeSet, CommandResult } from '../../../src/state/index.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
 import { applyAll } from '../../support/apply-all.ts';
 import { Harness, importOf } from './harness.ts';
-import { assignment, importedBroker, registration, replicated } from '../../support/rows.ts';
+import {
+  assignment,
+  decided,
+  importedBroker,
+  layoutHeader,
+  registration,
+  replicated,
+} from '../../support/rows.ts';
+import { aimAt } from '../../placement/support/scene.ts';
 
 /** Rows in the long entry of each case: several slices, the last one not full. */
 const ROWS = 4 * ROWS_PER_SLICE + 50;
@@ -240,4 +248,86 @@ describe('a restore in steps', () => {
     expect(g.machine.snapshot()).toEqual(h.machine.snapshot());
     expect(g.state.stateHash).toBe(h.state.stateHash);
   });
+});
+
+describe('other commands that touch many rows', () => {
+  const COUNT = ROWS_PER_SLICE + 50;
+  const names = SHARDS.slice(0, COUNT);
+  const aims = names.map((shard) => ({ shard, ...aimAt(['b2', 'b1']) }));
+  const last = (id: number) => ({ header: layoutHeader({ id }), answers: 99 });
+  const selection = { kind: null, selector: null };
+  let base: Harness | undefined;
+
+  /** Every shard has an aim, and b3 to b252 are cordoned for 1 ms. */
+  function aimed(): Harness {
+    if (base === undefined) {
+      base = new Harness();
+      const cordoned = names.map((_, n) =>
+        importedBroker(`b${n + 3}`, { cordon: { untilMs: 1, reason: '' } }),
+      );
+      const rows = {
+        brokers: [importedBroker('b1'), importedBroker('b2'), ...cordoned],
+        resources: [replicated('wide', COUNT)],
+        assignments: names.map((shard) => assignment(shard, ['b1', 'b2'])),
+      };
+      for (const command of importOf(rows)) base.ok(command);
+      base.ok({ type: 'layout', part: 0, aims, last: last(1) });
+      base.ok({ type: 'layout', part: 0, aims: [], last: null });
+    }
+    const h = new Harness();
+    h.machine.restore(base.machine.snapshot(), base.state.appliedIndex);
+    return h;
+  }
+
+  it.each<[string, (h: Harness) => Command]>([
+    [
+      'an eviction',
+      () => ({ type: 'evictBroker', broker: 'b2', unresponsive: null, force: true, unheard: [] }),
+    ],
+    [
+      'a new minInSync',
+      () => ({ type: 'alterResource', kind: 'stream', name: 'wide', expectedRevision: null, minInSync: 2 }),
+    ],
+    [
+      'a new minInSync for all',
+      () => ({ type: 'alterResources', selection, patch: { minInSync: 2 }, unchangedSince: null }),
+    ],
+    ['a deletion of all', () => ({ type: 'deleteResources', selection, unchangedSince: null })],
+    ['pruning', () => ({ type: 'applyResources', resources: [], prune: selection, unchangedSince: null })],
+    ['a layout that ends many aims', () => ({ type: 'layout', part: 0, aims: [], last: last(2) })],
+    ['the last part of a layout', () => ({ type: 'layout', part: 1, aims: [], last: last(2) })],
+    ['a discard', () => ({ type: 'discardLayout', id: 1 })],
+    ['the end of many modes', () => ({ type: 'endModes' })],
+    [
+      'a long placement',
+      (h) => ({ type: 'placement', rows: names.map((shard) => h.row({ shard, next: decided(['b1']) })) }),
+    ],
+  ])('%s lets other work run, and shows readers nothing before its end', (_, commandOf) => {
+    const h = aimed();
+    const seen = () => [
+      h.state.stateHash,
+      h.state.bytes,
+      h.state.layout,
+      h.state.events,
+      h.state.resources.get('stream:wide'),
+      h.assignment(names[0]),
+    ];
+    const before = seen();
+    const entry = entryOf(h.state.appliedIndex + 1, commandOf(h), 5);
+    expect(h.machine.apply([entry])).toEqual([]);
+    expect(seen()).toEqual(before);
+    expect(() => h.machine.snapshot()).toThrow('half applied');
+    expect(applyAll(h.machine, [entry])).toMatchObject([{ ok: true }]);
+  });
+});
+
+it('a short entry that crosses the end of a slice is finished in it', () => {
+  const h = new Harness();
+  h.create('s', { shards: 50 });
+  const at = h.state.appliedIndex;
+  const entries = Array.from({ length: ROWS_PER_SLICE - 1 }, (_, i) =>
+    entryOf(at + i + 1, { type: 'openSession' }, 0),
+  );
+  const remove = { type: 'deleteResource', kind: 'stream', name: 's', expectedRevision: null } as const;
+  expect(h.machine.apply([...entries, entryOf(at + ROWS_PER_SLICE, remove, 0)])).toHaveLength(ROWS_PER_SLICE);
 });

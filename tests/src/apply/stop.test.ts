@@ -109,3 +109,38 @@ it('stops follow a rename, but not that of a resource whose name begins theirs',
   h.ok({ type: 'renameResource', kind: 'stream', name: 's', to: 't', expectedRevision: null });
   expect(h.state.stops.map(({ name }) => name)).toEqual(['stream:t', 'stream:s/0', 'stream:t/0']);
 });
+
+it('moves of a resource that does not exist can be neither paused nor cancelled', () => {
+  const commands = [PAUSE, ALL].map(
+    (command) => ({ ...command, scope: 'resource', name: 'stream:t' }) as const,
+  );
+  expect(commands.map((command) => h.refused(command).code)).toEqual(['not_found', 'not_found']);
+});
+
+it('a cancellation that is in force already makes no revision', () => {
+  h.ok(ALL);
+  const { revision } = h.state;
+  h.ok(ALL);
+  h.ok({ type: 'endModes' });
+  expect(h.state.revision).toBe(revision);
+});
+
+it('the history tells a prolonged pause without an end, and whether its time was over', () => {
+  h.stamp = { wallMs: 1 };
+  for (const forMs of [5, 9, null, 7]) h.ok({ ...PAUSE, forMs });
+  h.timeMs = 7;
+  h.ok({ type: 'endModes' });
+  h.ok(cancel());
+  expect(
+    h.state.history
+      .list()
+      .map(({ event, brokers, detail }) => [event, ...brokers, ...detail.slice(0, 2)].join(' ')),
+  ).toEqual([
+    'pause_began b3 lasts 5',
+    'pause_began b3 lasts 9',
+    'pause_ended b3',
+    'pause_began b3 lasts 7',
+    'pause_ended b3 expired',
+    'move_cancelled b1 move leader',
+  ]);
+});

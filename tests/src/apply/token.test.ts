@@ -86,3 +86,23 @@ it('health names an admin token that ends only if it is the last', () => {
   h.ok({ type: 'revokeToken', name: 'first' });
   expect(tokenChecks(h.state, 901)).toMatchObject([{ ok: false, detail: expect.stringContaining('(ann)') }]);
 });
+
+it('a token with the id of another is refused, and a revoked bootstrap token frees its name', () => {
+  const h = new Harness();
+  h.ok(create('first', { bootstrap: true }));
+  expect(h.refused(create('ci', { id: 'first' })).code).toBe('already_exists');
+  h.ok({ type: 'revokeToken', name: 'first' });
+  expect(h.refused({ type: 'revokeToken', name: 'first' }).code).toBe('not_found');
+  h.ok(create('first', { id: 'second', bootstrap: true }));
+  expect([...h.state.tokens.values()].map(({ revoked }) => revoked)).toEqual([true, false]);
+});
+
+it('a token that never expires is never swept, counts in the size of the state, and makes no revision', () => {
+  const h = new Harness();
+  const { bytes } = h.state;
+  h.ok(create('old'));
+  h.ok(create('new', { createdAtMs: 2 * EXPIRED_TOKEN_KEPT_MS }));
+  h.ok({ type: 'useTokens', ids: ['gone', 'old'], atMs: 0 });
+  expect([h.state.tokens.get('old')?.lastUsedAtMs, h.state.revision]).toEqual([0, 0]);
+  expect(h.state.bytes).toBeGreaterThan(bytes);
+});

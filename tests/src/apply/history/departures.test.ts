@@ -15,3 +15,9 @@ it.each<[Partial<Broker>, Partial<Broker>, RegExp]>([
 ])('a change from %o to %o is recorded as %s', (before, after, fact) => {
   expect(JSON.stringify(departureFact(broker('b1', before), broker('b1', after)))).toMatch(fact);
 });
+
+it("the history does not call an operator's eviction unresponsive, nor tell twice that a broker stops", () => {
+  expect(departureFact(broker('b1'), broker('b1', { evicted: 'operator' }))).not.toHaveProperty('because');
+  const stopping = broker('b1', { shutdown: 'stopping' });
+  expect(departureFact(stopping, stopping)).toBeNull();
+});

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { MAX_EVENTS_PER_ENTRY, MAX_NAMED, MAX_TEXT_CHARS } from '../../../../src/apply/history/record.ts';
 import { COMMAND_VERSION, encodeCommand, type Command } from '../../../../src/command/index.ts';
-import { assignment, decided, importedBroker, replicated } from '../../../support/rows.ts';
+import { assignment, decided, importedBroker, layoutHeader, replicated } from '../../../support/rows.ts';
 import { Harness, importOf } from '../harness.ts';
 
 const DRAIN = { type: 'setDrain', broker: 'b1', drain: true } as const;
@@ -114,4 +114,61 @@ it.each<[string, Command[]]>([
   restored.machine.restore(h.machine.snapshot(), h.state.appliedIndex);
   for (const member of [h, restored]) for (const command of commands) member.ok(command);
   expect(restored.state.history.list()).toEqual(h.state.history.list());
+});
+
+it('a change of the Raft group makes a revision, so that watchers get its event', () => {
+  const seen: unknown[] = [];
+  h.ring.subscribe(
+    h.state.revision,
+    (set) => seen.push(set),
+    () => undefined,
+  );
+  h.ok({ type: 'noteGroup', event: 'leader_elected', member: 'n2', term: 4 });
+  expect(seen).toMatchObject([
+    { changes: [], history: [{ event: 'leader_elected', detail: ['member', 'n2', '4'] }] },
+  ]);
+});
+
+it('shards share an event only if the same happened to them in the same resource', () => {
+  h.create('t');
+  const shards = ['s/0', 's/1', 's/2', 't/0'].map((name) => `stream:${name}`);
+  h.register('b3');
+  for (const shard of shards) h.place({ shard, next: decided(['b1', 'b2', 'b3']) });
+  const { size } = h.state.history;
+  h.report(
+    'b1',
+    shards.map((shard, i) => ({ shard, inSync: ['b1', i === 1 ? 'b2' : 'b3'] })),
+  );
+  const events = h.state.history.list().slice(size);
+  expect(events.map((row) => `${row.resource} ${row.shards.join()} ${row.brokers.join()}`)).toEqual([
+    'stream:s 0,2 b2',
+    'stream:s 1 b3',
+    'stream:t 0 b2',
+  ]);
+});
+
+it('an event names at most a hundred brokers, and a repeated approval leaves none', () => {
+  const because = range(MAX_NAMED + 1).map((n) => ({ event: 'broker_down', broker: `x${n}` }) as const);
+  h.ok({
+    type: 'layout',
+    part: 0,
+    aims: [],
+    last: { header: layoutHeader({ because, approved: true }), answers: 99 },
+  });
+  h.ok({ type: 'approveLayout', id: 1 });
+  expect(h.state.history.list().map(({ brokers }) => brokers.length)).toEqual([MAX_NAMED]);
+});
+
+it('the history tells of an abandoned shard, and of the size of an import', () => {
+  h.place({ next: decided(['b1']) });
+  h.ok({ type: 'abandonShard', shard: 'stream:s/0', expectedGeneration: null });
+  for (const command of importOf(
+    { brokers: [importedBroker('b1'), importedBroker('b2')], resources: [replicated('s')] },
+    { overwrite: true },
+  ))
+    h.ok(command);
+  expect(h.state.history.list().slice(1)).toMatchObject([
+    { event: 'shard_abandoned', shards: [0] },
+    { event: 'imported', detail: ['importSize', '2', '1', '0'] },
+  ]);
 });
