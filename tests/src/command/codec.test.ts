@@ -11,6 +11,7 @@ import {
 } from '../../../src/command/index.ts';
 import { Malformed } from '../../../src/state/index.ts';
 import { assignment, decided, importedBroker, registration, replicated } from '../../support/rows.ts';
+import { entryLimit } from '../../../src/command/codec.ts';
 
 const packr = new Packr({ useRecords: false });
 
@@ -238,4 +239,19 @@ describe('decodeCommand refuses an entry', () => {
     const version = { ...envelope({ type: 'openSession' }), version: COMMAND_VERSION + 1, more: 1 };
     expect(() => decodeCommand(pack(version))).toThrow(UnknownCommand);
   });
+});
+
+it('an entry keeps its principal, its wall time and its limit', () => {
+  const request = { session: 8, n: 2, principal: 'ann' };
+  const given = { ...envelope({ type: 'openSession' }), request, wallMs: 5, by: 'bob', maxStateBytes: 9 };
+  expect(decodeCommand(encodeCommand(given))).toEqual(given);
+});
+
+it('placements and layouts may take 256 KiB, and other entries 1 MiB', () => {
+  const commands: Command[] = [
+    { type: 'placement', rows: [] },
+    { type: 'layout', part: 0, aims: [], last: null },
+    { type: 'rebalance' },
+  ];
+  expect(commands.map((command) => entryLimit(command) / 1_024)).toEqual([256, 256, 1_024]);
 });

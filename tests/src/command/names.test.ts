@@ -71,3 +71,7 @@ describe('request ids', () => {
     (text) => expect(() => parseRequestId(text)).toThrow(/must be <session>:<n>/),
   );
 });
+
+it('a request id with a session above 2^53 is refused', () => {
+  expect(() => parseRequestId('9007199254740993:1')).toThrow('must be <session>:<n>');
+});

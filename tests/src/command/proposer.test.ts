@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { RaftError, type Clock, type Timer } from '../../../raft/index.ts';
+import { RaftError } from '../../../raft/index.ts';
 import {
   decodeCommand,
   encodeCommand,
@@ -11,45 +11,7 @@ import { MAX_LABELS_BYTES } from '../../../src/command/limits.ts';
 import { SILENT_LEADER_MS } from '../../../src/command/silent-leader.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { assignment, resource } from '../../support/rows.ts';
-
-/** Time that moves only when the test says so. Pending timers run in order. */
-class ManualClock implements Clock {
-  #now = 0;
-  readonly #timers = new Set<{ at: number; callback: () => void }>();
-  now = (): number => this.#now;
-  wallNow = (): number => this.#now;
-  setTimeout(callback: () => void, delayMs: number): Timer {
-    const timer = { at: this.#now + delayMs, callback };
-    this.#timers.add(timer);
-    return timer;
-  }
-  clearTimeout(timer: Timer): void {
-    for (const candidate of this.#timers) if (candidate === timer) this.#timers.delete(candidate);
-  }
-  defer(callback: () => void): void {
-    queueMicrotask(callback);
-  }
-  get pending(): number {
-    return this.#timers.size;
-  }
-  async advance(ms: number): Promise<void> {
-    const end = this.#now + ms;
-    for (;;) {
-      await settle();
-      const next = [...this.#timers].sort((a, b) => a.at - b.at)[0];
-      if (next === undefined || next.at > end) break;
-      this.#now = next.at;
-      this.#timers.delete(next);
-      next.callback();
-    }
-    this.#now = end;
-    await settle();
-  }
-}
-
-const settle = async (): Promise<void> => {
-  for (let i = 0; i < 20; i++) await Promise.resolve();
-};
+import { ManualClock } from './manual-clock.ts';
 
 const OPEN: Command = { type: 'openSession' };
 const applied = { ok: true, revision: 7, value: { session: 7 } };
@@ -62,7 +24,11 @@ let there: { leaderId: string; deadlineMs: number }[];
 let answerHere: () => Promise<unknown>;
 let answerThere: (data: Uint8Array, deadlineMs: number) => Promise<Uint8Array>;
 
-function proposerOf(nodeId: string, clusterTimeMs: () => number = () => 1_234.9): Proposer {
+function proposerOf(
+  nodeId: string,
+  clusterTimeMs: () => number = () => 1_234.9,
+  over: Partial<ProposalPath> = {},
+): Proposer {
   const path: ProposalPath = {
     nodeId,
     clock,
@@ -82,7 +48,7 @@ function proposerOf(nodeId: string, clusterTimeMs: () => number = () => 1_234.9)
       return answerThere(data, deadlineMs);
     },
   };
-  return new Proposer(path);
+  return new Proposer({ ...path, ...over });
 }
 
 function lead(leaderId: string | null, term: number): void {
@@ -360,4 +326,62 @@ describe('a forwarded command', () => {
   it('is refused by a member that is not the leader', async () => {
     await expect(codeOf(proposerOf('n2').accept(forwarded(), 500))).resolves.toBe('no_leader');
   });
+});
+
+it.each(['notLeader', 'notCommitted', 'stopped', 'refused'] as const)(
+  'a command that is in no log after %s is sent again, at least once a second',
+  async (code) => {
+    answerHere = () => Promise.reject(new RaftError(code, 'told so'));
+    const asked = codeOf(proposerOf('n1').propose(OPEN, { deadlineMs: 4_000 }));
+    await clock.advance(4_000);
+    await expect(asked).resolves.toBe('no_leader');
+    expect(here.map(({ deadlineMs }) => 4_000 - deadlineMs).slice(-3)).toEqual([1_550, 2_550, 3_550]);
+  },
+);
+
+it('a wait between two tries ends with a new term of the same leader, not with other news', async () => {
+  answerThere = () => Promise.reject(new EvenkeelError('unavailable', 'no socket'));
+  const asked = codeOf(proposerOf('n2').propose(OPEN, { deadlineMs: 30 }));
+  const tries: number[] = [];
+  for (const [leaderId, term] of [
+    ['n1', 3],
+    ['n1', 3],
+    [null, 4],
+    ['n1', 4],
+  ] as const) {
+    lead(leaderId, term);
+    await clock.advance(1);
+    tries.push(there.length);
+  }
+  await clock.advance(26);
+  expect([tries, await asked]).toEqual([[1, 1, 1, 2], 'no_leader']);
+});
+
+it('a leader that is short of space refuses only commands that can wait, whoever sends them', async () => {
+  const refusal = () => new EvenkeelError('limit_exceeded', 'full');
+  const leader = proposerOf('n1', undefined, { refusal });
+  const command: Command = { type: 'createResource', resource: resource('s') };
+  const asked = [
+    leader.propose(command, { deadlineMs: 1 }),
+    leader.accept(forwarded({ command }), 1),
+    leader.propose(OPEN, { deadlineMs: 1 }),
+    proposerOf('n2', undefined, { refusal }).propose(command, { deadlineMs: 1 }),
+  ];
+  expect(await Promise.all(asked.map(codeOf))).toEqual([
+    'limit_exceeded',
+    'limit_exceeded',
+    'resolved',
+    'resolved',
+  ]);
+});
+
+it("an entry carries the leader's limit on the state, never that of a follower", async () => {
+  const leader = proposerOf('n1', undefined, { maxStateBytes: 7 });
+  await leader.propose(OPEN, { deadlineMs: 1, by: 'ann' });
+  for (const each of [leader, proposerOf('n1')]) await each.accept(forwarded({ maxStateBytes: 9 }), 1);
+  const entries = here.map(({ data }) => decodeCommand(data));
+  expect([entries.map(({ maxStateBytes }) => maxStateBytes), entries[0]?.by]).toEqual([
+    [7, 7, undefined],
+    'ann',
+  ]);
 });

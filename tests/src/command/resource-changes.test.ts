@@ -2,9 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../placement/index.ts';
 import {
   MAX_RESOURCE_CHANGES,
+  MAX_RESOURCES,
+  resourceChanges,
   selectorProblem,
   selects,
   type Command,
+  type ResourceCommand,
   type ResourcePatch,
 } from '../../../src/command/index.ts';
 import { countRules } from '../../../src/views/index.ts';
@@ -12,6 +15,7 @@ import { createSystemClock } from '../../../src/platform/clock.ts';
 import { rulesChecks } from '../../../src/wire/rpc/health-rules.ts';
 import { replicated } from '../../support/rows.ts';
 import { Harness } from '../apply/harness.ts';
+import { drained } from '../../support/drained.ts';
 
 const A = replicated('a', 2, { labels: { team: 'x' } });
 const B = replicated('b', 8, { labels: { team: 'x', env: 'test' } });
@@ -229,4 +233,39 @@ describe('constraints and leader zones', () => {
     h.ok(alter('a', { replicationFactor: 1 }));
     expect(await health()).toMatch(/^false: stream:a has 1 copy where/);
   });
+});
+
+it('a selection that fits nothing is not_found, and one that changes nothing ignores later writes', () => {
+  const h = start();
+  const selection = { kind: 'cache', selector: 'team' } as const;
+  expect(refusal(h, { type: 'deleteResources', selection, unchangedSince: null })).toMatch(/^not_found/);
+  expect(
+    h.ok({ type: 'alterResources', selection: ALL, patch: { replicationFactor: 2 }, unchangedSince: 0 }),
+  ).toMatchObject({ altered: 0 });
+});
+
+it('each resource of a list has its own rules checked against the brokers', () => {
+  const zoned = (name: string, zone: string) => replicated(name, 1, { leaderZones: [zone] });
+  expect(refusal(start(), apply([zoned('x', 'east'), zoned('y', 'north')]))).toContain('stream:y');
+});
+
+it('a cluster may have exactly the most resources, and one that is deleted makes room in the same command', () => {
+  const { resources } = start().state;
+  const isAccepted = (size: number, command: Command) => {
+    const counted = Object.defineProperty(new Map(resources), 'size', { value: size });
+    return Array.isArray(
+      drained(
+        resourceChanges(
+          { resources: counted, brokers: new Map(), shardCount: 0 },
+          command as ResourceCommand,
+        ),
+      ),
+    );
+  };
+  const one = [replicated('new')];
+  expect([
+    isAccepted(MAX_RESOURCES - 1, apply(one)),
+    isAccepted(MAX_RESOURCES, apply(one)),
+    isAccepted(MAX_RESOURCES, apply(one, 'env')),
+  ]).toEqual([true, false, true]);
 });

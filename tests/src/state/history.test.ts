@@ -42,3 +42,9 @@ it('a member that restored a full history drops the same events as one that did 
   add(restored, 300, 'broker_down');
   expect([restored.stateHash, restored.bytes]).toEqual([state.stateHash, state.bytes]);
 });
+
+it('the history refuses an event whose id is not above the last', () => {
+  const state = new ClusterState();
+  add(state, 1, 'in_sync');
+  expect(() => state.history.add(state.history.list()[0]!)).toThrow('cannot follow');
+});

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   ClusterState,
   decodeSnapshot,
@@ -6,7 +6,7 @@ import {
   MAX_SESSION_BYTES,
   MAX_SESSIONS,
 } from '../../../src/state/index.ts';
-import { SPARED_UNUSED_SESSIONS } from '../../../src/state/session-shares.ts';
+import { SessionShares, SPARED_UNUSED_SESSIONS } from '../../../src/state/session-shares.ts';
 
 /** Opens sessions, and uses each for an answer if one is given. */
 function open(state: ClusterState, owner: string | undefined, count: number, value?: string): number[] {
@@ -63,4 +63,50 @@ it('of two principals with equal shares, the same one loses a session after a sn
   const copy = decodeSnapshot(encodeSnapshot(state));
   for (const each of [state, copy]) open(each, 'bob', 1);
   expect(copy.stateHash).toBe(state.stateHash);
+});
+
+describe('the session that leaves a full table', () => {
+  /** Session n belongs to the owner that the n-th letter names, and was used. */
+  function sharesOf(owners: string): SessionShares {
+    const shares = new SessionShares();
+    for (const [session, owner] of owners.split('').entries()) shares.place(owner, session, true);
+    return shares;
+  }
+
+  it.each([
+    ["the actor's own once it has exactly its fair share", 'bbbbaaa', 4],
+    ['one of the largest share otherwise', 'aabbbcccc', 5],
+    ['one of the first owner by name, whoever came first', 'bbbccc', 0],
+    ['one of a larger share before that of a first name', 'ccccbbb', 0],
+    ['one of the first owner by name among equals', 'cccbbb', 3],
+    ['none while all are below their fair share', 'aabb', undefined],
+  ])('is %s', (_, owners, victim) => {
+    expect(sharesOf(owners).victim('a', 'sessions', 3)).toBe(victim);
+  });
+
+  it('is the least recently used of its owner that is still there', () => {
+    const shares = sharesOf('aaaa');
+    shares.place('a', 0, true);
+    shares.remove('a', 1);
+    expect(shares.victim('a', 'sessions', 3)).toBe(2);
+  });
+
+  it("is never an owner's only one, and bytes that were deleted no longer count", () => {
+    const shares = sharesOf('abb');
+    for (const owner of ['a', 'b']) shares.grow(owner, 10);
+    expect(shares.victim('a', 'bytes', 10)).toBe(1);
+    shares.grow('b', -1);
+    expect(shares.victim('a', 'bytes', 10)).toBeUndefined();
+  });
+
+  it('is an unused one only while its owner has more than are spared', () => {
+    const shares = sharesOf('a');
+    for (let session = 1; session <= SPARED_UNUSED_SESSIONS + 1; session++) shares.place('a', session, false);
+    expect(shares.victim('a', 'sessions', 3)).toBe(1);
+    shares.remove('a', 1);
+    expect(shares.victim('a', 'sessions', 3)).toBe(0);
+    shares.place('a', 1, false);
+    shares.place('a', 2, true);
+    expect(shares.victim('a', 'sessions', 3)).toBe(0);
+  });
 });

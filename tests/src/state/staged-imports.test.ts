@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { StateHash } from '../../../src/state/hash.ts';
 import { IMPORT_EXPIRY_MS, MAX_STAGED_IMPORTS } from '../../../src/state/index.ts';
 import { StagedImports } from '../../../src/state/staged-imports.ts';
-import { resource } from '../../support/rows.ts';
+import { assignment, broker, resource } from '../../support/rows.ts';
 
 function stage(
   imports: StagedImports,
@@ -44,4 +44,24 @@ it('keeps an import that takes longer than an hour, as long as parts arrive', ()
     stage(imports, 'slow', part, { index: part + 1, timeMs });
   }
   expect(imports.collect('slow', 4)).toHaveLength(4);
+});
+
+it('a further part of an open import drops no other, and does not make its import younger', () => {
+  const imports = new StagedImports(new StateHash());
+  for (let i = 0; i < MAX_STAGED_IMPORTS; i++) stage(imports, `i${i}`, 0, { index: i + 1, timeMs: 9 });
+  stage(imports, 'i0', 1, { index: 7, timeMs: 5 });
+  expect(imports.list()).toHaveLength(MAX_STAGED_IMPORTS);
+  expect(imports.list()[0]).toMatchObject({ importId: 'i0', firstIndex: 1, lastPartAtMs: 9 });
+  expect(imports.parts.get('1/i0')?.firstIndex).toBe(1);
+});
+
+it('an import counts its brokers, resources and assignments as rows', () => {
+  const imports = new StagedImports(new StateHash());
+  const rows = {
+    brokers: [broker('b1')],
+    resources: [resource('s')],
+    assignments: [assignment('stream:s/0', ['b1'])],
+  };
+  imports.stage({ importId: 'a', part: 0, ...rows }, { index: 1, timeMs: 0 });
+  expect(imports.list()[0]?.rows).toBe(3);
 });

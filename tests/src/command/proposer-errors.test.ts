@@ -1,0 +1,49 @@
+import { Packr } from 'msgpackr';
+import { expect, it } from 'vitest';
+import { Proposer, type Command, type ProposalPath } from '../../../src/command/index.ts';
+import { resource } from '../../support/rows.ts';
+import { ManualClock } from './manual-clock.ts';
+
+/** Proposes through n1 while `leaderId` leads. Nothing may be sent unless `path` says how. */
+function proposed(leaderId: string, path: Partial<ProposalPath>, command: Command = { type: 'openSession' }) {
+  const proposer = new Proposer({
+    nodeId: 'n1',
+    clock: new ManualClock(),
+    leadership: () => ({ leaderId, term: 1 }),
+    onLeadership: () => () => undefined,
+    clusterTimeMs: () => 0,
+    refusal: () => null,
+    proposeHere: () => expect.unreachable(),
+    forward: () => expect.unreachable(),
+    ...path,
+  });
+  return proposer.propose(command, { deadlineMs: 1 });
+}
+
+it('an error of our own reaches the caller of a proposal as it is', async () => {
+  const error = new Error('a bug');
+  await expect(proposed('n1', { proposeHere: () => Promise.reject(error) })).rejects.toBe(error);
+});
+
+it('a session that has expired before the first attempt is reported as such', async () => {
+  const result = { ok: false, revision: 1, error: { code: 'session_expired', message: '' } };
+  await expect(proposed('n1', { proposeHere: () => Promise.resolve({ result }) })).rejects.toMatchObject({
+    code: 'session_expired',
+  });
+});
+
+it("a leader's response with an extension of MessagePack is not decoded", async () => {
+  const response = new Packr({ useRecords: false }).pack({ ok: true, revision: 1, value: new Date(0) });
+  await expect(proposed('n2', { forward: () => Promise.resolve(response) })).rejects.toThrow('extension');
+});
+
+it('a follower refuses an invalid command itself', async () => {
+  const command = { type: 'createResource', resource: resource('a b') } as const;
+  await expect(proposed('n2', {}, command)).rejects.toMatchObject({ code: 'invalid_argument' });
+});
+
+it('a command with a token in a label is not proposed', async () => {
+  const labels = { note: `evk_${'0'.repeat(16)}_${'0'.repeat(64)}` };
+  const command = { type: 'createResource', resource: resource('s', 1, { labels }) } as const;
+  await expect(proposed('n1', {}, command)).rejects.toThrow('contains a token');
+});
