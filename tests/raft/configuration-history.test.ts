@@ -45,3 +45,11 @@ describe('the configurations in the log', () => {
     expect(() => history.at(4)).toThrow('the configuration at 4 was compacted');
   });
 });
+
+it('a snapshot at the entry of a configuration drops the ones before it, and no truncation removes that one', () => {
+  const history = changedTwice();
+  history.compact(8);
+  expect(() => history.at(7)).toThrow('was compacted');
+  history.truncateFrom(8);
+  expect(history.newest).toEqual({ index: 8, configuration: three });
+});

@@ -130,3 +130,62 @@ describe.skipIf(!data.isThere)(`etcd's configuration cases${data.note}`, () => {
     }
   });
 });
+
+describe('a joint configuration', () => {
+  const place = (id: string) => ({ directory: id, address: `${id}:1` });
+  const group = newGroup({ c: place('c'), a: place('a'), b: place('b') });
+  const joint = enterJoint(group, [
+    { type: 'remove', id: 'b' },
+    { type: 'addLearner', id: 'c' },
+  ]);
+
+  test('lets the old voters vote until it is left, and then forgets the removed ones', () => {
+    expect(['a', 'b', 'c'].map((id) => votesWith(joint, id, id))).toEqual([true, true, true]);
+    const { a, c } = group.members;
+    expect(leaveJoint(joint)).toEqual({
+      ...EMPTY,
+      voters: ['a'],
+      learners: ['c'],
+      removed: ['b'],
+      members: { a, c },
+    });
+  });
+
+  test.each<[RegExp, () => unknown]>([
+    [/already joint/, () => enterJoint(joint, [])],
+    [/must be left/, () => simpleChange(joint, [])],
+    [/not joint/, () => leaveJoint(group)],
+    [/without voters/, () => enterJoint(EMPTY, [{ type: 'addVoter', id: 'a' }])],
+    [/remove all voters/, () => nextConfiguration(leaveJoint(joint), [{ type: 'remove', id: 'a' }])],
+    [
+      /more than one voter/,
+      () =>
+        simpleChange(group, [
+          { type: 'remove', id: 'a' },
+          { type: 'addVoter', id: 'd' },
+        ]),
+    ],
+  ])('is neither skipped nor nested: %s', (text, change) => {
+    expect(change).toThrow(ConfigurationRefusal);
+    expect(change).toThrow(text);
+  });
+});
+
+test.each([
+  { voters: 'a' },
+  { members: 7 },
+  { members: { a: { directory: 7, address: 'a:1', promote: true } } },
+  { members: { a: { directory: 'a', address: 'a:1' } } },
+])('a configuration with %j is malformed', (change) => {
+  expect(() => decodeConfiguration(Buffer.from(JSON.stringify({ ...THREE, ...change })))).toThrow(
+    'a configuration is malformed',
+  );
+});
+
+test('of several changes of one member, the last one counts', () => {
+  const changes: ConfigurationChange[] = [
+    { type: 'addLearner', id: 'c' },
+    { type: 'addVoter', id: 'c' },
+  ];
+  expect(enterJoint(THREE, changes)).toEqual({ ...THREE, outgoing: THREE.voters });
+});

@@ -25,3 +25,21 @@ describe('limits', () => {
     expect(() => checkedLimits(given)).toThrow(message);
   });
 });
+
+test('limits that just meet their relations are accepted', () => {
+  const times = {
+    heartbeatMs: 100,
+    electionTimeoutMs: 300,
+    failoverJitterMs: 299,
+    snapshotRetryMs: 300,
+    snapshotIdleMs: 300,
+  };
+  const sizes = { maxInflightBytes: 1, maxAppendBytes: 1, maxEntryBytes: 1, maxUncommittedBytes: 1 };
+  const given = { ...times, ...sizes, trailingEntries: 5, snapshotEveryEntries: 5 };
+  expect(checkedLimits(given)).toMatchObject(given);
+});
+
+test('a transfer of a snapshot may be idle for at least the time between two offers', () => {
+  expect(checkedLimits({ snapshotRetryMs: 40_000 }).snapshotIdleMs).toBe(40_000);
+  expect(() => checkedLimits({ snapshotIdleMs: 1_999 })).toThrow('snapshotIdleMs >= snapshotRetryMs');
+});

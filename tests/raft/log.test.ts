@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Entry, NO_MEMBERS } from '../../raft/index.ts';
+import { encodeConfiguration, type Entry, NO_MEMBERS } from '../../raft/index.ts';
 import { RaftLog } from '../../raft/log.ts';
 import { diskOf } from './support/core-cluster.ts';
 
@@ -129,4 +129,77 @@ describe('the log in memory', () => {
     expect(first(5, 11)).toBe(9);
     expect(first(0, 100)).toBe(11);
   });
+});
+
+describe('a log that has a snapshot', () => {
+  const snapshotAt = (index: number, term: number) => ({
+    meta: { index, term, configuration: CONFIGURATION },
+    bytes: 0,
+    crc: 0,
+  });
+
+  test('counts it as committed, whatever commit index was stored', () => {
+    const log = new RaftLog(
+      { ...diskOf([], 3, 1), snapshot: snapshotAt(5, 2), entries: [entry(6, 3)] },
+      NO_MEMBERS,
+    );
+    log.commitTo(4);
+    expect(log).toMatchObject({
+      commitIndex: 5,
+      durableIndex: 6,
+      hasUnwritten: false,
+      configuration: CONFIGURATION,
+    });
+    const queries = [
+      [4, 9],
+      [6, 1],
+      [5, 2],
+      [6, 2],
+      [9, 3],
+    ] as const;
+    expect(queries.map(([index, term]) => log.lastIndexWithTermAtMost(index, term))).toEqual([0, 0, 5, 5, 6]);
+  });
+
+  test('refuses one from a peer that is not past its commit index, and its own with another term', () => {
+    const log = logOf([1, 1, 1], 2);
+    expect(() => log.install(snapshotAt(2, 1))).toThrow(/up to 2 are committed/);
+    expect(() => log.compact(snapshotAt(2, 2), ALL)).toThrow(/does not match/);
+  });
+
+  test('does not count a write that began before it was installed', () => {
+    const log = logOf([1], 1);
+    log.append([entry(2, 1), entry(3, 1)]);
+    log.takeUnwritten(ALL);
+    log.install(snapshotAt(9, 2));
+    log.written();
+    expect(log.durableIndex).toBe(1);
+  });
+});
+
+test('a truncation behind the write under way neither skips unwritten entries nor counts them as durable', () => {
+  const log = logOf([1]);
+  log.append([2, 3, 4, 5].map((index) => entry(index, 1)));
+  log.takeUnwritten({ maxEntries: 1, maxBytes: Infinity });
+  log.truncateFrom(5);
+  expect(log.durableIndex).toBe(1);
+  log.written();
+  expect([log.durableIndex, log.takeUnwritten(ALL).map(({ index }) => index)]).toEqual([2, [3, 4]]);
+});
+
+test('a compaction writes no entry again, and forgets the configurations before it', () => {
+  const log = logOf([]);
+  log.append([
+    { ...entry(1, 1), kind: 'config', data: encodeConfiguration(CONFIGURATION) },
+    entry(2, 1),
+    entry(3, 1),
+  ]);
+  log.takeUnwritten(ALL);
+  log.commitTo(2);
+  log.compact({ meta: { index: 2, term: 1, configuration: CONFIGURATION }, bytes: 0, crc: 0 }, ALL);
+  expect(log.hasUnwritten).toBe(false);
+  expect(() => log.configurationAt(0)).toThrow('was compacted');
+});
+
+test('a stored commit index past the end of the log commits only what is there', () => {
+  expect(logOf([1, 1], 5).commitIndex).toBe(2);
 });

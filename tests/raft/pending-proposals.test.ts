@@ -100,3 +100,13 @@ describe('pending proposals', () => {
     expect(counted.during(() => pending.expire(1_009))).toBeLessThan(5);
   });
 });
+
+test.each<[string, (pending: PendingProposals) => void]>([
+  ['applied', (pending) => (pending.place(2, () => 9), pending.applied(at(9, 2), null))],
+  ['refused', (pending) => pending.refuseInbox(() => new RaftError('notLeader', 'no leader is known'))],
+])('a proposal that was %s leaves neither its bytes nor its deadline behind', (_, end) => {
+  const pending = new PendingProposals(checkedLimits());
+  pending.add(new Uint8Array(10), 100).catch(() => undefined);
+  end(pending);
+  expect(pending).toMatchObject({ size: 0, inboxBytes: 0, nextDeadlineMs: Infinity });
+});

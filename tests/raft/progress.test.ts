@@ -73,3 +73,65 @@ describe('progress of a peer', () => {
     expect(progress.pinned).toBeNull();
   });
 });
+
+test('the window of a peer is counted right over thousands of appends without a pause', () => {
+  const progress = new Progress(1);
+  progress.becomeReplicate();
+  const wrong: number[] = [];
+  for (let index = 1; index <= 2_500; index++) {
+    progress.inflight.add(index, index);
+    progress.acknowledge(index - 1);
+    if (progress.inflight.count !== 1 || progress.inflight.totalBytes !== index) wrong.push(index);
+  }
+  expect(wrong).toEqual([]);
+  progress.becomeProbe();
+  expect([progress.inflight.count, progress.inflight.totalBytes]).toEqual([0, 0]);
+});
+
+describe('a probe at entry 9 of a peer that has acknowledged entry 4', () => {
+  function probing(): Progress {
+    const progress = new Progress(10);
+    progress.acknowledge(4);
+    progress.probeSent = true;
+    return progress;
+  }
+
+  test('goes back no further than that, and takes one refusal for each time that it was sent', () => {
+    const progress = probing();
+    expect([progress.backOff(9, 2), progress.backOff(4, 2)]).toEqual([true, false]);
+    expect(progress).toMatchObject({ match: 4, next: 5 });
+    expect(progress.acknowledge(4)).toBe(false);
+  });
+
+  test('stays there if it starts again', () => {
+    const progress = probing();
+    progress.becomeProbe();
+    expect(progress.next).toBe(10);
+  });
+
+  test('is not answered by a report of an earlier entry, even if it was repeated', () => {
+    const progress = probing();
+    progress.markProbeRepeated();
+    progress.resumeAfter(8);
+    expect(progress).toMatchObject({ next: 10, probeSent: true });
+  });
+
+  test('that a snapshot has followed ignores its late refusal, and goes on where a lost peer has the snapshot', () => {
+    const progress = probing();
+    progress.becomeSnapshot(snapshotAt(7));
+    progress.probeSent = true;
+    expect(progress.backOff(9, 2)).toBe(false);
+    progress.resumeAfter(7);
+    expect(progress).toMatchObject({ state: 'probe', next: 8 });
+  });
+});
+
+test('a new window of a peer counts nothing of the one before', () => {
+  const progress = new Progress(1);
+  for (const bytes of [100, 7]) {
+    progress.becomeReplicate();
+    progress.inflight.add(1, bytes);
+  }
+  progress.acknowledge(1);
+  expect(progress.inflight.totalBytes).toBe(0);
+});

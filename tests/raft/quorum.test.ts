@@ -81,3 +81,27 @@ describe.skipIf(!data.isThere)(`etcd's quorum cases${data.note}`, () => {
     expect(answer(each)).toBe(last.endsWith('∞') ? '∞' : last);
   });
 });
+
+test('in a joint configuration, every pattern of votes is won, lost or pending as both halves say', () => {
+  const joint = { voters: ['a', 'b', 'c'], outgoing: ['c', 'd'] };
+  const isEnough = (has: (id: string) => boolean): boolean =>
+    joint.voters.filter(has).length >= 2 && joint.outgoing.every(has);
+  const wrong = Array.from({ length: 3 ** 4 }, (_, pattern) => pattern.toString(3).padStart(4, '0')).filter(
+    (digits) => {
+      const votes = new Map(
+        ['a', 'b', 'c', 'd'].flatMap((id, at) =>
+          digits[at] === '0' ? [] : [[id, digits[at] === '1'] as const],
+        ),
+      );
+      const granted = (id: string): boolean => votes.get(id) === true;
+      const expected = isEnough(granted)
+        ? 'won'
+        : isEnough((id) => votes.get(id) !== false)
+          ? 'pending'
+          : 'lost';
+      const counts = [isQuorum(joint, granted), committedIndex(joint, (id) => Number(granted(id))) === 1];
+      return voteResult(joint, votes) !== expected || counts.includes(!isEnough(granted));
+    },
+  );
+  expect(wrong).toEqual([]);
+});

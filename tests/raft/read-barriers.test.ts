@@ -91,3 +91,28 @@ test.each(['fresh', 'asked', 'confirmed'])('expiring 10 of 10,000 %s reads looks
   expect(barriers.nextDeadlineMs.valueOf()).toBe(1_010);
   expect(counted.during(() => barriers.expire(1_009))).toBeLessThan(5);
 });
+
+test('a failed read is asked for again only after a retry, once, and not if it has expired meanwhile', () => {
+  const barriers = new ReadBarriers(checkedLimits());
+  barriers.add(10).catch(() => undefined);
+  barriers.attemptEnded({ key: barriers.ask() ?? 0, index: null });
+  expect([barriers.ask(), barriers.retry(), barriers.retry(), barriers.ask()]).toEqual([
+    null,
+    true,
+    false,
+    2,
+  ]);
+  barriers.attemptEnded({ key: 2, index: null });
+  barriers.expire(10);
+  expect([barriers.retry(), barriers.ask()]).toEqual([false, null]);
+});
+
+test('a read that expires while it waits for its index does not take the others with it, and each ends once', async () => {
+  const barriers = new ReadBarriers(checkedLimits());
+  const reads = Promise.allSettled([barriers.add(10), barriers.add(20)]);
+  barriers.attemptEnded({ key: barriers.ask() ?? 0, index: 5 });
+  barriers.expire(10);
+  for (const index of [5, 6]) barriers.applied(index);
+  expect([barriers.size, barriers.nextDeadlineMs]).toEqual([0, Infinity]);
+  expect(await reads).toMatchObject([{ reason: { code: 'deadlineExceeded' } }, { value: 5 }]);
+});

@@ -21,3 +21,14 @@ it("a listener is called with the member's present state, then once for each cha
   expect(heard).toEqual([follower, elected, ready]);
   expect(late).toEqual([elected, ready, follower]);
 });
+
+it.each<Partial<RaftState>>([{ role: 'preCandidate' }, { term: 2 }, { leaderId: null }])(
+  'a listener hears of a change of only %j',
+  (change) => {
+    const listeners = new StateListeners(follower);
+    const heard: RaftState[] = [];
+    listeners.add((state) => heard.push(state));
+    listeners.observe({ ...follower, ...change });
+    expect(heard).toHaveLength(2);
+  },
+);

@@ -23,3 +23,16 @@ it('a timer moves only to an earlier time, and fires once', async () => {
   await clock.advance(200);
   expect(firedAtMs).toHaveLength(2);
 });
+
+it('a later time does not delay a timer, unless that was cancelled', async () => {
+  const clock = new VirtualClock();
+  const firedAtMs: number[] = [];
+  const wakeUp = new WakeUp(clock, () => firedAtMs.push(clock.now()));
+  for (const atMs of [1_020, 1_050]) wakeUp.arm(atMs);
+  await clock.advance(100);
+  wakeUp.arm(1_120);
+  wakeUp.cancel();
+  wakeUp.arm(1_150);
+  await clock.advance(100);
+  expect(firedAtMs).toEqual([1_020, 1_150]);
+});
