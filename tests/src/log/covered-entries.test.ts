@@ -2,8 +2,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { join } from 'node:path';
 import type { Entry } from '../../../raft/index.ts';
 import { createLevelDisk } from '../../../src/platform/disk-leveldb.ts';
+import { CoveredEntries } from '../../../src/log/covered-entries.ts';
 import { ENTRIES_END, entryKey, readEntryIndex } from '../../../src/log/keys.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
+import { MemoryDisk } from '../../support/memory-disk.ts';
 import { wholeSnapshot, writeTo, type TestWrite } from '../../support/snapshot-data.ts';
 
 let directory: { path: string; remove: () => Promise<void> };
@@ -65,3 +67,21 @@ test('a snapshot deletes later entries of another log at once, and the entries i
   expect(await session({ entries: run(2_501, 2_502, 2) })).toEqual([]);
   expect(await session()).toEqual(run(2_501, 2_502, 2));
 });
+
+test.each([
+  [[5], [5]],
+  [[], []],
+])(
+  'after a start with the covered entries %j, exactly those are deleted, and later ones once a snapshot covers them',
+  async (left, deleted) => {
+    const { store } = new MemoryDisk();
+    await store.write(
+      [...left, 6].map((index) => ({ type: 'put', key: entryKey(index), value: new Uint8Array() })),
+    );
+    const covered = new CoveredEntries();
+    await covered.load(store, 5);
+    const take = (base: number): number[] =>
+      covered.takeDeletions(base, 0).map(({ key }) => readEntryIndex(key));
+    expect([take(5), take(5), take(6)]).toEqual([deleted, [], [6]]);
+  },
+);

@@ -3,10 +3,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createLevelDisk } from '../../../src/platform/disk-leveldb.ts';
 import type { KeyValueStore } from '../../../src/platform/disk.ts';
+import { EvenkeelError } from '../../../src/errors.ts';
 import { BOOT_KEY } from '../../../src/log/keys.ts';
 import { openDataDirectory } from '../../../src/log/index.ts';
 import { createSystemRandom } from '../../../src/platform/random.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
+import { MemoryDisk } from '../../support/memory-disk.ts';
 
 let directory: { path: string; remove: () => Promise<void> };
 beforeEach(async () => {
@@ -142,4 +144,56 @@ test('a directory with a log but no identity is refused', async () => {
   await first.storage.close();
   await rm(join(directory.path, 'identity.json'));
   await expect(openTestDirectory(directory.path)).rejects.toMatchObject({ code: 'corrupt' });
+});
+
+test('the first start writes the identity last, and a later one does not write it again', async () => {
+  const disk = new MemoryDisk();
+  await openTestDirectory('data', disk);
+  await openTestDirectory('data', disk);
+  const start = ['open store', 'write store', 'sync mark'];
+  expect(disk.calls).toEqual([...start, 'replace identity.json', ...start]);
+});
+
+test.each([
+  ['open store', ['unlock']],
+  ['write store', ['close mark', 'close store', 'unlock']],
+  ['replace identity.json', ['close mark', 'close store', 'unlock']],
+])(
+  'a start that fails to %s releases all that it has opened, and the next one succeeds',
+  async (call, released) => {
+    const disk = new MemoryDisk();
+    disk.fail(call);
+    await expect(openTestDirectory('data', disk)).rejects.toThrow(new Error(`cannot ${call}`));
+    expect(disk.calls.slice(disk.calls.indexOf(call) + 1)).toEqual(released);
+    disk.fail('nothing');
+    expect((await openTestDirectory('data', disk)).hasState).toBe(false);
+  },
+);
+
+test.each([
+  ['corrupt', /data is damaged: a table is bad.*member replace/],
+  ['disk_failed', /^a table is bad$/],
+] as const)('an error %s of the store says to replace the member only if that helps', async (code, text) => {
+  const disk = new MemoryDisk();
+  const running = await openTestDirectory('data', disk);
+  const expected = { code, message: expect.stringMatching(text) };
+  disk.fail('check store', new EvenkeelError(code, 'a table is bad'));
+  await expect(running.check()).rejects.toMatchObject(expected);
+  disk.fail('open store', new EvenkeelError(code, 'a table is bad'));
+  await expect(openTestDirectory('data', disk)).rejects.toMatchObject(expected);
+});
+
+test.each<[string, (text: string) => string]>([
+  ['another directory id', (text) => text.replace('"directoryId": "', '"directoryId": "0')],
+  ['another member id', (text) => text.replace('"n1"', '"n2"')],
+  ['another cluster id', (text) => text.replace('"test"', '"best"')],
+  ['less text', (text) => text.slice(0, 30)],
+])('an identity with %s than was written counts as damaged', async (_, change) => {
+  const disk = new MemoryDisk();
+  await openTestDirectory('data', disk);
+  disk.files.set(
+    'identity.json',
+    Buffer.from(change(Buffer.from(disk.files.get('identity.json') ?? []).toString())),
+  );
+  await expect(openTestDirectory('data', disk)).rejects.toMatchObject({ code: 'corrupt' });
 });
