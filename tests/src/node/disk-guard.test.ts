@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { DiskGuard } from '../../../src/node/disk-guard.ts';
+import { peerOf, ScriptedLeader } from '../../support/scripted-raft.ts';
 import { ServerWorld, type ServerLife } from '../../support/server-world.ts';
 
 const LITTLE_BYTES = 2 ** 20;
@@ -112,5 +114,67 @@ describe('if syncs take longer than an election timeout', () => {
     setSync(1);
     await w.advance(20_000);
     expect(w.leader(lives)).toBe(leader);
+  });
+});
+
+describe("the leader's view of the disks", () => {
+  function guarding() {
+    const a = new ScriptedLeader();
+    a.onTransfer = () => {};
+    const guard = new DiskGuard(a.node, a, a.logger);
+    const report = async (afterMs: number, members: string, nearlyFull = true): Promise<void> => {
+      await a.clock.advance(afterMs);
+      const disk = { freeBytes: 1, reserveBytes: 2, nearlyFull, syncMs: 0, slow: !nearlyFull };
+      for (const member of members) await a.call('disk.report', { member, disk });
+      await a.clock.settle();
+    };
+    return { a, guard, report, tried: () => a.asked.splice(0).map(([to]) => to) };
+  }
+
+  it('counts a report for exactly three seconds after its last repetition', async () => {
+    const { guard, report } = guarding();
+    await report(0, 'bc');
+    await report(1_000, 'bc');
+    await report(2_999, '');
+    expect(guard.refusal()).toMatchObject({ code: 'no_space' });
+    await report(1, '');
+    expect(guard.refusal()).toBeNull();
+  });
+
+  it('refuses nothing because of slow disks or silent members alone, and counts its own free space', async () => {
+    const { a, guard, report } = guarding();
+    await report(0, 'b');
+    expect(guard.refusal()).toBeNull();
+    await report(0, 'bc', false);
+    a.status.progress = { b: peerOf({ active: false }), c: peerOf({ active: false }) };
+    expect(guard.refusal()).toBeNull();
+  });
+
+  it('hands over after exactly two seconds of its own trouble, to a member without any, and again after thirty', async () => {
+    const { report, tried } = guarding();
+    for (const ms of [0, 1_999]) await report(ms, 'ba');
+    await report(1, 'b');
+    expect(tried()).toEqual([]);
+    await report(0, 'a');
+    expect(tried()).toEqual(['c']);
+    for (let second = 1; second <= 30; second++) await report(second < 30 ? 1_000 : 999, 'ba');
+    expect(tried()).toEqual([]);
+    await report(1, 'a');
+    expect(tried()).toEqual(['c']);
+  });
+
+  it('starts its patience again after its trouble has ended', async () => {
+    const { report, tried } = guarding();
+    for (const ms of [0, 3_000, 1_999]) await report(ms, 'a');
+    expect(tried()).toEqual([]);
+  });
+
+  it('hands over as soon as another disk is well again', async () => {
+    const { report, tried } = guarding();
+    await report(0, 'abc');
+    await report(2_000, 'a');
+    expect(tried()).toEqual([]);
+    await report(1_000, 'a');
+    expect(tried()).toEqual(['b', 'c']);
   });
 });

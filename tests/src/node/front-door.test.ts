@@ -52,3 +52,9 @@ describe('FrontDoor', () => {
     });
   });
 });
+
+it('a node that does not serve yet says on /readyz what it waits for', async () => {
+  const door = await open();
+  door.waitFor('waiting for n3');
+  expect(await (await fetch(`http://${door.address}/readyz`)).text()).toBe('not ok: waiting for n3\n');
+});
