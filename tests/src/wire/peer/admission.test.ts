@@ -109,3 +109,116 @@ it('remembers who waits, as long as it tries to connect', async () => {
   await clock.advance(11_000);
   expect(at.applicants).toEqual([]);
 });
+
+describe('the members to connect to', () => {
+  it.each([
+    [4, 'abc'],
+    [5, 'abc'],
+    [6, 'abd'],
+  ])('are those of entry 5 of the log, unless a roster is newer: one at %i', (index, ids) => {
+    const at = admission();
+    at.configure(THREE, 5, false);
+    at.learn({ group: 'g', index, configuration: group(['a', 'b', 'd']) });
+    expect([...at.addresses.keys()].join('')).toBe(ids);
+  });
+
+  it('are told to others only once they are committed and have voters', () => {
+    const at = admission();
+    at.configure(THREE, 5, false);
+    at.configure({ ...THREE, voters: [] }, 6, true);
+    expect(at.roster).toBeNull();
+  });
+
+  it('are news once for each index, and do not go back to those with which this member joined', () => {
+    const at = admission();
+    expect([0, 0, 3, 3].map((index) => at.learn({ group: 'g', index, configuration: THREE }))).toEqual([
+      true,
+      false,
+      true,
+      false,
+    ]);
+    const after = (index: number) => (
+      at.joined({ group: 'g', index, configuration: THREE }),
+      at.roster?.index
+    );
+    expect([after(2), after(4)]).toEqual([3, 4]);
+  });
+});
+
+it.each([
+  [identityOf('b', { clusterId: 'other' }), 'wrong_cluster'],
+  [identityOf('a'), 'refused'],
+  [identityOf('gone'), 'member_removed'],
+])('a process that is not a peer is told why: %j', (identity, code) => {
+  const at = admission();
+  at.configure({ ...THREE, removed: ['gone'] }, 2, true);
+  expect(at.refusal(identity, null)?.code).toBe(code);
+});
+
+it('a member counts as removed by the log or by the roster, and is itself excluded only once it has joined', () => {
+  const at = admission();
+  at.learn({ group: 'g', index: 2, configuration: { ...THREE, removed: ['a'] } });
+  expect(at.exclusion).toBeNull();
+  at.configure({ ...THREE, removed: ['b'] }, 3, false);
+  expect(['a', 'b', 'c'].map((id) => at.isRemoved(id))).toEqual([true, true, false]);
+});
+
+it('the starts of 1,024 directories are remembered, and the one that was not heard of for longest is forgotten', () => {
+  const at = admission();
+  const start = (n: number, bootCount: number) =>
+    at.refusal(identityOf('b', { directoryId: `d${n}`, bootCount }), null)?.code;
+  for (let n = 0; n < 1_024; n++) start(n, 5);
+  expect([start(0, 4), start(0, 5), start(1_024, 5), start(0, 4), start(1, 4)]).toEqual([
+    'old_directory',
+    undefined,
+    undefined,
+    'old_directory',
+    undefined,
+  ]);
+});
+
+describe('an applicant', () => {
+  const apply = (at: Admission, id: string, directoryId = `directory of ${id}`): void =>
+    at.note(helloOf(identityOf(id, { directoryId }), 'a', 'control'));
+
+  it('waits from the start again if it comes with another directory', () => {
+    const at = admission();
+    apply(at, 'd');
+    clock.jump(500);
+    apply(at, 'd', 'new');
+    expect(at.applicants).toMatchObject([{ directory: 'new', sinceMs: clock.now() }]);
+  });
+
+  it('is listed for exactly ten seconds, and as a newcomer for a minute if it was let in', () => {
+    const at = admission();
+    for (const id of ['d', 'c']) apply(at, id);
+    at.configure(THREE, 2, true);
+    const after = (ms: number) => (clock.jump(ms), [at.applicants.length, at.newcomers.join()]);
+    expect([10_000, 1, 49_999, 1].map(after)).toEqual([
+      [1, 'c'],
+      [0, 'c'],
+      [0, 'c'],
+      [0, ''],
+    ]);
+  });
+
+  it('is forgotten if 64 others have tried since', () => {
+    const at = admission();
+    const ids = Array.from({ length: 65 }, (_, n) => `x${99 - n}`);
+    for (const id of [...ids.slice(0, 64), 'x99', 'x35']) apply(at, id);
+    expect(at.applicants.map(({ id }) => id)).toEqual(ids.filter((id) => id !== 'x98').sort());
+  });
+});
+
+it("a member that only this member's log has is let in, with or without a roster, and one that only the roster has is counted", () => {
+  const at = admission();
+  at.configure(group(['a', 'c']), 9, false);
+  expect(['b', 'c'].map((id) => at.refusal(identityOf(id), null)?.message)).toEqual([
+    expect.stringContaining('member add b'),
+    undefined,
+  ]);
+  at.learn({ group: 'g', index: 5, configuration: group(['b', 'd']) });
+  const vote: Message = { from: 'd', to: 'a', term: 3, type: 'voteReply', granted: true };
+  expect([at.refusal(identityOf('c'), null), at.counted(identityOf('d'), [vote])]).toEqual([null, [vote]]);
+  expect(at.exclusion, 'a roster that does not name this member yet').toBeNull();
+});

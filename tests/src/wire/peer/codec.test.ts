@@ -281,3 +281,70 @@ describe('hazard 38: the codec throws protocol_error for a malformed frame with'
     );
   });
 });
+
+test.each([
+  [0, 4_096, 65_536],
+  [1, 1_024, 2],
+])(
+  'an error that is %i bytes over its limits still reaches the peer, cut if it must be',
+  (over, messageLength, dataLength) => {
+    const [message, data] = ['x'.repeat(4_096 + over), 'x'.repeat(65_536 + over)];
+    const failure = decodePeerFrame(
+      encodePeerFrame({ kind: 'failure', id: 1, code: 'stale', message, data }),
+    );
+    const refused = decodePeerFrame(
+      encodePeerFrame({ kind: 'refused', code: 'stale', message, roster: null }),
+    );
+    expect(failure.kind === 'failure' && [failure.message.length, failure.data.length]).toEqual([
+      messageLength,
+      dataLength,
+    ]);
+    expect(refused).toMatchObject({ message: message.slice(0, messageLength) });
+  },
+);
+
+test.each<[string, Uint8Array, string]>([
+  ['a byte after its end', withMessages(0x91, 0x94, 11, 1, 2, 3, 0), 'bytes after its last value'],
+  ['a message whose count is too low', withMessages(0x91, 0x93, 11, 1, 2, 3), 'has 3 values, not 4'],
+  ['a count that is too low', Uint8Array.of(0x92, 6, 1, 0xc4, 0), 'it has 1 values, not 2'],
+  [
+    'a configuration that is not JSON',
+    withMessages(0x91, 0x97, 10, 1, 1, 1, 0xc4, 1, 7, 1, 1),
+    'it is not JSON',
+  ],
+  [
+    'an unknown lane',
+    Uint8Array.from([0x9d, 1, ...id, ...id, ...id, ...id, 1, 1, ...id, ...id, ...id, ...id, 0, 0xc0]),
+    'its lane "d1" is not known',
+  ],
+])('a frame that is sound but for %s is refused', (_, frame, text) => {
+  expect(() => decodePeerFrame(frame)).toThrow(
+    expect.objectContaining({ code: 'protocol_error', message: expect.stringContaining(text) }),
+  );
+});
+
+test.each([
+  [1, 12],
+  [2, 9],
+  [3, 5],
+  [4, 7],
+  [5, 4],
+  [7, 4],
+])('a frame of kind %i is refused unless it has %i values', (code, count) => {
+  expect(() => decodePeerFrame(Uint8Array.of(0x92, code, 0))).toThrow(`it has 1 values, not ${count}`);
+});
+
+test('one message more than a frame may have goes into the next frame', () => {
+  const frames = encodeMessages(
+    HEADER,
+    Array.from({ length: 4_097 }, () => beat(1)),
+  ).map((frame) => decodePeerFrame(frame));
+  expect(frames.map((frame) => frame.kind === 'messages' && frame.messages.length)).toEqual([4_096, 1]);
+});
+
+test('a frame that ends within the header of the one before is malformed', () => {
+  const last = new LastHeader();
+  const [frame = new Uint8Array()] = encodeMessages(HEADER, [beat(1)]);
+  decodePeerFrame(frame, last);
+  expect(() => decodePeerFrame(frame.subarray(0, 12), last)).toThrow('it ends too early');
+});

@@ -2,7 +2,12 @@ import { expect, test } from 'vitest';
 import { NO_MEMBERS, type Snapshot } from '../../../../raft/index.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
 import { SimNetwork, SimProcess, SimWorld } from '../../../../src/sim/index.ts';
-import { decodeChunk, encodeChunk } from '../../../../src/wire/peer/chunks.ts';
+import {
+  decodeChunk,
+  decodeChunkRequest,
+  encodeChunk,
+  encodeChunkRequest,
+} from '../../../../src/wire/peer/chunks.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
 import { identityOf } from '../../../support/peer-client.ts';
 
@@ -114,4 +119,10 @@ test('hazard 24: a chunk that lies about its offset, or has one wrong bit, is re
     changed[bit >> 3] = (changed[bit >> 3] ?? 0) ^ (1 << (bit & 7));
     expect(() => decodeChunk(512, changed), `bit ${bit}`).toThrow(/wrong checksum/);
   }
+});
+
+test('a request for a chunk with bytes after its end is refused, and so is an answer with only a checksum', () => {
+  const request = encodeChunkRequest({ snapshot: SNAPSHOT, offset: 0 });
+  expect(() => decodeChunkRequest(Uint8Array.of(...request, 0))).toThrow('bytes after its last value');
+  expect(() => decodeChunk(0, encodeChunk(0, new Uint8Array()))).toThrow('wrong checksum');
 });
