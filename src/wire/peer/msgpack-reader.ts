@@ -87,11 +87,6 @@ export class MsgpackReader {
     return count;
   }
 
-  /** Reads the head of an array that must have `count` items. */
-  tuple(count: number): void {
-    if (this.array(count) !== count) throw malformed(`expected an array of ${count} items`);
-  }
-
   #longUint(code: number): number {
     if (code < 0xcc || code > 0xcf) throw malformed('expected a number');
     const bytes = 1 << (code - 0xcc);

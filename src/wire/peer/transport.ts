@@ -115,6 +115,7 @@ export class PeerTransport implements Transport {
     });
     const connected = [...this.#links].filter(([, link]) => link.isReported);
     this.#options.clock.defer(() => {
+      if (this.#stopped) return;
       for (const [peer, { isReported, identity }] of connected) {
         if (isReported && identity !== null) handler.onPeerUp(peer, identity.bootId);
       }
@@ -166,11 +167,6 @@ export class PeerTransport implements Transport {
   get address(): string {
     if (this.#listener === null) throw new Error('the peer transport has not been started');
     return this.#listener.address;
-  }
-
-  /** The identity in the last welcome from the peer's address; `null` before the first. */
-  identityOf(peer: MemberId): PeerIdentity | null {
-    return this.#links.get(peer)?.identity ?? null;
   }
 
   /** Bytes that the peer has not read yet. */

@@ -203,6 +203,13 @@ test('a handler that is bound late is told once of each peer that is still up', 
   expect(stays.bind).toThrow('already has a handler');
 });
 
+test('a handler is told nothing once the transport has stopped', async () => {
+  const { transport, clock, bind, told } = await connected();
+  bind();
+  await Promise.all([transport.stop(), clock.settle()]);
+  expect(told).toEqual([]);
+});
+
 test('a method is registered once, and is told who calls and how long the caller waits', async () => {
   const { transport, greet } = await connected();
   const contexts: unknown[] = [];
