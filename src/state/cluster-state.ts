@@ -69,7 +69,7 @@ export class ClusterState implements StateView {
   readonly history = new History(this.#hash);
   readonly imports = new StagedImports(this.#hash);
   readonly tokenTable = new Table<string, TokenRow>(this.#hash, 'token', canonicalValue);
-  /** The limit on `bytes` that the entry being applied carries, if it has one. It ends with the entry. */
+  /** The limit on `bytes` that the command being applied carries, if it has one. */
   maxBytes: number | undefined;
   /** The parts of a layout whose last part has not come, by number. Readers do not see them. */
   readonly layoutParts = new Table<number, LayoutPart>(this.#hash, 'layoutPart', canonicalValue);
