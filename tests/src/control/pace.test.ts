@@ -13,3 +13,33 @@ it('the time left follows the last moves, without the time in which nothing move
   pace.note({ atMs: 62_000, left: 0, isMoving: true });
   expect(pace.leftMs(70_000)).toBe(0);
 });
+
+it('the pace is measured again when more moves are left than before', () => {
+  const pace = new Pace();
+  for (const [atMs, left] of [
+    [0, 10],
+    [1_000, 9],
+    [2_000, 20],
+  ] as const)
+    pace.note({ atMs, left, isMoving: true });
+  expect(pace.leftMs(2_000)).toBeNull();
+  pace.note({ atMs: 2_100, left: 17, isMoving: true });
+  expect(pace.leftMs(2_100)).toBe(567);
+});
+
+it('the time left grows while no move finishes, however many passes run', () => {
+  const pace = new Pace();
+  expect(pace.leftMs(0)).toBe(0);
+  pace.note({ atMs: 0, left: 3, isMoving: true });
+  for (let n = 1; n <= 100; n++) pace.note({ atMs: 10 * n, left: 2, isMoving: true });
+  expect([pace.leftMs(1_000), pace.leftMs(2_000)]).toEqual([2_000, 4_000]);
+});
+
+it('a slow move counts for the pace until 32 others have finished', () => {
+  const pace = new Pace();
+  pace.note({ atMs: 0, left: 64, isMoving: true });
+  for (let left = 63; left >= 32; left--) pace.note({ atMs: 1_000, left, isMoving: true });
+  expect(pace.leftMs(1_000)).toBe(1_000);
+  pace.note({ atMs: 1_000, left: 31, isMoving: true });
+  expect(pace.leftMs(1_000)).toBe(0);
+});

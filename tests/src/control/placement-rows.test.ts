@@ -6,7 +6,16 @@ import {
   MAX_PLACEMENT_ENTRY_BYTES,
   type PlacementRow,
 } from '../../../src/command/index.ts';
-import { ROWS_PER_ENTRY, RowBatcher, type PlacementCommand } from '../../../src/control/placement-rows.ts';
+import { WITHOUT_LAYOUT, type AimRow, type Cause } from '../../../placement/index.ts';
+import {
+  entriesOf,
+  ROWS_PER_ENTRY,
+  RowBatcher,
+  type PlacementCommand,
+} from '../../../src/control/placement-rows.ts';
+import { HandState, shardKeys } from '../../support/hand-state.ts';
+import { layoutHeader } from '../../support/rows.ts';
+import { openPlan, stepOf, type HandPlan } from './hand-leader.ts';
 
 const id = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 128 });
 const time = fc.nat({ max: Number.MAX_SAFE_INTEGER });
@@ -60,4 +69,80 @@ describe('RowBatcher', () => {
       { numRuns: 30 },
     );
   });
+});
+
+it.each([
+  [0, [4, 4, 1]],
+  [100_000, [2, 2, 2, 2, 1]],
+])('with %i bytes reserved in each entry, nine rows of 60 kB go into entries of %j', (reserved, sizes) => {
+  const batcher = new RowBatcher(reserved);
+  const full = Array.from({ length: 9 }, () => batcher.add({ text: 'é'.repeat(30_000) }));
+  expect([...full, batcher.flush()].flatMap((rows) => rows?.length ?? [])).toEqual(sizes);
+});
+
+it.each([
+  [0, undefined],
+  [1, 1],
+])(
+  'two rows that pass the size of an entry by %i bytes, with room for fractions and its fields, end it after %s',
+  (over, size) => {
+    const batcher = new RowBatcher();
+    const rowOf = (bytes: number) => ({ text: 'x'.repeat(bytes - 64 - '{"text":""}'.length) });
+    batcher.add(rowOf(1_000));
+    expect(batcher.add(rowOf(MAX_PLACEMENT_ENTRY_BYTES - 256 - 1_000 + over))?.length).toBe(size);
+  },
+);
+
+describe('the entries of a pass', () => {
+  const S0 = 'stream:s/0';
+  const layout = (...because: Cause[]) => ({ header: layoutHeader({ because }), answers: 3 });
+
+  async function entries(plan: HandPlan, change = (_state: HandState): unknown => null) {
+    const state = new HandState();
+    state.shards(2, ['b2', 'b1']);
+    change(state);
+    const all = [];
+    for await (const entry of entriesOf(openPlan(plan), state.view)) all.push(entry);
+    return all;
+  }
+
+  it.each([
+    ['a drain', 'broker_drained', 2, ['layout', 'placement']],
+    ['a failover', 'broker_down', 2, ['placement', 'layout']],
+    ['a failover while a shard is not placed', 'broker_down', 3, ['layout', 'placement']],
+  ] as const)('for %s come in a safe order', async (_, event, shards, order) => {
+    const plan = { decided: layout({ event: 'rebalance' }, { event }), writes: [stepOf(S0)] };
+    expect((await entries(plan, (state) => state.stream('s', shards))).map(({ type }) => type)).toEqual(
+      order,
+    );
+  });
+
+  it('number the parts of a layout from zero, and only the last has the header', async () => {
+    const aims = shardKeys(201).map((shard) => ({ shard }) as AimRow);
+    expect(await entries({ decided: layout(), aims })).toEqual([
+      { type: 'layout', part: 0, aims: aims.slice(0, 100), last: null },
+      { type: 'layout', part: 1, aims: aims.slice(100, 200), last: null },
+      { type: 'layout', part: 2, aims: aims.slice(200), last: layout() },
+    ]);
+  });
+
+  it('bind each row to the creation of its resource, and skip the steps of a deleted one', async () => {
+    expect(await entries({ writes: [stepOf('stream:gone/0'), stepOf(S0)] })).toMatchObject([
+      { rows: [{ shard: S0, resourceRevision: 7, rule: 'test', detail: 'by the test' }] },
+    ]);
+  });
+
+  it.each([
+    ['promote', 'b1', WITHOUT_LAYOUT, 0],
+    ['promote', 'b2', WITHOUT_LAYOUT, 1],
+    ['promote', 'b1', 'layout', 1],
+    ['stage', 'b1', WITHOUT_LAYOUT, 1],
+  ] as const)(
+    'with a step %s from %s, after b2 came to lead by the rule %s, are %i',
+    async (step, from, rule, count) => {
+      const decision = { step: 'promote', reason: 'new', rule, detail: '', revision: 1 } as const;
+      const promote = (state: HandState) => state.shard(S0, ['b2', 'b1'], { decision });
+      expect(await entries({ writes: [stepOf(S0, { step, from })] }, promote)).toHaveLength(count);
+    },
+  );
 });

@@ -10,6 +10,7 @@ import { silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
 import { BrokerWorld } from '../../../support/broker-world.ts';
 import { RawBroker } from '../../../support/raw-broker.ts';
 import { Harness } from '../../apply/harness.ts';
+import { brokerRow } from '../../../support/hand-state.ts';
 
 const SINCE_MS = 5_000;
 
@@ -72,3 +73,32 @@ it('the leader forgets a broker that is down for long, and the broker can regist
   await (await RawBroker.open(w, 'n1')).register('pod-1');
   expect(w.quorum.machine.view.brokers.get('pod-1')?.incarnation).toBe(2);
 }, 60_000);
+
+describe('forgetting', () => {
+  const MODE = { untilMs: 1, reason: '' };
+  function forgotten(count: number, fields: Parameters<typeof brokerRow>[1], nowMs: number): number {
+    const row = brokerRow('b', { lifecycle: 'down', ...fields });
+    const brokers = new Map(Array.from({ length: count }, (_, n) => [`b${n}`, row]));
+    return brokersToForget({ brokers, copies: new Map() }, nowMs, timings).length;
+  }
+
+  it.each([
+    { maintenance: MODE },
+    { cordon: MODE },
+    { registered: { weight: 1 } },
+    { evicted: 'operator' },
+  ] as const)('spares a broker with the mark %j, which must apply when it returns', (mark) =>
+    expect(forgotten(1, mark, 2 * FORGET_BROKER_AFTER_MS)).toBe(0),
+  );
+
+  it('hurries only with more than three quarters of the most brokers', () => {
+    const crowd = MAX_BROKERS * 0.75;
+    expect([forgotten(crowd, {}, 60_000), forgotten(crowd + 1, {}, 60_000)]).toEqual([0, 64]);
+  });
+
+  it('counts an hour from the registration of a broker that has no time of silence', () => {
+    expect([3_600_499, 3_600_500].map((nowMs) => forgotten(1, { registeredAtMs: 500 }, nowMs))).toEqual([
+      0, 1,
+    ]);
+  });
+});

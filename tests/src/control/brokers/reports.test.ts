@@ -55,3 +55,83 @@ describe('the progress of a move', () => {
     expect(progressAfter(5_000, 10, { row: again, incarnation: 2 })).toBe(5_000);
   });
 });
+
+describe('the offsets of a shard', () => {
+  function noted() {
+    const book = new ReportBook(1_000);
+    const note = (followers: Record<string, number>, row = ROW, nowMs = 2_000): boolean =>
+      book.note({ shard: row.shard, generation: row.generation, leaderOffset: 900, followers }, row, {
+        destination: brokers(1).get('b2'),
+        nowMs,
+        policy: DEFAULT_POLICY,
+      });
+    const seen = (row = ROW) => book.view([row], brokers(1), NOBODY).shards.get(row.shard);
+    return { book, note, seen };
+  }
+
+  it('are kept only for brokers that have a copy of it', () => {
+    const { book, note } = noted();
+    note({ b2: 5, stranger: 7 });
+    expect(book.offsets(ROW.shard)).toEqual({
+      generation: ROW.generation,
+      leaderOffset: 900,
+      followers: { b2: 5 },
+    });
+  });
+
+  it('give a lag only for the reported generation and destination, and never a negative one', () => {
+    const { note, seen } = noted();
+    expect(seen()).toMatchObject({ lagRecords: null, copiedPerSecond: null, progressAtMs: 1_000 });
+    note({});
+    expect(seen()?.lagRecords).toBeNull();
+    note({ b2: 901 });
+    expect(seen()?.lagRecords).toBe(0);
+    expect(seen({ ...ROW, generation: 9 })).toMatchObject({ generation: 9, lagRecords: null });
+  });
+
+  it('say nothing about the rate and progress of a move to another broker', () => {
+    const { note, seen } = noted();
+    note({ b2: 100 });
+    note({ b2: 200 }, ROW, 4_000);
+    expect(seen()).toMatchObject({ copiedPerSecond: 50, progressAtMs: 4_000 });
+    expect(seen({ ...ROW, move: staged({ to: 'b' }) })).toMatchObject({
+      copiedPerSecond: null,
+      progressAtMs: 1_000,
+    });
+  });
+
+  it('never give a negative rate for a copy that was truncated', () => {
+    const { note, seen } = noted();
+    note({ b2: 100 });
+    note({ b2: 10 }, ROW, 4_000);
+    expect(seen()?.copiedPerSecond).toBe(0);
+  });
+
+  it('of a new move show progress from its own first offset on', () => {
+    const { note, seen } = noted();
+    const again = { ...ROW, move: staged({ startedAtMs: 2_500 }) };
+    note({ b2: 800 });
+    note({ b2: 1 }, again, 3_000);
+    note({ b2: 2 }, again, 4_000);
+    expect(seen(again)?.progressAtMs).toBe(4_000);
+  });
+
+  it('affect the plan when the destination catches up or falls behind, and again at a new generation', () => {
+    const { note } = noted();
+    expect([900, 900, 0, 0, 900].map((b2) => note({ b2 }))).toEqual([true, false, true, false, true]);
+    expect(note({ b2: 900 }, { ...ROW, generation: 9 })).toBe(true);
+    expect(note({ b2: 900 }, { ...ROW, move: null })).toBe(false);
+  });
+
+  it('come with whether the leader has drained, and whether the destination is a newer process', () => {
+    const { seen } = noted();
+    expect(seen({ ...ROW, stagedIncarnation: 1 })).toMatchObject({
+      drained: false,
+      destinationRenewed: false,
+    });
+    expect(seen({ ...ROW, stagedIncarnation: 0, drained: true })).toMatchObject({
+      drained: true,
+      destinationRenewed: true,
+    });
+  });
+});

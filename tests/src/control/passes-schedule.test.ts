@@ -1,0 +1,322 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { Passes } from '../../../src/control/passes.ts';
+import { shardKeys } from '../../support/hand-state.ts';
+import { layoutHeader, staged } from '../../support/rows.ts';
+import { outcomeOf } from '../../support/thorough-clock.ts';
+import { HandLeader, NOTHING_LEFT, resultsOf, stepOf, throwing, type HandPlan } from './hand-leader.ts';
+
+let l: HandLeader;
+let passes: Passes;
+
+beforeEach(() => {
+  l = new HandLeader();
+  l.state.stream('s', 2_000);
+  ({ passes } = l.term);
+});
+
+const steps = (count: number): HandPlan => ({ writes: shardKeys(count).map((shard) => stepOf(shard)) });
+
+async function run(ms: number, ...plans: (HandPlan | Error)[]): Promise<void> {
+  l.plans.push(...plans);
+  passes.start();
+  await l.run(ms);
+}
+
+describe('the next pass', () => {
+  it('does not run while nothing changes', async () => {
+    await run(10_000);
+    expect(l.plannedAtMs).toEqual([0]);
+  });
+
+  it('runs once for many changes, and leaves one timer', async () => {
+    await run(100);
+    for (let n = 0; n < 5; n++) l.state.policy({ settleMs: n });
+    await l.run(5_000);
+    expect([l.plannedAtMs, l.clock.timers]).toEqual([[0, 100], 1]);
+  });
+
+  it('runs exactly at the deadline of the last plan', async () => {
+    await run(10_000, { nextDeadlineMs: l.nowMs + 2_300 }, { nextDeadlineMs: l.nowMs + 2_350 });
+    expect(l.plannedAtMs).toEqual([0, 2_300, 2_350]);
+  });
+
+  it('notices within an interval that cluster time has jumped past the deadline', async () => {
+    await run(100, { nextDeadlineMs: l.nowMs + 50_000 });
+    const laterMs = l.nowMs + 50_000;
+    l.options.node.clusterTimeMs = () => laterMs;
+    await l.run(900);
+    expect(l.plannedAtMs).toEqual([0, 1_000]);
+  });
+
+  it('lets a millisecond go by if the deadline has passed already', async () => {
+    await run(100, { nextDeadlineMs: 1 }, { nextDeadlineMs: 1 });
+    expect(l.plannedAtMs).toEqual([0, 1, 2]);
+  });
+
+  it('waits as long as a pass without steps took', async () => {
+    l.planningMs = 300;
+    await run(400);
+    passes.wake();
+    await l.run(5_000);
+    expect(l.plannedAtMs).toEqual([0, 600]);
+  });
+
+  it('takes up a change that came during a pass, but only after that pass', async () => {
+    l.planningMs = 300;
+    await run(100);
+    passes.wake();
+    await l.run(5_000);
+    expect(l.plannedAtMs).toEqual([0, 600]);
+  });
+
+  it('follows at once if a single row was accepted', async () => {
+    l.planningMs = 300;
+    l.onPropose = (command) => resultsOf(command, (shard) => (shard.endsWith('/1') ? 'accepted' : 'stale'));
+    await run(5_000, steps(3));
+    expect(l.plannedAtMs).toEqual([0, 300]);
+  });
+
+  it('waits one interval after a pass whose only row was refused, whatever changes', async () => {
+    l.state.policy({ passIntervalMs: 700 });
+    l.onPropose = (command) => resultsOf(command, () => 'stale');
+    await run(100, steps(1));
+    passes.wake();
+    await l.run(5_000);
+    expect(l.plannedAtMs).toEqual([0, 700]);
+  });
+
+  it('waits one interval after each failed pass, and needs no change', async () => {
+    await run(10_000, new Error('first'), new Error('second'));
+    expect(l.plannedAtMs).toEqual([0, 1_000, 2_000]);
+    expect(l.stats).toMatchObject({ passes: 1, failedPasses: 2 });
+    expect(l.warnings).toEqual(Array(2).fill('a placement pass failed and will be retried'));
+  });
+
+  it('does not start before the last entry of the pass is applied', async () => {
+    l.isSlow = true;
+    await run(5_000, steps(101));
+    l.open[1]!.apply();
+    await l.run(5_000);
+    expect(l.plannedAtMs).toEqual([0]);
+    l.open[0]!.apply();
+    await l.run();
+    expect(l.plannedAtMs).toEqual([0, 10_000]);
+  });
+});
+
+describe('passes that are closed', () => {
+  it('leave no timer, and no change wakes them', async () => {
+    await run(0);
+    passes.close();
+    passes.wake();
+    expect(l.clock.timers).toBe(0);
+  });
+
+  it.each([
+    ['is made', steps(1)],
+    ['fails', new Error('the thread ended')],
+  ])('keep, write and log nothing of a plan that %s afterwards', async (_, plan) => {
+    l.planningMs = 300;
+    await run(100, plan);
+    passes.close();
+    await l.run(200);
+    expect([passes.last, l.proposed, l.logged, l.clock.timers]).toEqual([null, [], [], 0]);
+  });
+});
+
+describe('the trouble of the planner', () => {
+  it('counts from the first of the failures in a row, and has the first line of the last error', async () => {
+    l.planningMs = 100;
+    await run(1_500, new Error('first'), new Error('second\n  at solve'), {}, new Error('third'));
+    expect(passes.trouble).toEqual({ forMs: 1_500, error: 'second' });
+    await l.run(5_000);
+    expect(passes.trouble).toBeUndefined();
+    passes.wake();
+    await l.run(400);
+    expect(passes.trouble).toEqual({ forMs: 400, error: 'third' });
+  });
+
+  it('begins when a plan has taken more than a minute', async () => {
+    expect(passes.trouble).toBeUndefined();
+    l.planningMs = 100_000;
+    await run(60_000);
+    expect(passes.trouble).toBeUndefined();
+    await l.run(1);
+    expect(passes.trouble).toEqual({ forMs: 60_001, error: null });
+  });
+
+  it('does not include the time that the entries of a plan take', async () => {
+    l.isSlow = true;
+    await run(70_000, steps(1));
+    expect(passes.trouble).toBeUndefined();
+  });
+});
+
+describe('a caller that needs a current plan', () => {
+  it('gets the last one at once if nothing has changed since', async () => {
+    await run(0);
+    expect(await passes.current()).toBe(passes.last);
+  });
+
+  it('does not get a plan that began before the last change', async () => {
+    l.planningMs = 100;
+    await run(50);
+    l.state.policy({ paused: true });
+    const current = outcomeOf(passes.current());
+    await l.run(100);
+    expect(current).toEqual({});
+    await l.run(150);
+    expect(current.value?.revision).toBe(l.state.view.revision);
+  });
+
+  it('gets a plan that was asked for earlier if the planner read the state after the change', async () => {
+    const { planner } = l.options;
+    const plan = planner.plan.bind(planner);
+    planner.plan = (input) => l.term.sleep(100).then(() => plan(input));
+    await run(50);
+    l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
+    const current = outcomeOf(passes.current());
+    await l.run(50);
+    expect(current.value).toMatchObject({ revision: l.state.view.revision, layout: { id: 4 } });
+  });
+
+  it.each([
+    [5_000, false],
+    [5_001, true],
+  ])('gets an older plan while its %i steps are written: %s', async (count, gets) => {
+    l.isSlow = true;
+    await run(0, { ...steps(1), steps: count });
+    l.state.policy({ paused: true });
+    const current = outcomeOf(passes.current());
+    await l.run();
+    expect('value' in current).toBe(gets);
+  });
+
+  it('is told of a pass that fails while it waits, but not of an earlier one', async () => {
+    const first = outcomeOf(passes.current());
+    await run(0, new Error('broken'));
+    expect(first.error).toMatchObject({ code: 'unavailable' });
+    const second = outcomeOf(passes.current());
+    await l.run(1_000);
+    expect(second).toEqual({ value: passes.last });
+  });
+
+  it('is told when the leadership ends', async () => {
+    const current = outcomeOf(passes.current());
+    passes.close();
+    await l.run();
+    expect(current.error).toMatchObject({ code: 'no_leader' });
+  });
+});
+
+describe('a pass', () => {
+  const layout = (fields: Parameters<typeof layoutHeader>[0]): HandPlan => ({
+    decided: { header: layoutHeader(fields), answers: 0 },
+  });
+
+  it('counts its rows by step and reason, its refusals by code, and its duration', async () => {
+    l.planningMs = 40;
+    l.onPropose = (command) => resultsOf(command, (shard) => (shard.endsWith('/1') ? 'stale' : 'accepted'));
+    await run(40, steps(3));
+    expect(l.stats).toMatchObject({ passes: 1, lastPassMs: 40, failedPasses: 0 });
+    expect([...l.stats.accepted]).toEqual([['stage/balance', 2]]);
+    expect([...l.stats.refused]).toEqual([['stale', 1]]);
+    expect(l.logged.map(({ message, fields }) => [message, fields])).toEqual([
+      ['placement row refused', { shard: 'stream:s/1', step: 'stage', code: 'stale', detail: 'it is stale' }],
+      ['placement pass written', { planned: 3, accepted: 2, refused: 1 }],
+    ]);
+  });
+
+  it('writes a layout that has no steps, walks to it, and plans again', async () => {
+    l.planningMs = 10;
+    await run(10, layout({ id: 4 }));
+    expect([l.commands('layout').length, passes.last?.layout?.id]).toEqual([1, 4]);
+    await l.run(5_000);
+    expect(l.plannedAtMs).toEqual([0, 20]);
+    expect(l.logged.map(({ message }) => message)).toEqual(['layout written']);
+  });
+
+  it('counts a new layout by its first cause, and not one that only stays', async () => {
+    l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
+    const because = [{ event: 'broker_drained' }, { event: 'broker_down' }] as const;
+    await run(0, layout({ id: 4, because }), layout({ id: 5, because }), layout({ id: 6 }));
+    expect(Object.fromEntries(l.stats.layouts)).toEqual({ broker_drained: 1, leader_needed: 1 });
+  });
+
+  it('fails, and proposes no further entry, once one of its entries has failed', async () => {
+    l.onPropose = throwing(new Error('no quorum'));
+    await run(0, steps(500));
+    expect([l.proposed.length, passes.trouble?.error]).toEqual([1, 'no quorum']);
+  });
+
+  it('fails if an entry was applied without a result for each row', async () => {
+    l.onPropose = () => [];
+    await run(0, steps(1));
+    expect(passes.trouble?.error).toBe('stream:s/0: the entry was applied without its result');
+  });
+
+  it('proposes another entry as soon as any of the four in flight is applied', async () => {
+    l.isSlow = true;
+    await run(0, steps(700));
+    l.open[2]!.apply();
+    await l.run();
+    expect(l.proposed).toHaveLength(5);
+  });
+
+  it('lets other work run between its entries', async () => {
+    await run(0, steps(300));
+    expect(l.clock.turns).toBeGreaterThanOrEqual(2);
+  });
+});
+
+describe('the time until the layout is reached', () => {
+  const left = (leaderMoves: number, copies: number, optional = 0): HandPlan => ({
+    left: { ...NOTHING_LEFT, leaderMoves, copies, optional },
+  });
+  const stop = { kind: 'cancelled', scope: 'all', name: '', untilMs: null, reason: '' } as const;
+
+  /** Ten moves of each kind are left at first, and the plan comes a second later. */
+  async function after(plan: HandPlan, between = (): void => {}): Promise<number | null> {
+    l.state.shard('stream:s/0', ['b1', 'b2'], { move: staged() });
+    await l.pass(left(10, 10));
+    await l.run(1_000);
+    between();
+    await l.pass(plan);
+    return passes.timeLeftMs;
+  }
+
+  it('is not known before the first plan', () => expect(passes.timeLeftMs).toBeNull());
+
+  it.each<[string, number | null, HandPlan]>([
+    ['copies are slower', 9_000, left(5, 9)],
+    ['hand-overs are slower', 4_000, left(8, 5)],
+    ['no copy has finished', null, left(5, 10)],
+    ['hand-overs wait for the copies', 9_000, left(10, 9)],
+    ['only hand-overs are left, and none has finished', null, left(10, 0)],
+    ['nothing is left', 0, left(0, 0)],
+    ['a new layout is about to come', null, { ...left(5, 5), pending: { because: [], atMs: 0 } }],
+    ['optional moves wait for approval', null, { ...left(5, 5, 1), hold: 'awaits_approval' }],
+    ['no move needs the missing approval', 1_000, { ...left(5, 5), hold: 'awaits_approval' }],
+    ['optional moves are free to start', 1_000, left(5, 5, 1)],
+    ['a needed move is stopped', null, { ...left(5, 5), stops: [{ ...stop, needed: 1, optional: 0 }] }],
+    ['an optional move is stopped', null, { ...left(5, 5), stops: [{ ...stop, needed: 0, optional: 1 }] }],
+    ['a stop concerns no move', 1_000, { ...left(5, 5), stops: [{ ...stop, needed: 0, optional: 0 }] }],
+  ])('if %s is %s', async (_, ms, plan) => {
+    expect(await after(plan)).toBe(ms);
+  });
+
+  it('is measured again for a new layout', async () => {
+    const replace = (): void => l.state.write((state) => state.setLayout(layoutHeader({ id: 9 })));
+    expect(await after(left(5, 5), replace)).toBeNull();
+  });
+
+  it('is measured again after a time without moves', async () => {
+    expect(await after(left(5, 5), () => l.state.shard('stream:s/0', ['b1', 'b2']))).toBeNull();
+  });
+
+  it('counts a move that began and ended between two passes', async () => {
+    l.planningMs = 500;
+    await run(1_000, { ...left(2, 0), ...steps(1) }, left(1, 0));
+    expect(passes.timeLeftMs).toBe(500);
+  });
+});
