@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../raft/support/virtual-clock.ts';
-import { countSpreads } from '../../../src/views/levels.ts';
+import { countLevels, countSpreads } from '../../../src/views/levels.ts';
 import { Harness } from '../apply/harness.ts';
+import { HandState } from '../../support/hand-state.ts';
 import { decided } from '../../support/rows.ts';
 
 /** Returns the figure for one resource of which each broker leads the given number of shards. */
@@ -38,4 +39,57 @@ describe('resources out of level', () => {
     expect(await outOfLevel({ b1: { leads: 1, drain: true }, b2: { leads: 2 } })).toBe(1);
     expect(await outOfLevel({ b1: { leads: 0, drain: true }, b2: { leads: 3 } })).toBe(0);
   });
+});
+
+describe('the levels of a cluster', () => {
+  it('have a row for each resource, and a column for each broker that is live or has a copy', async () => {
+    const state = new HandState('idle', 'b2');
+    state.broker('b1', { lifecycle: 'down' });
+    state.broker('empty', { lifecycle: 'draining' });
+    for (const name of ['t', 's']) state.stream(name, 2);
+    state.shard('stream:t/0', ['b1', 'b2']);
+    state.shard('stream:t/1', ['b1', 'b2'], { leader: 'b2' });
+    state.shard('stream:s/0', ['b2']);
+    const { leaders, leadersTotal, copiesTotal } = await countLevels(state.view, new VirtualClock());
+    expect(JSON.stringify([leaders, leadersTotal, copiesTotal])).toBe(
+      JSON.stringify([
+        { 'stream:s': { b1: 0, b2: 1, idle: 0 }, 'stream:t': { b1: 1, b2: 1, idle: 0 } },
+        { b1: 1, b2: 2, idle: 0 },
+        { b1: 2, b2: 3, idle: 0 },
+      ]),
+    );
+  });
+
+  it('show a resource that is uneven even if the totals are even', async () => {
+    const state = new HandState('b1', 'b2');
+    for (const id of ['b1', 'b2']) {
+      state.stream(id, 2, { replicationFactor: 1 });
+      for (const n of [0, 1]) state.shard(`stream:${id}/${n}`, [id]);
+    }
+    expect(await countSpreads(state.view, new VirtualClock())).toMatchObject({
+      ...{ maxLeaderSpreadPerResource: 2, maxCopySpreadPerResource: 2 },
+      ...{ leaderSpreadTotal: 0, copySpreadTotal: 0, resourcesOutOfLevel: 2 },
+    });
+  });
+
+  it.each([
+    [[], 0],
+    [
+      [
+        ['a1', 'a2'],
+        ['a1', 'east'],
+      ],
+      1,
+    ],
+    [[['a1', 'a2', 'east', 'west']], 3],
+  ])(
+    'with copies on %j span at least %i zones, a broker without one being its own',
+    async (shards, zones) => {
+      const state = new HandState('east', 'west');
+      for (const id of ['a1', 'a2']) state.broker(id, { zone: 'east' });
+      state.stream('s', 2);
+      shards.forEach((replicas, n) => state.shard(`stream:s/${n}`, replicas));
+      expect((await countSpreads(state.view, new VirtualClock())).minZonesPerShard).toBe(zones);
+    },
+  );
 });

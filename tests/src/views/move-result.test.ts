@@ -15,6 +15,7 @@ it.each([
   ['a cut-over', 'finished', handOver, { leader: 'b2' }],
   ['a hand-over that is reverted', 'abandoned', handOver, {}],
   ['a failover to a third broker', 'abandoned', handOver, { leader: 'b3' }],
+  ['a hand-over that a move of a copy replaces', 'abandoned', handOver, { move: copy }],
   ['a seated copy', 'finished', copy, {}],
   ['a dropped copy', 'abandoned', copy, { replicas: ['b1'], inSync: ['b1'] }],
   ['a failover without a move', null, null, { leader: 'b2' }],
