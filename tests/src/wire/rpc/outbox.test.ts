@@ -159,3 +159,60 @@ test('a call that leaves twice makes room for one other, not for two', async () 
   await new Promise((resolve) => setImmediate(resolve));
   expect(entered).toBe(1);
 });
+
+test('the waiting bytes of an outbox are all that its client has not read, in bytes and not in letters', async () => {
+  const w = world();
+  w.outbox.send(w.answers.keep(long('a')));
+  w.outbox.send(w.answers.keep(textOf('é')));
+  await w.pass(5, 150_000);
+  expect(w.outbox.waitingBytes).toBe(1_850_004);
+  for (let i = 0; i < 10; i += 1) await w.pass(5, Infinity);
+  expect([w.outbox.waitingBytes, w.answers.bytes]).toEqual([0, 0]);
+});
+
+test('a message counts as unread until its last byte is read, and no longer', async () => {
+  const w = world();
+  for (const text of ['one', 'two']) w.outbox.send(w.answers.keep(textOf(text)));
+  const unread = [];
+  for (const read of [0, 4, 1, 4, 1]) {
+    await w.pass(5, read);
+    unread.push(w.answers.bytes);
+  }
+  expect(unread).toEqual([10, 10, 5, 5, 0]);
+});
+
+test('the outbox stops at 256 KiB in the connection', () => {
+  const w = world();
+  w.outbox.send(w.answers.keep({ pieces: ['x'.repeat(256 * 1024 - 1), 'y', 'z'], bytes: 256 * 1024 + 1 }));
+  expect(w.buffered).toBe(256 * 1024);
+});
+
+test('a client that had read everything gets its next message at once, and the full time to read it', async () => {
+  const w = world();
+  w.outbox.send(w.answers.keep(textOf('first')));
+  await w.pass(5, Infinity);
+  await w.pass(2 * READ_WINDOW_MS, 0);
+  w.outbox.send(w.answers.keep(textOf('second')));
+  expect(w.sent).toHaveLength(2);
+  await w.pass(READ_WINDOW_MS - 1, 0);
+  expect(w.stuck).toBe(0);
+  await w.pass(1, 0);
+  w.outbox.send(w.answers.keep(textOf('third')));
+  await w.pass(READ_WINDOW_MS, 0);
+  expect(w.stuck).toBe(1);
+});
+
+test('what a client read earlier gives it no more time for a later message', async () => {
+  const w = world();
+  w.outbox.send(w.answers.keep(textOf('x'.repeat(100_000))));
+  await w.pass(5, Infinity);
+  w.outbox.send(w.answers.keep(textOf('second')));
+  await w.pass(READ_WINDOW_MS, 0);
+  expect(w.stuck).toBe(1);
+});
+
+test('the last piece of a message ends it, with nothing more after it', () => {
+  const w = world();
+  w.outbox.send(w.answers.keep({ pieces: ['x'.repeat(300_000)], bytes: 300_000 }));
+  expect(w.sent).toHaveLength(1);
+});
