@@ -77,7 +77,7 @@ export const ROUND_5: readonly Fault[] = [
     file: 'src/broker/broker.ts',
     find: 'if (row.incarnation === this.#renewedAfter) return;',
     replace: 'if (row.incarnation < this.#renewedAfter) return;',
-    tests: ['tests/src/broker/broker-disk.test.ts'],
+    tests: ['tests/src/broker/broker-life.test.ts'],
   },
   {
     what: 'a confirmation that failed is not repeated',
