@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { CoreCluster } from './support/core-cluster.ts';
+import { OneCore } from './support/one-core.ts';
 
 /** Whether a follower that has missed `missed` entries of 10 bytes is offered a snapshot of about `size` bytes. */
 function getsSnapshot({ missed, size }: { missed: number; size: number }): boolean {
@@ -30,4 +31,11 @@ describe('a follower behind a snapshot', () => {
   ])('%s', (_, missed, size, expected) => {
     expect(getsSnapshot({ missed, size })).toBe(expected);
   });
+});
+
+test('a snapshot has the members at its index, not those of a change that may still be undone', () => {
+  const { core } = OneCore.leader();
+  core.proposeConfiguration([{ type: 'remove', id: 'c' }]);
+  expect(core.log.configuration.voters).toEqual(['a', 'b']);
+  expect(core.snapshotAt(core.log.commitIndex).configuration.voters).toEqual(['a', 'b', 'c']);
 });

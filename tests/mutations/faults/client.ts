@@ -120,8 +120,8 @@ export const CLIENT: readonly Fault[] = [
   {
     what: 'a connection that gives no answer stays open',
     file: 'src/client/admin-link.ts',
-    find: 'this.#connection.terminate();\n',
-    replace: '',
+    find: 'this.#connection.terminate();\n        this.#lose(`no response',
+    replace: 'this.#lose(`no response',
     tests: ['tests/src/client/admin-client.test.ts'],
   },
 ];

@@ -19,6 +19,7 @@ import { WIRE } from './wire.ts';
 import { MISSED_ONCE } from './missed-once.ts';
 import { ROUND_4 } from './round-4.ts';
 import { ROUND_5 } from './round-5.ts';
+import { ROUND_6 } from './round-6.ts';
 
 /** By list. */
 export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
@@ -42,4 +43,5 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   placement: PLACEMENT,
   'round-4': ROUND_4,
   'round-5': ROUND_5,
+  'round-6': ROUND_6,
 };

@@ -68,8 +68,8 @@ export const ROUND_4: readonly Fault[] = [
   {
     what: 'after the first snapshot by size, every entry makes another',
     file: 'raft/applier.ts',
-    find: 'this.#bytesSinceSnapshot = 0;\n    return stateMachine',
-    replace: 'return stateMachine',
+    find: 'this.#bytesSinceSnapshot = 0;\n    this.#slicesSinceSnapshot = 0;\n    return stateMachine',
+    replace: 'this.#slicesSinceSnapshot = 0;\n    return stateMachine',
     tests: ['tests/raft/hazards-node.test.ts'],
   },
   {
