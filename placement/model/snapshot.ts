@@ -30,6 +30,11 @@ export interface Reports {
   /** By broker: the cluster time (ms) until which it may still serve on its lease. Absent: it may not. */
   readonly leasedUntilMs: ReadonlyMap<string, number>;
   /**
+   * By shard key: the time to use instead for its leader, if the newer processes of that broker never served the shard.
+   * Default: none.
+   */
+  readonly leaderLeasedUntilMs?: ReadonlyMap<string, number>;
+  /**
    * Brokers that were not heard for the length of a lease, or whose connection has closed, but that are not
    * declared down or left yet. Each is heard again or declared down within `expiryMs + marginMs`.
    */

@@ -16,6 +16,7 @@ import { abandon } from './abandon.ts';
 import { Cluster } from './cluster.ts';
 import { including, startMove } from './moves.ts';
 import { byRule, Pass } from './pass.ts';
+import { leasedUntilMs } from './promote.ts';
 import { dropAtCutOver } from './replica-to-remove.ts';
 
 /** A move that an operator asks for. */
@@ -184,7 +185,7 @@ export function abandonRefusal(snapshot: Snapshot, reports: Reports, shard: stri
   if (reports.unconfirmed.get(shard) === 'never') return null;
   const holder = row.inSync.find((id) => pass.serves(id));
   if (holder !== undefined) return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records`;
-  const until = reports.leasedUntilMs.get(row.leader) ?? 0;
+  const until = leasedUntilMs(reports, row, row.leader);
   if (until <= pass.nowMs) return null;
   return `${shard}: ${row.leader} may serve on its lease until ${until} ms of cluster time`;
 }

@@ -4,6 +4,7 @@ import {
   writeStep,
   type AimRow,
   type Assignment,
+  type Reports,
   type Step,
   type Why,
 } from '../model/index.ts';
@@ -43,12 +44,20 @@ function mayReplace(pass: Pass, row: Assignment): boolean {
 
 /** Whether the lease, expiry and margin of a departed broker have not passed yet. The shard then waits for them. */
 export function isLeased(pass: Pass, row: Assignment, broker: string): boolean {
-  const until = pass.reports.leasedUntilMs.get(broker) ?? 0;
+  const until = leasedUntilMs(pass.reports, row, broker);
   if (until <= pass.nowMs) return false;
   pass.wakeAt(until);
   const role = broker === row.leader ? 'led it' : 'has a copy';
   pass.wait(row, 'leased', `${broker} ${role} and may serve on its lease until ${until} ms of cluster time`);
   return true;
+}
+
+/** The cluster time until which a broker may serve this shard on an old lease. */
+export function leasedUntilMs(reports: Reports, { shard, leader }: Assignment, broker: string): number {
+  const ofBroker = reports.leasedUntilMs.get(broker) ?? 0;
+  return broker === leader
+    ? Math.min(ofBroker, reports.leaderLeasedUntilMs?.get(shard) ?? Infinity)
+    : ofBroker;
 }
 
 /** Whether a broker may take over a vacant shard. An ephemeral shard has no log to hand over. */

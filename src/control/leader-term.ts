@@ -9,6 +9,7 @@ import { Failover } from './failover.ts';
 import type { ControlOptions } from './options.ts';
 import { Passes, type PassesOptions, type PassStats } from './passes.ts';
 import { ReportBook } from './brokers/reports.ts';
+import { RestartLoops } from './brokers/restart-loops.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
@@ -44,6 +45,7 @@ export class LeaderTerm {
   readonly leaving = new Map<string, number>();
   readonly pendingRegistrations = new PendingRegistrations();
   readonly confirmations = new Confirmations();
+  readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
   #sessions = 0;
   #closed = false;
@@ -54,6 +56,7 @@ export class LeaderTerm {
     this.#options = options;
     this.term = term;
     this.liveness = new Liveness(clock, timings);
+    this.#restartLoops = new RestartLoops(timings);
     this.inactive = new InactiveShards(clock);
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
@@ -68,6 +71,7 @@ export class LeaderTerm {
       reports: (nowMs) =>
         this.reports.view(this.moving.values(), node.state.brokers, {
           leasedUntilMs: leasedUntil(node.state.brokers.values(), nowMs, timings),
+          leaderLeasedUntilMs: this.#restartLoops.leases(node.state),
           unheard: new Set(this.liveness.unheard(node.state.brokers.values())),
           unconfirmed: this.overdue(nowMs),
         }),
@@ -228,6 +232,7 @@ export class LeaderTerm {
 
   #follow(): void {
     const { node } = this.#options;
+    this.#restartLoops.clear();
     this.moving.clear();
     for (const [shard, row] of node.state.moving) this.moving.set(shard, row);
     const { assignments } = node.state;
@@ -250,12 +255,13 @@ export class LeaderTerm {
   }
 
   #note(change: Change): void {
+    this.#restartLoops.note(change);
     if (change.kind === 'assignment') {
       const row = change.assignment;
       this.inactive.note(row);
       if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
       this.failover.note(row);
-      this.confirmations.note(row, this.nowMs());
+      this.confirmations.note(row, this.nowMs(), { restarted: this.#restartLoops.has(row.shard) });
       if (row.move === null) this.moving.delete(row.shard);
       else this.moving.set(row.shard, row);
     } else if (change.kind === 'removed') {

@@ -57,6 +57,10 @@ export class RawBroker {
    * Sends a request without waiting.
    * @returns its id
    */
+  terminate(): void {
+    this.#connection.terminate();
+  }
+
   send(type: string, fields: object = {}): number {
     const id = ++this.#lastId;
     this.#connection.send(

@@ -24,14 +24,16 @@ export class Confirmations {
     this.#rest = state.assignments.list().values();
   }
 
-  note({ shard, state, epoch }: AssignmentRow, nowMs: number): void {
+  /** @param restarted only the leader's process is new, so its time goes on */
+  note({ shard, state, epoch }: AssignmentRow, nowMs: number, { restarted } = { restarted: false }): void {
     if (state !== 'assigning') {
       this.#awaited.delete(shard);
       return;
     }
-    if (this.#awaited.get(shard)?.epoch === epoch) return;
-    this.#awaited.delete(shard);
-    this.#awaited.set(shard, { epoch, sinceMs: nowMs });
+    const known = this.#awaited.get(shard);
+    const goesOn = known !== undefined && (restarted || known.epoch === epoch);
+    if (!goesOn) this.#awaited.delete(shard);
+    this.#awaited.set(shard, { epoch, sinceMs: goesOn ? known.sinceMs : nowMs });
   }
 
   forget(shard: string): void {

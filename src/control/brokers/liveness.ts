@@ -172,12 +172,17 @@ export function leasedUntil(
 ): Map<string, number> {
   const until = new Map<string, number>();
   for (const row of brokers) {
-    const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
-    // A process ends only its own lease: the one that it replaced may still have one.
-    const lastMs =
-      gone && row.shutdown !== 'stopped' ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;
-    const untilMs = lastMs + silenceUntilFreeMs(timings);
+    const untilMs = leaseEndMs(row, timings);
     if (!row.imported && untilMs > nowMs) until.set(row.id, untilMs);
   }
   return until;
+}
+
+/** The time of `leasedUntil` for one broker, even if it has passed. */
+export function leaseEndMs(row: BrokerRow, timings: BrokerTimings): number {
+  const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
+  // A process ends only its own lease: the one that it replaced may still have one.
+  const lastMs =
+    gone && row.shutdown !== 'stopped' ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;
+  return lastMs + silenceUntilFreeMs(timings);
 }

@@ -68,6 +68,7 @@ describe('a leader term', () => {
     expect(l.planned[0]?.nowMs).toBe(beganAtMs + 500);
     expect(l.planned[0]?.reports).toEqual({
       leasedUntilMs: new Map([['b3', beganAtMs + 6_500]]),
+      leaderLeasedUntilMs: new Map(),
       unheard: new Set(['b2']),
       unconfirmed: new Map([[S0, 'before']]),
       shards: new Map([[S1, expect.objectContaining({ progressAtMs: beganAtMs })]]),

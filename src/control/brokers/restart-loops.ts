@@ -1,0 +1,77 @@
+import { isServing } from '../../../placement/index.ts';
+import type { AssignmentRow, BrokerRow, Change, StateView } from '../../state/index.ts';
+import { leaseEndMs } from './liveness.ts';
+import type { BrokerTimings } from './timings.ts';
+
+interface Unserved {
+  /** The newest row that was seen. */
+  readonly generation: number;
+  /** Cluster time, ms. */
+  readonly leasedUntilMs: number;
+}
+
+/**
+ * Tracks the shards whose leader registers again and again without serving them. Such a broker is never declared down,
+ * and each of its processes gets a lease. But only the lease of the last process that could serve a shard need end
+ * before another copy leads it.
+ */
+export class RestartLoops {
+  readonly #timings: BrokerTimings;
+  readonly #shards = new Map<string, Unserved>();
+  /** The broker row that the entry under way has replaced by a new incarnation. */
+  #replaced: { readonly row: BrokerRow; readonly revision: number } | null = null;
+
+  constructor(timings: BrokerTimings) {
+    this.#timings = timings;
+  }
+
+  /** Call this for every change, in order. */
+  note(change: Change): void {
+    if (change.kind === 'removed') this.#shards.delete(change.shard);
+    else if (change.kind === 'assignment') this.#noteRow(change.assignment, change.previous);
+    else if (change.kind === 'broker') {
+      const { broker, previous } = change;
+      const isRestart =
+        previous !== undefined && !previous.imported && previous.incarnation < broker.incarnation;
+      this.#replaced = isRestart && isServing(previous) ? { row: previous, revision: broker.revision } : null;
+    }
+  }
+
+  /** Call this if changes were missed. */
+  clear(): void {
+    this.#shards.clear();
+  }
+
+  has(shard: string): boolean {
+    return this.#shards.has(shard);
+  }
+
+  /** Returns `Reports.leaderLeasedUntilMs`. */
+  leases({ assignments }: Pick<StateView, 'assignments'>): Map<string, number> {
+    const leases = new Map<string, number>();
+    for (const [shard, { generation, leasedUntilMs }] of this.#shards) {
+      if (assignments.get(shard)?.generation === generation) leases.set(shard, leasedUntilMs);
+    }
+    return leases;
+  }
+
+  #noteRow(row: AssignmentRow, previous: AssignmentRow | null): void {
+    const { shard, generation } = row;
+    const goesOn = previous?.leader === row.leader && !mayBeServed(previous) && !mayBeServed(row);
+    const leasedUntilMs = goesOn ? (this.#shards.get(shard)?.leasedUntilMs ?? this.#leaseBefore(row)) : null;
+    if (leasedUntilMs === null) this.#shards.delete(shard);
+    else this.#shards.set(shard, { generation, leasedUntilMs });
+  }
+
+  /** The lease that the row waited for before its leader registered again; `null` if that did not change the row. */
+  #leaseBefore({ leader, revision }: AssignmentRow): number | null {
+    const replaced = this.#replaced;
+    if (replaced?.row.id !== leader || replaced.revision !== revision) return null;
+    return leaseEndMs(replaced.row, this.#timings);
+  }
+}
+
+/** Whether the present process of the leader has confirmed the shard and is in sync. */
+function mayBeServed({ leader, inSync, state, served }: AssignmentRow): boolean {
+  return (state !== 'assigning' || served === 'leader') && inSync.includes(leader);
+}
