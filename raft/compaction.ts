@@ -12,16 +12,19 @@ export function snapshotAt({ log }: CoreState, index: number): SnapshotMeta {
 
 /**
  * Adopts a snapshot. The next write makes it the current one. The log behind it goes, except for the trailing entries
- * and those that followers will need once they have the snapshot that they fetch now.
+ * and those that followers need: now if they reply, or once they have the snapshot that they fetch.
  */
 export function compact(core: CoreState, snapshot: Snapshot): void {
   const { log, limits } = core;
   const { index } = snapshot.meta;
-  const needed = pinnedSnapshots(core)
-    .map(({ meta }) => meta.index)
-    .filter((from) => from < index && log.bytesBetween(from, index) <= limits.pinnedBytes);
+  const within = (bytes: number) => (from: number) => from < index && log.bytesBetween(from, index) <= bytes;
   // Past the size of the snapshot, entries take a follower longer than the snapshot does.
   const maxBytes = Math.min(limits.trailingBytes, Math.max(snapshot.bytes, limits.trailingBytes / 4));
+  const fetched = pinnedSnapshots(core).map(({ meta }) => meta.index);
+  const following = [...core.progress.values()]
+    .filter((peer) => peer.state === 'replicate' && peer.isActive(limits) && peer.match + 1 >= log.firstIndex)
+    .map(({ match }) => match);
+  const needed = [...fetched.filter(within(limits.pinnedBytes)), ...following.filter(within(maxBytes))];
   const trailing = { maxEntries: limits.trailingEntries, maxBytes };
   log.compact(snapshot, trailing, Math.min(index, ...needed));
   core.snapshotToWrite = snapshot;

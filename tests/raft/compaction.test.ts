@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { CoreCluster } from './support/core-cluster.ts';
-import { OneCore } from './support/one-core.ts';
+import { has, OneCore } from './support/one-core.ts';
 
 /** Whether a follower that has missed `missed` entries of 10 bytes is offered a snapshot of about `size` bytes. */
 function getsSnapshot({ missed, size }: { missed: number; size: number }): boolean {
@@ -38,4 +38,20 @@ test('a snapshot has the members at its index, not those of a change that may st
   core.proposeConfiguration([{ type: 'remove', id: 'c' }]);
   expect(core.log.configuration.voters).toEqual(['a', 'b']);
   expect(core.snapshotAt(core.log.commitIndex).configuration.voters).toEqual(['a', 'b', 'c']);
+});
+
+test.each([
+  ['keeps the entries that a follower lacks, while it replies', { entries: 5, silentMs: 0 }, 3],
+  ['drops them once the follower is silent', { entries: 5, silentMs: 1_000 }, 8],
+  ['drops them if they exceed the bound in bytes', { entries: 11, silentMs: 0 }, 14],
+])('a compaction %s', (_, { entries, silentMs }, firstIndex) => {
+  const b = OneCore.leader({ limits: { trailingEntries: 0, trailingBytes: 400 } });
+  const last = 2 + entries;
+  b.core.propose(Array.from({ length: entries }, () => new Uint8Array(10)));
+  for (let ms = 0; ms <= silentMs; ms += 100) {
+    b.tick(100);
+    b.hear('a', has(last));
+  }
+  b.core.compact({ meta: b.core.snapshotAt(last), bytes: 1, crc: 0 });
+  expect(b.core.log.firstIndex).toBe(firstIndex);
 });

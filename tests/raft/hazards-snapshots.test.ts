@@ -203,7 +203,7 @@ describe('hazards of snapshots that travel in chunks', () => {
   });
 
   test('hazard 25: a member gives up its own snapshot when that of the leader is installed', async () => {
-    cluster = await NodeCluster.start(['a', 'b', 'c'], LIMITS);
+    cluster = await NodeCluster.start(['a', 'b', 'c'], { ...LIMITS, trailingBytes: 1 });
     const leader = await cluster.leader();
     const behind = leader === 'a' ? 'b' : 'a';
     await write(leader, 10);

@@ -159,7 +159,7 @@ describe('a leader with a follower that has lost entries', () => {
 describe('a leader whose log begins after what a follower needs', () => {
   /** Member c has entry 2. The leader has offered it the snapshot at 5. */
   function offering(limits: Partial<RaftLimits> = {}) {
-    const b = OneCore.leader({ limits: { trailingEntries: 0, snapshotIdleMs: 5_000, ...limits } });
+    const b = OneCore.leader({ limits: { trailingBytes: 1, snapshotIdleMs: 5_000, ...limits } });
     commit(b, 3);
     const snapshot = b.compact();
     expect(b.act((core) => core.peerUp('c', 'boot'))).toEqual(['c snapshot term=1 5@1']);
@@ -176,7 +176,7 @@ describe('a leader whose log begins after what a follower needs', () => {
   });
 
   test('offers nothing to a silent follower, until it replies', () => {
-    const b = OneCore.leader({ limits: { trailingEntries: 0 } });
+    const b = OneCore.leader({ limits: { trailingBytes: 1 } });
     commit(b, 3);
     b.compact();
     pass(b, 1_000);
@@ -209,7 +209,7 @@ describe('a leader whose log begins after what a follower needs', () => {
   );
 
   test('keeps the data of the snapshot for exactly the idle time, however long it had led before', () => {
-    const b = OneCore.leader({ limits: { trailingEntries: 0, snapshotIdleMs: 5_000 } });
+    const b = OneCore.leader({ limits: { trailingBytes: 1, snapshotIdleMs: 5_000 } });
     commit(b, 3);
     const snapshot = b.compact();
     pass(b, 4_000);
@@ -231,7 +231,7 @@ test.each([
 ])(
   'a leader whose log begins at entry 6, and has sent %i entries after entry 2, compares the logs if it still can',
   (maxInflightMessages, sent) => {
-    const b = OneCore.leader({ limits: { trailingEntries: 0, maxAppendEntries: 1, maxInflightMessages } });
+    const b = OneCore.leader({ limits: { trailingBytes: 1, maxAppendEntries: 1, maxInflightMessages } });
     commit(b, 3);
     b.compact();
     b.tick(100);
