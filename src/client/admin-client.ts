@@ -51,8 +51,6 @@ export class AdminClient {
   readonly #timeoutMs: number;
   readonly #token: TokenSource | undefined;
   #link: RpcLink | null = null;
-  /** Calls at the same time share one connection. */
-  #dialing: Promise<RpcLink> | null = null;
   /** The endpoint to try first for the next connection, counted on and on. */
   #next = 0;
   #session: Promise<number> | null = null;
@@ -139,15 +137,15 @@ export class AdminClient {
     let uncertain = false;
     let delayMs = FIRST_RETRY_MS;
     for (let tries = 1; ; tries += 1) {
-      let sent = false;
+      let link: RpcLink | null = null;
       try {
-        const link = await this.#connect(attempt.expiresAt);
-        sent = true;
+        link = await this.#connect(attempt.expiresAt);
         return await this.#send(link, attempt);
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
+        const sent = link !== null;
         uncertain ||= sent && UNCERTAIN.has(error.code);
-        if (ELSEWHERE.has(error.code)) this.#moveOn();
+        if (ELSEWHERE.has(error.code)) this.#moveOn(link);
         // The node closes this connection. The next one reads the token again.
         if (error.code === 'unauthenticated') {
           this.close();
@@ -170,31 +168,43 @@ export class AdminClient {
 
   /** Returns the open link, or connects to the first endpoint that accepts. Rejects with `unreachable`. */
   async #connect(expiresAt: number): Promise<RpcLink> {
-    if (this.#link !== null && !this.#link.lost) return this.#link;
-    this.#dialing ??= this.#dial(expiresAt).finally(() => (this.#dialing = null));
-    return this.#dialing;
-  }
-
-  async #dial(expiresAt: number): Promise<RpcLink> {
     const failures: EvenkeelError[] = [];
-    for (let i = 0; i < this.#endpoints.length; i += 1) {
-      const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
+    const first = this.#next;
+    for (let at = first; at < first + this.#endpoints.length && this.#open === null; at += 1) {
+      const endpoint = this.#endpoints[at % this.#endpoints.length] ?? '';
       const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
       if (timeoutMs <= 0) break;
       try {
-        this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, this.#token);
-        return this.#link;
+        return this.#adopt(await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, this.#token), at);
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         failures.push(error);
-        this.#next += 1;
+        this.#next = Math.max(this.#next, at + 1);
       }
     }
-    throw joinFailures(failures);
+    if (this.#open === null) throw joinFailures(failures);
+    return this.#open;
   }
 
-  #moveOn(): void {
-    if (this.#endpoints.length > 1) this.close();
+  get #open(): RpcLink | null {
+    return this.#link?.lost === false ? this.#link : null;
+  }
+
+  /** Calls at the same time each dial within their own deadline, and all use the link that opens first. */
+  #adopt(link: RpcLink, at: number): RpcLink {
+    if (this.#open !== null) {
+      link.close();
+      return this.#open;
+    }
+    this.#next = at;
+    return (this.#link = link);
+  }
+
+  /** @param failed `null` if no node took the connection */
+  #moveOn(failed: RpcLink | null): void {
+    // Another call has moved on already, or is doing so.
+    if (failed !== null && failed !== this.#link) return;
+    if (failed !== null && (failed.lost || this.#endpoints.length > 1)) this.close();
     this.#next += 1;
   }
 

@@ -24,6 +24,13 @@ function admin(options: Partial<AdminClientOptions> = {}) {
 }
 
 describe('an admin client', () => {
+  it('moves on by one node, however many calls fail there', async () => {
+    const { node, net, client, ended } = admin();
+    node.next(READ, 'no_leader', 'no_leader');
+    await ended(Promise.all([client.call(READ), client.call(READ)]));
+    expect(net.open).toEqual(['n2:1']);
+  });
+
   it('opens one connection for calls at the same time, and leaves none open', async () => {
     const { net, client, ended } = admin();
     await ended(Promise.all([client.call(READ), client.call(READ)]));
