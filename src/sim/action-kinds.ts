@@ -31,6 +31,7 @@ const BROKER_ACTIONS: ReadonlySet<string> = new Set<BrokerAction['type']>([
   'inHandOver',
   'thinLink',
   'halfSnapshot',
+  'restartLoop',
   'shutDown',
   'evict',
 ]);

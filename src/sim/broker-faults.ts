@@ -128,6 +128,7 @@ export class BrokerFaults {
       case 'inHandOver':
         hitHandOver(action, cluster, this.#host, (id) => this.#mute(id, action.forMs, false));
         break;
+      case 'restartLoop':
       case 'shutDown':
       case 'evict':
         depart(action, cluster, this.#host);

@@ -36,6 +36,8 @@ export class SimCluster {
   readonly service: ServiceChecks;
   /** Messages between nodes since the start, by sender. */
   readonly sent = new Map<string, number>();
+  /** By host: handles an exit of its process, and returns whether that was the expected one. */
+  readonly expectedExits = new Map<string, (error: Error) => boolean>();
   readonly #appends = new AppendChecks((from, to) => this.network.keepsOrder(from, to));
   /** A node that lost its disk and does not vote yet. */
   #lostMember: string | null = null;
@@ -343,7 +345,7 @@ export class SimCluster {
 
   /** A process exited by itself. That is correct after a disk failure or its removal, and an internal error otherwise. */
   #ended(host: Host, process: SimProcess, error: Error): void {
-    if (!process.alive) return;
+    if (!process.alive || this.expectedExits.get(host.id)?.(error) === true) return;
     if (host.rotten && error instanceof EvenkeelError && error.code === 'corrupt') {
       if (this.plan.brokers.includes(host.id)) this.#replaceDisk(host);
       else this.ban(host.id);

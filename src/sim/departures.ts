@@ -3,15 +3,17 @@ import type { SimCluster } from './cluster.ts';
 import { ANY_LEADER, type BrokerAction } from './plan.ts';
 
 const OPERATOR_MS = 5_000;
+const RESTART_TAKES_MS = 100;
 
-/** Shuts a broker down or evicts it, while clients append. A deaf broker learns nothing of what the cluster does next. */
+/** Shuts a broker down, evicts it or restarts it in a loop, while clients append. A deaf broker learns nothing of what the cluster does next. */
 export function depart(
-  action: Extract<BrokerAction, { type: 'shutDown' | 'evict' }>,
+  action: Extract<BrokerAction, { type: 'shutDown' | 'evict' | 'restartLoop' }>,
   cluster: SimCluster,
   host: BrokerFaultHost,
 ): void {
   const { target } = action;
   host.append(target);
+  if (action.type === 'restartLoop') return restartInLoop(action, cluster, host);
   if (action.isDeaf)
     host.cut(
       cluster.plan.members.map((id) => [id, target]),
@@ -37,4 +39,21 @@ export function depart(
     if (process?.alive === true) cluster.kill(target, { powerCut: false, downMs: action.downMs });
   };
   cluster.copies.running.get(target)?.close(action.timeoutMs).then(exit, exit);
+}
+
+function restartInLoop(
+  { target, everyMs, forMs }: Extract<BrokerAction, { type: 'restartLoop' }>,
+  cluster: SimCluster,
+  host: BrokerFaultHost,
+): void {
+  const { world } = cluster;
+  const untilMs = world.nowMs + forMs;
+  const restart = (): void => {
+    if (host.isHealed) return;
+    const goesOn = world.nowMs < untilMs;
+    cluster.line(target).swallowed = new Set(goesOn ? ['report', 'confirm'] : []);
+    cluster.kill(target, { powerCut: false, downMs: RESTART_TAKES_MS });
+    if (goesOn) world.schedule(everyMs, 'restart loop', restart);
+  };
+  restart();
 }

@@ -2,6 +2,7 @@ import { EvenkeelError } from '../errors.ts';
 import { KEYS } from './draw-actions.ts';
 import { HEALTHY_DISK, type DiskFaults } from './disk.ts';
 import { ANY_LEADER, type DiskAction, type SimAction } from './plan.ts';
+import { restoreMember } from './replacement.ts';
 import type { TopologyHost } from './topology-faults.ts';
 
 /** By then the cluster must have noticed a disk in trouble and acted. */
@@ -15,6 +16,7 @@ const DISK_ACTIONS: ReadonlySet<string> = new Set<DiskAction['type']>([
   'hangingDisk',
   'nearlyFullDisks',
   'fullDisks',
+  'oldDisk',
 ]);
 
 export function isDiskAction(action: SimAction): action is DiskAction {
@@ -57,6 +59,9 @@ export function beginDiskFault(action: DiskAction, host: DiskFaultHost): void {
       later(() => askLeader(host, members, hasSpace));
       break;
     }
+    case 'oldDisk':
+      restoreMember(cluster, cluster.resolve(action.target));
+      break;
     case 'fullDisks':
       for (const id of plan.members) cluster.failDisk(id, true, action.forMs);
   }

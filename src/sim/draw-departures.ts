@@ -1,10 +1,11 @@
 import type { BrokerMaker } from './draw-actions.ts';
+import { EARLY_MS, LASTS_MS } from './draw-more-brokers.ts';
 import { SimRandom } from './random.ts';
 
 /** The part of the seeds that get one of these kinds of fault. */
 const DRAWN_PART = 0.2;
 
-/** Shutdowns, evictions, disks that their brokers report, and copies that fall below `minInSync`. */
+/** Shutdowns, evictions, restart loops, disks that their brokers report, and copies that fall below `minInSync`. */
 export const DEPARTURE_MAKERS: Readonly<Record<string, BrokerMaker>> = {
   brokerShutsDown: ({ random, atMs }, brokers) => ({
     type: 'shutDown',
@@ -21,6 +22,13 @@ export const DEPARTURE_MAKERS: Readonly<Record<string, BrokerMaker>> = {
     force: random.chance(0.3),
     isDeaf: random.chance(0.5),
     forMs: random.pick([100, 4_000, 12_000]),
+  }),
+  brokerRestartLoop: ({ random }, brokers) => ({
+    type: 'restartLoop',
+    atMs: EARLY_MS,
+    target: random.pick(brokers),
+    everyMs: Math.round(random.between(2_200, 6_000)),
+    forMs: LASTS_MS,
   }),
   brokerDiskCrawls: ({ random, atMs }, brokers) => ({
     type: 'slowDisk',

@@ -1,5 +1,5 @@
 import { FAULTS_END_MS } from './draw-actions.ts';
-import type { DiskAction, SimSettings } from './plan.ts';
+import { ANY_LEADER, type DiskAction, type SimSettings } from './plan.ts';
 import { SimRandom } from './random.ts';
 
 const FIRST_AT_MS = 5_000;
@@ -28,6 +28,11 @@ const MAKERS: Readonly<Record<string, (context: Context) => DiskAction>> = {
     members: random.shuffle(members).slice(0, 1 + random.below(members.length)),
   }),
   disksFull: ({ atMs, forMs }) => ({ type: 'fullDisks', atMs, forMs }),
+  memberRestored: ({ atMs, forMs, random, members }) => ({
+    type: 'oldDisk',
+    ...{ atMs, forMs },
+    target: random.chance(0.5) ? ANY_LEADER : random.pick(members),
+  }),
 };
 
 /** The kinds of fault of the members' disks. Only `--only` uses them. */

@@ -10,9 +10,10 @@ export const LASTING: readonly string[] = [
   'brokerNeverReached',
   'brokerReportsLost',
   'brokerMutedInHandOver',
+  'brokerRestartLoop',
 ];
-const EARLY_MS = 5_000;
-const LASTS_MS = 45_000;
+export const EARLY_MS = 5_000;
+export const LASTS_MS = 45_000;
 export const LASTING_END_MS = 60_000;
 /** Imports come late, because records acknowledged before an import are not checked. */
 const IMPORTS_FROM_MS = 30_000;

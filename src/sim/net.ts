@@ -64,6 +64,8 @@ const FIRST_EPHEMERAL_PORT = 40_000;
 export class SimNetwork {
   readonly world: SimWorld;
   readonly random: SimRandom;
+  /** Bytes of all frames since the start, by sending host. */
+  readonly sentBytes = new Map<string, number>();
   readonly tcpTimeoutMs = TCP_TIMEOUT_MS;
   /** By sender, then by receiver. */
   readonly #links = new Map<string, Map<string, Link>>();
@@ -125,6 +127,13 @@ export class SimNetwork {
   /** A socket has sent a frame that holds up all later ones until this time. */
   busyUntil(arrivalMs: number): void {
     this.#busyUntilMs = Math.max(this.#busyUntilMs, arrivalMs);
+  }
+
+  /** Bytes that the sockets of a host have sent, and that have not arrived. */
+  unreadBytes(host: string): number {
+    let bytes = 0;
+    for (const socket of this.#sockets) if (socket.process.host === host) bytes += socket.inFlightBytes;
+    return bytes;
   }
 
   /** Whether this link neither reorders nor doubles frames. */

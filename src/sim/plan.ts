@@ -128,6 +128,8 @@ export type BrokerAction = { readonly atMs: number; readonly target: Target } &
     /** The broker is drained, and a hand-over that may never finish is hit at its critical moment. */
     | { readonly type: 'inHandOver'; readonly hit: 'kill' | 'mute'; readonly forMs: number }
     /** A controlled shutdown, and a restart. */
+    /** It is killed every `everyMs`, before it can confirm or report anything. */
+    | { readonly type: 'restartLoop'; readonly everyMs: number; readonly forMs: number }
     | {
         readonly type: 'shutDown';
         readonly timeoutMs: number;
@@ -234,6 +236,8 @@ export type DiskAction = { readonly atMs: number; readonly forMs: number } & (
   | { readonly type: 'nearlyFullDisks'; readonly members: readonly string[] }
   /** Every write of every member fails. */
   | { readonly type: 'fullDisks' }
+  /** A member restarts on a copy of its disk that was made before its last start. */
+  | { readonly type: 'oldDisk'; readonly target: Target }
 );
 
 /**

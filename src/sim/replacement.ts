@@ -1,7 +1,11 @@
+import { EvenkeelError } from '../errors.ts';
 import type { SimCluster } from './cluster.ts';
 
 const LOOK_EVERY_MS = 200;
 const ASK_MS = 1_000;
+const RESTART_TAKES_MS = 100;
+/** By then a node that has started has met all others. */
+const MET_MS = 3_000;
 
 /**
  * Does what an operator does: runs `member replace` until a node that lost its disk votes again.
@@ -34,4 +38,35 @@ export function replaceMember(
     world.schedule(LOOK_EVERY_MS, 'operator', look);
   };
   look();
+}
+
+/**
+ * Copies a node's disk while it is down, lets it run, and restarts it on the copy (hazard 33). The others must refuse
+ * it, and an operator then replaces it.
+ */
+export function restoreMember(cluster: SimCluster, id: string): void {
+  const { world, checks } = cluster;
+  const disk = cluster.disk(id);
+  const lost = cluster.newestPlacement?.memberOf(id)?.directory;
+  if (lost === undefined) return;
+  const restart = (change: () => void): void => {
+    cluster.kill(id, { powerCut: false, downMs: RESTART_TAKES_MS });
+    change();
+    checks.wiped(id);
+  };
+  cluster.kill(id, { powerCut: false, downMs: RESTART_TAKES_MS });
+  const copy = disk.copy();
+  world.schedule(MET_MS, 'old disk', () => {
+    restart(() => disk.restore(copy));
+    cluster.expectedExits.set(id, (error) => {
+      if (!(error instanceof EvenkeelError) || error.code !== 'old_directory') return false;
+      cluster.expectedExits.delete(id);
+      restart(() => disk.wipe());
+      replaceMember(cluster, { id, lost }, () => {});
+      return true;
+    });
+  });
+  world.schedule(2 * MET_MS, 'look at the old disk', () => {
+    if (cluster.expectedExits.has(id)) throw new Error(`unsafe: ${id} runs on an older copy of its disk`);
+  });
 }

@@ -76,6 +76,10 @@ export class SimSocket implements Connection {
     this.#transmit({ type: 'accepted', run }, false);
   }
 
+  get inFlightBytes(): number {
+    return this.#inFlightBytes;
+  }
+
   get bufferedBytes(): number {
     return Math.max(0, this.#inFlightBytes - KERNEL_BUFFER_BYTES);
   }
@@ -91,6 +95,8 @@ export class SimSocket implements Connection {
     const bytes = typeof data === 'string' ? Buffer.byteLength(data) : data.length;
     this.#inFlightBytes += bytes;
     this.#framesSent++;
+    const { sentBytes } = this.#network;
+    sentBytes.set(this.process.host, (sentBytes.get(this.process.host) ?? 0) + bytes);
     const frame: Frame = { type: 'data', data: typeof data === 'string' ? data : copyOf(data), bytes };
     const link = this.#link;
     const random = this.#network.random;

@@ -8,11 +8,15 @@ const BOUNDS_EVERY_MS = 1_000;
 const ELECTIONS_EVERY_MS = 50;
 /** The most messages that a member may send in a virtual second. */
 const MAX_MESSAGES_PER_SECOND = 10_000;
+/** For a node or a broker. The whole state of a run has less than a hundred KiB. */
+const MAX_BYTES_PER_SECOND = 8 * 1024 * 1024;
+const MAX_UNREAD_BYTES = 8 * 1024 * 1024;
 
 /** Checks for the whole run that members keep their limits, catch up and elect a leader. */
 export function watchMembers(cluster: SimCluster): void {
   const { world, plan } = cluster;
   const before = new Map<string, number>();
+  const bytesBefore = new Map<string, number>();
   const catchUp = new CatchUpChecks();
   const look = (): void => {
     catchUp.look(catchUpView(cluster));
@@ -22,6 +26,14 @@ export function watchMembers(cluster: SimCluster): void {
       const rate = ((sent - (before.get(id) ?? 0)) * 1_000) / BOUNDS_EVERY_MS;
       before.set(id, sent);
       if (rate > MAX_MESSAGES_PER_SECOND) throw new Error(`bound: ${id} sends ${rate} messages a second`);
+    }
+    for (const id of cluster.hosts) {
+      const sent = cluster.network.sentBytes.get(id) ?? 0;
+      const rate = ((sent - (bytesBefore.get(id) ?? 0)) * 1_000) / BOUNDS_EVERY_MS;
+      bytesBefore.set(id, sent);
+      if (rate > MAX_BYTES_PER_SECOND) throw new Error(`bound: ${id} sends ${rate} bytes a second`);
+      const unread = cluster.network.unreadBytes(id);
+      if (unread > MAX_UNREAD_BYTES) throw new Error(`bound: ${unread} bytes wait in the sockets of ${id}`);
     }
     world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
   };
