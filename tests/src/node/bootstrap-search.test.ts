@@ -25,6 +25,7 @@ async function searching(answers: Record<string, unknown>, change: Partial<Boots
   const [asked, told] = [[] as string[], [] as string[]];
   const found = outcomeOf(
     findGroup({
+      onRoster: () => () => {},
       ...{
         disk,
         clock,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { AdminClient, AdminWatch } from '../../../src/client/index.ts';
 import { askForChange, type MemberChange, type MemberChanged } from '../../../src/node/index.ts';
 import { worded } from '../../../src/views/index.ts';
 import { ServerWorld, type ServerLife } from '../../support/server-world.ts';
@@ -82,6 +83,34 @@ describe('members that come and go', () => {
       expect(has(n4, 'before')).toBe(true);
     },
   );
+
+  it('a learner serves reads and watches, and local reads also without a quorum', async () => {
+    const w = new ServerWorld();
+    const voters = await w.quorum();
+    const [n1] = voters;
+    const n4 = w.begin('n4', { initialClusterState: 'existing' }, ['n1', 'n4']);
+    await w.advance(2_000);
+    await change(w, n1, { action: 'add', id: 'n4', address: null, promote: false });
+    await w.until('the learner', () => n4.node?.raft.status().caughtUp === true);
+    const process = w.process('client');
+    const reach = { net: w.network.netOf(process), clock: process.clock, endpoints: ['n4:7401'] };
+    const seen: string[] = [];
+    const watch = new AdminWatch({
+      ...reach,
+      onNotification: ({ params }) => void seen.push(JSON.stringify(params)),
+    });
+    const watching = watch.run();
+    await w.advance(100);
+    await write(w, n1, 'later');
+    await w.until('the change', () => seen.some((text) => text.includes('later')), 1_000);
+    watch.stop();
+    await w.outcome(watching);
+    const client = new AdminClient(reach);
+    expect(await w.outcome(client.call('resource.list'))).toMatchObject({ items: [{ name: 'later' }] });
+    for (const life of voters) w.kill(life);
+    const local = await w.outcome(client.call('resource.list', { consistency: 'local' }));
+    expect(local).toMatchObject({ items: [{ name: 'later' }] });
+  });
 
   it('a plain learner becomes a voter once `add` asks for that', async () => {
     const w = new ServerWorld();
