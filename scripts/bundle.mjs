@@ -25,8 +25,9 @@ const keepPlaces = {
   },
   load: {
     filter: { id: /classic-level[\\/]binding\.js$/ },
+    // The native code stays in its package, which package.json pins to the version of the bundled JavaScript.
     handler: () =>
-      "module.exports = require('node:module').createRequire(require.resolve('level'))('classic-level/binding.js');",
+      "module.exports = require('node:module').createRequire(__filename)('classic-level/binding.js');",
   },
 };
 

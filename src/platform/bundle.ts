@@ -38,7 +38,7 @@ export function compile(file: string, bytecode?: Uint8Array): InstanceType<typeo
   return new Script(source, { filename: file, ...(bytecode && { cachedData: bytecode }) });
 }
 
-/** Where the bytecode of a file is. V8 checks its own version and flags, but not the machine. */
+/** Where the bytecode of a file is. V8 checks its own flags, but neither Node's patches to it nor the machine. */
 export function bytecodePath(file: string): string {
-  return `${file}.${process.platform}-${process.arch}.bytecode`;
+  return `${file}.${process.version}-${process.platform}-${process.arch}.bytecode`;
 }
