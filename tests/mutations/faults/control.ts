@@ -107,8 +107,8 @@ export const CONTROL: readonly Fault[] = [
   {
     what: 'each write of a row gives its leader more time to confirm',
     file: 'src/control/brokers/confirmations.ts',
-    find: 'if (this.#awaited.get(shard)?.epoch === epoch) return;',
-    replace: '',
+    find: '(restarted || known.epoch === epoch)',
+    replace: 'restarted',
     tests: ['tests/src/control/brokers/confirmations.test.ts'],
   },
   {
