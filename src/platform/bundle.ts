@@ -1,7 +1,7 @@
 // An `import` of `node:fs` would load its streams and promises too.
 const { existsSync, readFileSync } = process.getBuiltinModule('node:fs');
 const { createRequire } = process.getBuiltinModule('node:module');
-const { dirname, join } = process.getBuiltinModule('node:path');
+const paths = process.getBuiltinModule('node:path');
 const { Script } = process.getBuiltinModule('node:vm');
 
 /**
@@ -12,7 +12,7 @@ const { Script } = process.getBuiltinModule('node:vm');
  * @returns the file's exports
  */
 export function loadBundle(path: string): unknown {
-  const directory = dirname(path);
+  const directory = paths.dirname(path);
   const requirePackage = createRequire(path);
   const loaded = new Map<string, { exports: unknown }>();
   const load = (file: string): unknown => {
@@ -26,7 +26,7 @@ export function loadBundle(path: string): unknown {
     return module.exports;
   };
   const require = Object.assign(
-    (id: string): unknown => (id.startsWith('./') ? load(join(directory, id)) : requirePackage(id)),
+    (id: string): unknown => (id.startsWith('./') ? load(paths.join(directory, id)) : requirePackage(id)),
     { resolve: requirePackage.resolve },
   );
   return load(path);

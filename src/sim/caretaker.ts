@@ -90,7 +90,7 @@ function lacksRoom({ brokers, resources, assignments }: StateView): boolean {
   return free < 0 && assignments.list().length < shards;
 }
 
-/** Whether so many brokers drain that a new shard cannot have the copies that its writes need. */
+/** Whether drains leave a new shard without the copies that its writes need. */
 function lacksBrokers({ brokers, resources }: StateView): boolean {
   const staying = [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'draining').length;
   return [...resources.values()].some(({ minInSync = 1 }) => minInSync > Math.max(1, staying));

@@ -90,7 +90,7 @@ it('a layout that was not written is decided again in the next pass', () => {
   expect(pass().decided?.header.id).toBe(1);
 });
 
-it('the findings are made anew for a layout that another planner has made', () => {
+it('the findings are made again for a layout that another planner has made', () => {
   const { cluster, first, pass } = planning({});
   cluster.facts = { ...cluster.facts, layout: layoutHeader({ id: 7 }) };
   expect(pass().findings).not.toBe(first.findings);

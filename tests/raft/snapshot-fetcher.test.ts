@@ -38,7 +38,7 @@ async function fetching() {
     fetcher.fetch({ from, snapshot }),
     flush()
   );
-  /** Answers the oldest requests. */
+  /** Replies to the oldest requests. */
   const answer = async (count: number, data = DATA): Promise<void> => {
     for (let left = count; left > 0; left--) {
       const request = requests.shift();

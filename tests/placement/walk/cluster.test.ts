@@ -45,7 +45,7 @@ describe('the indexes of a cluster', () => {
     expect(after(() => cluster.setAssignment(SHARD, undefined))).toEqual([]);
   });
 
-  it('queue a move anew when its broker, its resource or its row changes', () => {
+  it('queue a move again when its broker, its resource or its row changes', () => {
     const cluster = start();
     const queued = () => cluster.queue.list().map(({ reason, copied }) => `${reason} ${copied}`);
     cluster.setAssignment('stream:s/1', other(1, ['b2'], { aim: aimAt(['b3']) }));

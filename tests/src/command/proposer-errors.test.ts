@@ -20,7 +20,7 @@ function proposed(leaderId: string, path: Partial<ProposalPath>, command: Comman
   return proposer.propose(command, { deadlineMs: 1 });
 }
 
-it('an error of our own reaches the caller of a proposal as it is', async () => {
+it('an internal error reaches the caller of a proposal as it is', async () => {
   const error = new Error('a bug');
   await expect(proposed('n1', { proposeHere: () => Promise.reject(error) })).rejects.toBe(error);
 });

@@ -357,7 +357,7 @@ it('a wait between two tries ends with a new term of the same leader, not with o
   expect([tries, await asked]).toEqual([[1, 1, 1, 2], 'no_leader']);
 });
 
-it('a leader that is short of space refuses only commands that can wait, whoever sends them', async () => {
+it('a leader that is short of space refuses only commands that can wait, whichever caller sends them', async () => {
   const refusal = () => new EvenkeelError('limit_exceeded', 'full');
   const leader = proposerOf('n1', undefined, { refusal });
   const command: Command = { type: 'createResource', resource: resource('s') };

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { assignmentWithId, ClusterState, resourceWithId } from '../../../src/state/index.ts';
 import { assignmentRow, resource } from '../../support/rows.ts';
 
-it('an id finds its resource and shards under any name, and a name that is no id finds nothing', () => {
+it('an id finds its resource and shards under any name, and a name that is not an id finds nothing', () => {
   const state = new ClusterState();
   for (const row of [resource('new', 1, { id: 'stream:old' }), resource('plain')]) {
     state.putResource({ ...row, createdRevision: 1 });
