@@ -170,7 +170,7 @@ describe('hazards of replication', () => {
   });
 
   test('hazard 17: a refusal sent before a snapshot was installed does no harm', () => {
-    const cluster = behind({ limits: { trailingEntries: 1, snapshotEveryEntries: 10 } });
+    const cluster = behind({ limits: { trailingEntries: 1, trailingBytes: 8, snapshotEveryEntries: 10 } });
     cluster.isolate('b');
     cluster.propose('a', ...Array.from({ length: 20 }, (_, at) => `x${at}`));
     cluster.run(300);
@@ -453,7 +453,7 @@ describe('hazards of replication', () => {
   });
 
   test('a follower behind the start of the log gets the whole snapshot and continues from there', () => {
-    const cluster = behind({ limits: { trailingEntries: 2, snapshotEveryEntries: 10 } });
+    const cluster = behind({ limits: { trailingEntries: 2, trailingBytes: 40, snapshotEveryEntries: 10 } });
     cluster.isolate('c');
     cluster.propose('a', ...Array.from({ length: 30 }, (_, at) => `x${at}`));
     cluster.run(300);
@@ -468,7 +468,7 @@ describe('hazards of replication', () => {
   });
 
   test('a follower continues right after a snapshot behind which the leader keeps no entries', () => {
-    const cluster = behind({ limits: { trailingEntries: 0, snapshotEveryEntries: 10 } });
+    const cluster = behind({ limits: { trailingEntries: 0, trailingBytes: 8, snapshotEveryEntries: 10 } });
     cluster.isolate('c');
     for (let at = 0; at < 10; at += 1) cluster.propose('a', `x${at}`);
     cluster.run(300);
@@ -548,6 +548,7 @@ describe('hazards of replication', () => {
       maxAppendEntries: 1,
       maxInflightMessages: 4,
       trailingEntries: 2,
+      trailingBytes: 40,
       snapshotEveryEntries: 10,
     };
     const cluster = behind({ limits });
@@ -574,7 +575,7 @@ describe('hazards of replication', () => {
 });
 
 describe('peers on slow or busy links', () => {
-  const compacting = { limits: { trailingEntries: 2, snapshotEveryEntries: 10 } };
+  const compacting = { limits: { trailingEntries: 2, trailingBytes: 40, snapshotEveryEntries: 10 } };
 
   /** Member c comes back with yesterday's disk, which ends before the log of the leader a begins. */
   function lostAndCompacted(): CoreCluster {

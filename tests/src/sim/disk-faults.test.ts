@@ -15,3 +15,6 @@ test('the leader refuses what can wait exactly while no quorum has free space', 
 
 test('hazard 31: with every disk full for a while, nothing acknowledged is lost', () =>
   survives('disksFull'));
+
+test('hazard 33: a member on an older copy of its disk ends, and is replaced', () =>
+  survives('memberRestored'));

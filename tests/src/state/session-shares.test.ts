@@ -76,7 +76,7 @@ describe('the session that leaves a full table', () => {
   it.each([
     ["the actor's own once it has exactly its fair share", 'bbbbaaa', 4],
     ['one of the largest share otherwise', 'aabbbcccc', 5],
-    ['one of the first owner by name, the caller that came first', 'bbbccc', 0],
+    ['one of the first owner by name, in any order of arrival', 'bbbccc', 0],
     ['one of a larger share before that of a first name', 'ccccbbb', 0],
     ['one of the first owner by name among equals', 'cccbbb', 3],
     ['none while all are below their fair share', 'aabb', undefined],
