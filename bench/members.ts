@@ -38,7 +38,7 @@ interface System {
   readonly name: string;
   restart(): Promise<number>;
   join(): Promise<number>;
-  /** A join takes an operator two steps. This times only the second. */
+  /** A join takes an operator two steps. This times only the second: for etcd, that includes the start of a process. */
   lastStep(): Promise<number>;
 }
 
