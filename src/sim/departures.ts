@@ -34,26 +34,34 @@ export function depart(
     );
     return;
   }
+  shutDown(action, cluster);
+}
+
+function shutDown(
+  { target, timeoutMs, downMs }: { target: string; timeoutMs: number; downMs: number },
+  cluster: SimCluster,
+): void {
   const process = cluster.process(target);
   const exit = (): void => {
-    if (process?.alive === true) cluster.kill(target, { powerCut: false, downMs: action.downMs });
+    if (process?.alive === true) cluster.kill(target, { powerCut: false, downMs });
   };
-  cluster.copies.running.get(target)?.close(action.timeoutMs).then(exit, exit);
+  cluster.copies.running.get(target)?.close(timeoutMs).then(exit, exit);
 }
 
 function restartInLoop(
-  { target, everyMs, forMs }: Extract<BrokerAction, { type: 'restartLoop' }>,
+  { target, everyMs, isClean, forMs }: Extract<BrokerAction, { type: 'restartLoop' }>,
   cluster: SimCluster,
   host: BrokerFaultHost,
 ): void {
   const { world } = cluster;
   const untilMs = world.nowMs + forMs;
-  const restart = (): void => {
+  const restart = (isKilled: boolean): void => {
     if (host.isHealed) return;
     const goesOn = world.nowMs < untilMs;
     cluster.line(target).swallowed = new Set(goesOn ? ['report', 'confirm'] : []);
-    cluster.kill(target, { powerCut: false, downMs: RESTART_TAKES_MS });
-    if (goesOn) world.schedule(everyMs, 'restart loop', restart);
+    if (isKilled) cluster.kill(target, { powerCut: false, downMs: RESTART_TAKES_MS });
+    else shutDown({ target, timeoutMs: 0, downMs: RESTART_TAKES_MS }, cluster);
+    if (goesOn) world.schedule(everyMs, 'restart loop', () => restart(!isClean));
   };
-  restart();
+  restart(true);
 }

@@ -28,6 +28,7 @@ export const DEPARTURE_MAKERS: Readonly<Record<string, BrokerMaker>> = {
     atMs: EARLY_MS,
     target: random.pick(brokers),
     everyMs: Math.round(random.between(2_200, 6_000)),
+    isClean: random.chance(0.5),
     forMs: LASTS_MS,
   }),
   brokerDiskCrawls: ({ random, atMs }, brokers) => ({

@@ -127,9 +127,14 @@ export type BrokerAction = { readonly atMs: number; readonly target: Target } &
     | { readonly type: 'doubtfulReports'; readonly downMs: number; readonly lost: boolean }
     /** The broker is drained, and a hand-over that may never finish is hit at its critical moment. */
     | { readonly type: 'inHandOver'; readonly hit: 'kill' | 'mute'; readonly forMs: number }
+    /** It ends every `everyMs`, before it can confirm or report anything. `isClean`: only the first end is a kill. */
+    | {
+        readonly type: 'restartLoop';
+        readonly everyMs: number;
+        readonly isClean: boolean;
+        readonly forMs: number;
+      }
     /** A controlled shutdown, and a restart. */
-    /** It is killed every `everyMs`, before it can confirm or report anything. */
-    | { readonly type: 'restartLoop'; readonly everyMs: number; readonly forMs: number }
     | {
         readonly type: 'shutDown';
         readonly timeoutMs: number;

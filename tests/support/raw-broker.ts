@@ -53,14 +53,14 @@ export class RawBroker {
     this.#connection.send(frame);
   }
 
-  /**
-   * Sends a request without waiting.
-   * @returns its id
-   */
   terminate(): void {
     this.#connection.terminate();
   }
 
+  /**
+   * Sends a request without waiting.
+   * @returns its id
+   */
   send(type: string, fields: object = {}): number {
     const id = ++this.#lastId;
     this.#connection.send(

@@ -11,9 +11,8 @@ interface Unserved {
 }
 
 /**
- * Tracks the shards whose leader registers again and again without serving them. Such a broker is never declared down,
- * and each of its processes gets a lease. But only the lease of the last process that could serve a shard need end
- * before another copy leads it.
+ * Tracks the shards whose leader registers again and again without serving them. Each of its processes gets a lease.
+ * But only the lease of the last process that could serve a shard need end before another copy leads it.
  */
 export class RestartLoops {
   readonly #timings: BrokerTimings;
@@ -31,9 +30,8 @@ export class RestartLoops {
     else if (change.kind === 'assignment') this.#noteRow(change.assignment, change.previous);
     else if (change.kind === 'broker') {
       const { broker, previous } = change;
-      const isRestart =
-        previous !== undefined && !previous.imported && previous.incarnation < broker.incarnation;
-      this.#replaced = isRestart && isServing(previous) ? { row: previous, revision: broker.revision } : null;
+      const isRestart = previous !== undefined && this.#isRestart(previous, broker);
+      this.#replaced = isRestart ? { row: previous, revision: broker.revision } : null;
     }
   }
 
@@ -53,6 +51,12 @@ export class RestartLoops {
       if (assignments.get(shard)?.generation === generation) leases.set(shard, leasedUntilMs);
     }
     return leases;
+  }
+
+  /** Whether a new process came before the shards of the last one were free to go, however that one ended. */
+  #isRestart(previous: BrokerRow, broker: BrokerRow): boolean {
+    if (previous.imported || previous.incarnation >= broker.incarnation) return false;
+    return isServing(previous) || leaseEndMs(previous, this.#timings) > broker.registeredAtMs;
   }
 
   #noteRow(row: AssignmentRow, previous: AssignmentRow | null): void {

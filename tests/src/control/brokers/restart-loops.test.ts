@@ -12,9 +12,11 @@ const FREE_MS = silenceUntilFreeMs(DEFAULT_BROKER_TIMINGS);
 
 describe('a leader that restarts every 3 s and never opens its shard', () => {
   it.each([
-    ['with an empty disk each time', (n: number) => `empty-${n}`, FREE_MS],
-    ['with its own disk', () => null, 10_000],
-  ])('%s, loses it to a copy in sync once its time is up', async (_, storeOf, dueMs) => {
+    ['with an empty disk each time', { isEmpty: true, isClean: false }, FREE_MS],
+    ['with its own disk', { isEmpty: false, isClean: false }, 10_000],
+    ['with an empty disk and a clean shutdown', { isEmpty: true, isClean: true }, FREE_MS],
+    ['with its own disk and a clean shutdown', { isEmpty: false, isClean: true }, FREE_MS],
+  ])('%s, loses it to a copy in sync once its time is up', async (_, { isEmpty, isClean }, dueMs) => {
     const w = new BrokerWorld({ plans: true });
     for (const id of ['n1', 'n2', 'n3']) await w.node(id);
     w.quorum.elect('n1');
@@ -30,8 +32,9 @@ describe('a leader that restarts every 3 s and never opens its shard', () => {
     const begunMs = w.world.nowMs;
     for (let n = 1; n <= 10 && row()?.leader === leader; n++) {
       const raw = await RawBroker.open(w, 'n1');
-      const store = { storeId: storeOf(n) ?? storeId, starts: (starts ?? 0) + n };
+      const store = { storeId: isEmpty ? `empty-${n}` : storeId, starts: (starts ?? 0) + n };
       expect(await raw.register(leader, store)).toMatchObject({ incarnation: n + 1 });
+      if (isClean) await raw.request('shutdown', { incarnation: n + 1, step: 'stopped' });
       raw.terminate();
       await w.world.run({ untilMs: w.world.nowMs + 3_000, until: () => row()?.leader !== leader });
     }
@@ -101,7 +104,7 @@ describe('the lease that a shard waits for', () => {
     expect([moved.lease(), late.lease(newer), missed.lease()]).toEqual([undefined, undefined, undefined]);
   });
 
-  it("is the broker's own if it was declared down in between", () => {
+  it("is the broker's own if the lease before it was over when it came back", () => {
     const { restart, set, lease } = led();
     restart(1_000);
     set({ lifecycle: 'down', downSinceMs: 1_500 });
