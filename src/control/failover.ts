@@ -13,6 +13,7 @@ const ROWS_PER_SLICE = 5_000;
 /** A shard that nobody serves at this epoch, although a copy is up. */
 interface Outage {
   readonly shard: string;
+  readonly leader: string;
   readonly epoch: number;
   /** When to stop waiting for the planner, ms on this node's clock; `null` while no step is possible. */
   dueAtMs: number | null;
@@ -78,8 +79,12 @@ export class Failover {
     return (state === 'draining' || !serves(leader) || !inSync.includes(leader)) && inSync.some(serves);
   }
 
-  #add({ shard, epoch }: AssignmentRow): void {
-    if (this.#outages.get(shard)?.epoch !== epoch) this.#outages.set(shard, { shard, epoch, dueAtMs: null });
+  #add({ shard, leader, epoch, state }: AssignmentRow): void {
+    const known = this.#outages.get(shard);
+    if (known?.epoch === epoch) return;
+    // Each restart of a leader opens an epoch, but the outage is still the same.
+    const dueAtMs = known?.leader === leader && state === 'assigning' ? known.dueAtMs : null;
+    this.#outages.set(shard, { shard, leader, epoch, dueAtMs });
   }
 
   /** A broker may go or return without a change to the rows that name it. */

@@ -3,6 +3,7 @@ import { LAYOUT_PATIENCE_MS } from '../../../src/control/failover.ts';
 import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
 import { shardChecks } from '../../../src/wire/rpc/health-shards.ts';
 import { BrokerWorld } from '../../support/broker-world.ts';
+import { RawBroker } from '../../support/raw-broker.ts';
 import { resource } from '../../support/rows.ts';
 
 const SHARDS = 24;
@@ -33,7 +34,7 @@ async function started() {
   await w.run(20_000);
   const isDown = () => view.brokers.get('b1')?.lifecycle === 'down';
   return {
-    ...{ w, view, fault, control, node, rows, allServe, isDown },
+    ...{ w, view, victim, fault, control, node, rows, allServe, isDown },
     led: (id: string) => rows().filter(({ leader }) => leader === id).length,
     hasty: () => rows().filter(({ decision }) => decision?.rule === 'without_layout').length,
     kill: async () => {
@@ -75,6 +76,21 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     await kill();
     w.quorum.elect('n2');
     await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS);
+  });
+
+  it('a leader that restarts every second and never confirms loses its shards', async () => {
+    const { w, view, victim, fault, led } = await started();
+    const { storeId, starts } = view.brokers.get('b1')!;
+    fault.kind = kind;
+    victim?.process.kill();
+    await w.run(100);
+    for (let n = 1; (n - 1) * 1_000 <= view.policy.fenceTimeoutMs + BOUND_MS; n++) {
+      const raw = await RawBroker.open(w, 'n1');
+      await raw.register('b1', { storeId, starts: (starts ?? 0) + n });
+      raw.terminate();
+      await w.run(1_000);
+    }
+    expect(led('b1')).toBe(0);
   });
 
   it('a fenced shard is cut over', async () => {
