@@ -3,6 +3,7 @@ import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
+import { JointWork } from './joint-work.ts';
 import type { TokenSource } from './token-source.ts';
 
 /** How long one node may take to accept a connection, ms. */
@@ -50,11 +51,16 @@ export class AdminClient {
   readonly #endpoints: readonly string[];
   readonly #timeoutMs: number;
   readonly #token: TokenSource | undefined;
+  readonly #dialing: JointWork<RpcLink>;
+  readonly #opening: JointWork<number>;
   #link: RpcLink | null = null;
   /** The endpoint to try first for the next connection, counted on and on. */
   #next = 0;
-  #session: Promise<number> | null = null;
+  #session: number | null = null;
   #lastRequest = 0;
+  #calls = 0;
+  /** No call has begun since `close`. */
+  #isClosed = false;
 
   constructor(options: AdminClientOptions) {
     if (options.endpoints.length === 0)
@@ -64,6 +70,8 @@ export class AdminClient {
     this.#clock = options.clock;
     this.#endpoints = options.endpoints;
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
+    this.#dialing = new JointWork(options.clock, (expiresAt) => this.#dial(expiresAt));
+    this.#opening = new JointWork(options.clock, (expiresAt) => this.#openSession(expiresAt));
   }
 
   /**
@@ -81,25 +89,37 @@ export class AdminClient {
   async call<M extends AdminMethod>(method: M, ...[params]: AdminArguments<M>): Promise<AdminResult<M>> {
     const given: Params = { ...params };
     const expiresAt = this.#clock.now() + this.#timeoutMs;
-    const answer = isWrite(method, given)
-      ? await this.#write(method, given, expiresAt)
-      : await this.#retry({ method, params: given, expiresAt });
-    // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
-    return answer;
+    this.#isClosed = false;
+    this.#calls += 1;
+    try {
+      // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
+      return isWrite(method, given)
+        ? await this.#write(method, given, expiresAt)
+        : await this.#retry({ method, params: given, expiresAt });
+    } finally {
+      this.#calls -= 1;
+      this.#closeIfDone();
+    }
   }
 
-  /** Closes the connection. A later call opens another. */
+  /** Closes the connection. Calls under way finish on another, which closes after them. A later call opens a new one. */
   close(): void {
+    this.#isClosed = true;
+    this.#disconnect();
+  }
+
+  #closeIfDone(): void {
+    if (this.#isClosed && this.#calls === 0) this.#disconnect();
+  }
+
+  #disconnect(): void {
     this.#link?.close();
     this.#link = null;
   }
 
   async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {
     for (let opened = 0; ; opened += 1) {
-      const session = await this.#openSession(expiresAt).catch((error: unknown) => {
-        if (error instanceof EvenkeelError && error.code === 'permission_denied') return null;
-        throw error;
-      });
+      const session = this.#session ?? (await this.#opening.join(expiresAt).catch(nullIfDenied));
       // Every write needs at least the role of `session.open`. Its own denial names the role that is missing.
       if (session === null) return this.#retry({ method, params, expiresAt });
       const requestId = `${session}:${(this.#lastRequest += 1)}`;
@@ -109,27 +129,19 @@ export class AdminClient {
         // An expired session never ran this request, unless an earlier try did: then a new session would run it twice.
         const isExpired = error instanceof EvenkeelError && error.code === 'session_expired';
         if (!isExpired || error.data['tries'] !== 1 || opened > 0) throw error;
-        this.#session = null;
+        if (this.#session === session) this.#session = null;
       }
     }
   }
 
-  #openSession(expiresAt: number): Promise<number> {
-    if (this.#session === null) {
-      const opening = this.#retry({ method: 'session.open', params: {}, expiresAt }).then((answer) => {
-        const { session } = answer as AdminResult<'session.open'>;
-        if (typeof session !== 'number') {
-          throw new EvenkeelError('protocol_error', 'the answer to session.open has no session number');
-        }
-        return session;
-      });
-      opening.catch(() => {
-        if (this.#session === opening) this.#session = null;
-      });
-      this.#session = opening;
-      this.#lastRequest = 0;
+  async #openSession(expiresAt: number): Promise<number> {
+    const answer = await this.#retry({ method: 'session.open', params: {}, expiresAt });
+    const { session } = answer as AdminResult<'session.open'>;
+    if (typeof session !== 'number') {
+      throw new EvenkeelError('protocol_error', 'the answer to session.open has no session number');
     }
-    return this.#session;
+    this.#lastRequest = 0;
+    return (this.#session = session);
   }
 
   async #retry(attempt: Attempt): Promise<AdminAnswer> {
@@ -139,16 +151,16 @@ export class AdminClient {
     for (let tries = 1; ; tries += 1) {
       let link: RpcLink | null = null;
       try {
-        link = await this.#connect(attempt.expiresAt);
+        link = this.#link?.lost === false ? this.#link : await this.#dialing.join(attempt.expiresAt);
         return await this.#send(link, attempt);
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         const sent = link !== null;
         uncertain ||= sent && UNCERTAIN.has(error.code);
-        if (ELSEWHERE.has(error.code)) this.#moveOn(link);
+        if (link !== null && ELSEWHERE.has(error.code)) this.#moveOn(link);
         // The node closes this connection. The next one reads the token again.
         if (error.code === 'unauthenticated') {
-          this.close();
+          this.#disconnect();
           if (tries === 1 && typeof this.#token === 'function') continue;
         }
         const remainingMs = attempt.expiresAt - this.#clock.now();
@@ -166,45 +178,28 @@ export class AdminClient {
     return link.request(method, { deadlineMs, ...params }, deadlineMs + ANSWER_GRACE_MS);
   }
 
-  /** Returns the open link, or connects to the first endpoint that accepts. Rejects with `unreachable`. */
-  async #connect(expiresAt: number): Promise<RpcLink> {
+  /** Connects to the first endpoint that accepts. Rejects with `unreachable`. */
+  async #dial(expiresAt: number): Promise<RpcLink> {
     const failures: EvenkeelError[] = [];
-    const first = this.#next;
-    for (let at = first; at < first + this.#endpoints.length && this.#open === null; at += 1) {
-      const endpoint = this.#endpoints[at % this.#endpoints.length] ?? '';
+    for (let left = this.#endpoints.length; left > 0; left -= 1) {
+      const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
       const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
       if (timeoutMs <= 0) break;
       try {
-        return this.#adopt(await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, this.#token), at);
+        return (this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, this.#token));
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         failures.push(error);
-        this.#next = Math.max(this.#next, at + 1);
+        this.#next += 1;
       }
     }
-    if (this.#open === null) throw joinFailures(failures);
-    return this.#open;
+    throw joinFailures(failures);
   }
 
-  get #open(): RpcLink | null {
-    return this.#link?.lost === false ? this.#link : null;
-  }
-
-  /** Calls at the same time each dial within their own deadline, and all use the link that opens first. */
-  #adopt(link: RpcLink, at: number): RpcLink {
-    if (this.#open !== null) {
-      link.close();
-      return this.#open;
-    }
-    this.#next = at;
-    return (this.#link = link);
-  }
-
-  /** @param failed `null` if no node took the connection */
-  #moveOn(failed: RpcLink | null): void {
-    // Another call has moved on already, or is doing so.
-    if (failed !== null && failed !== this.#link) return;
-    if (failed !== null && (failed.lost || this.#endpoints.length > 1)) this.close();
+  #moveOn(failed: RpcLink): void {
+    // Another call has moved on already.
+    if (failed !== this.#link) return;
+    if (failed.lost || this.#endpoints.length > 1) this.#disconnect();
     this.#next += 1;
   }
 
@@ -222,6 +217,11 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
 ]);
 /** After these errors another node may succeed. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
+
+function nullIfDenied(error: unknown): null {
+  if (error instanceof EvenkeelError && error.code === 'permission_denied') return null;
+  throw error;
+}
 
 function conclude(
   error: EvenkeelError,

@@ -99,7 +99,7 @@ export const CLIENT: readonly Fault[] = [
   {
     what: 'a client keeps asking a node without a leader',
     file: 'src/client/admin-client.ts',
-    find: 'if (ELSEWHERE.has(error.code)) this.#moveOn(link);',
+    find: 'if (link !== null && ELSEWHERE.has(error.code)) this.#moveOn(link);',
     replace: '',
     tests: ['tests/src/client/admin-client.test.ts'],
   },

@@ -189,9 +189,9 @@ export const ROUND_4: readonly Fault[] = [
   },
   {
     what: 'after one failed try to open a session, every write fails',
-    file: 'src/client/admin-client.ts',
-    find: 'if (this.#session === opening) this.#session = null;',
-    replace: '',
+    file: 'src/client/joint-work.ts',
+    find: '.finally(() => (this.#running = null))',
+    replace: '.then((value) => ((this.#running = null), value))',
     tests: ['tests/src/client/admin-client.test.ts'],
   },
   {

@@ -84,7 +84,7 @@ export const ROUND_6: readonly Fault[] = [
   {
     what: 'a client keeps its expired session, and every later write fails',
     file: 'src/client/admin-client.ts',
-    find: 'throw error;\n        this.#session = null;',
+    find: 'throw error;\n        if (this.#session === session) this.#session = null;',
     replace: 'throw error;',
     tests: ['tests/src/client/admin-client.test.ts'],
   },

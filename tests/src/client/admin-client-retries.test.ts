@@ -34,9 +34,29 @@ describe('an admin client', () => {
   it('opens one connection for calls at the same time, and leaves none open', async () => {
     const { net, client, ended } = admin();
     await ended(Promise.all([client.call(READ), client.call(READ)]));
-    expect(net.open).toEqual(['n1:1']);
+    expect([net.dials.length, net.open]).toEqual([1, ['n1:1']]);
     client.close();
     expect(net.open).toEqual([]);
+  });
+
+  it('leaves no connection open if it is closed while it dials', async () => {
+    const { net, clock, client, ended } = admin();
+    net.dialing.block();
+    const call = client.call(READ);
+    await clock.settle();
+    client.close();
+    net.dialing.release();
+    expect([await ended(call), net.open]).toEqual([{ revision: 7 }, []]);
+  });
+
+  it('gives up on a token that does not come, and reads it again for the next call', async () => {
+    const tokens = [new Promise<string>(() => {}), 't2'];
+    const { write } = admin({ endpoints: ['n1:1'], token: () => tokens.shift() ?? '' });
+    expect(await write()).toMatchObject({
+      code: 'unreachable',
+      message: expect.stringContaining('token') as string,
+    });
+    expect(await write()).toEqual({ revision: 7 });
   });
 
   it('needs at least one endpoint', () => {
@@ -145,6 +165,18 @@ describe('a write of an admin client', () => {
     const { client, ended, param } = admin();
     await ended(Promise.all(['b1', 'b2'].map((id) => client.call(WRITE, { id }))));
     expect(param(WRITE, 'requestId')).toEqual(['1:1', '1:2']);
+  });
+
+  it('has its whole time although it began while an older write waited for a session', async () => {
+    const { node, clock, client, ended } = admin();
+    node.always['session.open'] = 'no_leader';
+    const older = outcomeOf(client.call(WRITE, { id: 'b1' }));
+    await clock.advance(9_000);
+    const newer = client.call(WRITE, { id: 'b2' });
+    outcomeOf(newer);
+    await clock.advance(3_000);
+    delete node.always['session.open'];
+    expect([older.now, await ended(newer)]).toMatchObject([{ code: 'no_leader' }, { revision: 7 }]);
   });
 
   it('counts from 1 in each new session, each time that one has expired', async () => {

@@ -1,0 +1,42 @@
+import type { Clock } from '../../raft/index.ts';
+import { EvenkeelError } from '../errors.ts';
+
+/** Rejects with `unreachable` and this message unless the promise settles within `ms`. */
+export function within<T>(clock: Clock, ms: number, promise: Promise<T>, message: string): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimeout(() => reject(new EvenkeelError('unreachable', message)), Math.max(0, ms));
+    promise.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
+  });
+}
+
+/** Work that concurrent calls need only once, such as a dial. Each call keeps its own time limit. */
+export class JointWork<T> {
+  readonly #clock: Clock;
+  readonly #work: (expiresAt: number) => Promise<T>;
+  #running: { readonly result: Promise<T>; readonly expiresAt: number } | null = null;
+
+  /** @param work must end by the time that it is given, ms on the clock */
+  constructor(clock: Clock, work: (expiresAt: number) => Promise<T>) {
+    this.#clock = clock;
+    this.#work = work;
+  }
+
+  /** Begins the work, or waits for the one under way. If that had less time and fails, it gets one more try. */
+  async join(expiresAt: number): Promise<T> {
+    const hasMoreTime = expiresAt > (this.#running?.expiresAt ?? Infinity);
+    try {
+      return await this.#wait(expiresAt);
+    } catch (error) {
+      if (!hasMoreTime || !(error instanceof EvenkeelError && error.retriable)) throw error;
+      return this.#wait(expiresAt);
+    }
+  }
+
+  #wait(expiresAt: number): Promise<T> {
+    this.#running ??= { result: this.#work(expiresAt).finally(() => (this.#running = null)), expiresAt };
+    const { result } = this.#running;
+    if (this.#running.expiresAt <= expiresAt) return result;
+    const leftMs = expiresAt - this.#clock.now();
+    return within(this.#clock, leftMs, result, 'the time limit passed before a node could be reached');
+  }
+}
