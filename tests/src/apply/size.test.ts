@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { bytesOf } from '../../../src/apply/growth.ts';
 import {
   COMMITTED_ROW_BYTES,
   MAX_BROKERS,
@@ -19,6 +20,7 @@ import {
   MAX_SESSION_BYTES,
 } from '../../../src/state/index.ts';
 import { HEADER_BYTES } from '../../../src/state/header.ts';
+import { MAX_ANSWER_BYTES } from '../../../src/wire/rpc/answer-memory.ts';
 import { Harness, importOf } from './harness.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { assignment, decided, importedBroker, replicated } from '../../support/rows.ts';
@@ -109,6 +111,17 @@ describe('the size limits of the state', () => {
     const rows = MAX_BROKERS + MAX_RESOURCES + MAX_SHARDS;
     expect(MAX_STAGED_BYTES + rows * COMMITTED_ROW_BYTES).toBeLessThanOrEqual(MAX_STATE_BYTES);
     expect(MAX_SESSION_BYTES).toBeLessThan(MAX_STATE_BYTES / 4);
+  });
+
+  it('let a new cluster import whatever another can export, which is the most shards with usual names', () => {
+    const row = assignment('stream:team-12/orders-345/89999', ['broker-01', 'broker-02', 'broker-03'], {
+      generation: 2_000_000,
+      epoch: 2_000_000,
+    });
+    const exported = JSON.stringify(row).length + 1;
+    expect(MAX_SHARDS * exported).toBeLessThan(MAX_ANSWER_BYTES);
+    expect(bytesOf([row, row]) - bytesOf([row])).toBeLessThan(exported);
+    expect(MAX_STAGED_BYTES).toBeGreaterThanOrEqual(MAX_ANSWER_BYTES);
   });
 
   it('count a shard with the size of its row, and a staged row with its size after the commit', () => {
