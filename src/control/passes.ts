@@ -15,6 +15,8 @@ import { entriesOf, type LayoutCommand, type PlacementCommand } from './placemen
 const ENTRIES_IN_FLIGHT = 4;
 /** Writing more steps than this takes too long for a caller to wait for the next pass. */
 const LONG_PASS_STEPS = 5_000;
+/** A broker that goes down during a pass may get thousands of rows refused. The metrics count them all. */
+const MAX_REFUSALS_LOGGED = 20;
 /** A planner that takes longer for one plan counts as stuck, ms. */
 const STUCK_AFTER_MS = 60_000;
 
@@ -306,7 +308,7 @@ interface Totals {
   refused: number;
 }
 
-/** Adds the results of an entry to the metrics and to `totals`, and logs each refusal. */
+/** Adds the results of an entry to the metrics and to `totals`, and logs the first refusals. */
 export function countRows(
   { stats, log }: Pick<PassesOptions, 'stats' | 'log'>,
   command: PlacementCommand,
@@ -323,6 +325,7 @@ export function countRows(
     }
     totals.refused++;
     increment(stats.refused, result.result);
+    if (totals.refused > MAX_REFUSALS_LOGGED) return;
     const { shard, step } = row;
     log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
   });

@@ -227,6 +227,13 @@ describe('a pass', () => {
     ]);
   });
 
+  it('logs twenty refusals and the total, however many there are', async () => {
+    l.onPropose = (command) => resultsOf(command, () => 'stale');
+    await run(40, steps(250));
+    expect(l.warnings).toHaveLength(20);
+    expect(l.logged.at(-1)?.fields).toMatchObject({ refused: 250 });
+  });
+
   it('writes a layout that has no steps, walks to it, and plans again', async () => {
     l.planningMs = 10;
     await run(10, layout({ id: 4 }));
