@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { quote } from '../command/names.ts';
 import { EvenkeelError } from '../errors.ts';
 import { readPrivateFile, writePrivateFile } from '../platform/private-file.ts';
+import { parseStrictJson } from '../platform/strict-json.ts';
 import type { CliEnvironment } from './environment.ts';
 import { didYouMean, similar } from './similar.ts';
 
@@ -38,7 +39,9 @@ export function readProfiles(env: Env): Profiles {
   const file = parseJson(readPrivateFile(path));
   const { current = null, profiles } = isObject(file) ? file : {};
   if (!isObject(profiles) || (current !== null && typeof current !== 'string'))
-    throw invalid('it must be JSON of the form {"current": "name", "profiles": {"name": {…}}}');
+    throw invalid(
+      'it must be JSON of the form {"current": "name", "profiles": {"name": {…}}}, with no key twice',
+    );
   const entries = Object.entries(profiles).map(([name, profile]): [string, Profile] => {
     if (isProfile(profile)) return [name, withAbsolutePaths(profile, dirname(path))];
     throw invalid(`profile ${quote(name)} may only have the texts ${SETTINGS.join(', ')}`);
@@ -71,7 +74,7 @@ export function withAbsolutePaths(profile: Profile, base: string): Profile {
 /** The parser's own message would quote the file, into which somebody may have pasted a token. */
 function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseStrictJson(text, 'the file');
   } catch {
     return null;
   }

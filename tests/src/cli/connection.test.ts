@@ -96,6 +96,7 @@ test('profile list marks the profile in use', async () => {
 test.each([
   ['{"profiles": {}}', 0o644, '(mode 644)'],
   ['s3cret', 0o600, 'it must be JSON'],
+  ['{"profiles": {"s3cret": {}, "s3cret": {}}}', 0o600, 'no key twice'],
   ['{"profiles": {"a": {"token": "s3cret"}}}', 0o600, 'may only have'],
 ])('the profile file %s is refused without being quoted', async (text, mode, why) => {
   const file = join(home.path, 'bad/.config/evenkeel/config.json');
