@@ -1,10 +1,38 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster, MAIN, rpc, until } from '../support/cluster.ts';
+
+const REJECTION = "process.once('SIGUSR2',()=>{void%20Promise.reject(new%20Error('planted'))})";
+const REJECTS_AT_SIGUSR2 = { NODE_OPTIONS: `--import=data:text/javascript,${REJECTION}` };
+
+describe('a broker', () => {
+  it('exits with 70 after an unhandled rejection, and on a directory that has lost its last writes', async () => {
+    const cluster = await Cluster.start({ nodes: 1 });
+    const directory = mkdtempSync(join(tmpdir(), 'evenkeel-ending-'));
+    onTestFinished(() => cluster.stop().finally(() => rmSync(directory, { recursive: true })));
+    const args = ['broker', 'run', '--id', 'b1', '--cluster-id', cluster.clusterId, '--data-dir', directory];
+    const run = () =>
+      cluster.run([...args, '--endpoints', cluster.endpoints, '--seed-records', '10'], REJECTS_AT_SIGUSR2);
+    const first = run();
+    await first.line(/b1/);
+    const mark = () => readFileSync(join(directory, 'mark'));
+    const unused = mark();
+    await cluster.cli('resource', 'create', 'orders', '--shards', '1', '--replication-factor', '1');
+    await until('a counted write', async () => !mark().equals(unused));
+    expect(await first.kill('SIGUSR2')).toEqual({ code: 70, signal: null });
+    expect(first.stderr).toMatch(/"fatal".*planted/);
+    const records = join(directory, 'records');
+    const log = join(records, readdirSync(records).find((name) => name.endsWith('.log')) ?? '');
+    truncateSync(log);
+    const second = run();
+    expect(await second.exited).toEqual({ code: 70, signal: null });
+    expect(second.stderr).toContain('damaged');
+  });
+});
 
 describe('a node', () => {
   let cluster: Cluster | null = null;
@@ -27,11 +55,7 @@ describe('a node', () => {
   });
 
   it('exits with 70 and logs the reason after an unhandled rejection', async () => {
-    const fault = "process.once('SIGUSR2',()=>{void%20Promise.reject(new%20Error('planted'))})";
-    cluster = await Cluster.start({
-      nodes: 1,
-      env: () => ({ NODE_OPTIONS: `--import=data:text/javascript,${fault}` }),
-    });
+    cluster = await Cluster.start({ nodes: 1, env: () => REJECTS_AT_SIGUSR2 });
     const [node] = cluster.nodes;
     const exit = await node?.kill('SIGUSR2');
     cluster.nodes[0] = null;
