@@ -14,13 +14,19 @@ interface Health {
 /** Everything that `cluster.health` has reported since the start of a round. */
 export class HealthLog {
   readonly #cluster: Cluster;
+  readonly #unservedMs: () => number;
   readonly #lines: string[] = [];
   readonly #loop: Promise<void>;
   #isOn = true;
   #isHealthy = false;
+  #troubleAtMs = 0;
+  /** The longest time for which the cluster called itself healthy while a shard took no write, ms. */
+  longestSilenceMs = 0;
 
-  constructor(cluster: Cluster) {
+  /** @param unservedMs for how long the shard that waits longest has taken no write */
+  constructor(cluster: Cluster, unservedMs: () => number) {
     this.#cluster = cluster;
+    this.#unservedMs = unservedMs;
     this.#loop = this.#run();
   }
 
@@ -66,6 +72,9 @@ export class HealthLog {
           ANSWER_MS,
         );
         this.#isHealthy = healthy;
+        if (!healthy) this.#troubleAtMs = performance.now();
+        const silenceMs = Math.min(this.#unservedMs(), performance.now() - this.#troubleAtMs);
+        this.longestSilenceMs = Math.max(this.longestSilenceMs, silenceMs);
         for (const { name, ok, detail } of checks) if (!ok) this.#lines.push(`${name}: ${detail}`);
       } catch {
         this.#isHealthy = false;

@@ -55,6 +55,11 @@ export class Load {
     await Promise.all(this.#writers);
   }
 
+  /** For how long the shard that waits longest has taken no write, ms. */
+  get unservedMs(): number {
+    return this.#isOn ? performance.now() - Math.min(...this.#servedAt.values()) : 0;
+  }
+
   /** Waits until every shard has taken this many more appends. */
   async progress(appends: number): Promise<void> {
     const goals = this.#shards.map((shard) => [shard, this.#count(shard) + appends] as const);

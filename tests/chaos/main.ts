@@ -39,11 +39,11 @@ function chosen(names: string | undefined): readonly Fault[] {
 }
 
 function print(fault: Fault, seed: number, seconds: number, report: Report): void {
-  const { failures, notes, acknowledged, longestGapMs, said } = report;
+  const { failures, notes, acknowledged, longestGapMs, longestSilenceMs, said } = report;
   const result = failures.length === 0 ? 'ok  ' : 'FAIL';
   console.log(
-    `${result} ${fault.name} seed ${seed}: ${acknowledged} records, unserved at most ${Math.round(longestGapMs)} ms, ` +
-      `${seconds.toFixed(0)} s; ${notes.join('; ')}`,
+    `${result} ${fault.name} seed ${seed}: ${acknowledged} records, unserved at most ${Math.round(longestGapMs)} ms ` +
+      `(${Math.round(longestSilenceMs)} with green health), ${seconds.toFixed(0)} s; ${notes.join('; ')}`,
   );
   for (const failure of failures) console.log(`     ${failure}`);
   if (said !== '') console.log(said);

@@ -10,6 +10,8 @@ import { Rig } from './rig.ts';
 const GOLDEN = 0x9e37_79b1;
 const MAX_CALM_MS = 1_500;
 const HEALTHY_BOUND_MS = 60_000;
+/** How long `cluster health` may stay green while a shard takes no write. */
+const SILENCE_BOUND_MS = 15_000;
 const LINES_SAID = 12;
 
 /** What a fault may use. */
@@ -36,6 +38,7 @@ export interface Report {
   readonly notes: readonly string[];
   readonly acknowledged: number;
   readonly longestGapMs: number;
+  readonly longestSilenceMs: number;
   /** The output of the processes, if something failed. */
   readonly said: string;
 }
@@ -53,7 +56,7 @@ export async function playRound(fault: Fault, seed: number): Promise<Report> {
   const ledger = new Ledger(fail);
   const client = new ShardClient(rig.cluster);
   const load = new Load({ client, ledger, shards: rig.shards, seed: dice.below(2 ** 31), fail });
-  const health = new HealthLog(rig.cluster);
+  const health = new HealthLog(rig.cluster, () => load.unservedMs);
   try {
     load.start();
     await load.progress(3);
@@ -73,11 +76,21 @@ export async function playRound(fault: Fault, seed: number): Promise<Report> {
     client.close();
     await rig.stop();
   }
+  const { longestSilenceMs } = health;
+  if (longestSilenceMs > SILENCE_BOUND_MS)
+    fail(`health was green for ${Math.round(longestSilenceMs)} ms in which a shard took no write`);
   const said = failures.length === 0 ? '' : rig.said(LINES_SAID);
-  return { failures, notes, acknowledged: ledger.total, longestGapMs: load.longestGapMs, said };
+  return {
+    failures,
+    notes,
+    acknowledged: ledger.total,
+    longestGapMs: load.longestGapMs,
+    longestSilenceMs,
+    said,
+  };
 }
 
 function notStarted(error: unknown): Report {
   const failure = `the cluster did not start: ${error instanceof Error ? error.message : String(error)}`;
-  return { failures: [failure], notes: [], acknowledged: 0, longestGapMs: 0, said: '' };
+  return { failures: [failure], notes: [], acknowledged: 0, longestGapMs: 0, longestSilenceMs: 0, said: '' };
 }
