@@ -5,6 +5,8 @@ import { EvenkeelError } from '../errors.ts';
 const NODES_AT_ONCE = 500;
 /** Characters written per turn of the event loop. That takes about a millisecond. */
 const CHARS_PER_TURN = 128 * 1024;
+/** Each piece becomes a WebSocket fragment, and `ws` drops a connection at 16,384 fragments of one message. */
+const PIECE_CHARS = 32 * 1024;
 
 /** A text in consecutive pieces. They are never joined, because the length of a string is limited. */
 export interface JsonText {
@@ -23,7 +25,7 @@ export async function jsonInSlices(value: unknown, clock: Clock, maxBytes: numbe
   const text: string[] = [];
   let bytes = 0;
   let chars = 0;
-  for (const piece of pieces(value)) {
+  for (const piece of gathered(pieces(value))) {
     text.push(piece);
     bytes += Buffer.byteLength(piece);
     if (bytes > maxBytes) {
@@ -36,6 +38,17 @@ export async function jsonInSlices(value: unknown, clock: Clock, maxBytes: numbe
     await new Promise<void>((resolve) => clock.defer(resolve));
   }
   return { pieces: text, bytes };
+}
+
+function* gathered(parts: Iterable<string>): Generator<string, void, void> {
+  let piece = '';
+  for (const part of parts) {
+    piece += part;
+    if (piece.length < PIECE_CHARS) continue;
+    yield piece;
+    piece = '';
+  }
+  if (piece !== '') yield piece;
 }
 
 function* pieces(value: unknown): Generator<string, void, void> {

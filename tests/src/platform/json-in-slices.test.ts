@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { jsonInSlices } from '../../../src/platform/json-in-slices.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
+import { MAX_ANSWER_BYTES } from '../../../src/wire/rpc/answer-memory.ts';
 import { StepClock } from '../../support/step-clock.ts';
 
 async function written(value: unknown): Promise<{ text: string; turns: number; longest: number }> {
@@ -36,12 +37,20 @@ test('jsonInSlices takes no turn for a short value, and one per slice for a long
   const row = { shard: 'stream:orders/0', replicas: ['b1', 'b2', 'b3'], generation: 1, move: null };
   const rows = Array.from({ length: 20_000 }, () => row);
   const { turns, longest, text } = await written({ jsonrpc: '2.0', result: { items: rows } });
-  expect(turns).toBeGreaterThanOrEqual(Math.floor(text.length / (130 * 1024)) - 1);
-  expect(longest).toBeLessThan(16 * 1024);
+  expect(turns).toBeGreaterThanOrEqual(Math.floor(text.length / (160 * 1024)) - 1);
+  expect(longest).toBeLessThan(48 * 1024);
   const levels = Object.fromEntries(
     Array.from({ length: 5_000 }, (_, n) => [`stream:s${n}`, { b1: 1, b2: 2 }]),
   );
-  expect((await written({ levels })).longest).toBeLessThan(16 * 1024);
+  expect((await written({ levels })).longest).toBeLessThan(48 * 1024);
+});
+
+test('the longest answer has fewer pieces than the 16,384 fragments of a message that `ws` accepts', async () => {
+  const clock = new StepClock();
+  const text = jsonInSlices(Array(200_000).fill(0), clock, MAX_ANSWER_BYTES);
+  await clock.run();
+  const { pieces, bytes } = await text;
+  expect((pieces.length / bytes) * MAX_ANSWER_BYTES).toBeLessThan(16_384);
 });
 
 test('jsonInSlices stops at its limit, counted in bytes of UTF-8', async () => {
