@@ -3,8 +3,8 @@ import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
-import { JointWork } from './joint-work.ts';
-import type { TokenSource } from './token-source.ts';
+import { JointWork, within } from './joint-work.ts';
+import { readToken, type TokenSource } from './token-source.ts';
 
 /** How long one node may take to accept a connection, ms. */
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -37,7 +37,8 @@ interface Attempt {
 
 /**
  * Calls the admin methods of a cluster through any of its nodes. If a node fails, the client calls another. Writes belong to a
- * session, so that a write that is sent twice has one effect.
+ * session, so that a write that is sent twice has one effect. Calls share one connection, which a node closes if a
+ * request arrives while 64 MiB are unread: give a larger `export` a client of its own.
  *
  * @example
  * const net = createWebSocketNet();
@@ -180,13 +181,14 @@ export class AdminClient {
 
   /** Connects to the first endpoint that accepts. Rejects with `unreachable`. */
   async #dial(expiresAt: number): Promise<RpcLink> {
+    const token = await this.#readToken(expiresAt);
     const failures: EvenkeelError[] = [];
     for (let left = this.#endpoints.length; left > 0; left -= 1) {
       const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
       const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
       if (timeoutMs <= 0) break;
       try {
-        return (this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, this.#token));
+        return (this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, token));
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
         failures.push(error);
@@ -194,6 +196,12 @@ export class AdminClient {
       }
     }
     throw joinFailures(failures);
+  }
+
+  async #readToken(expiresAt: number): Promise<string | undefined> {
+    if (this.#token === undefined) return undefined;
+    const late = 'the time limit passed before the token function returned';
+    return await within(this.#clock, expiresAt - this.#clock.now(), readToken(this.#token), late);
   }
 
   #moveOn(failed: RpcLink): void {

@@ -1,7 +1,6 @@
 import type { Clock, Timer } from '../../raft/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Connection, Net } from '../platform/net.ts';
-import { within } from './joint-work.ts';
 import { readToken, type TokenSource } from './token-source.ts';
 
 /** The largest answer that the client accepts, bytes: an export of a million shards. */
@@ -57,9 +56,7 @@ export class RpcLink {
     timeoutMs: number,
     token?: TokenSource,
   ): Promise<RpcLink> {
-    const late = `cannot connect to ${endpoint}: the token function did not return within ${timeoutMs} ms`;
-    const bearer = token === undefined ? null : await within(clock, timeoutMs, readToken(token), late);
-    const login = bearer !== null && { headers: { authorization: `Bearer ${bearer}` } };
+    const login = token !== undefined && { headers: { authorization: `Bearer ${await readToken(token)}` } };
     try {
       const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);

@@ -49,6 +49,13 @@ describe('an admin client', () => {
     expect([await ended(call), net.open]).toEqual([{ revision: 7 }, []]);
   });
 
+  it('waits for its token longer than for a node', async () => {
+    const token = (): Promise<string> =>
+      new Promise((resolve) => clock.setTimeout(() => resolve('t'), 5_000));
+    const { clock, read } = admin({ token });
+    expect(await read()).toEqual({ revision: 7 });
+  });
+
   it('gives up on a token that does not come, and reads it again for the next call', async () => {
     const tokens = [new Promise<string>(() => {}), 't2'];
     const { write } = admin({ endpoints: ['n1:1'], token: () => tokens.shift() ?? '' });
@@ -167,11 +174,13 @@ describe('a write of an admin client', () => {
     expect(param(WRITE, 'requestId')).toEqual(['1:1', '1:2']);
   });
 
-  it('has its whole time although it began while an older write waited for a session', async () => {
+  it('has its whole time although it began while older writes waited for a session', async () => {
     const { node, clock, client, ended } = admin();
     node.always['session.open'] = 'no_leader';
     const older = outcomeOf(client.call(WRITE, { id: 'b1' }));
-    await clock.advance(9_000);
+    await clock.advance(100);
+    outcomeOf(client.call(WRITE, { id: 'b3' }));
+    await clock.advance(8_900);
     const newer = client.call(WRITE, { id: 'b2' });
     outcomeOf(newer);
     await clock.advance(3_000);
