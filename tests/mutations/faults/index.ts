@@ -5,6 +5,7 @@ import { BROKER } from './broker.ts';
 import { CLI } from './cli.ts';
 import { CLIENT } from './client.ts';
 import { CONTROL } from './control.ts';
+import { FIXES_UNDONE } from './fixes-undone.ts';
 import { HISTORY } from './history.ts';
 import { LAYOUT } from './layout.ts';
 import { LOG } from './log.ts';
@@ -44,4 +45,5 @@ export const FAULTS: Readonly<Record<string, readonly Fault[]>> = {
   'round-4': ROUND_4,
   'round-5': ROUND_5,
   'round-6': ROUND_6,
+  'fixes-undone': FIXES_UNDONE,
 };
