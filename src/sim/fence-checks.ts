@@ -21,8 +21,8 @@ export interface FenceView {
 interface Fence {
   readonly sinceMs: number;
   /**
-   * The destination was in sync when the fence was first seen, so all it lacks is already on its way to every
-   * copy.
+   * The destination was in sync when the fence was first seen, or at the look before: the fence began between the two.
+   * The planner cannot know that such a copy lags.
    */
   readonly wasInSync: boolean;
 }
@@ -40,6 +40,8 @@ export class FenceChecks {
   readonly #paths = new Map<string, Path>();
   /** By shard and generation of the fence. */
   readonly #fenced = new Map<string, Fence>();
+  /** By shard: the copies in sync at the last look. */
+  #inSyncBefore = new Map<string, readonly string[]>();
 
   look({ nowMs, shards, isWell, linkOf }: FenceView): void {
     const fenced = (shards ?? []).filter(({ move }) => move?.step === 'fenced');
@@ -54,13 +56,15 @@ export class FenceChecks {
       }
     }
     for (const row of fenced) this.#judge(row, nowMs);
+    this.#inSyncBefore = new Map(shards?.map(({ shard, inSync }) => [shard, inSync]));
   }
 
   #judge(row: AssignmentRow, nowMs: number): void {
     const { shard, leader, move } = row;
     const key = keyOf(row);
     const to = move?.to ?? leader;
-    const fence = this.#fenced.get(key) ?? { sinceMs: nowMs, wasInSync: row.inSync.includes(to) };
+    const lately = [...row.inSync, ...(this.#inSyncBefore.get(shard) ?? [])];
+    const fence = this.#fenced.get(key) ?? { sinceMs: nowMs, wasInSync: lately.includes(to) };
     this.#fenced.set(key, fence);
     const { sinceMs, wasInSync } = fence;
     if (wasInSync) return;
