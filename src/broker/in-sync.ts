@@ -47,7 +47,7 @@ export type InSyncEvent =
   | { readonly type: 'attached'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'acked'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'detached'; readonly copy: string }
-  /** The copy's broker registered again: its earlier offsets no longer count. */
+  /** The copy's broker registered again, or a fence began: its earlier offsets no longer count, but its lag does. */
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
   /** The leader is about to send a report. */
   | { readonly type: 'reported'; readonly inSync: readonly string[] }
@@ -62,9 +62,14 @@ export function openInSync(options: {
   readonly row: InSyncRow;
   readonly end: number;
   readonly nowMs: number;
+  /** Its state in the epoch just before. Only the lags go on, or failing hand-overs would keep a copy that blocks appends. */
+  readonly before?: InSyncState | undefined;
 }): InSyncState {
-  const { self, row, end, nowMs } = options;
-  const copies = copiesOf({ self, end, copies: new Map() }, row, nowMs);
+  const { self, row, end, nowMs, before } = options;
+  const lagging = new Map<string, CopyState>();
+  for (const [id, { lack }] of before?.copies ?? [])
+    lagging.set(id, withLack({ ...UNKNOWN, lack }, end, nowMs));
+  const copies = copiesOf({ self, end, copies: lagging }, row, nowMs);
   return acknowledge({ self, row, end, acknowledged: 0, copies, underWay: null, perhapsAdded: [] });
 }
 
@@ -87,7 +92,7 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
       return { ...state, copies: new Map(state.copies).set(event.copy, { ...copy, isAttached: false }) };
     }
     case 'forgotten':
-      return withCopy(state, event.copy, event, UNKNOWN);
+      return withCopy(state, event.copy, event, { end: null, isAttached: false });
     case 'reported': {
       const added = event.inSync.filter(
         (id) => !state.row.inSync.includes(id) && !state.perhapsAdded.includes(id),

@@ -65,6 +65,8 @@ export class LedShard {
     readonly row: WatchedAssignment;
     readonly log: ShardLog;
     readonly clock: Clock;
+    /** This broker's leadership of the epoch just before, if it had that. */
+    readonly before?: LedShard | undefined;
     /** Limit for each copy that is not in sync, in records a second. */
     readonly copyRate: number;
     readonly onChange: () => void;
@@ -79,8 +81,14 @@ export class LedShard {
     this.#copyRate = options.copyRate;
     this.#onChange = options.onChange;
     this.#onFailure = options.onFailure;
-    const { self, row, log, clock } = options;
-    this.#state = openInSync({ self, row, end: log.end, nowMs: clock.now() });
+    const { self, row, log, clock, before } = options;
+    this.#state = openInSync({
+      self,
+      row,
+      end: log.end,
+      nowMs: clock.now(),
+      before: before && before.#state,
+    });
     this.#answerWaiters();
   }
 

@@ -133,16 +133,25 @@ export class ShardKeeper {
     // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
     if (this.#closed || this.#options.incarnation() !== incarnation) return;
     if (this.#options.view.assignments.get(shard) !== row) return;
-    if (leads) this.#lead(row, log);
+    if (leads) this.#lead(row, log, open);
     else if (row.leader !== self) this.#follow(row, log);
   }
 
-  #lead(row: WatchedAssignment, log: ShardLog): void {
+  #lead(row: WatchedAssignment, log: ShardLog, before?: LedShard): void {
     const { self, clock, copyRate, onChange, onOpened, onFailure } = this.#options;
     const { shard } = row;
     let led = this.led.get(shard);
     if (led === undefined) {
-      led = new LedShard({ self, row, log, clock, copyRate, onChange: () => onChange(shard), onFailure });
+      led = new LedShard({
+        self,
+        row,
+        log,
+        before,
+        clock,
+        copyRate,
+        onChange: () => onChange(shard),
+        onFailure,
+      });
       this.led.set(shard, led);
       if (log.end === 0) unawaited(this.#seed(led));
     } else {

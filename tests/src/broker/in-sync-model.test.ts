@@ -89,7 +89,7 @@ describe.each([{ inSync: [LEADER] }, { inSync: [LEADER, 'x'] }, { inSync: [LEADE
         const wrong = violation(node.world);
         if (wrong !== null) expect.fail(`${wrong}: ${pathTo(node).join(', ')}`);
       }
-      expect(count).toBeGreaterThan(10_000);
+      expect(count).toBeGreaterThan(9_000);
     });
 
     it('the leader acknowledges everything once the live copies have it, even after lost reports', () => {

@@ -117,6 +117,12 @@ describe('the in-sync set that a leader reports', () => {
     expect(setToReport(back, 30_000 + REPLICA_LAG_MS)).toBeNull();
     expect(setToReport(back, 30_001 + REPLICA_LAG_MS)).toEqual(['b1']);
   });
+
+  it('counts a lag on through a fence or a registration', () => {
+    const lagging = after(open(1), attached('b2', 1), appended(2, 1_000));
+    const fenced = after(lagging, { type: 'forgotten', copy: 'b2', nowMs: 6_000 });
+    expect(setToReport(fenced, 1_001 + REPLICA_LAG_MS)).toEqual(['b1']);
+  });
 });
 
 describe('what a leader knows of a copy', () => {
