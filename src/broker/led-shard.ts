@@ -87,7 +87,8 @@ export class LedShard {
       row,
       end: log.end,
       nowMs: clock.now(),
-      before: before && before.#state,
+      // A copy that was ahead never attached, so it seems to lag. It must get the time to show its log again.
+      before: before === undefined || before.#isBehind ? undefined : before.#state,
     });
     this.#answerWaiters();
   }

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { Clock } from '../../../raft/index.ts';
 import type { WatchedAssignment } from '../../../src/protocol/messages.ts';
 import type { LeadMessage } from '../../../src/broker/copy-protocol.ts';
 import { LedShard } from '../../../src/broker/led-shard.ts';
@@ -25,6 +26,7 @@ const HAND_OVER = {
 
 describe('the leader of a shard', () => {
   let w: BrokerWorld;
+  let clock: Clock;
   let log: ShardLog;
   let sent: LeadMessage[];
   let changes: number;
@@ -36,17 +38,18 @@ describe('the leader of a shard', () => {
     sent = [];
     changes = 0;
     const process = w.process('b1');
+    clock = process.clock;
     const disk = w.disk('b1').diskOf(process);
     const store = await w.settled(disk.openStore('records', { createIfMissing: true }));
     log = await w.settled((await w.settled(RecordStore.open(store))).openShard(ROW.shard, 1));
   });
 
-  function lead(row: WatchedAssignment = ROW): LedShard {
-    const { clock } = w.process('b1');
+  function lead(row: WatchedAssignment = ROW, before?: LedShard): LedShard {
     return new LedShard({
       self: 'b1',
       row,
       log,
+      before,
       clock,
       copyRate: 1_000,
       onChange: () => void changes++,
@@ -64,6 +67,15 @@ describe('the leader of a shard', () => {
     await w.run(50);
     return done;
   }
+
+  it('does not carry into its next epoch the lag of a copy that was ahead of it', async () => {
+    await w.settled(log.append([{ epoch: 4, payload: payload('a') }]));
+    const behind = lead();
+    behind.follow('b2', 1, 2, 4, send);
+    expect(behind.isBehind).toBe(true);
+    await w.run(11_000);
+    expect(lead({ ...ROW, generation: 6, epoch: 6 }, behind).change()).toBeNull();
+  });
 
   it('acknowledges a record once every in-sync copy has it, even if other copies lack it', async () => {
     const led = lead();
