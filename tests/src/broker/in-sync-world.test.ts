@@ -153,19 +153,23 @@ describe('a leader whose reports are lost', () => {
     await w.until('the other copy is in sync again', () => row().inSync.length === 2, 20_000);
   });
 
-  it('counts a lag on through hand-overs that fail, because the destination is cut off from it', async () => {
+  it.each([
+    ['an append waits', true, 22_000],
+    ['the shard is idle', false, 32_000],
+  ])('counts a lag on through hand-overs to a copy that is cut off, if %s', async (_, isBusy, boundMs) => {
     for (const id of ['b1', 'b2']) add(id);
     await create(1, 2);
     const { leader } = row();
     await append(leader);
     cut('b1', 'b2');
     const beganMs = w.world.nowMs;
-    new DataClient(w, `${leader}:1`).request('append', { shard: SHARD, records: ['b'] }).catch(() => null);
+    if (isBusy)
+      new DataClient(w, `${leader}:1`).request('append', { shard: SHARD, records: ['b'] }).catch(() => null);
     await w.write({ type: 'setDrain', broker: leader, drain: true });
     await w.until('the leader is fenced', () => row().state === 'draining');
     await w.until('it serves alone', () => row().state === 'active' && row().inSync.length === 1, 60_000);
     await append(leader);
-    expect(w.world.nowMs - beganMs).toBeLessThan(22_000);
+    expect(w.world.nowMs - beganMs).toBeLessThan(boundMs);
   });
 
   it('writes nothing to the Raft log for an idle shard or its first append', async () => {
