@@ -61,6 +61,8 @@ export interface ShardReport {
    * process. Default: false.
    */
   readonly destinationRenewed?: boolean;
+  /** Whether the destination was in sync during this fence, and no longer is. Default: false. */
+  readonly destinationFellBehind?: boolean;
   /** Cluster time (ms) at which the destination's offset last rose; `null` if not known. */
   readonly progressAtMs: number | null;
 }

@@ -12,7 +12,7 @@ interface Grounds {
 
 /**
  * Returns why a move cannot or should not finish, or `null`: the destination is gone, the copy stalled or took too
- * long, the fenced leader did not drain, or the copy that a restore replaces is back.
+ * long, the fenced leader did not drain or lost the destination, or the copy that a restore replaces is back.
  */
 export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const { to, drops } = move;
@@ -32,6 +32,10 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
   if (broken !== null) return { rule: 'constraint', detail: `destination ${to} ${broken}`, failedAt: null };
   if (fenced && pass.report(row)?.destinationRenewed === true) {
     return { rule: 'destination_renewed', detail: `${to} registered again after the fence`, failedAt: null };
+  }
+  if (fenced && pass.report(row)?.destinationFellBehind === true) {
+    const detail = `${to} left the in-sync set after the fence`;
+    return { rule: 'destination_behind', detail, failedAt: 'destination' };
   }
   if (fenced) return fenceTimedOut(pass, row, move);
   const bar = move.role === 'leader' ? whyLeadsNothing(pass.cluster.brokers.get(to)) : null;
@@ -91,9 +95,10 @@ export function abandon(pass: Pass, row: Assignment, move: Move, { rule, detail,
   return pass.write(row, { ...move, drops }, change, { step: 'abandon', opensEpoch: fenced, requires, why });
 }
 
-/** Whether the process that the fence was for is in sync, or lacks few enough records for a fence. */
+/** Whether the process that the fence was for is in sync, was until now, or lacks few enough records for a fence. */
 function isNearlyThere(pass: Pass, row: Assignment, { to }: Move): boolean {
   const report = pass.report(row);
   if (!pass.mayHold(row, to) || report?.destinationRenewed === true) return false;
-  return row.inSync.includes(to) || (report?.lagRecords ?? Infinity) <= pass.policy.fenceMaxLagRecords;
+  if (row.inSync.includes(to) || report?.destinationFellBehind === true) return true;
+  return (report?.lagRecords ?? Infinity) <= pass.policy.fenceMaxLagRecords;
 }

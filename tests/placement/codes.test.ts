@@ -30,6 +30,7 @@ const UNMET: readonly string[] = [
   'rule home',
   'rule frees_capacity',
   'rule destination_renewed',
+  'rule destination_behind',
   'rule copy_returned',
   'rule stall',
   'rule timeout',

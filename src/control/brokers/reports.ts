@@ -29,6 +29,8 @@ interface ShardOffsets {
   destinationOffset: number;
   progressAtMs: number;
   rate: Rate;
+  /** The epoch of the last fence during which the destination was in sync; `null` if there was none. */
+  inSyncAtFence: number | null;
 }
 
 /**
@@ -67,6 +69,7 @@ export class ReportBook {
     const destinationOffset = same ? Math.max(offset, known.destinationOffset) : offset;
     const wasNear =
       to !== undefined && known?.generation === report.generation && isNear(known, to, options.policy);
+    const isFencedInSync = row.move?.step === 'fenced' && row.inSync.includes(row.move.to);
     const now: ShardOffsets = {
       generation: report.generation,
       leaderOffset: report.leaderOffset,
@@ -80,6 +83,7 @@ export class ReportBook {
       rate: same
         ? nextRate(known.rate, destinationOffset, options.nowMs)
         : { fromMs: options.nowMs, fromOffset: offset, perSecond: null },
+      inSyncAtFence: isFencedInSync ? row.epoch : (known?.inSyncAtFence ?? null),
     };
     this.#shards.set(report.shard, now);
     return to !== undefined && wasNear !== isNear(now, to, options.policy);
@@ -126,6 +130,7 @@ export class ReportBook {
       drained: row.drained,
       // The move was staged for one incarnation of the destination. It must not make a newer one leader.
       destinationRenewed: destination !== undefined && destination.incarnation !== row.stagedIncarnation,
+      destinationFellBehind: known?.inSyncAtFence === row.epoch && !row.inSync.includes(to),
       progressAtMs: Math.max(
         this.#beganAtMs,
         known?.destination?.startsWith(`${to}#`) === true ? known.progressAtMs : 0,

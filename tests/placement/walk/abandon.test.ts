@@ -56,7 +56,18 @@ it.each<[string, Scene, string, number, boolean]>([
   },
 );
 
+it('a fence ends at once if its destination leaves the in-sync set, and the destination keeps its copy', () => {
+  const [step] = advanced({ row: FENCED, report: { destinationFellBehind: true } }).steps;
+  expect(step).toMatchObject({ step: 'abandon', why: { rule: 'destination_behind' } });
+  expect(step?.next).toMatchObject({ leader: 'b1', replicas: THREE, failures: [{ to: 'b3', times: 1 }] });
+});
+
 it.each<[string, Scene, StepName | undefined]>([
+  [
+    'its destination leaves the in-sync set while its fenced leader is down',
+    { row: FENCED, report: { destinationFellBehind: true }, brokers: { b1: DOWN } },
+    undefined,
+  ],
   [
     'only a copy goes to a broker in maintenance',
     { row: { ...COPYING, move: joining() }, brokers: { b3: { maintenance: MODE } } },

@@ -154,22 +154,23 @@ describe('a leader whose reports are lost', () => {
   });
 
   it.each([
-    ['an append waits', true, 22_000],
-    ['the shard is idle', false, 32_000],
+    ['an append waits', true, 1_000],
+    ['the shard is idle', false, 11_000],
   ])('counts a lag on through hand-overs to a copy that is cut off, if %s', async (_, isBusy, boundMs) => {
     for (const id of ['b1', 'b2']) add(id);
     await create(1, 2);
     const { leader } = row();
     await append(leader);
     cut('b1', 'b2');
-    const beganMs = w.world.nowMs;
     if (isBusy)
       new DataClient(w, `${leader}:1`).request('append', { shard: SHARD, records: ['b'] }).catch(() => null);
     await w.write({ type: 'setDrain', broker: leader, drain: true });
     await w.until('the leader is fenced', () => row().state === 'draining');
+    // The fence comes after `settleMs`, so a waiting append has used up the copy's lag by now.
+    const fencedAtMs = w.world.nowMs;
     await w.until('it serves alone', () => row().state === 'active' && row().inSync.length === 1, 60_000);
     await append(leader);
-    expect(w.world.nowMs - beganMs).toBeLessThan(boundMs);
+    expect(w.world.nowMs - fencedAtMs).toBeLessThan(boundMs);
   });
 
   it('writes nothing to the Raft log for an idle shard or its first append', async () => {

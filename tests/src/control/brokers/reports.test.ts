@@ -123,6 +123,20 @@ describe('the offsets of a shard', () => {
     expect(note({ b2: 900 }, { ...ROW, move: null })).toBe(false);
   });
 
+  it('show that the destination has left the in-sync set during this fence', () => {
+    const { note, seen } = noted();
+    const fenced = { ...ROW, state: 'draining', epoch: 7, move: staged({ step: 'fenced' }) } as const;
+    const inSync = { ...fenced, inSync: ['b1', 'b2'] };
+    note({}, fenced);
+    expect(seen(fenced)?.destinationFellBehind).toBe(false);
+    note({}, inSync);
+    expect(seen(inSync)?.destinationFellBehind).toBe(false);
+    expect(seen(fenced)?.destinationFellBehind).toBe(true);
+    note({}, fenced);
+    expect(seen(fenced)?.destinationFellBehind).toBe(true);
+    expect(seen({ ...fenced, epoch: 9 })?.destinationFellBehind).toBe(false);
+  });
+
   it('come with whether the leader has drained, and whether the destination is a newer process', () => {
     const { seen } = noted();
     expect(seen({ ...ROW, stagedIncarnation: 1 })).toMatchObject({
