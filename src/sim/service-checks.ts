@@ -2,6 +2,8 @@ import type { AssignmentRow } from '../state/index.ts';
 
 /** A shard with a healthy copy in sync must take a write within this time. */
 const UNSERVED_BOUND_MS = 35_000;
+/** Each cut after the first may add this much: the leader waits that long for a copy before it reports it. */
+const FURTHER_CUT_MS = 10_000;
 /** After this long without a write, a client tries the shard. */
 const TRY_AFTER_MS = 12_000;
 
@@ -17,6 +19,16 @@ export interface ServiceView {
   readonly isWell: (broker: string) => boolean;
   /** Whether records get from one broker to another. */
   readonly canCopy: (from: string, to: string) => boolean;
+  readonly incarnationOf: (broker: string) => number;
+}
+
+/** A shard that should take a write and has not. */
+interface Wait {
+  readonly sinceMs: number;
+  /** The copies in sync that its leader could not reach at the last look, as `leader#incarnation>copy`. */
+  cuts: readonly string[];
+  /** How many cuts have begun. Each new leader, or new process of it, must wait for the copy again. */
+  cutsInARow: number;
 }
 
 /**
@@ -24,8 +36,7 @@ export interface ServiceView {
  * shard in sync. Towards `minInSync`, the healthy copies count that a healthy leader reaches.
  */
 export class ServiceChecks {
-  /** By shard: since when it should take a write and has not. */
-  readonly #sinceMs = new Map<string, number>();
+  readonly #waits = new Map<string, Wait>();
   #clusterMs = -1;
   /** Since when cluster time has stood still under a healthy leader. */
   #stillSinceMs = 0;
@@ -37,7 +48,7 @@ export class ServiceChecks {
 
   /** A broker has answered an append. */
   served(shard: string): void {
-    this.#sinceMs.delete(shard);
+    this.#waits.delete(shard);
   }
 
   /**
@@ -53,7 +64,7 @@ export class ServiceChecks {
   }
 
   /** Returns the shards that a client should try now. Throws if one has been without service for too long. */
-  look({ nowMs, shards, isWell, canCopy }: ServiceView): string[] {
+  look({ nowMs, shards, isWell, canCopy, incarnationOf }: ServiceView): string[] {
     const owed = (shards ?? []).filter(({ leader, replicas, inSync }) => {
       const counts = (id: string): boolean =>
         isWell(leader) ? id === leader || canCopy(leader, id) : inSync.includes(id);
@@ -61,15 +72,14 @@ export class ServiceChecks {
       return hasEnough && inSync.some(isWell);
     });
     const names = new Set(owed.map(({ shard }) => shard));
-    for (const shard of this.#sinceMs.keys()) if (!names.has(shard)) this.#sinceMs.delete(shard);
+    for (const shard of this.#waits.keys()) if (!names.has(shard)) this.#waits.delete(shard);
     const toTry: string[] = [];
-    for (const { shard, inSync } of owed) {
-      const sinceMs = this.#sinceMs.get(shard);
-      if (sinceMs === undefined) {
-        this.#sinceMs.set(shard, nowMs);
-        continue;
-      }
-      if (nowMs - sinceMs > UNSERVED_BOUND_MS) {
+    for (const { shard, leader, inSync } of owed) {
+      const cuts = inSync
+        .filter((id) => id !== leader && !canCopy(leader, id))
+        .map((id) => `${leader}#${incarnationOf(leader)}>${id}`);
+      const { sinceMs, cutsInARow } = this.#note(shard, nowMs, cuts);
+      if (nowMs - sinceMs > UNSERVED_BOUND_MS + Math.max(0, cutsInARow - 1) * FURTHER_CUT_MS) {
         const well = inSync.filter((id) => isWell(id));
         throw new Error(
           `unserved: ${shard} has taken no write for ${Math.round(nowMs - sinceMs)} ms, though ${well.join(', ')} of in sync [${inSync.join(', ')}] is well`,
@@ -78,5 +88,14 @@ export class ServiceChecks {
       if (nowMs - sinceMs > TRY_AFTER_MS) toTry.push(shard);
     }
     return toTry;
+  }
+
+  #note(shard: string, nowMs: number, cuts: readonly string[]): Wait {
+    const wait = this.#waits.get(shard) ?? { sinceMs: nowMs, cuts: [], cutsInARow: 0 };
+    // Cuts that begin together are waited for together.
+    if (cuts.some((cut) => !wait.cuts.includes(cut))) wait.cutsInARow++;
+    wait.cuts = cuts;
+    this.#waits.set(shard, wait);
+    return wait;
   }
 }

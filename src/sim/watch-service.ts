@@ -36,7 +36,8 @@ export async function watchService(cluster: SimCluster, isOver: () => boolean): 
     const shards = view?.shards ?? null;
     fences.look({ nowMs, shards, isWell, linkOf });
     const owed = view?.shards.filter((row) => !isExcused(row, cluster, view.state)) ?? [];
-    const toTry = service.look({ nowMs, shards: owed, isWell, canCopy });
+    const incarnationOf = (broker: string): number => view?.state.brokers.get(broker)?.incarnation ?? 0;
+    const toTry = service.look({ nowMs, shards: owed, isWell, canCopy, incarnationOf });
     for (const row of owed.filter(({ shard }) => toTry.includes(shard)))
       world.guard(tryOnce(row, view?.addressOf(row.shard) ?? null));
   }

@@ -7,6 +7,7 @@ const view = (nowMs: number, well: readonly string[], inSync: readonly string[] 
   shards: inSync === null ? null : [{ shard: SHARD, leader: 'b1', replicas: ['b1', 'b2'], inSync }],
   isWell: (broker: string) => well.includes(broker),
   canCopy: () => true,
+  incarnationOf: () => 1,
 });
 
 describe('ServiceChecks', () => {
@@ -30,6 +31,27 @@ describe('ServiceChecks', () => {
     expect(checks.look(view(90_000, ['b1'], null))).toEqual([]);
     checks.look(view(91_000, ['b1'], ['b1']));
     expect(checks.look(view(120_000, ['b1'], ['b1']))).toEqual([SHARD]);
+  });
+
+  it.each([
+    ['one cut', [['b2'], ['b2'], ['b2']], 1, 35_000],
+    ['two cuts at once', [[], ['b2', 'b3'], ['b2', 'b3']], 1, 35_000],
+    ['a second cut', [['b2'], ['b2', 'b3'], ['b2', 'b3']], 1, 45_000],
+    ['a cut that heals and returns', [['b2'], [], ['b2']], 1, 45_000],
+    ['a cut and a restart of the leader', [['b2'], ['b2'], ['b2']], 2, 45_000],
+    ['a restart without a cut', [[], [], []], 2, 35_000],
+  ])('gives each cut in a row its own lag: %s', (_, cuts: string[][], lastIncarnation, boundMs) => {
+    const checks = new ServiceChecks();
+    const look = (nowMs: number, at: number) => () =>
+      checks.look({
+        ...view(nowMs, ['b1'], ['b1', 'b2', 'b3']),
+        canCopy: (_from, to) => cuts[at]?.includes(to) !== true,
+        incarnationOf: () => (at === 2 ? lastIncarnation : 1),
+      });
+    look(0, 0)();
+    look(5_000, 1)();
+    expect(look(boundMs, 2)).not.toThrow();
+    expect(look(boundMs + 1, 2)).toThrow('unserved');
   });
 
   it('finds cluster time that does not advance under a healthy leader', () => {
