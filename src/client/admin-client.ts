@@ -3,8 +3,8 @@ import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
-import { JointWork, within } from './joint-work.ts';
-import { readToken, type TokenSource } from './token-source.ts';
+import { JointWork } from './joint-work.ts';
+import { readTokenWithin, type TokenSource } from './token-source.ts';
 
 /** How long one node may take to accept a connection, ms. */
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -200,8 +200,7 @@ export class AdminClient {
 
   async #readToken(expiresAt: number): Promise<string | undefined> {
     if (this.#token === undefined) return undefined;
-    const late = 'the time limit passed before the token function returned';
-    return await within(this.#clock, expiresAt - this.#clock.now(), readToken(this.#token), late);
+    return await readTokenWithin(this.#token, this.#clock, expiresAt - this.#clock.now());
   }
 
   #moveOn(failed: RpcLink): void {

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../raft/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Connection, Net } from '../platform/net.ts';
-import { readToken, type TokenSource } from './token-source.ts';
+import { readTokenWithin, type TokenSource } from './token-source.ts';
 
 /** The largest answer that the client accepts, bytes: an export of a million shards. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
@@ -56,7 +56,8 @@ export class RpcLink {
     timeoutMs: number,
     token?: TokenSource,
   ): Promise<RpcLink> {
-    const login = token !== undefined && { headers: { authorization: `Bearer ${await readToken(token)}` } };
+    const bearer = token === undefined ? null : await readTokenWithin(token, clock, timeoutMs);
+    const login = bearer !== null && { headers: { authorization: `Bearer ${bearer}` } };
     try {
       const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);

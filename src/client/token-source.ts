@@ -1,4 +1,6 @@
+import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import { within } from './joint-work.ts';
 
 /** A bearer token, or a function that returns the current one. */
 export type TokenSource = string | (() => string | Promise<string>);
@@ -16,4 +18,14 @@ export async function readToken(source: TokenSource): Promise<string> {
   }
   if (/^[!-~]+$/.test(token)) return token;
   throw new EvenkeelError('unauthenticated', 'the token is empty, or has characters that no token has');
+}
+
+/** Like `readToken`, and rejects with `unreachable` if the function takes longer than `limitMs`. */
+export function readTokenWithin(source: TokenSource, clock: Clock, limitMs: number): Promise<string> {
+  return within(
+    clock,
+    limitMs,
+    readToken(source),
+    'the time limit passed before the token function returned',
+  );
 }
