@@ -4,6 +4,8 @@ import type { AssignmentRow } from '../state/index.ts';
 const UNSERVED_BOUND_MS = 35_000;
 /** Each cut after the first may add this much: the leader waits that long for a copy before it reports it. */
 const FURTHER_CUT_MS = 10_000;
+/** Without a limit, a leader in a restart loop would add time faster than it passes. */
+const MOST_FURTHER_CUTS = 2;
 /** After this long without a write, a client tries the shard. */
 const TRY_AFTER_MS = 12_000;
 
@@ -14,7 +16,8 @@ const TIME_BOUND_MS = 10_000;
 export interface ServiceView {
   readonly nowMs: number;
   /** Every shard with its copies in sync, in the newest state. `null`: no leader reaches a quorum. */
-  readonly shards: readonly Pick<AssignmentRow, 'shard' | 'leader' | 'replicas' | 'inSync'>[] | null;
+  readonly shards:
+    readonly Pick<AssignmentRow, 'shard' | 'leader' | 'replicas' | 'inSync' | 'state'>[] | null;
   /** Whether a broker runs, is registered, has a healthy disk and reaches the nodes. */
   readonly isWell: (broker: string) => boolean;
   /** Whether records get from one broker to another. */
@@ -74,12 +77,13 @@ export class ServiceChecks {
     const names = new Set(owed.map(({ shard }) => shard));
     for (const shard of this.#waits.keys()) if (!names.has(shard)) this.#waits.delete(shard);
     const toTry: string[] = [];
-    for (const { shard, leader, inSync } of owed) {
+    for (const { shard, leader, inSync, state } of owed) {
       const cuts = inSync
         .filter((id) => id !== leader && !canCopy(leader, id))
         .map((id) => `${leader}#${incarnationOf(leader)}>${id}`);
-      const { sinceMs, cutsInARow } = this.#note(shard, nowMs, cuts);
-      if (nowMs - sinceMs > UNSERVED_BOUND_MS + Math.max(0, cutsInARow - 1) * FURTHER_CUT_MS) {
+      const { sinceMs, cutsInARow } = this.#note(shard, nowMs, state === 'assigning' ? null : cuts);
+      const further = Math.min(Math.max(0, cutsInARow - 1), MOST_FURTHER_CUTS);
+      if (nowMs - sinceMs > UNSERVED_BOUND_MS + further * FURTHER_CUT_MS) {
         const well = inSync.filter((id) => isWell(id));
         throw new Error(
           `unserved: ${shard} has taken no write for ${Math.round(nowMs - sinceMs)} ms, though ${well.join(', ')} of in sync [${inSync.join(', ')}] is well`,
@@ -90,11 +94,12 @@ export class ServiceChecks {
     return toTry;
   }
 
-  #note(shard: string, nowMs: number, cuts: readonly string[]): Wait {
+  /** @param cuts `null` if the leader has not opened the shard, and so waits for no copy */
+  #note(shard: string, nowMs: number, cuts: readonly string[] | null): Wait {
     const wait = this.#waits.get(shard) ?? { sinceMs: nowMs, cuts: [], cutsInARow: 0 };
     // Cuts that begin together are waited for together.
-    if (cuts.some((cut) => !wait.cuts.includes(cut))) wait.cutsInARow++;
-    wait.cuts = cuts;
+    if (cuts?.some((cut) => !wait.cuts.includes(cut)) === true) wait.cutsInARow++;
+    wait.cuts = cuts ?? wait.cuts;
     this.#waits.set(shard, wait);
     return wait;
   }

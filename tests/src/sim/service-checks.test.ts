@@ -2,9 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { ServiceChecks } from '../../../src/sim/service-checks.ts';
 
 const SHARD = 'stream:s/0';
-const view = (nowMs: number, well: readonly string[], inSync: readonly string[] | null) => ({
+const view = (
+  nowMs: number,
+  well: readonly string[],
+  inSync: readonly string[] | null,
+  state: 'active' | 'assigning' = 'active',
+) => ({
   nowMs,
-  shards: inSync === null ? null : [{ shard: SHARD, leader: 'b1', replicas: ['b1', 'b2'], inSync }],
+  shards: inSync === null ? null : [{ shard: SHARD, leader: 'b1', replicas: ['b1', 'b2'], inSync, state }],
   isWell: (broker: string) => well.includes(broker),
   canCopy: () => true,
   incarnationOf: () => 1,
@@ -52,6 +57,21 @@ describe('ServiceChecks', () => {
     look(5_000, 1)();
     expect(look(boundMs, 2)).not.toThrow();
     expect(look(boundMs + 1, 2)).toThrow('unserved');
+  });
+
+  it.each([
+    ['active', 56_000],
+    ['assigning', 36_000],
+  ] as const)('has a bound for a leader in a restart loop whose shard is %s', (state, failsAtMs) => {
+    const checks = new ServiceChecks();
+    const look = (nowMs: number) => () =>
+      checks.look({
+        ...view(nowMs, ['b2'], ['b1', 'b2'], state),
+        canCopy: () => false,
+        incarnationOf: () => nowMs,
+      });
+    for (let nowMs = 0; nowMs < failsAtMs; nowMs += 4_000) look(nowMs)();
+    expect(look(failsAtMs)).toThrow('unserved');
   });
 
   it('finds cluster time that does not advance under a healthy leader', () => {
