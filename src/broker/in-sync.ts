@@ -1,5 +1,10 @@
 /** A required copy that lacks a record for longer than this is reported as out of sync, ms. */
 export const REPLICA_LAG_MS = 10_000;
+/**
+ * No copy is reported as out of sync this soon after its leader learns of an epoch, ms. A copy that learnt of it first
+ * has refused the leader's records since, and needs a moment to come back.
+ */
+const EPOCH_GRACE_MS = 2_000;
 
 /** What a leader reads here from its assignment row. Each row of a shard has its own generation. */
 export interface InSyncRow {
@@ -47,7 +52,7 @@ export type InSyncEvent =
   | { readonly type: 'attached'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'acked'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'detached'; readonly copy: string }
-  /** The copy's broker registered again, or a fence began: its earlier offsets no longer count, but its lag does. */
+  /** The copy's broker registered again, or a fence began: its offsets no longer count, and it lags until it is back. */
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
   /** The leader is about to send a report. */
   | { readonly type: 'reported'; readonly inSync: readonly string[] }
@@ -91,8 +96,11 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
       if (copy === undefined) return state;
       return { ...state, copies: new Map(state.copies).set(event.copy, { ...copy, isAttached: false }) };
     }
-    case 'forgotten':
-      return withCopy(state, event.copy, event, { end: null, isAttached: false });
+    case 'forgotten': {
+      // Even if the log is empty: a fence waits for the copy.
+      const lack = state.copies.get(event.copy)?.lack ?? { sinceMs: event.nowMs, until: state.end };
+      return withCopy(state, event.copy, event, { end: null, isAttached: false, lack });
+    }
     case 'reported': {
       const added = event.inSync.filter(
         (id) => !state.row.inSync.includes(id) && !state.perhapsAdded.includes(id),
@@ -125,13 +133,19 @@ export function isWhole(state: InSyncState, copy: string): boolean {
  * If a report is lost, its copies stay required until the generation changes. If nothing else changes it, the leader
  * proposes them again, even if they lag by now. That is safe: they were required all along, so none lacks an
  * acknowledged record, and once they count as in sync the leader can remove one that lags.
+ *
+ * @param epochSinceMs when the leader learnt of its epoch
  */
-export function setToReport(state: InSyncState, nowMs: number): readonly string[] | null {
+export function setToReport(
+  state: InSyncState,
+  nowMs: number,
+  epochSinceMs = -Infinity,
+): readonly string[] | null {
   const { row, self, underWay, perhapsAdded, copies } = state;
   if (underWay !== null) return null;
   const lags = (id: string): boolean => {
     const lack = copies.get(id)?.lack ?? null;
-    return lack !== null && nowMs - lack.sinceMs > REPLICA_LAG_MS;
+    return lack !== null && nowMs - lack.sinceMs > REPLICA_LAG_MS && nowMs - epochSinceMs > EPOCH_GRACE_MS;
   };
   const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));
   const kept = row.inSync.filter((id) => id === self || !lags(id));
@@ -186,6 +200,7 @@ function copiesOf(
 }
 
 function withLack(copy: CopyState, end: number, nowMs: number): CopyState {
+  if (copy.end === null && copy.lack !== null) return copy;
   const copyEnd = copy.end ?? 0;
   if (copyEnd >= end) return copy.lack === null ? copy : { ...copy, lack: null };
   if (copy.lack !== null && copyEnd < copy.lack.until) return copy;

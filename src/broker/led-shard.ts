@@ -52,6 +52,8 @@ export class LedShard {
   readonly #followers = new Map<string, Follower>();
   readonly #waiters: Waiter[] = [];
   #row: WatchedAssignment;
+  /** When it learnt of the row's epoch. */
+  #epochSinceMs: number;
   /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
   readonly #opened: LogPosition;
   #isBehind = false;
@@ -74,6 +76,7 @@ export class LedShard {
     readonly onFailure: (error: unknown) => void;
   }) {
     this.#row = options.row;
+    this.#epochSinceMs = options.clock.now();
     this.recordEpoch = options.row.epoch;
     this.log = options.log;
     this.#opened = { lastEpoch: options.log.epochBefore(options.log.end), end: options.log.end };
@@ -142,7 +145,7 @@ export class LedShard {
 
   /** Takes a newer row from the watch. At a fence, each copy must compare its log again. */
   update(row: WatchedAssignment): void {
-    if (row.epoch !== this.epoch) for (const id of this.#followers.keys()) this.forget(id, Infinity);
+    if (row.epoch !== this.epoch) this.#beginFence();
     this.#row = row;
     for (const id of this.#followers.keys()) if (!row.replicas.includes(id)) this.#followers.delete(id);
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
@@ -269,7 +272,7 @@ export class LedShard {
       return { ...this.offsets(), inSync: others };
     }
     if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
-    const change = setToReport(this.#state, this.#clock.now());
+    const change = setToReport(this.#state, this.#clock.now(), this.#epochSinceMs);
     const inSync = change ?? this.#state.row.inSync;
     const isDrained = this.#isDrained(inSync);
     if (change === null && !isDrained) return null;
@@ -281,6 +284,14 @@ export class LedShard {
   /** Takes the result of a report that `change` returned. `accepted` is also false if no result came. */
   answered({ generation }: ShardReportMessage, accepted: boolean): void {
     this.#take({ type: 'answered', generation, accepted });
+  }
+
+  #beginFence(): void {
+    const nowMs = this.#clock.now();
+    this.#epochSinceMs = nowMs;
+    this.#followers.clear();
+    for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
+    this.#onChange();
   }
 
   /**

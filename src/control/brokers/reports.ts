@@ -117,6 +117,11 @@ export class ReportBook {
     return { generation, leaderOffset, followers };
   }
 
+  /** Whether the destination of a fenced shard was in sync during this fence, and no longer is. */
+  destinationFellBehind({ shard, epoch, inSync, move }: Assignment): boolean {
+    return move !== null && this.#shards.get(shard)?.inSyncAtFence === epoch && !inSync.includes(move.to);
+  }
+
   #report(row: AssignmentRow, destination: BrokerRow | undefined): ShardReport {
     const known = this.#shards.get(row.shard);
     const to = row.move?.to ?? '';
@@ -130,7 +135,7 @@ export class ReportBook {
       drained: row.drained,
       // The move was staged for one incarnation of the destination. It must not make a newer one leader.
       destinationRenewed: destination !== undefined && destination.incarnation !== row.stagedIncarnation,
-      destinationFellBehind: known?.inSyncAtFence === row.epoch && !row.inSync.includes(to),
+      destinationFellBehind: this.destinationFellBehind(row),
       progressAtMs: Math.max(
         this.#beganAtMs,
         known?.destination?.startsWith(`${to}#`) === true ? known.progressAtMs : 0,

@@ -121,7 +121,9 @@ export class Unresponsive {
   }
 
   /** A fenced leader is not to blame if it has reported since the fence, and a copy was behind or silent. */
-  #waitedForCopy({ shard, epoch, leader, inSync, move }: Assignment): boolean {
+  #waitedForCopy(fenced: Assignment): boolean {
+    if (this.#reports.destinationFellBehind(fenced)) return true;
+    const { shard, epoch, leader, inSync, move } = fenced;
     const report = this.#reports.offsets(shard);
     if (report === null || report.generation < epoch) return false;
     return [...inSync, move?.to ?? leader].some((id) => {

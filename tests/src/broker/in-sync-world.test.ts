@@ -154,15 +154,16 @@ describe('a leader whose reports are lost', () => {
   });
 
   it.each([
-    ['an append waits', true, 1_000],
-    ['the shard is idle', false, 11_000],
-  ])('counts a lag on through hand-overs to a copy that is cut off, if %s', async (_, isBusy, boundMs) => {
+    ['an append waits', 3_500],
+    ['the shard is idle', 13_500],
+    ['the shard is empty', 13_500],
+  ])('counts a lag on through hand-overs to a copy that is cut off, if %s', async (scene, boundMs) => {
     for (const id of ['b1', 'b2']) add(id);
     await create(1, 2);
     const { leader } = row();
-    await append(leader);
+    if (scene !== 'the shard is empty') await append(leader);
     cut('b1', 'b2');
-    if (isBusy)
+    if (scene === 'an append waits')
       new DataClient(w, `${leader}:1`).request('append', { shard: SHARD, records: ['b'] }).catch(() => null);
     await w.write({ type: 'setDrain', broker: leader, drain: true });
     await w.until('the leader is fenced', () => row().state === 'draining');

@@ -74,8 +74,27 @@ describe('the leader of a shard', () => {
     behind.follow('b2', 1, 2, 4, send);
     expect(behind.isBehind).toBe(true);
     await w.run(11_000);
-    expect(lead({ ...ROW, generation: 6, epoch: 6 }, behind).change()).toBeNull();
+    const led = lead({ ...ROW, generation: 6, epoch: 6 }, behind);
+    await w.run(5_000);
+    expect(led.change()).toBeNull();
   });
+
+  it.each(['a fence', 'the epoch after it'])(
+    'gives its copies 2 s to come back if it learns late of %s, during which they refused its records',
+    async (seen) => {
+      let led = lead();
+      led.follow('b2', 1, 0, 0, send);
+      led.append([payload('a')]).catch(() => null);
+      await w.run(11_000);
+      const fence = { ...ROW, generation: 6, epoch: 6, state: 'draining', move: HAND_OVER } as const;
+      if (seen === 'a fence') led.update(fence);
+      else led = lead({ ...ROW, generation: 7, epoch: 7 }, led);
+      await w.run(1_900);
+      expect(led.change()).toBeNull();
+      await w.run(200);
+      expect(led.change()).toMatchObject({ inSync: ['b1'] });
+    },
+  );
 
   it('acknowledges a record once every in-sync copy has it, even if other copies lack it', async () => {
     const led = lead();

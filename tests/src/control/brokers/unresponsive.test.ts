@@ -1,4 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { DEFAULT_POLICY } from '../../../../placement/index.ts';
+import type { Liveness } from '../../../../src/control/brokers/liveness.ts';
+import { ReportBook } from '../../../../src/control/brokers/reports.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/brokers/timings.ts';
+import { Unresponsive } from '../../../../src/control/brokers/unresponsive.ts';
+import type { StateView } from '../../../../src/state/index.ts';
+import { assignmentRow, staged } from '../../../support/rows.ts';
 import { LoadedWorld } from '../../../support/loaded-world.ts';
 
 const STREAM = { shards: 8, replicationFactor: 3 };
@@ -106,8 +113,8 @@ it('a leader is not evicted for fences that time out because a copy does not rea
   const w = await LoadedWorld.start(3, { replicationFactor: 3 }, { paused: true });
   const { shard, leader, replicas } = w.rows[0]!;
   const to = replicas[1]!;
-  w.network.setCut(to, leader, true);
   for (let times = 1; times <= 4; times++) {
+    w.network.setCut(to, leader, true);
     await w.ask(
       'move.start',
       { shard, role: 'leader', from: null, to, dryRun: false, expectedGeneration: null, request: null },
@@ -115,6 +122,35 @@ it('a leader is not evicted for fences that time out because a copy does not rea
     );
     await w.run(11_000);
     expect(w.rows[0]?.failedMoves).toBe(times);
+    w.network.setCut(to, leader, false);
+    await w.run(3_000);
   }
   expect(evicted(w)).toEqual([]);
 });
+
+it.each([
+  [['b1', 'b2'], 0],
+  [['b1'], 1],
+])(
+  'a fence whose destination has just caught up, and began with %j in sync, counts %i misses',
+  (inSync, misses) => {
+    const brokers = new Map(
+      ['b1', 'b2'].map((id) => [id, { id, incarnation: 1, disk: 'failed', lifecycle: 'live' }]),
+    );
+    const state = { brokers, policy: DEFAULT_POLICY } as unknown as StateView;
+    const book = new ReportBook(0);
+    const liveness = { sessionLives: () => true } as unknown as Liveness;
+    const unresponsive = new Unresponsive(state, liveness, book, DEFAULT_BROKER_TIMINGS);
+    const move = staged({ step: 'fenced' });
+    const fenced = assignmentRow('stream:s/0', ['b1', 'b2'], { state: 'draining', move, inSync: ['b1'] });
+    const report = {
+      shard: fenced.shard,
+      generation: fenced.generation,
+      leaderOffset: 9,
+      followers: { b2: 9 },
+    };
+    book.note(report, { ...fenced, inSync }, { destination: undefined, nowMs: 0, policy: DEFAULT_POLICY });
+    unresponsive.changed(fenced, { ...fenced, epoch: fenced.epoch + 1, failedMoves: 1 }, 0);
+    expect(unresponsive.takeDue([], 0)).toHaveLength(misses);
+  },
+);
