@@ -1,8 +1,8 @@
 /** A required copy that lacks a record for longer than this is reported as out of sync, ms. */
 export const REPLICA_LAG_MS = 10_000;
 /**
- * No copy is reported as out of sync this soon after its leader learns of an epoch, ms. A copy that learnt of it first
- * has refused the leader's records since, and needs a moment to come back.
+ * A lagging copy has at least this long left when its leader learns of an epoch, ms. A copy that learnt of it first has
+ * refused the leader's records since, and needs a moment to come back.
  */
 const EPOCH_GRACE_MS = 2_000;
 
@@ -18,8 +18,15 @@ export interface CopyState {
   /** Every record below it is on the copy's disk; `null` until the copy reaches the leader in this epoch. */
   readonly end: number | null;
   readonly isAttached: boolean;
-  /** Since when the copy has lacked a record. It has caught up once it has every record below `until`. */
-  readonly lack: { readonly sinceMs: number; readonly until: number } | null;
+  readonly lack: Lack | null;
+}
+
+/** Since when a copy has lacked a record. It has caught up once it has every record below `until`. */
+interface Lack {
+  readonly sinceMs: number;
+  readonly until: number;
+  /** `sinceMs` was moved for `EPOCH_GRACE_MS`. That happens once, or quick epochs would keep the copy for ever. */
+  readonly hadGrace?: true;
 }
 
 /**
@@ -73,7 +80,7 @@ export function openInSync(options: {
   const { self, row, end, nowMs, before } = options;
   const lagging = new Map<string, CopyState>();
   for (const [id, { lack }] of before?.copies ?? [])
-    lagging.set(id, withLack({ ...UNKNOWN, lack }, end, nowMs));
+    lagging.set(id, withLack({ ...UNKNOWN, lack: lack && withGrace(lack, nowMs) }, end, nowMs));
   const copies = copiesOf({ self, end, copies: lagging }, row, nowMs);
   return acknowledge({ self, row, end, acknowledged: 0, copies, underWay: null, perhapsAdded: [] });
 }
@@ -99,7 +106,7 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
     case 'forgotten': {
       // Even if the log is empty: a fence waits for the copy.
       const lack = state.copies.get(event.copy)?.lack ?? { sinceMs: event.nowMs, until: state.end };
-      return withCopy(state, event.copy, event, { end: null, isAttached: false, lack });
+      return withCopy(state, event.copy, event, { ...UNKNOWN, lack: withGrace(lack, event.nowMs) });
     }
     case 'reported': {
       const added = event.inSync.filter(
@@ -133,19 +140,13 @@ export function isWhole(state: InSyncState, copy: string): boolean {
  * If a report is lost, its copies stay required until the generation changes. If nothing else changes it, the leader
  * proposes them again, even if they lag by now. That is safe: they were required all along, so none lacks an
  * acknowledged record, and once they count as in sync the leader can remove one that lags.
- *
- * @param epochSinceMs when the leader learnt of its epoch
  */
-export function setToReport(
-  state: InSyncState,
-  nowMs: number,
-  epochSinceMs = -Infinity,
-): readonly string[] | null {
+export function setToReport(state: InSyncState, nowMs: number): readonly string[] | null {
   const { row, self, underWay, perhapsAdded, copies } = state;
   if (underWay !== null) return null;
   const lags = (id: string): boolean => {
     const lack = copies.get(id)?.lack ?? null;
-    return lack !== null && nowMs - lack.sinceMs > REPLICA_LAG_MS && nowMs - epochSinceMs > EPOCH_GRACE_MS;
+    return lack !== null && nowMs - lack.sinceMs > REPLICA_LAG_MS;
   };
   const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));
   const kept = row.inSync.filter((id) => id === self || !lags(id));
@@ -205,6 +206,11 @@ function withLack(copy: CopyState, end: number, nowMs: number): CopyState {
   if (copyEnd >= end) return copy.lack === null ? copy : { ...copy, lack: null };
   if (copy.lack !== null && copyEnd < copy.lack.until) return copy;
   return { ...copy, lack: { sinceMs: nowMs, until: end } };
+}
+
+function withGrace(lack: Lack, nowMs: number): Lack {
+  const sinceMs = nowMs - REPLICA_LAG_MS + EPOCH_GRACE_MS;
+  return lack.hadGrace === true || sinceMs <= lack.sinceMs ? lack : { ...lack, sinceMs, hadGrace: true };
 }
 
 function acknowledge(state: InSyncState): InSyncState {

@@ -52,8 +52,6 @@ export class LedShard {
   readonly #followers = new Map<string, Follower>();
   readonly #waiters: Waiter[] = [];
   #row: WatchedAssignment;
-  /** When it learnt of the row's epoch. */
-  #epochSinceMs: number;
   /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
   readonly #opened: LogPosition;
   #isBehind = false;
@@ -76,7 +74,6 @@ export class LedShard {
     readonly onFailure: (error: unknown) => void;
   }) {
     this.#row = options.row;
-    this.#epochSinceMs = options.clock.now();
     this.recordEpoch = options.row.epoch;
     this.log = options.log;
     this.#opened = { lastEpoch: options.log.epochBefore(options.log.end), end: options.log.end };
@@ -93,6 +90,7 @@ export class LedShard {
       // A copy that was ahead never attached, so it seems to lag. It must get the time to show its log again.
       before: before === undefined || before.#isBehind ? undefined : before.#state,
     });
+    if (row.state === 'draining') this.#beginFence();
     this.#answerWaiters();
   }
 
@@ -272,7 +270,7 @@ export class LedShard {
       return { ...this.offsets(), inSync: others };
     }
     if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
-    const change = setToReport(this.#state, this.#clock.now(), this.#epochSinceMs);
+    const change = setToReport(this.#state, this.#clock.now());
     const inSync = change ?? this.#state.row.inSync;
     const isDrained = this.#isDrained(inSync);
     if (change === null && !isDrained) return null;
@@ -288,7 +286,6 @@ export class LedShard {
 
   #beginFence(): void {
     const nowMs = this.#clock.now();
-    this.#epochSinceMs = nowMs;
     this.#followers.clear();
     for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
     this.#onChange();

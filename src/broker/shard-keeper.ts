@@ -40,6 +40,8 @@ export class ShardKeeper {
   readonly #followed = new Map<string, CopySink>();
   /** Shards whose row is being carried out; `true` if the row has changed since. */
   readonly #busy = new Map<string, boolean>();
+  /** By shard: the leadership that has ended, while a newer row interrupts the opening of the next. */
+  readonly #ledBefore = new Map<string, LedShard>();
   /** An update came while the view was too old to act on: the next update goes through every row. */
   #missed = false;
   #closed = false;
@@ -73,6 +75,7 @@ export class ShardKeeper {
     for (const sink of this.#sinks.values()) sink.close();
     this.#sinks.clear();
     this.#followed.clear();
+    this.#ledBefore.clear();
     this.#missed = true;
   }
 
@@ -125,6 +128,7 @@ export class ShardKeeper {
     const leads = row.leader === self && row.inSync.includes(self);
     const open = this.led.get(shard);
     if (leads && open?.continuesWith(row) === true) return this.#lead(row, open.log);
+    const before = leads ? (open ?? this.#ledBefore.get(shard)) : undefined;
     this.#stopLeading(shard);
     if (row.leader === self) this.#unfollow(shard);
     const log = await records.openShard(shard, row.resourceRevision);
@@ -132,8 +136,9 @@ export class ShardKeeper {
     if (leads) await log.idle();
     // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
     if (this.#closed || this.#options.incarnation() !== incarnation) return;
-    if (this.#options.view.assignments.get(shard) !== row) return;
-    if (leads) this.#lead(row, log, open);
+    if (this.#options.view.assignments.get(shard) !== row) {
+      if (before !== undefined) this.#ledBefore.set(shard, before);
+    } else if (leads) this.#lead(row, log, before);
     else if (row.leader !== self) this.#follow(row, log);
   }
 
@@ -179,6 +184,7 @@ export class ShardKeeper {
   #stopLeading(shard: string): void {
     this.led.get(shard)?.close();
     this.led.delete(shard);
+    this.#ledBefore.delete(shard);
   }
 
   #follow(row: WatchedAssignment, log: ShardLog): void {

@@ -103,8 +103,8 @@ export const BROKER: readonly Fault[] = [
   {
     what: 'a broker obeys a row after a newer one arrived',
     file: 'src/broker/shard-keeper.ts',
-    find: 'if (this.#options.view.assignments.get(shard) !== row) return;',
-    replace: '',
+    find: 'this.#options.view.assignments.get(shard) !== row',
+    replace: 'false',
     tests: [
       'tests/src/broker/shard-keeper.test.ts',
       'tests/src/broker/broker.test.ts',

@@ -55,7 +55,10 @@ export function start(inSync: readonly string[]): World {
 export function keyOf({ leader, nowMs, row, ends, reports, wiped, faults }: World): string {
   const copies = FOLLOWERS.map((id) => {
     const { end, isAttached, lack } = leader.copies.get(id) ?? { end: null, isAttached: false, lack: null };
-    const lag = lack === null ? 'n' : `${nowMs - lack.sinceMs > REPLICA_LAG_MS ? 'l' : 'b'}${lack.until}`;
+    const lag =
+      lack === null
+        ? 'n'
+        : `${nowMs - lack.sinceMs > REPLICA_LAG_MS ? 'l' : 'b'}${lack.until}${lack.hadGrace === true ? 'g' : ''}`;
     return `${end}${isAttached ? 'a' : 'd'}${lag}`;
   });
   const { row: known, end, acknowledged, underWay, perhapsAdded } = leader;

@@ -96,6 +96,22 @@ describe('the leader of a shard', () => {
     },
   );
 
+  it('gives a copy those 2 s only once, however fast the epochs change', async () => {
+    await w.settled(log.append([{ epoch: 4, payload: payload('a') }]));
+    let led = lead();
+    for (let epoch = 6; epoch < 18; epoch++) {
+      await w.run(1_000);
+      led = lead({ ...ROW, generation: epoch, epoch }, led);
+    }
+    expect(led.change()).toMatchObject({ inSync: ['b1'] });
+  });
+
+  it('reports a copy that does not reach it during a fence, even if it opened the empty shard fenced', async () => {
+    const led = lead({ ...ROW, state: 'draining', move: HAND_OVER });
+    await w.run(10_100);
+    expect(led.change()).toMatchObject({ inSync: ['b1'] });
+  });
+
   it('acknowledges a record once every in-sync copy has it, even if other copies lack it', async () => {
     const led = lead();
     led.follow('b2', 1, 0, 0, send);

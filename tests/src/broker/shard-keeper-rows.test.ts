@@ -73,6 +73,16 @@ describe('a broker that is named leader', () => {
     expect(keeper.led.get('s/0')?.readableEnd).toBe(1);
   });
 
+  it('counts a lag on if its row changes again while it opens the next epoch', async () => {
+    const { clock, keeper, show } = await keeping([LED]);
+    outcomeOf(keeper.led.get('s/0')?.append([Uint8Array.of(1)]) ?? Promise.resolve());
+    await clock.settle();
+    await clock.advance(7_000);
+    await Promise.all([show({ ...LED, ...NEXT }), show({ ...LED, ...NEXT, generation: 7 })]);
+    await clock.advance(3_100);
+    expect(keeper.led.get('s/0')?.change()).toMatchObject({ generation: 7, inSync: ['b1'] });
+  });
+
   it.each([
     ['is closed', ({ keeper }: Rig) => keeper.close()],
     ['registers again', ({ state }: Rig) => void (state.incarnation = 2)],
