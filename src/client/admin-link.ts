@@ -1,9 +1,8 @@
 import type { Clock, Timer } from '../../raft/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Connection, Net } from '../platform/net.ts';
-import { readTokenWithin, type TokenSource } from './token-source.ts';
 
-/** The largest answer that the client accepts, bytes: an export of a million shards. */
+/** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
 const CLOSE_NORMAL = 1000;
 
@@ -54,10 +53,9 @@ export class RpcLink {
     clock: Clock,
     endpoint: string,
     timeoutMs: number,
-    token?: TokenSource,
+    token?: string,
   ): Promise<RpcLink> {
-    const bearer = token === undefined ? null : await readTokenWithin(token, clock, timeoutMs);
-    const login = bearer !== null && { headers: { authorization: `Bearer ${bearer}` } };
+    const login = token !== undefined && { headers: { authorization: `Bearer ${token}` } };
     try {
       const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);

@@ -2,7 +2,7 @@ import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
 import { joinFailures, RpcLink, type Notification } from './admin-link.ts';
-import type { TokenSource } from './token-source.ts';
+import { readTokenWithin, type TokenSource } from './token-source.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -13,7 +13,7 @@ export interface AdminWatchOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly endpoints: readonly string[];
-  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. */
+  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. It has 10 s. */
   readonly token?: TokenSource | undefined;
   /** The last revision that the caller has seen. Without it the watch starts with the next change. */
   readonly fromRevision?: number;
@@ -70,7 +70,8 @@ export class AdminWatch {
   /** Watches over one connection. Resolves when it breaks. */
   async #follow(endpoint: string): Promise<void> {
     const { net, clock, token } = this.#options;
-    const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, token);
+    const bearer = token === undefined ? undefined : await readTokenWithin(token, clock, ANSWER_TIMEOUT_MS);
+    const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, bearer);
     if (this.#stopped) return link.close();
     this.#link = link;
     const gone = new Promise<void>((resolve) => {

@@ -107,18 +107,3 @@ it('a message that is not valid JSON ends the link and fails its requests', asyn
   await clock.settle();
   expect([link.lost, waiting.now]).toMatchObject([true, { code: 'unreachable' }]);
 });
-
-it('a link gives up on a token function that does not return', async () => {
-  const clock = new VirtualClock();
-  const net: Net = {
-    connect: () => Promise.reject(new Error('no')),
-    listen: () => Promise.reject(new Error('no')),
-  };
-  let failure: unknown;
-  RpcLink.open(net, clock, 'n1:1', 1_000, () => new Promise(() => {})).catch((error) => (failure = error));
-  await clock.advance(1_000);
-  expect(failure).toMatchObject({
-    code: 'unreachable',
-    message: expect.stringContaining('token function') as string,
-  });
-});

@@ -121,3 +121,16 @@ it('a watch goes to the next node if one does not answer within 10 s', async () 
   await clock.advance(11_000);
   expect([gapsOf(node.requests), net.open]).toEqual([[10_250], ['n2:1']]);
 });
+
+it('a watch waits 10 s for its token function, and then gives up', async () => {
+  const { net, clock } = new NodeForAdmins();
+  const token = (): Promise<string> => new Promise(() => {});
+  const run = outcomeOf(
+    new AdminWatch({ net, clock, endpoints: ['n1:1'], token, onNotification: () => {} }).run(),
+  );
+  await clock.advance(9_999);
+  const waiting = run.now;
+  await clock.advance(1);
+  expect(waiting).not.toBeInstanceOf(Error);
+  expect(run.now).toMatchObject({ code: 'unreachable' });
+});
