@@ -1,9 +1,10 @@
 import {
   clusterProblems,
+  COMMITTED_ROW_BYTES,
   endedModeProblem,
   MAX_KEPT_COUNTER,
-  MAX_STAGED_BYTES,
   protectionRefusal,
+  SHARD_BYTES,
   stopsProblem,
   type Command,
 } from '../command/index.ts';
@@ -27,13 +28,7 @@ type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
 /** Keeps one part of an import. Readers do not see its rows until the import is committed. */
 export function importPart(state: ClusterState, { type: _type, ...part }: Of<'importPart'>): Outcome {
-  const bytes = bytesOf(part);
-  const staged = state.imports.bytes + bytes;
-  if (staged > MAX_STAGED_BYTES) {
-    const message = `open imports would take ${staged} bytes, more than the limit of ${MAX_STAGED_BYTES}: commit or abort one (import.list)`;
-    return refuse('limit_exceeded', message);
-  }
-  const full = growthProblem(state, `part ${part.part} of import ${part.importId}`, bytes);
+  const full = growthProblem(state, `part ${part.part} of import ${part.importId}`, bytesOf(part));
   if (full !== null) return full;
   state.imports.stage(part, { index: state.appliedIndex, timeMs: state.timeMs });
   return done({ part: part.part });
@@ -77,6 +72,8 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
     endedModeProblem(rows.brokers, command.timeMs ?? 0) ??
     stopsProblem(rows, stops);
   if (problem !== null) return refuse(problem.code, problem.message);
+  const full = sizeProblem(state, importId, rows);
+  if (full !== null) return full;
   const kept = command.keepsRecords === true ? yield* resourcesWithRecords(state) : new Set<string>();
   const refusal = recovers === undefined ? keptProblem(state, kept, rows) : recoveryProblem(kept, rows);
   if (refusal !== null) return refusal;
@@ -97,6 +94,18 @@ export function* importCommit(state: ClusterState, command: Of<'importCommit'>):
     state.setStops(stops.map((stop) => ({ ...stop, untilMs: stop.untilMs && times.at(stop.untilMs) })));
   const { brokers, resources, assignments } = rows;
   return done({ brokers: brokers.length, resources: resources.length, assignments: assignments.length });
+}
+
+/** Committed rows are larger than staged ones, and shards without an assignment will get one. */
+function sizeProblem({ imports, maxBytes }: ClusterState, importId: string, rows: Rows): Outcome | null {
+  const { brokers, resources, assignments } = rows;
+  const unplaced = resources.reduce((sum, { shards }) => sum + shards, 0) - assignments.length;
+  const bytes = (brokers.length + assignments.length) * COMMITTED_ROW_BYTES + unplaced * SHARD_BYTES;
+  return growthProblem(
+    { bytes: imports.bytes, unplacedShards: 0, maxBytes },
+    `the commit of import ${importId}`,
+    bytes,
+  );
 }
 
 function recoveryProblem(kept: ReadonlySet<string>, { assignments }: Rows): Outcome | null {

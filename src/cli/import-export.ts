@@ -9,13 +9,37 @@ import { durationText } from '../views/duration.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
+/** A file with more rows has each on one line. Fully indented, it could be too long for `import` to read. */
+const MOST_INDENTED_ROWS = 10_000;
+const ROWS_PER_WRITE = 1_000;
 
 export function defineExport(command: CliCommand, environment: CliEnvironment): void {
   clusterCommand(command.example('export > cluster.json'), environment, async ({ client, format }) => {
     const cluster = await exportCluster(client);
     // A cluster file is JSON or YAML, without the envelope of an answer.
-    environment.out(serialize(cluster, format === 'yaml' ? 'yaml' : 'json'));
+    const { brokers, resources, assignments } = cluster;
+    const isLarge = brokers.length + resources.length + assignments.length > MOST_INDENTED_ROWS;
+    if (format === 'yaml' || !isLarge)
+      environment.out(serialize(cluster, format === 'yaml' ? 'yaml' : 'json'));
+    else for (const piece of rowPerLine(cluster)) environment.out(piece);
   });
+}
+
+/** Writes a cluster file as JSON, in pieces. */
+function* rowPerLine(cluster: ClusterFile): Generator<string, void, void> {
+  for (const [i, [key, value]] of Object.entries(cluster).entries()) {
+    yield `${i === 0 ? '{' : ','}\n  ${JSON.stringify(key)}: `;
+    if (!Array.isArray(value) || value.length === 0) {
+      yield JSON.stringify(value);
+      continue;
+    }
+    for (let from = 0; from < value.length; from += ROWS_PER_WRITE) {
+      const lines = value.slice(from, from + ROWS_PER_WRITE).map((row) => `\n    ${JSON.stringify(row)}`);
+      yield `${from === 0 ? '[' : ','}${lines.join(',')}`;
+    }
+    yield '\n  ]';
+  }
+  yield '\n}\n';
 }
 
 interface ImportOptions {

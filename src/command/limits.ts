@@ -53,7 +53,5 @@ export const MAX_STATE_BYTES = 400 * 1024 * 1024;
 export const MAX_PLACED_STATE_BYTES = 448 * 1024 * 1024;
 /** The size of a shard's row with three copies, its decision, and names of usual length. */
 export const SHARD_BYTES = 400;
-/** The total size of all staged imports. The largest export fits. */
-export const MAX_STAGED_BYTES = 256 * 1024 * 1024;
 /** The most bytes by which a row grows when its import is committed. */
 export const COMMITTED_ROW_BYTES = 96;

@@ -4,8 +4,8 @@ import { EvenkeelError } from '../../errors.ts';
 import { jsonInSlices, type JsonText } from '../../platform/json-in-slices.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 
-/** The longest answer of one call, bytes. An export of the most shards fits, if their names have a usual length. */
-export const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
+/** The longest answer of one call, bytes. The export of a full state fits, and a client can hold it in one string. */
+export const MAX_ANSWER_BYTES = 500 * 1024 * 1024;
 /** The most bytes in all results of one batch together. */
 export const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 /** All answers that a node keeps for admin clients until they read them, bytes. */

@@ -1,17 +1,18 @@
 import { expect, it } from 'vitest';
-import { bytesOf, growthProblem } from '../../../src/apply/growth.ts';
+import { growthProblem } from '../../../src/apply/growth.ts';
 import {
+  COMMITTED_ROW_BYTES,
   MAX_PLACED_STATE_BYTES,
-  MAX_STAGED_BYTES,
   MAX_STATE_BYTES,
   SHARD_BYTES,
+  type Command,
 } from '../../../src/command/index.ts';
-import { importPart } from '../../../src/apply/import.ts';
+import { importCommit } from '../../../src/apply/import.ts';
 import { placement } from '../../../src/apply/placement.ts';
-import { ClusterState, decodeSnapshot } from '../../../src/state/index.ts';
+import { decodeSnapshot } from '../../../src/state/index.ts';
 import { drained } from '../../support/drained.ts';
-import { decided } from '../../support/rows.ts';
-import { serving } from './harness.ts';
+import { assignment, decided, importedBroker, replicated } from '../../support/rows.ts';
+import { Harness, importOf, serving } from './harness.ts';
 
 it('a command may grow the state up to its limit, less the space of shards that are not placed yet', () => {
   const state = { bytes: MAX_STATE_BYTES - 2 * SHARD_BYTES - 10, unplacedShards: 2 };
@@ -30,14 +31,21 @@ it('a command that does not grow the state passes even above the limit', () => {
   expect(growthProblem(state, 'the resource', 1)).not.toBeNull();
 });
 
-it('open imports may take exactly their limit together', () => {
-  const part = { importId: 'i', part: 0, brokers: [], resources: [], assignments: [] };
-  const fits = (over: number) => {
-    const state = new ClusterState();
-    Object.defineProperty(state.imports, 'bytes', { value: MAX_STAGED_BYTES - bytesOf(part) + over });
-    return importPart(state, { type: 'importPart', ...part }).ok;
+it('an import is committed only if its rows fit then, and its shards once they are placed', () => {
+  const [part, commit] = importOf({
+    brokers: [importedBroker('b1')],
+    resources: [replicated('s', 3)],
+    assignments: [assignment('stream:s/0', ['b1'])],
+  });
+  const result = (over: number) => {
+    const h = new Harness();
+    h.ok(part);
+    const bytes = MAX_STATE_BYTES - 2 * COMMITTED_ROW_BYTES - 2 * SHARD_BYTES + over;
+    const state = decodeSnapshot(h.machine.snapshot());
+    Object.defineProperty(state.imports, 'bytes', { value: bytes });
+    return drained(importCommit(state, commit as Extract<Command, { type: 'importCommit' }>));
   };
-  expect([fits(0), fits(1)]).toEqual([true, false]);
+  expect([result(0), result(1)]).toMatchObject([{ ok: true }, { ok: false, code: 'limit_exceeded' }]);
 });
 
 it('above the limit for placing shards no new one is placed, but those that exist still change', () => {

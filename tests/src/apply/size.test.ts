@@ -1,3 +1,4 @@
+import { constants } from 'node:buffer';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../src/apply/growth.ts';
@@ -7,7 +8,6 @@ import {
   MAX_PLACED_STATE_BYTES,
   MAX_RESOURCES,
   MAX_SHARDS,
-  MAX_STAGED_BYTES,
   MAX_STATE_BYTES,
   SHARD_BYTES,
 } from '../../../src/command/index.ts';
@@ -108,8 +108,6 @@ describe('the size limits of the state', () => {
   it('fit together', () => {
     expect(MAX_STATE_BYTES).toBeLessThan(MAX_PLACED_STATE_BYTES);
     expect(MAX_SHARDS * SHARD_BYTES).toBeLessThanOrEqual(MAX_STATE_BYTES);
-    const rows = MAX_BROKERS + MAX_RESOURCES + MAX_SHARDS;
-    expect(MAX_STAGED_BYTES + rows * COMMITTED_ROW_BYTES).toBeLessThanOrEqual(MAX_STATE_BYTES);
     expect(MAX_SESSION_BYTES).toBeLessThan(MAX_STATE_BYTES / 4);
   });
 
@@ -121,7 +119,20 @@ describe('the size limits of the state', () => {
     const exported = JSON.stringify(row).length + 1;
     expect(MAX_SHARDS * exported).toBeLessThan(MAX_ANSWER_BYTES);
     expect(bytesOf([row, row]) - bytesOf([row])).toBeLessThan(exported);
-    expect(MAX_STAGED_BYTES).toBeGreaterThanOrEqual(MAX_ANSWER_BYTES);
+    const staged = MAX_SHARDS * (exported + COMMITTED_ROW_BYTES);
+    expect(staged).toBeLessThan(MAX_STATE_BYTES);
+  });
+
+  it('let a state that is full of labels be exported, and its file be read as one string', () => {
+    const h = new Harness();
+    const before = h.state.bytes;
+    h.create('team-12/orders-345', { shards: 1, labels: long('x') });
+    const counted = h.state.bytes - before + SHARD_BYTES;
+    const shard = assignment('stream:team-12/orders-345/0', ['broker-01', 'broker-02', 'broker-03']);
+    const exported = JSON.stringify([...h.state.resources.values(), shard]).length;
+    expect((MAX_STATE_BYTES / counted) * exported).toBeLessThan(MAX_ANSWER_BYTES);
+    const indents = '\n    '.length * (MAX_BROKERS + MAX_RESOURCES + MAX_SHARDS);
+    expect(MAX_ANSWER_BYTES + indents).toBeLessThan(constants.MAX_STRING_LENGTH);
   });
 
   it('count a shard with the size of its row, and a staged row with its size after the commit', () => {

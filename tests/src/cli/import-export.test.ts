@@ -48,6 +48,17 @@ describe('import and export', () => {
     expect(again.code).toBe(0);
   });
 
+  it('a large export has one row on each line', async () => {
+    const shard = (i: number) => ({ shard: `stream:orders/${i}`, leader: 'b1', replicas: ['b1'] });
+    const assignments = Array.from({ length: 10_000 }, (_, i) => shard(i));
+    const large = { ...small, resources: [{ name: 'orders', shards: 10_000 }], assignments };
+    await cli(['import', '-f', '-'], { '-': JSON.stringify(large) });
+    const { out } = await cli(['export']);
+    expect(JSON.parse(out)).toMatchObject(large);
+    const rows = out.split('\n').filter((line) => line.startsWith('    {"shard":'));
+    expect(rows).toHaveLength(10_000);
+  });
+
   it('an unfinished import is listed and can be aborted', async () => {
     const [part] = importOf({ brokers: [importedBroker('b1'), importedBroker('b2')] }, { importId: '44' });
     admin.node.harness.ok(part);

@@ -47,10 +47,10 @@ test('jsonInSlices takes no turn for a short value, and one per slice for a long
 
 test('the longest answer has fewer pieces than the 16,384 fragments of a message that `ws` accepts', async () => {
   const clock = new StepClock();
-  const text = jsonInSlices(Array(200_000).fill(0), clock, MAX_ANSWER_BYTES);
+  const text = jsonInSlices(Array(1_000_000).fill(0), clock, MAX_ANSWER_BYTES);
   await clock.run();
   const { pieces, bytes } = await text;
-  expect((pieces.length / bytes) * MAX_ANSWER_BYTES).toBeLessThan(16_384);
+  expect(((pieces.length - 1) / bytes) * MAX_ANSWER_BYTES + 1).toBeLessThan(16_384);
 });
 
 test('jsonInSlices stops at its limit, counted in bytes of UTF-8', async () => {
