@@ -80,7 +80,7 @@ function rest(world: World, alive: readonly Follower[], isLost: boolean): World 
 }
 
 describe.each([{ inSync: [LEADER] }, { inSync: [LEADER, 'x'] }, { inSync: [LEADER, 'x', 'y'] }])(
-  'in every order of reports, results, losses and copies from $inSync',
+  'in every order of reports, results, losses, epochs and copies from $inSync',
   ({ inSync }) => {
     it('the leader acknowledges nothing that an in-sync copy lacks, now or after a report still under way', () => {
       let count = 0;

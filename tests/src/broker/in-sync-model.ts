@@ -38,6 +38,10 @@ export interface World {
   readonly wiped: readonly Follower[];
   /** How many faults may still happen: a report taken twice, a broker declared down, a broker registered again. */
   readonly faults: number;
+  /** The one new epoch of a search: still to come, written but not shown to the leader yet, or shown. */
+  readonly epoch: 'ahead' | 'fence' | 'reopen' | 'shown';
+  /** What the leader acknowledged before it opened the shard again. */
+  readonly acknowledgedBefore: number;
 }
 
 export interface Action {
@@ -48,11 +52,13 @@ export interface Action {
 export function start(inSync: readonly string[]): World {
   const row = { generation: 1, replicas: [LEADER, ...FOLLOWERS], inSync };
   const leader = openInSync({ self: LEADER, row, end: 0, nowMs: 0 });
-  return { leader, nowMs: 0, row, ends: { x: 0, y: 0 }, reports: [], wiped: [], faults: 1 };
+  const untouched = { reports: [], wiped: [], faults: 1, epoch: 'ahead', acknowledgedBefore: 0 } as const;
+  return { leader, nowMs: 0, row, ends: { x: 0, y: 0 }, ...untouched };
 }
 
 /** Two worlds with the same key behave the same. */
-export function keyOf({ leader, nowMs, row, ends, reports, wiped, faults }: World): string {
+export function keyOf(world: World): string {
+  const { leader, nowMs, row, ends, reports, wiped, faults, epoch, acknowledgedBefore } = world;
   const copies = FOLLOWERS.map((id) => {
     const { end, isAttached, lack } = leader.copies.get(id) ?? { end: null, isAttached: false, lack: null };
     const lag =
@@ -68,15 +74,16 @@ export function keyOf({ leader, nowMs, row, ends, reports, wiped, faults }: Worl
   return [
     `${known.generation}${known.inSync.join('')},${end},${acknowledged},${underWay?.join('') ?? '-'}`,
     `${perhapsAdded.join('')},${copies.join()},${row.generation}${row.inSync.join('')},${ends.x}${ends.y}`,
-    `${wiped.join('')},${faults},${reported.join()}`,
+    `${wiped.join('')},${faults},${epoch},${acknowledgedBefore},${reported.join()}`,
   ].join(';');
 }
 
 /** Returns what is wrong with a world, or `null` if nothing is. */
-export function violation({ leader, row, ends }: World): string | null {
+export function violation({ leader, row, ends, acknowledgedBefore }: World): string | null {
+  const acknowledged = Math.max(leader.acknowledged, acknowledgedBefore);
   for (const id of FOLLOWERS) {
-    if (row.inSync.includes(id) && ends[id] < leader.acknowledged) {
-      return `${id} is in sync with ${ends[id]} records, and ${leader.acknowledged} are acknowledged`;
+    if (row.inSync.includes(id) && ends[id] < acknowledged) {
+      return `${id} is in sync with ${ends[id]} records, and ${acknowledged} are acknowledged`;
     }
   }
   return null;
@@ -88,6 +95,9 @@ export function* actions(world: World): Generator<Action> {
   for (const id of FOLLOWERS) yield* ofFollower(world, id);
   for (const [at, report] of world.reports.entries()) yield* ofReport(world, at, report);
   if (world.faults > 0 && world.row.generation < MAX_GENERATION) yield* ofBrokers(world);
+  if (world.epoch !== 'ahead' || world.row.generation >= MAX_GENERATION) return;
+  for (const epoch of ['fence', 'reopen'] as const)
+    yield { name: epoch, next: { ...rewritten(world, world.row.inSync), epoch } };
 }
 
 function* ofLeader(world: World): Generator<Action> {
@@ -179,9 +189,25 @@ export function report(world: World): World | null {
 
 /** The leader learns of a new registration with the row that shows it, or before. */
 export function showRow(world: World): World {
-  let next = world;
-  for (const copy of world.wiped) next = withEvent(next, { type: 'forgotten', copy, nowMs: world.nowMs });
+  if (world.epoch === 'reopen') return reopened(world);
+  const isFence = world.epoch === 'fence';
+  let next: World = isFence ? { ...world, epoch: 'shown' } : world;
+  for (const copy of isFence ? FOLLOWERS : world.wiped)
+    next = withEvent(next, { type: 'forgotten', copy, nowMs: world.nowMs });
   return { ...withEvent(next, { type: 'row', row: world.row, nowMs: world.nowMs }), wiped: [] };
+}
+
+/** The leader opens the shard again. Its earlier reports may still be taken, but it gets no result of them. */
+function reopened(world: World): World {
+  const { leader: before, row, nowMs } = world;
+  return {
+    ...world,
+    leader: openInSync({ self: LEADER, row, end: before.end, nowMs, before }),
+    reports: world.reports.flatMap((one) => (one.accepted === null ? [{ ...one, isAwaited: false }] : [])),
+    wiped: [],
+    epoch: 'shown',
+    acknowledgedBefore: before.acknowledged,
+  };
 }
 
 export function attach(world: World, id: Follower): World {
