@@ -3,9 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/index.ts';
 import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index.ts';
 import type { CommandResult } from '../../../src/command/index.ts';
+import { COMMANDS } from '../../../src/command/types.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
 import { drained } from '../../support/drained.ts';
 import { Harness, importOf } from './harness.ts';
+import { otherCommands } from './other-commands.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
 
@@ -15,9 +17,9 @@ function exported(h: Harness): ClusterFile {
 
 /** Returns the commands that import a file: one part and the commit. */
 function imported(h: Harness, file: ClusterFile, importId: string): CommandResult[] {
-  const { brokers, resources, assignments, policy } = file;
+  const { brokers, resources, assignments, policy, stops = [], timeMs = null } = file;
   const rows = { brokers: [...brokers], resources: [...resources], assignments: [...assignments] };
-  return importOf(rows, { importId, policy, overwrite: true }).map((command) => h.do(command));
+  return importOf(rows, { importId, policy, stops, timeMs, overwrite: true }).map((command) => h.do(command));
 }
 
 function expectReadable(h: Harness): void {
@@ -35,11 +37,20 @@ const fileOf = (counter: number) => ({
 
 describe('after random commands the state', () => {
   it('can be read from its snapshot and imported from its export', () => {
+    const accepted = new Set<string>();
+    const draws = fc.infiniteStream(fc.noBias(fc.nat(100_000)));
     fc.assert(
-      fc.property(scriptArbitrary, (script) => {
+      fc.property(scriptArbitrary, draws, (script, numbers) => {
         const h = new Harness();
+        const draw = (): number => numbers.next().value as number;
         prepare(h);
-        runScript(h, script);
+        runScript(h, script, (command, result) => {
+          if (command !== null && result?.ok === true) accepted.add(command.type);
+          const others = otherCommands(h, draw() % 1_000);
+          // After every second command or so.
+          for (const other of [others[draw() % (2 * others.length)] ?? []].flat())
+            if (h.do(other).ok) accepted.add(other.type);
+        });
         expectReadable(h);
         const file = exported(h);
         for (const target of [new Harness(), h]) {
@@ -48,8 +59,9 @@ describe('after random commands the state', () => {
           expect(exported(target).assignments).toHaveLength(file.assignments.length);
         }
       }),
-      { numRuns: 60 },
+      { numRuns: 150 },
     );
+    expect(Object.keys(COMMANDS).filter((type) => !accepted.has(type))).toEqual([]);
   });
 
   it('uses one generation and one incarnation for each import of its own export', () => {
