@@ -7,14 +7,14 @@ import { brokerNamed } from './crash.ts';
 const MONTH_MS = 30 * 24 * 3_600_000;
 
 /**
- * Exports the cluster and imports it over itself, either unchanged or with times a month ahead and then a
- * month ago. Then kills a leading broker: the cluster must notice silence in the new cluster time too.
+ * Exports the cluster and imports it over itself: unchanged, as the file of a cluster that has run a month longer, or as
+ * that of one that has only just begun. Then kills a leading broker: the cluster must still notice silence.
  */
 export const reimport: Fault = {
   name: 'import',
   async play(round) {
     const { rig, load, health, dice, note } = round;
-    const shifts = dice.pick([[0], [MONTH_MS], [MONTH_MS, 0]]);
+    const shifts = dice.pick([[0], [MONTH_MS], [-MONTH_MS], [MONTH_MS, -MONTH_MS]]);
     note(`imported with times moved by ${shifts.join(' ms, then ')} ms`);
     const { code, stdout, stderr } = await rig.cluster.cli('export');
     if (code !== 0) throw new Error(`export ended with ${code}: ${stderr}`);
@@ -38,9 +38,11 @@ async function importOver({ rig, fail }: Round, file: ClusterFile): Promise<void
 }
 
 function moved(file: ClusterFile, byMs: number): ClusterFile {
+  // A cluster's time begins at 0, and a registration at 0 would count as unknown.
+  const at = (ms: number): number => Math.max(1, ms + byMs);
   return {
     ...file,
-    ...(file.timeMs === undefined ? {} : { timeMs: file.timeMs + byMs }),
-    brokers: file.brokers.map((broker) => ({ ...broker, registeredAtMs: broker.registeredAtMs + byMs })),
+    ...(file.timeMs === undefined ? {} : { timeMs: at(file.timeMs) }),
+    brokers: file.brokers.map((broker) => ({ ...broker, registeredAtMs: at(broker.registeredAtMs) })),
   };
 }
