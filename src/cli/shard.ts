@@ -96,7 +96,7 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       [shard = ''],
     ) => {
       const { assignment } = await client.call('shard.show', { shard });
-      await confirm(`give up the records of ${assignment.shard} for ever`);
+      await confirm(`delete all records of ${assignment.shard}, also those on copies that are behind`);
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);
     },
