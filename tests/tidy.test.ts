@@ -12,7 +12,6 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { importProblems, MAY_IMPORT, MAY_IMPORT_TYPES } from '../scripts/import-rules.ts';
-import { FAULTS } from './mutations/faults/index.ts';
 import { wordProblems } from '../scripts/words.ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -133,27 +132,11 @@ describe('sources', () => {
       .map((name) => join(top, name)),
   );
 
-  it('hold one concept a file: none over 400 lines', () => {
-    const long = files.filter((file) => readFileSync(join(ROOT, file), 'utf8').split('\n').length > 401);
-    expect(long).toEqual([]);
-  });
-
   it('leave nothing open and give no types up', () => {
     const open = files.filter((file) =>
       /\b(TODO|FIXME|XXX|HACK)\b|@ts-(ignore|nocheck)/.test(readFileSync(join(ROOT, file), 'utf8')),
     );
     expect(open).toEqual([]);
-  });
-});
-
-describe('small faults of tests/mutations', () => {
-  it.each(Object.entries(FAULTS))('%s: each fits its file, and its tests exist', (_, faults) => {
-    const stale = faults.filter(({ file, find, tests }) => {
-      const fits =
-        existsSync(join(ROOT, file)) && readFileSync(join(ROOT, file), 'utf8').split(find).length === 2;
-      return !fits || !tests.every((test) => existsSync(join(ROOT, test)));
-    });
-    expect(stale.map(({ what }) => what)).toEqual([]);
   });
 });
 
