@@ -28,6 +28,5 @@ EXPOSE 7401 7501
 # Alive, not ready: a node without a quorum must not be restarted for it.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 \
   CMD ["node", "-e", "fetch('http://127.0.0.1:7401/livez').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
-# The first line of the binary sets Node's flags and replaces NODE_OPTIONS.
 ENTRYPOINT ["/opt/evenkeel/dist/src/main.js"]
 CMD ["--help"]

@@ -6,7 +6,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { NODE_FLAGS } from '../tests/support/cluster.ts';
 import { LAYOUTS, type Layout } from './planner-layouts.ts';
 import { measurePasses } from './planner-passes.ts';
 import { printTables, type Measured } from './planner-table.ts';
@@ -35,7 +34,7 @@ else {
   for (const n of numbers(values.layouts)) {
     const young = [`--max-semi-space-size=${SEMI_SPACE_MIB}`, '--expose-gc'];
     const passes = await rowsOf([...young, import.meta.filename, '--passes', String(n)]);
-    const stops = await rowsOf([...NODE_FLAGS, '--expose-gc', import.meta.filename, '--stops', String(n)]);
+    const stops = await rowsOf(['--expose-gc', import.meta.filename, '--stops', String(n)]);
     const measured: Measured = { layout: layoutOf(n), rows: [...passes, ...stops] };
     printTables(measured, before);
     before = measured;

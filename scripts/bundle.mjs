@@ -1,6 +1,5 @@
 // Builds the binary. Node takes longer to find, link and compile hundreds of modules than to run them, so this joins
-// the program and its packages into a few files, and compiles these. The library keeps the files that tsc has written.
-import { execFileSync } from 'node:child_process';
+// the program and its packages into a few files. The library keeps the files that tsc has written.
 import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { build } from 'rolldown';
@@ -9,7 +8,7 @@ const SOURCES = join(import.meta.dirname, '..', 'src');
 const BUILT = join(import.meta.dirname, '..', 'dist', 'src');
 const BUNDLE = join(BUILT, 'bundle');
 /** Files that Node loads by their paths. They import no package. */
-const ALONE = ['main', 'platform/bundle', 'control/planner/worker', 'cli/dev/leash'];
+const ALONE = ['main', 'control/planner/worker', 'cli/dev/leash'];
 /** Optional native code, which its package tries to load. */
 const NATIVE = ['msgpackr-extract', 'bufferutil', 'utf-8-validate'];
 
@@ -54,8 +53,13 @@ const [{ output }] = await build([
     treeshake: { moduleSideEffects: (id, isExternal) => !isExternal },
     plugins: [keepPlaces],
     output: {
-      ...{ dir: BUNDLE, format: 'cjs', entryFileNames: '[name].cjs', chunkFileNames: '[name].cjs' },
-      ...{ dynamicImportInCjs: false, strict: true, comments: false },
+      dir: BUNDLE,
+      format: 'cjs',
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name].cjs',
+      dynamicImportInCjs: false,
+      strict: true,
+      comments: false,
     },
   },
   ...ALONE.map((entry) => ({
@@ -68,10 +72,3 @@ const [{ output }] = await build([
 writeFileSync(join(BUNDLE, 'LICENSES.txt'), `${licences(output).join(`\n\n${'-'.repeat(80)}\n\n`)}\n`);
 // npm links the binary only where the file may be executed.
 chmodSync(join(BUILT, 'main.js'), 0o755);
-
-// V8 takes bytecode only from a process with the same flags.
-const [, flags] = /^#!.* node (.*)$/m.exec(readFileSync(join(SOURCES, 'main.ts'), 'utf8'));
-execFileSync(process.execPath, [...flags.split(' '), join(import.meta.dirname, 'bytecode.mjs'), BUNDLE], {
-  env: { ...process.env, NODE_OPTIONS: '' },
-  stdio: 'inherit',
-});

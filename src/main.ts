@@ -1,12 +1,11 @@
-#!/usr/bin/env -S NODE_OPTIONS=--no-inspect node --max-semi-space-size=8
-// A small young generation keeps garbage collection short. It blocks the event loop, and with it Raft, longer
-// than anything else. NODE_OPTIONS is replaced, because it could open an inspector or load code.
-import { loadBundle } from './platform/bundle.ts';
+#!/usr/bin/env node
+import { createRequire } from 'node:module';
 import type * as program from './program.ts';
 
 type Program = typeof program;
 
+// A build runs the bundle, which loads much faster than the hundreds of files that it is made of.
 const { run }: Program = import.meta.filename.endsWith('.ts')
   ? await import('./program.ts')
-  : (loadBundle(`${import.meta.dirname}/bundle/program.cjs`) as Program);
+  : (createRequire(import.meta.url)('./bundle/program.cjs') as Program);
 await run();

@@ -16,24 +16,11 @@ import { parseClusterFile } from '../src/cluster-file/index.ts';
 import { layers } from '../scripts/import-rules.ts';
 import { FAULTS } from '../src/sim/index.ts';
 import { allCommands } from './support/cli.ts';
-import { NODE_FLAGS } from './support/cluster.ts';
 import { tableOf } from './support/field-docs.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const root = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
 const doc = (name: string): string => root(join('docs', name));
-
-describe('the flags that a node is started with', () => {
-  const flags = NODE_FLAGS.join(' ');
-
-  it.each(['README.md', 'package.json'])('are the same in %s', (name) => {
-    expect(root(name)).toContain(`node ${flags} dist/src/main.js`);
-  });
-
-  it('are the same in the image, which runs the binary by its first line', () => {
-    expect(root('Dockerfile')).toContain('ENTRYPOINT ["/opt/evenkeel/dist/src/main.js"]');
-  });
-});
 
 describe('docs/cli.md', async () => {
   it.each((await allCommands()).filter(([path]) => !/^(stream|cache) /.test(path)))('has %s', (path) => {

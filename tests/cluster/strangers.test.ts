@@ -40,9 +40,13 @@ it('a node closes the inspector that NODE_OPTIONS has opened, and SIGUSR1 opens 
   });
 });
 
-it('the binary ignores NODE_OPTIONS', () => {
-  const env = { ...process.env, NODE_OPTIONS: '--inspect=0 --import=data:text/javascript,process.exit(9)' };
-  expect(spawnSync(MAIN, ['--version'], { env, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+it('the binary passes NODE_OPTIONS on, so that an operator can raise the heap', () => {
+  const probe = "console.log(process.getBuiltinModule('v8').getHeapStatistics().heap_size_limit>8e9)";
+  const env = {
+    ...process.env,
+    NODE_OPTIONS: `--max-old-space-size=8192 --import=data:text/javascript,${probe}`,
+  };
+  expect(spawnSync(MAIN, ['--version'], { env, encoding: 'utf8' }).stdout).toMatch(/^true\n/);
 });
 
 it('the metrics show when the certificate expires, and count a refusal', async () => {

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,10 +7,6 @@ import { join } from 'node:path';
 const ROOT = join(import.meta.dirname, '..', '..');
 /** The binary. A benchmark sets `TEST_MAIN` to measure another build. */
 export const MAIN = process.env['TEST_MAIN'] ?? join(ROOT, 'dist', 'src', 'main.js');
-/** The flags for Node in the first line of the binary. */
-export const NODE_FLAGS: readonly string[] = /^#!.* node (.*)$/m
-  .exec(readFileSync(join(ROOT, 'src', 'main.ts'), 'utf8'))![1]!
-  .split(' ');
 
 /**
  * Below the ports that Linux, macOS and Windows use for outgoing connections. Such a connection could
@@ -60,7 +56,7 @@ export class Process {
   stderr = '';
 
   constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
-    this.child = spawn(process.execPath, [...NODE_FLAGS, MAIN, ...args], {
+    this.child = spawn(process.execPath, [MAIN, ...args], {
       env: { ...process.env, NO_COLOR: '1', ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -116,7 +112,7 @@ export async function until<T>(
     } catch (error) {
       last = error;
     }
-    if (performance.now() > end) throw new Error(`waited in vain for ${what}; last: ${String(last)}`);
+    if (performance.now() > end) throw new Error(`timed out waiting for ${what}; last: ${String(last)}`);
     await new Promise((resolve) => setTimeout(resolve, 25));
   }
 }
