@@ -1,0 +1,467 @@
+/** A change of the sources: `find` occurs exactly once in `file`. */
+export interface Edit {
+  readonly file: string;
+  readonly find: string;
+  readonly replace: string;
+}
+
+/** A fault that the simulator must find. */
+export interface PlantedFault {
+  readonly name: string;
+  /** What is broken. */
+  readonly fault: string;
+  /** Consensus alone, or the whole system. */
+  readonly target: 'raft' | 'server';
+  /** How many seeds may be needed: about three times the seed that finds it, and at least 10. */
+  readonly seeds: number;
+  /** The kinds of fault that find it sooner, as `--only` takes them. */
+  readonly only?: string;
+  readonly edits: readonly Edit[];
+}
+
+/** One fault for each invariant that the simulator checks. */
+export const PLANTED_FAULTS: readonly PlantedFault[] = [
+  // Consensus
+  {
+    name: 'two-votes-a-term',
+    fault: 'a member votes twice in one term',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/election.ts',
+        find: 'const free = core.votedFor === from || (core.votedFor === null && core.leaderId === null);',
+        replace: 'const free = core.leaderId === null || core.votedFor === from;',
+      },
+    ],
+  },
+  {
+    name: 'vote-not-persisted',
+    fault: 'a member grants a vote before it is on disk',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/election.ts',
+        find: "core.sendAfter(core.hardStateWriteId, from, { type: 'voteReply', granted: true });",
+        replace: "core.send(from, { type: 'voteReply', granted: true });",
+      },
+    ],
+  },
+  {
+    name: 'votes-without-log-check',
+    fault: "no voter looks at the candidate's log",
+    target: 'raft',
+    seeds: 15,
+    edits: [
+      {
+        file: 'raft/log.ts',
+        find: 'return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);',
+        replace: 'return lastTerm + lastIndex >= 0;',
+      },
+    ],
+  },
+  {
+    name: 'half-is-a-quorum',
+    fault: 'half of an even number of voters elects a leader',
+    target: 'raft',
+    seeds: 20,
+    edits: [
+      {
+        file: 'raft/quorum.ts',
+        find: 'const needed = (voters.length >> 1) + 1;',
+        replace: 'const needed = (voters.length + 1) >> 1;',
+      },
+    ],
+  },
+  {
+    name: 'deaf-member-deposes',
+    fault: 'a member that is cut off raises its term at each timeout and deposes the leader when it returns',
+    target: 'raft',
+    seeds: 35,
+    only: 'isolate',
+    edits: [
+      {
+        file: 'raft/election.ts',
+        find: 'if (mayCampaign(core)) startPreVote(core);',
+        replace: 'if (mayCampaign(core)) campaign(core, true);',
+      },
+    ],
+  },
+  {
+    name: 'ack-before-sync',
+    fault: 'a follower acknowledges entries before they are on disk',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/follower.ts',
+        find: 'const index = Math.min(core.matchedIndex, log.durableIndex);\n  const whole = core.matchedIndex <= log.durableIndex;',
+        replace: 'const index = core.matchedIndex;\n  const whole = true;',
+      },
+    ],
+  },
+  {
+    name: 'leader-counts-unsynced',
+    fault: 'a leader counts its own entries before they are on its disk',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/replication.ts',
+        find: 'if (id === core.id) return core.log.durableIndex;',
+        replace: 'if (id === core.id) return core.log.lastIndex;',
+      },
+    ],
+  },
+  {
+    name: 'commit-old-terms',
+    fault: 'a leader commits an entry of an earlier term by counting its copies (paper, figure 8)',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/replication.ts',
+        find: 'if (reached <= before || log.termAt(reached) !== core.term) return;',
+        replace: 'if (reached <= before) return;',
+      },
+    ],
+  },
+  {
+    name: 'previous-term-unchecked',
+    fault: 'a follower accepts an append without comparing the entry before it',
+    target: 'raft',
+    seeds: 55,
+    edits: [
+      {
+        file: 'raft/follower.ts',
+        find: 'if (log.termAt(rest.prevIndex) !== rest.prevTerm) {',
+        replace: 'if (log.termAt(rest.prevIndex) === null) {',
+      },
+    ],
+  },
+  {
+    name: 'resolves-on-append',
+    fault: 'a proposal resolves when it is appended, not when it is applied',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/pending-proposals.ts',
+        find: 'this.#placed.set(index, proposal);',
+        replace:
+          "this.#placed.set(index, proposal);\n      proposal.resolve({ index, term, result: { type: 'written' } });",
+      },
+    ],
+  },
+  {
+    name: 'read-without-quorum',
+    fault: 'a leader answers reads without asking a quorum',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'raft/replication.ts',
+        find: 'id === core.id ? core.leaderReads.round : (core.progress.get(id)?.ackedRound ?? 0);',
+        replace: 'core.progress.size >= 0 || id === core.id ? core.leaderReads.round : 0;',
+      },
+    ],
+  },
+  {
+    name: 'read-before-noop',
+    fault: 'a new leader answers reads before an entry of its own term is committed',
+    target: 'raft',
+    seeds: 15,
+    edits: [
+      {
+        file: 'raft/replication.ts',
+        find: 'return core.log.commitIndex >= core.termStartIndex;',
+        replace: 'return core.termStartIndex > 0;',
+      },
+    ],
+  },
+  {
+    name: 'checksum-not-checked',
+    fault: 'a node accepts entries with a wrong checksum',
+    target: 'raft',
+    seeds: 10,
+    edits: [
+      {
+        file: 'src/log/records.ts',
+        find: 'return crc32(value.subarray(CRC_BYTES)) === value.readUInt32BE(0) ? value : null;',
+        replace: 'return crc32(value.subarray(CRC_BYTES)) >= 0 ? value : null;',
+      },
+    ],
+  },
+  {
+    name: 'snapshot-of-the-future',
+    fault: 'a snapshot claims to cover one entry more than it does',
+    target: 'raft',
+    seeds: 35,
+    edits: [
+      {
+        file: 'raft/snapshots.ts',
+        find: 'const meta = core.snapshotAt(applier.appliedIndex);',
+        replace: 'const meta = core.snapshotAt(Math.min(applier.appliedIndex + 1, core.log.commitIndex));',
+      },
+    ],
+  },
+  {
+    name: 'lying-chunks-believed',
+    fault: 'nobody compares the checksum of a received snapshot with the offered one',
+    target: 'raft',
+    seeds: 30,
+    only: 'snapshotInterrupted',
+    edits: [
+      {
+        file: 'src/log/chunk-writer.ts',
+        find: 'if (this.#options.isReceived && (stored.bytes !== snapshot.bytes || stored.crc !== snapshot.crc)) {',
+        replace: 'if (this.#options.isReceived && stored.bytes !== snapshot.bytes) {',
+      },
+    ],
+  },
+  {
+    name: 'members-without-joint',
+    fault: 'several voters change in one step',
+    target: 'raft',
+    seeds: 10,
+    only: 'membersChange,kill,isolate,transfer,slowLink,strand',
+    edits: [
+      {
+        file: 'raft/configuration.ts',
+        find: 'return moved.length > 1 ? enterJoint(configuration, changes) : simpleChange(configuration, changes);',
+        replace: 'return moved.length > 1 ? target : simpleChange(configuration, changes);',
+      },
+    ],
+  },
+  {
+    name: 'members-learners-commit',
+    fault: 'learners count towards the quorum of a commit',
+    target: 'raft',
+    seeds: 30,
+    only: 'membersChange,kill,isolate,transfer,slowLink,strand',
+    edits: [
+      {
+        file: 'raft/replication.ts',
+        find: 'const reached = committedIndex(log.configuration, (id) => matchOf(core, id));',
+        replace:
+          'const voters = [...log.configuration.voters, ...log.configuration.learners];\n  const reached = committedIndex({ ...log.configuration, voters }, (id) => matchOf(core, id));',
+      },
+    ],
+  },
+  // Nodes
+  {
+    name: 'old-directory-let-in',
+    fault: 'a member on a copy of its disk from before its last start takes part again',
+    target: 'server',
+    seeds: 10,
+    only: 'memberRestored',
+    edits: [
+      {
+        file: 'src/wire/peer/admission.ts',
+        find: '(bootCount < known.count || (bootCount === known.count && bootId !== known.id))',
+        replace: 'bootCount < known.count',
+      },
+    ],
+  },
+  {
+    name: 'session-forgets',
+    fault: 'a repeated request runs again',
+    target: 'server',
+    seeds: 50,
+    edits: [
+      {
+        file: 'src/apply/session.ts',
+        find: "if (known !== 'new') return known;",
+        replace: "if (known !== 'new' && session < 0) return known;",
+      },
+    ],
+  },
+  {
+    name: 'generation-unchecked',
+    fault: 'a planned step is written although its row has changed',
+    target: 'server',
+    seeds: 10,
+    edits: [
+      {
+        file: 'placement/model/write.ts',
+        find: 'if (step.expect !== generation) {',
+        replace: 'if (step.expect < 0) {',
+      },
+    ],
+  },
+  {
+    name: 'disk-leader-stays',
+    fault: 'a leader never hands over because of its disk',
+    target: 'server',
+    seeds: 10,
+    only: 'leaderDiskHangs',
+    edits: [
+      {
+        file: 'src/node/disk-guard.ts',
+        find: 'if (member === self && nowMs - firstMs >= PATIENCE_MS) this.#handOver(nowMs);',
+        replace: 'if (member === self && firstMs > nowMs) this.#handOver(nowMs);',
+      },
+    ],
+  },
+  {
+    name: 'unheard-is-silent',
+    fault: 'a new Raft leader moves the shards of brokers that it has not heard yet',
+    target: 'server',
+    seeds: 10,
+    edits: [
+      {
+        file: 'src/control/brokers/liveness.ts',
+        find: "isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'>): boolean {\n    const contact = this.#contact(row.id, row.incarnation);",
+        replace:
+          "isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'>): boolean {\n    const contact = this.#contact(row.id, row.incarnation);\n    if (contact.session === null) return true;",
+      },
+      {
+        file: 'src/control/brokers/liveness.ts',
+        find: 'if (!row.imported && untilMs > nowMs) until.set(row.id, untilMs);',
+        replace: 'if (!row.imported && untilMs > nowMs + 1e9) until.set(row.id, untilMs);',
+      },
+    ],
+  },
+  // Brokers
+  {
+    name: 'acknowledged-by-one',
+    fault: 'a leader acknowledges a record that only it has',
+    target: 'server',
+    seeds: 10,
+    edits: [
+      {
+        file: 'src/broker/in-sync.ts',
+        find: 'for (const id of requiredCopies(state)) {',
+        replace: 'for (const id of requiredCopies(state).slice(0, 0)) {',
+      },
+    ],
+  },
+  {
+    name: 'copy-acknowledges-early',
+    fault: 'a copy acknowledges records before its disk has them',
+    target: 'server',
+    seeds: 10,
+    edits: [
+      {
+        file: 'src/broker/copy-sink.ts',
+        find: 'const end = await log.appendAt(message.from, records);',
+        replace:
+          'const end = message.from === log.end ? log.end + records.length : null;\n        void log.appendAt(message.from, records);',
+      },
+    ],
+  },
+  {
+    name: 'in-sync-too-early',
+    fault: 'a copy that lacks records is reported in sync',
+    target: 'server',
+    seeds: 10,
+    edits: [
+      {
+        file: 'src/broker/in-sync.ts',
+        find: 'const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));',
+        replace: 'const added = row.replicas.filter((id) => !row.inSync.includes(id));',
+      },
+    ],
+  },
+  {
+    name: 'reads-beyond-acknowledged',
+    fault: 'a read shows records that are not acknowledged yet',
+    target: 'server',
+    seeds: 10,
+    edits: [
+      {
+        file: 'src/broker/data-api.ts',
+        find: 'const end = led.readableEnd;',
+        replace: 'const end = Math.max(led.readableEnd, led.log.end);',
+      },
+    ],
+  },
+  {
+    name: 'lease-from-the-answer',
+    fault: "a broker's lease counts from the answer to its heartbeat, not from its sending",
+    target: 'server',
+    seeds: 10,
+    only: 'brokerAnswersLate',
+    edits: [
+      {
+        file: 'src/client/heartbeats.ts',
+        find: 'lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });',
+        replace: 'lease.renew(lease.moment(), { leaseMs: answer.leaseMs, marginMs });',
+      },
+    ],
+  },
+  {
+    name: 'evicted-lease-ignored',
+    fault: 'the shards of an evicted broker fail over before its lease has run out',
+    target: 'server',
+    seeds: 15,
+    only: 'brokerEvicted',
+    edits: [
+      {
+        file: 'src/control/brokers/liveness.ts',
+        find: "gone && row.shutdown !== 'stopped' ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;",
+        replace:
+          "gone && row.shutdown !== 'stopped' && !row.evicted ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;",
+      },
+    ],
+  },
+  {
+    name: 'new-store-keeps-marks',
+    fault: 'a broker that returns with a new store stays in sync',
+    target: 'server',
+    seeds: 55,
+    edits: [
+      {
+        file: 'src/apply/broker.ts',
+        find: "if ((before.imported && before.storeId === null) || store === 'same') {",
+        replace:
+          "if ((before.imported && before.storeId === null) || store === 'same' || before.incarnation > 0) {",
+      },
+    ],
+  },
+  {
+    name: 'waiters-below-min-in-sync',
+    fault: 'an append that waits is acknowledged after its shard has fallen below minInSync',
+    target: 'server',
+    seeds: 15,
+    only: 'belowMinInSync',
+    edits: [
+      {
+        file: 'src/broker/led-shard.ts',
+        find: 'if (this.#tooFew() !== null) {',
+        replace: 'if (this.#waiters.length < 0 && this.#tooFew() !== null) {',
+      },
+    ],
+  },
+  {
+    name: 'fenced-too-early',
+    fault: 'a shard is fenced once its destination lacks few records, even if they arrive slowly',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerThinLink',
+    edits: [
+      {
+        file: 'placement/walk/fence.ts',
+        find: 'if (lagRecords === null || lagRecords > fenceMaxLagRecords) return false;\n  const seconds = (fenceTimeoutMs * FENCED_PART) / 1_000;\n  return lagRecords <= (copiedPerSecond ?? 0) * seconds;',
+        replace:
+          'const seconds = (fenceTimeoutMs * FENCED_PART) / 1_000;\n  return lagRecords !== null && lagRecords <= fenceMaxLagRecords + 0 * (copiedPerSecond ?? 0) * seconds;',
+      },
+    ],
+  },
+  {
+    name: 'mute-leader-kept',
+    fault:
+      'a leader that sends heartbeats but never confirms keeps the shard, although another copy is in sync',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerMutedInHandOver',
+    edits: [
+      {
+        file: 'placement/walk/promote.ts',
+        find: 'return !hasServed && pass.cluster.resourceOf(row.shard).durable;',
+        replace: 'return false;',
+      },
+    ],
+  },
+];
