@@ -1,15 +1,48 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 /** These replace a module or count garbage, so each needs a process of its own. */
 const ISOLATED = ['tests/src/platform/disk-leveldb.test.ts', 'tests/src/sim/memory.test.ts'];
+/** These start real processes of the built binary. */
+const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
+/** The few of them that `npm test` runs. */
+const QUICK_CLUSTER = ['tests/cluster/{level,reference-brokers}.test.ts'];
+const SIM = ['tests/sim/**/*.test.ts'];
 
-/**
- * unit: everything that runs in this process. Its files share workers, which load each module once.
- * cluster: real processes of the built binary, two files at a
- * time, because they mostly wait; more would starve each other's elections. sim: the simulated world, by seed. One
- * project after the other.
- */
-export default defineConfig({
+/** The files that make more random runs in the long suite. */
+const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
+  .map((name) => `tests/${name}`)
+  .filter((file) => file.endsWith('.test.ts'))
+  .filter((file) => /\bscaled\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
+
+/** Files share their workers, which then load each module once. */
+const IN_PROCESS = {
+  exclude: [...CLUSTER, ...SIM, ...ISOLATED],
+  setupFiles: ['tests/support/fixed-seed.ts'],
+  isolate: false,
+  maxWorkers: '100%',
+};
+/** Two files at a time, because they mostly wait. More would starve each other's elections. */
+const PROCESSES = { testTimeout: 120_000, hookTimeout: 60_000, maxWorkers: 2 };
+/** Each seed file uses all cores itself. */
+const SEEDS = { include: SIM, testTimeout: 240_000, fileParallelism: false };
+/** All random runs (`tests/support/scale.ts`). */
+const FULL = { env: { EVENKEEL_RUNS: process.env['EVENKEEL_RUNS'] ?? '1' } };
+
+/** `npm test` runs the first four, one after the other, and `npm run test:long` those named `long-…`. */
+const PROJECTS = [
+  { name: 'unit', ...IN_PROCESS, include: ['tests/**/*.test.ts'], testTimeout: 60_000 },
+  { name: 'isolated', include: ISOLATED, testTimeout: 60_000 },
+  { name: 'cluster', ...PROCESSES, include: QUICK_CLUSTER },
+  { name: 'sim', ...SEEDS },
+  { name: 'long-unit', ...IN_PROCESS, ...FULL, include: RANDOM, testTimeout: 300_000 },
+  { name: 'long-cluster', ...PROCESSES, ...FULL, include: CLUSTER, exclude: QUICK_CLUSTER },
+  { name: 'long-sim', ...SEEDS, ...FULL },
+];
+
+/** `--mode long` chooses the long suite. */
+export default defineConfig(({ mode }) => ({
   test: {
     coverage: {
       provider: 'v8',
@@ -18,44 +51,8 @@ export default defineConfig({
       exclude: ['src/sim/**'],
       reporter: ['text-summary', 'html'],
     },
-    projects: [
-      {
-        test: {
-          name: 'unit',
-          sequence: { groupOrder: 0 },
-          include: ['tests/**/*.test.ts'],
-          exclude: [
-            'tests/cluster/**',
-            'tests/docs/{commands,operating}.test.ts',
-            'tests/sim/**',
-            ...ISOLATED,
-          ],
-          testTimeout: 60_000,
-          setupFiles: ['tests/support/fixed-seed.ts'],
-          isolate: false,
-          maxWorkers: '100%',
-        },
-      },
-      { test: { name: 'isolated', sequence: { groupOrder: 1 }, include: ISOLATED, testTimeout: 60_000 } },
-      {
-        test: {
-          name: 'cluster',
-          sequence: { groupOrder: 2 },
-          include: ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'],
-          testTimeout: 120_000,
-          hookTimeout: 60_000,
-          maxWorkers: 2,
-        },
-      },
-      {
-        test: {
-          name: 'sim',
-          sequence: { groupOrder: 3 },
-          include: ['tests/sim/**/*.test.ts'],
-          testTimeout: 240_000,
-          fileParallelism: false,
-        },
-      },
-    ],
+    projects: PROJECTS.filter(({ name }) => name.startsWith('long-') === (mode === 'long')).map(
+      (test, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } }),
+    ),
   },
-});
+}));

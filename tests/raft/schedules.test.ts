@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CoreCluster } from './support/core-cluster.ts';
+import { scaled } from '../support/scale.ts';
 
 const IDS = ['a', 'b', 'c'];
 
@@ -133,7 +134,7 @@ describe('random schedules', () => {
         for (const [kind, at, pick] of actions) schedule.step(kind, at, pick);
         schedule.calm();
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     );
   });
 });

@@ -5,9 +5,10 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { drawPlan, RAFT_KIT, SERVER_KIT } from '../../src/sim/index.ts';
 import { play } from './judge.ts';
 import { playInWorkers, type SeedTask } from './workers.ts';
+import { scaled } from '../support/scale.ts';
 
 /** Consensus alone is three times as fast, and finds its faults within as many seeds. */
-const SEEDS = { raft: 200, system: 100 };
+const SEEDS = { raft: scaled(140), system: scaled(60) };
 const ROOT = join(import.meta.dirname, '../..');
 
 /** Consensus first: its seeds are shorter and warm up the shared code. */
@@ -21,7 +22,7 @@ describe('the simulated world', () => {
     execFileSync('npm', ['run', '--silent', 'build:sim'], { cwd: ROOT });
   });
 
-  it('stays safe and recovers in 300 seeds', async () => {
+  it(`stays safe and recovers in ${TASKS.length} seeds`, async () => {
     const failures: string[] = [];
     let played = 0;
     await playInWorkers(TASKS, {

@@ -256,6 +256,16 @@ export class Cluster {
     return { code, stdout: started.stdout, stderr: started.stderr };
   }
 
+  /** Returns what an operator would look at if the cluster does not become level. For a failure's message. */
+  async diagnosis(): Promise<string> {
+    const parts: string[] = [];
+    for (const command of ['cluster health', 'broker list', 'placement plan', 'move list']) {
+      const { stdout, stderr } = await this.cli(...command.split(' '));
+      parts.push(`$ evenkeel ${command}`, ...`${stdout}${stderr}`.split('\n').slice(0, 40));
+    }
+    return parts.join('\n');
+  }
+
   /** Imports a cluster file through the CLI, as an operator would. */
   async import(file: Record<string, unknown>): Promise<void> {
     const path = join(this.directory, 'cluster.json');

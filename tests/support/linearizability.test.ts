@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { checkLinearizable, type Operation } from './linearizability.ts';
 import { peerData } from './peer-data.ts';
 import { registerModel, type RegisterInput, type RegisterOutput } from './register.ts';
+import { scaled } from './scale.ts';
 
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
@@ -163,7 +164,7 @@ describe('checkLinearizable, by property', () => {
   it('accepts every history that a register could have produced', () => {
     fc.assert(
       fc.property(trueHistory, (history) => judge(history).ok),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 
@@ -183,7 +184,7 @@ describe('checkLinearizable, by property', () => {
         if (!expected) refused++;
         return judge(changed).ok === expected;
       }),
-      { numRuns: 1_000 },
+      { numRuns: scaled(1_000) },
     );
     // A checker that accepts everything would pass unless some histories are wrong.
     expect(refused).toBeGreaterThan(50);

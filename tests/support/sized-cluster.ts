@@ -160,7 +160,9 @@ export async function settled(cluster: Cluster, boundMs: number): Promise<void> 
       return ['leaders', 'copies'].every((name) => checks.find((check) => check.name === name)?.ok);
     },
     boundMs,
-  );
+  ).catch(async (error: unknown) => {
+    throw new Error(`${String(error)}\n${await cluster.diagnosis()}`);
+  });
 }
 
 /**

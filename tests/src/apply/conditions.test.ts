@@ -19,6 +19,7 @@ import { NO_REPORTS, policy } from '../../placement/support/rows.ts';
 import { randomCluster } from '../../placement/support/random-cluster.ts';
 import { Harness, importOf } from './harness.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
+import { scaled } from '../../support/scale.ts';
 
 const snapshotOf = (state: StateView): Snapshot => ({
   nowMs: state.timeMs,
@@ -211,7 +212,7 @@ describe('a step that was planned from an older state', () => {
         }
         sameEverywhere(h);
       }),
-      { numRuns: 150, seed: 1 },
+      { numRuns: scaled(150), seed: 1 },
     );
     expect([...seen].sort()).toEqual(expect.arrayContaining(['accepted', 'limit_exceeded', 'stale']));
   });

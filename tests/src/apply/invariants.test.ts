@@ -5,6 +5,7 @@ import type { RowResult } from '../../../src/command/index.ts';
 import type { AssignmentRow, StateView } from '../../../src/state/index.ts';
 import { Harness } from './harness.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
+import { scaled } from '../../support/scale.ts';
 
 interface Before {
   readonly rows: ReadonlyMap<string, AssignmentRow>;
@@ -111,7 +112,7 @@ describe('after random commands in any order', () => {
           before = remember(h.state);
         });
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
     // The random scripts must cover these cases.
     for (const key of [

@@ -17,8 +17,9 @@ import { ChangeRing } from '../../../src/watch/index.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { Harness, importOf } from './harness.ts';
 import { decided, registration, replicated } from '../../support/rows.ts';
+import { scaled } from '../../support/scale.ts';
 
-const RUNS = { numRuns: 150 } as const;
+const RUNS = { numRuns: scaled(150) } as const;
 
 function replay(log: readonly Entry[]): Machine {
   const machine = new Machine(new ChangeRing());

@@ -10,6 +10,7 @@ import { Harness, importOf } from './harness.ts';
 import { otherCommands } from './other-commands.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
+import { scaled } from '../../support/scale.ts';
 
 function exported(h: Harness): ClusterFile {
   return parseClusterFile(JSON.stringify(drained(exportCluster(h.state, h.state.timeMs))));
@@ -59,7 +60,7 @@ describe('after random commands the state', () => {
           expect(exported(target).assignments).toHaveLength(file.assignments.length);
         }
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     );
     expect(Object.keys(COMMANDS).filter((type) => !accepted.has(type))).toEqual([]);
   });

@@ -8,6 +8,7 @@ import { filterChanges } from '../../../src/watch/index.ts';
 import { watchedChange } from '../../../src/wire/broker/rows.ts';
 import { Harness, importOf } from './harness.ts';
 import { randomCluster } from '../../placement/support/random-cluster.ts';
+import { scaled } from '../../support/scale.ts';
 
 const SHAPE = { brokers: 8, resources: 4, shards: 10, weights: true, zones: true, caps: true, skewed: true };
 
@@ -212,6 +213,6 @@ describe('a rename', () => {
           .flatMap(({ steps }) => steps),
       ).toEqual([]);
     };
-    fc.assert(fc.property(randomCluster(SHAPE), isCalm), { numRuns: 100, seed: 1 });
+    fc.assert(fc.property(randomCluster(SHAPE), isCalm), { numRuns: scaled(100), seed: 1 });
   });
 });

@@ -24,6 +24,7 @@ import { MAX_ANSWER_BYTES } from '../../../src/wire/rpc/answer-memory.ts';
 import { Harness, importOf } from './harness.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { assignment, decided, importedBroker, replicated } from '../../support/rows.ts';
+import { scaled } from '../../support/scale.ts';
 
 /** The staged rows of one entry. */
 const PART = {
@@ -68,7 +69,7 @@ describe('the size of the state', () => {
         again.machine.restore(h.machine.snapshot(), h.state.appliedIndex);
         expect(again.state.bytes).toBe(h.state.bytes);
       }),
-      { numRuns: 40 },
+      { numRuns: scaled(40) },
     );
   });
 

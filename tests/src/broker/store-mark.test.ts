@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { StoreMark } from '../../../src/broker/store-mark.ts';
 import type { Disk, FixedFile } from '../../../src/platform/disk.ts';
 import { ManualDisk } from '../../support/manual-disk.ts';
+import { scaled } from '../../support/scale.ts';
 
 /** A file whose next write may be torn by a power cut. */
 class TornFile {
@@ -63,7 +64,7 @@ test('the mark can be read after any number of power cuts, each in the middle of
       }
       expect((await open(file)).value).toBeGreaterThanOrEqual(whole);
     }),
-    { numRuns: 60 },
+    { numRuns: scaled(60) },
   );
 });
 

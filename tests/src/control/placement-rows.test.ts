@@ -16,6 +16,7 @@ import {
 import { HandState, shardKeys } from '../../support/hand-state.ts';
 import { layoutHeader } from '../../support/rows.ts';
 import { openPlan, stepOf, type HandPlan } from './hand-leader.ts';
+import { scaled } from '../../support/scale.ts';
 
 const id = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 128 });
 const time = fc.nat({ max: Number.MAX_SAFE_INTEGER });
@@ -66,7 +67,7 @@ describe('RowBatcher', () => {
         }
         expect(batcher.flush()).toBeNull();
       }),
-      { numRuns: 30 },
+      { numRuns: scaled(30) },
     );
   });
 });

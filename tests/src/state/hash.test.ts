@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inOrder } from '../../../placement/index.ts';
 import { hashRow, rowHasherOf, StateHash, type Plain } from '../../../src/state/hash.ts';
+import { scaled } from '../../support/scale.ts';
 
 const header = hashRow('header', {});
 const digest = (rows: readonly Plain[]) => {
@@ -98,7 +99,7 @@ describe('the state hash', () => {
         const same = JSON.stringify(x) === JSON.stringify(y);
         expect(digest([x]) === digest([y])).toBe(same);
       }),
-      { numRuns: 2_000 },
+      { numRuns: scaled(2_000) },
     );
   });
 });

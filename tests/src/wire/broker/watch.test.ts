@@ -10,6 +10,7 @@ import { HarnessNode } from '../../../support/admin-node.ts';
 import { BrokerWorld } from '../../../support/broker-world.ts';
 import { assign, createStream } from '../../../support/placed.ts';
 import { RawBroker, type Frame } from '../../../support/raw-broker.ts';
+import { scaled } from '../../../support/scale.ts';
 
 async function world(ring?: { maxSets: number; maxRows: number }): Promise<BrokerWorld> {
   const w = new BrokerWorld(ring === undefined ? {} : { ring });
@@ -309,7 +310,7 @@ describe('watching', () => {
       fc.asyncProperty(fc.array(action, { minLength: 5, maxLength: 60 }), fc.nat(), async (actions, seed) => {
         await checkWatch(actions, seed);
       }),
-      { numRuns: 60 },
+      { numRuns: scaled(60) },
     );
   });
 });
