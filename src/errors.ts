@@ -7,7 +7,7 @@
  * - `exit`: the exit code of the CLI.
  */
 export const ERRORS = {
-  invalid_argument: { retriable: false, rpc: -32000, http: 400, exit: 3 },
+  invalid_argument: { retriable: false, rpc: -32602, http: 400, exit: 3 },
   usage: { retriable: false, rpc: -32090, http: 400, exit: 2 },
   unknown_method: { retriable: false, rpc: -32601, http: 404, exit: 2 },
   not_found: { retriable: false, rpc: -32001, http: 404, exit: 3 },
@@ -57,7 +57,7 @@ export type ErrorCode = keyof typeof ERRORS;
 /** An error for users. The message says what is wrong and what to do. */
 export class EvenkeelError extends Error {
   readonly code: ErrorCode;
-  /** Facts for programs, as the interface sends them (`leader`, `revision`, `outcome`). */
+  /** Facts for programs, as the interface sends them (docs/api.md lists them). */
   readonly data: Readonly<Record<string, unknown>>;
 
   constructor(code: ErrorCode, message: string, data: Readonly<Record<string, unknown>> = {}) {
@@ -72,23 +72,33 @@ export class EvenkeelError extends Error {
   }
 }
 
-const NAMED_THINGS = ['broker', 'member', 'stream', 'cache', 'shard', 'token'] as const;
+export const NAMED_THINGS = ['broker', 'member', 'stream', 'cache', 'shard', 'token'] as const;
 export type NamedThing = (typeof NAMED_THINGS)[number];
+
+/** An item of `data.problems`: a parameter that the schema of its method refuses. */
+export interface ParamProblem {
+  /** The path of the value, as in `shards` or `resources.2.name`. */
+  readonly param: string;
+  readonly message: string;
+  /** For a number out of range: the number, and the bound that it breaks. */
+  readonly given?: number;
+  readonly min?: number;
+  readonly max?: number;
+}
 
 /** The message of `not_found` for a name, the same on every path: `no broker named b22`. */
 export function noneNamed(thing: NamedThing, name: string): string {
   return `no ${thing} named ${name}`;
 }
 
-/** Reads a message that starts as `noneNamed` writes it. Returns null for any other. */
-export function parseNoneNamed(message: string): { thing: NamedThing; name: string } | null {
-  const [, word, name = ''] = /^no (\w+) named ([^\s;]+)/.exec(message) ?? [];
-  const thing = NAMED_THINGS.find((each) => each === word);
-  return thing === undefined ? null : { thing, name };
+/** Returns `not_found` for a name, with `thing` and `name` in its data. */
+export function notFound(thing: NamedThing, name: string, hint?: string): EvenkeelError {
+  const message = noneNamed(thing, name) + (hint === undefined ? '' : `; ${hint}`);
+  return new EvenkeelError('not_found', message, { thing, name });
 }
 
 /** Returns `not_found` for the key of a resource, such as `cache:kv`. */
 export function noResource(key: string): EvenkeelError {
   const kind = key.startsWith('cache:') ? 'cache' : 'stream';
-  return new EvenkeelError('not_found', noneNamed(kind, key.slice(kind.length + 1)));
+  return notFound(kind, key.slice(kind.length + 1));
 }

@@ -1,5 +1,5 @@
 import type { GroupMember, MemberChanged, WaitingMember } from '../node/index.ts';
-import { EvenkeelError, parseNoneNamed, type ErrorCode } from '../errors.ts';
+import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import { clusterCommand, viewCommand, type Session } from './cluster-command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { table, type Column } from './output.ts';
@@ -140,11 +140,7 @@ function changeAndWait(session: Session, { id, line, change, obstacle, votes }: 
         if (!isChanged) report(session, line, await change());
         isChanged = true;
       } catch (error) {
-        if (
-          !(error instanceof EvenkeelError) ||
-          error.code !== obstacle ||
-          parseNoneNamed(error.message) !== null
-        )
+        if (!(error instanceof EvenkeelError) || error.code !== obstacle || error.data['thing'] === 'member')
           throw error;
         return { done: false, text: `waiting: ${error.message}` };
       }

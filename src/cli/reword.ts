@@ -1,7 +1,7 @@
 import { resourceKey } from '../../placement/model/names.ts';
 import type { AdminClient } from '../client/index.ts';
 import { parseShard } from '../command/names.ts';
-import { EvenkeelError, parseNoneNamed, type NamedThing } from '../errors.ts';
+import { EvenkeelError, type NamedThing, type ParamProblem } from '../errors.ts';
 import { exactDuration } from '../platform/durations.ts';
 import type { CliCommand } from './command.ts';
 import { knownIds, knownResources } from './known-names.ts';
@@ -15,51 +15,53 @@ export async function reworded(
   client: AdminClient,
 ): Promise<EvenkeelError> {
   const { code, message, data } = error;
-  if (code === 'unreachable' && message.includes('ECONNREFUSED')) {
-    return new EvenkeelError(code, `${message}; check that the cluster runs, and check --endpoints`, data);
-  }
-  if (code === 'unreachable' && message.includes('no such path: /rpc')) {
-    return new EvenkeelError(
-      code,
-      `${message}; --endpoints takes the --listen address of a node, not its peer address`,
-      data,
-    );
-  }
-  const missing = parseNoneNamed(message);
-  if (missing === null) return new EvenkeelError(code, withFlags(message, command), data);
+  const saying = (text: string): EvenkeelError => new EvenkeelError(code, text, data);
+  if (code === 'unreachable' && data['cause'] === 'ECONNREFUSED')
+    return saying(`${message}; check that the cluster runs, and check --endpoints`);
+  if (code === 'unreachable' && data['status'] === 404)
+    return saying(`${message}; --endpoints takes the --listen address of a node, not its peer address`);
+  const { thing, name, problems, params = [] } = data as Facts;
+  if (problems !== undefined) return saying(problems.map((each) => problemText(each, command)).join('; '));
+  if (thing === undefined || name === undefined) return saying(withFlags(message, params, command));
   // The message lists the few members itself.
-  if (missing.thing === 'member') return error;
+  if (thing === 'member') return error;
   // The first error counts, even if the list of names cannot be read.
-  const hint = await hintFor(client, missing).catch(() => null);
-  const noun = missing.thing === 'token' ? 'security token' : missing.thing;
+  const hint = await hintFor(client, { thing, name }).catch(() => null);
+  const noun = thing === 'token' ? 'security token' : thing;
   const list = `\`evenkeel ${noun} list\` shows them`;
-  return new EvenkeelError(code, `${message}; ${hint ?? list}`, data);
+  return saying(`${message}; ${hint ?? list}`);
 }
 
-/**
- * A node starts a message about parameters with the method, and writes each parameter in double quotes. A parameter that
- * is an argument of the command loses its name, because the message quotes the value.
- */
-function withFlags(message: string, command: CliCommand): string {
-  const flagOf = (param: string): string | undefined =>
-    command.options.find((option) =>
-      [option.attributeName(), `${option.attributeName()}s`, `${option.attributeName()}Ms`].includes(param),
-    )?.long;
-  const [, problems] = /^[a-z]+(?:\.[a-z]+)+: (".*)$/s.exec(message) ?? [];
-  if (problems === undefined) {
-    return message.replace(/(?<=\bgive |, | or )"(\w+)"/g, (all, param: string) => flagOf(param) ?? all);
-  }
-  const withUnits = problems.replace(/(?<=Ms": must be at \w+ )\d+, not \d+/g, (bounds) =>
-    bounds.replace(/\d+/g, (ms) => exactDuration(Number(ms))),
+/** The parts of `error.data` that name what the user gave. */
+interface Facts {
+  readonly thing?: NamedThing;
+  readonly name?: string;
+  readonly problems?: readonly ParamProblem[];
+  /** The parameters that the message names in double quotes. */
+  readonly params?: readonly string[];
+}
+
+function flagOf(param: string, command: CliCommand): string | undefined {
+  return command.options.find((option) =>
+    [option.attributeName(), `${option.attributeName()}s`, `${option.attributeName()}Ms`].includes(param),
+  )?.long;
+}
+
+function withFlags(message: string, params: readonly string[], command: CliCommand): string {
+  return params.reduce(
+    (text, param) => text.replaceAll(`"${param}"`, (quoted) => flagOf(param, command) ?? quoted),
+    message,
   );
-  return withUnits.replace(
-    /(?<=^|; )"(\w+)[^"]*"(:? )(must )?/g,
-    (_all, param: string, gap: string, must?: string) => {
-      const flag = flagOf(param);
-      if (must !== undefined) return `${flag ?? param} must `;
-      return flag === undefined && gap === ': ' ? '' : `${flag ?? param}${gap}`;
-    },
-  );
+}
+
+/** A parameter that is an argument of the command loses its name, because the message quotes the value. */
+function problemText({ param: path, message, given, min, max }: ParamProblem, command: CliCommand): string {
+  const [param = path] = path.split('.');
+  const flag = flagOf(param, command);
+  const bound = min ?? max;
+  if (given === undefined || bound === undefined) return flag === undefined ? message : `${flag}: ${message}`;
+  const shown = path.endsWith('Ms') && given >= 0 ? exactDuration : String;
+  return `${flag ?? param} must be at ${min === undefined ? 'most' : 'least'} ${shown(bound)}, not ${shown(given)}`;
 }
 
 async function hintFor(

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import type { Assignment, ResourceKind, Step } from '../../placement/index.ts';
 import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
-import { EvenkeelError, noneNamed } from '../errors.ts';
+import { notFound } from '../errors.ts';
 import { parseCount, resourceArgument } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { counted, table, type Column } from './output.ts';
@@ -117,7 +117,7 @@ async function checkNames(client: AdminClient, filter: AdminParams<'shard.list'>
   if (resource === undefined) return;
   const known = await knownResources(client);
   if (known.some((each) => each.name === resource && each.kind === (kind ?? each.kind))) return;
-  throw new EvenkeelError('not_found', noneNamed(kind ?? 'stream', resource));
+  throw notFound(kind ?? 'stream', resource);
 }
 
 type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;

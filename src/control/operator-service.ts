@@ -9,7 +9,7 @@ import type {
   MoveParams,
   ShardParams,
 } from '../node/index.ts';
-import { ERRORS, EvenkeelError, noneNamed, type ErrorCode } from '../errors.ts';
+import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
 import { cancelAll } from './cancel-all.ts';
 import { rowOf } from './placement-rows.ts';
@@ -95,12 +95,12 @@ function findShard(state: StateView, shard: string): void {
   const { resource, number } = splitShard(shard);
   const row = state.resources.get(resource);
   if (row === undefined || number >= row.shards) {
-    throw new EvenkeelError('not_found', noneNamed('shard', shard));
+    throw notFound('shard', shard);
   }
 }
 
 function findBroker(state: StateView, id: string): void {
-  if (!state.brokers.has(id)) throw new EvenkeelError('not_found', noneNamed('broker', id));
+  if (!state.brokers.has(id)) throw notFound('broker', id);
 }
 
 async function startMove(leaderTerm: LeaderTerm, state: StateView, params: MoveParams): Promise<MoveAnswer> {
@@ -169,7 +169,7 @@ function refusal(result: RowResult | undefined): EvenkeelError {
 async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string): Promise<ExplainAnswer> {
   findShard(state, shard);
   const answer = await leaderTerm.passes.ask('explain', shard);
-  if (answer === null) throw new EvenkeelError('not_found', noneNamed('shard', shard));
+  if (answer === null) throw notFound('shard', shard);
   const row = state.assignments.get(shard);
   return {
     revision: state.revision,

@@ -7,7 +7,7 @@ import {
   type RaftStatus,
 } from '../../raft/index.ts';
 import { fromRaft } from '../command/index.ts';
-import { EvenkeelError, noneNamed } from '../errors.ts';
+import { EvenkeelError, notFound } from '../errors.ts';
 import type { ControlNode } from './control-node.ts';
 import type { Logger } from '../platform/logger.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -174,7 +174,7 @@ function changeOf(
   if (record === undefined) {
     if (change.action === 'remove' && removed.includes(id)) return null;
     const known = Object.keys(members).sort().join(', ');
-    throw new EvenkeelError('not_found', `${noneNamed('member', id)}; the members are ${known}`);
+    throw notFound('member', id, `the members are ${known}`);
   }
   switch (change.action) {
     case 'promote':

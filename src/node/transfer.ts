@@ -2,7 +2,7 @@ import { RaftError, type Clock, type RaftNode } from '../../raft/index.ts';
 import { fromRaft } from '../command/index.ts';
 import type { ControlNode } from './control-node.ts';
 import type { TransferParams, Transferred } from './services.ts';
-import { EvenkeelError, noneNamed } from '../errors.ts';
+import { EvenkeelError, notFound } from '../errors.ts';
 import type { Logger } from '../platform/logger.ts';
 
 /** How long a stopping node tries to transfer its leadership, ms. */
@@ -58,7 +58,7 @@ function checkMember(raft: RaftNode, member: string): void {
     throw new EvenkeelError('refused', `${member} is a learner: only a voter can lead`);
   }
   const members = [...voters, ...learners].join(', ');
-  throw new EvenkeelError('not_found', `${noneNamed('member', member)}; the members are ${members}`);
+  throw notFound('member', member, `the members are ${members}`);
 }
 
 /** The connected voters, those with the longest log first. */

@@ -32,7 +32,7 @@ export function connect(address: string, options: ConnectOptions): Promise<Conne
     let upgrade: IncomingMessage | null = null;
     socket.once('upgrade', (response) => (upgrade = response));
     socket.once('unexpected-response', (_, response) => {
-      fail({ why: reasonOf(response), handshake: 'refused' });
+      fail({ why: reasonOf(response), handshake: 'refused', status: response.statusCode ?? 0 });
       socket.terminate();
     });
     socket.on('error', (error) => fail(failureOf(error)));
@@ -59,6 +59,10 @@ function tlsOptions({ keys, check }: DialTls): ConnectionOptions {
 interface Failure {
   readonly why: string;
   readonly handshake?: 'refused' | 'untrusted' | 'plain';
+  /** The HTTP status with which the upgrade was refused. */
+  readonly status?: number;
+  /** The code of the system's error, such as `ECONNREFUSED`. */
+  readonly cause?: string;
 }
 
 function failureOf(error: NodeJS.ErrnoException): Failure {
@@ -67,5 +71,5 @@ function failureOf(error: NodeJS.ErrnoException): Failure {
   // What OpenSSL makes of an HTTP response.
   if (/wrong version number|packet length too long/.test(error.message))
     return { why: 'it does not use TLS', handshake: 'plain' };
-  return { why: error.message };
+  return { why: error.message, ...(error.code !== undefined && { cause: error.code }) };
 }

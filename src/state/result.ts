@@ -1,4 +1,4 @@
-import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
+import { ERRORS, EvenkeelError, NAMED_THINGS, noneNamed, type ErrorCode } from '../errors.ts';
 import { Fields, Malformed } from './fields.ts';
 import type { CommandResult } from './types.ts';
 
@@ -15,8 +15,20 @@ export function readResult(value: unknown, path: string): CommandResult {
 }
 
 /** Returns the error that the caller of a refused command gets. */
-export function errorOf(result: Extract<CommandResult, { ok: false }>): EvenkeelError {
-  return new EvenkeelError(result.error.code, result.error.message, { revision: result.revision });
+export function errorOf({ error, revision }: Extract<CommandResult, { ok: false }>): EvenkeelError {
+  return new EvenkeelError(error.code, error.message, { ...factsOf(error.message), revision });
+}
+
+/**
+ * A refusal is kept for retries as a code and a message, and the state's hash covers both. So these messages are a
+ * stored format, and the facts for `error.data` are read from them.
+ */
+function factsOf(message: string): Record<string, unknown> {
+  for (const thing of NAMED_THINGS) {
+    const start = noneNamed(thing, '');
+    if (message.startsWith(start)) return { thing, name: message.slice(start.length) };
+  }
+  return message.includes('give "overwrite"') ? { params: ['overwrite'] } : {};
 }
 
 function readError(f: Fields): { code: ErrorCode; message: string } {

@@ -2,7 +2,7 @@ import type { Clock } from '../../../raft/index.ts';
 import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
 import type { ControlNode } from '../../node/index.ts';
-import { EvenkeelError, noneNamed } from '../../errors.ts';
+import { EvenkeelError, notFound } from '../../errors.ts';
 import { shardIdOf } from '../../state/index.ts';
 import type { BrokerRequest } from './requests.ts';
 
@@ -23,7 +23,7 @@ export async function resolve(
   }
   const key = `${name.kind}:${name.name}`;
   const resource = state.resources.get(key);
-  if (resource === undefined) throw new EvenkeelError('not_found', noneNamed(name.kind, name.name));
+  if (resource === undefined) throw notFound(name.kind, name.name);
   const number = request.shard ?? shardOfKey(request.key ?? '', resource.shards);
   if (number >= resource.shards) {
     const message = `${key} has ${resource.shards} shards, numbered from 0: shard ${number} does not exist`;

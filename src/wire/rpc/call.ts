@@ -104,7 +104,8 @@ export class Caller {
     const { node } = this.#options;
     const { leaderId } = node.leadership();
     const data = {
-      ...error.data,
+      // Like the message, the data may repeat what the caller sent.
+      ...(JSON.parse(withoutSecrets(JSON.stringify(error.data))) as object),
       code: error.code,
       retriable: error.retriable,
       ...(leaderId !== null && { leader: leaderId }),

@@ -3,7 +3,7 @@ import type { Clock } from '../../../raft/index.ts';
 import type { Guard, Pass } from '../../access/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError, type ParamProblem } from '../../errors.ts';
 import type { OperatorRole } from '../../protocol/index.ts';
 
 /** The deadline of a call that gives none, ms. */
@@ -13,6 +13,8 @@ export const MAX_DEADLINE_MS = 60_000;
 
 /** The most problems, and the most unknown keys, that one error message names. */
 const MAX_ISSUES_SHOWN = 5;
+/** The path of a problem may contain a caller's key of any length. */
+const MAX_PARAM_CHARS = 256;
 
 /** Where a `watch` sends its notifications: the WebSocket of its request. */
 export interface Subscriber {
@@ -205,12 +207,29 @@ function commonParams(checked: Readonly<Record<string, unknown>>): CommonParams 
 }
 
 function parseParams(method: string, schema: z.ZodObject, raw: unknown): Record<string, unknown> {
-  const result = schema.safeParse(raw ?? {}, { error: boundProblem });
+  const result = schema.safeParse(raw ?? {}, { error: boundProblem, reportInput: true });
   if (result.success) return result.data;
   const { issues } = result.error;
   const known = Object.keys(schema.shape);
   const message = someOf(issues, '; ', (issue) => describeIssue(issue, known));
-  throw new EvenkeelError('invalid_argument', `${method}: ${message}`);
+  const problems = issues.slice(0, MAX_ISSUES_SHOWN).flatMap(paramProblems).slice(0, MAX_ISSUES_SHOWN);
+  throw new EvenkeelError('invalid_argument', `${method}: ${message}`, { problems });
+}
+
+function paramProblems(issue: z.core.$ZodIssue): ParamProblem[] {
+  const paramAt = (...path: PropertyKey[]): string => path.map(String).join('.').slice(0, MAX_PARAM_CHARS);
+  if (issue.code === 'unrecognized_keys') {
+    return issue.keys
+      .slice(0, MAX_ISSUES_SHOWN)
+      .map((key) => ({ param: paramAt(...issue.path, key), message: 'is not a known parameter' }));
+  }
+  const problem = { param: paramAt(...issue.path), message: issue.message };
+  const given = issue.input;
+  if (typeof given !== 'number') return [problem];
+  if (issue.code === 'too_big' && issue.inclusive) return [{ ...problem, given, max: Number(issue.maximum) }];
+  if (issue.code === 'too_small' && issue.inclusive)
+    return [{ ...problem, given, min: Number(issue.minimum) }];
+  return [problem];
 }
 
 /** Words the bounds of numbers plainly. Other problems keep the message of their schema. */

@@ -34,6 +34,7 @@ export function isDryRun(trial: Trial): boolean {
   throw new EvenkeelError(
     'invalid_argument',
     'only a dry run has a price: give "dryRun" too, or leave "price" out',
+    { params: ['dryRun', 'price'] },
   );
 }
 

@@ -9,6 +9,7 @@ import {
   type ResourcePatch,
 } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { errorOf } from '../../state/index.ts';
 import { inTurns } from '../../views/index.ts';
 import type { Answer, RpcContext } from './method.ts';
 import { isDryRun, priceIfAsked, type Trial } from './price.ts';
@@ -47,7 +48,7 @@ export async function writeResources(
   const found =
     commandProblem(command) ??
     (await inTurns(resourceChanges(state, command), context.clock, RESOURCES_PER_TURN));
-  if ('code' in found) throw new EvenkeelError(found.code, found.message);
+  if ('code' in found) throw errorOf({ ok: false, revision, error: found });
   const items = found.map((change): ResourceChangeItem => {
     const { action, before, after } = change;
     return { action, resource: keyOfChange(change), before: before && resourceRow(before), after };
@@ -63,9 +64,11 @@ export async function writeResources(
 export function patchIn(params: object): ResourcePatch {
   const given = Object.entries(params).filter(([key]) => Object.hasOwn(resourcePatchParams, key));
   if (given.length > 0) return Object.fromEntries(given);
-  const keys = Object.keys(resourcePatchParams).map((key) => `"${key}"`);
+  const settings = Object.keys(resourcePatchParams);
+  const keys = settings.map((key) => `"${key}"`);
   throw new EvenkeelError(
     'invalid_argument',
     `there is nothing to change; give ${keys.slice(0, -1).join(', ')} or ${keys.at(-1)}`,
+    { params: settings },
   );
 }

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { EvictionCost, splitShard } from '../../../../placement/index.ts';
-import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { EvenkeelError, notFound } from '../../../errors.ts';
 import { inShardOrder } from '../../../state/index.ts';
 import { inSlices, inTurns } from '../../../views/index.ts';
 import { defineWrite } from '../method.ts';
@@ -34,7 +34,7 @@ const evict = defineWrite({
     await node.readBarrier(context.remainingMs());
     const { state } = node;
     const known = state.brokers.get(broker);
-    if (known === undefined) throw new EvenkeelError('not_found', noneNamed('broker', broker));
+    if (known === undefined) throw notFound('broker', broker);
     const cost = new EvictionCost(broker, state.brokers, new Set(unheard.map((one) => one.broker)));
     await inSlices(await inTurns(inShardOrder(state.assignments.list()), clock), clock, (row) => {
       const resource = state.resources.get(splitShard(row.shard).resource);

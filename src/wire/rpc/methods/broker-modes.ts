@@ -9,7 +9,7 @@ import {
   type Mode,
 } from '../../../../placement/index.ts';
 import { commandProblem, labelsProblem, MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
-import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { EvenkeelError, notFound } from '../../../errors.ts';
 import { defineWrite, type Answer, type RpcContext } from '../method.ts';
 import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
 import { labelPatchSchema, overrideSchema } from '../schemas.ts';
@@ -101,7 +101,7 @@ const set = defineWrite({
     await context.pass.readBarrier(context.remainingMs());
     await context.admitLarge();
     const row = context.node.state.brokers.get(params.id);
-    if (row === undefined) throw new EvenkeelError('not_found', noneNamed('broker', params.id));
+    if (row === undefined) throw notFound('broker', params.id);
     const broker = withOverride(row, command.change);
     const problem = commandProblem(command) ?? labelsProblem(`broker ${row.id}`, broker.labels);
     if (problem !== null) throw new EvenkeelError(problem.code, problem.message);

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { brokerRow, compareStrings, isServing } from '../../../../placement/index.ts';
-import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { EvenkeelError, notFound } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
 import type { BrokerRow } from '../../../state/index.ts';
 import { countLoads, emptyLoad, replacedAtMs } from '../../../views/index.ts';
@@ -93,7 +93,7 @@ const show = defineRead({
     const { state } = context.node;
     const { revision } = state;
     const row = state.brokers.get(id);
-    if (row === undefined) throw new EvenkeelError('not_found', noneNamed('broker', id));
+    if (row === undefined) throw notFound('broker', id);
     const view = await viewer(context, contacts);
     return { revision, broker: view(row), nowMs: contacts?.nowMs ?? null };
   },
@@ -158,6 +158,7 @@ async function refuseIfConnected(context: RpcContext, id: string): Promise<void>
     throw new EvenkeelError(
       'refused',
       `broker ${id} is evicted, and could register again once it is removed: stop it, then give "force"`,
+      { params: ['force'] },
     );
   }
   const { brokers } = await context.askLeader('broker.contacts', {});
@@ -165,6 +166,7 @@ async function refuseIfConnected(context: RpcContext, id: string): Promise<void>
   throw new EvenkeelError(
     'broker_connected',
     `broker ${id} is connected and would register again: stop it first, or give "force"`,
+    { params: ['force'] },
   );
 }
 

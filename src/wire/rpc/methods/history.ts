@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { splitShard } from '../../../../placement/index.ts';
-import { EvenkeelError, noneNamed, noResource } from '../../../errors.ts';
+import { EvenkeelError, notFound, noResource } from '../../../errors.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
 import { completeFrom, filterHistory, worded, type HistoryFilter } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
@@ -73,7 +73,7 @@ function checkNames(
 ): void {
   const isUnseen = (filter: HistoryFilter): boolean => filterHistory(rows, filter).length === 0;
   if (broker !== undefined && !state.brokers.has(broker) && isUnseen({ broker }))
-    throw new EvenkeelError('not_found', noneNamed('broker', broker));
+    throw notFound('broker', broker);
   if (resource !== undefined && !state.resources.has(resource) && isUnseen({ resource }))
     throw noResource(resource);
   if (by !== undefined && isUnseen({ by }))
@@ -82,7 +82,7 @@ function checkNames(
   const { resource: key, number } = splitShard(shard);
   const exists = number < (state.resources.get(key)?.shards ?? 0);
   if (!exists && filterHistory(rows, { shard }).every(({ shards }) => shards.length === 0))
-    throw new EvenkeelError('not_found', noneNamed('shard', shard));
+    throw notFound('shard', shard);
 }
 
 export const HISTORY_METHODS = [list];

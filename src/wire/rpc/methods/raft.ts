@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { notFound } from '../../../errors.ts';
 import { counterSchema, idSchema } from '../schemas.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { configuredSchema } from './member.ts';
@@ -59,8 +59,7 @@ const snapshot = defineWrite({
     const { node } = context;
     const ids = node.raftStatus().members.map(({ id }) => id);
     if (member !== undefined && !ids.includes(member)) {
-      const text = `${noneNamed('member', member)}; the members are ${ids.join(', ')}`;
-      throw new EvenkeelError('not_found', text);
+      throw notFound('member', member, `the members are ${ids.join(', ')}`);
     }
     const asked = member ?? node.nodeId;
     return node.askMember(asked, 'raft.snapshot', {}, context.remainingMs());

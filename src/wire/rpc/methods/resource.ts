@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { compareStrings, resourceKey, resourceRow, type ResourceKind } from '../../../../placement/index.ts';
+import { compareStrings, resourceKey, resourceRow } from '../../../../placement/index.ts';
 import { selects } from '../../../command/index.ts';
-import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { notFound } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
 import { mapInSlices } from '../../../views/index.ts';
 import { price, trialParams } from '../price.ts';
@@ -66,10 +66,6 @@ const show = defineRead({
     return { resource: resourceView(row) };
   },
 });
-
-function notFound(kind: ResourceKind, name: string): EvenkeelError {
-  return new EvenkeelError('not_found', noneNamed(kind, name));
-}
 
 const create = defineWrite({
   role: 'operate',

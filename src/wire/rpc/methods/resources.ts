@@ -37,6 +37,7 @@ function selectionIn({ kind, selector, all }: z.output<z.ZodObject<typeof manyPa
   throw new EvenkeelError(
     'invalid_argument',
     `to say which resources are meant, give "selector" or "all"${all ? ', not both' : ''}`,
+    { params: ['selector', 'all'] },
   );
 }
 
@@ -94,6 +95,7 @@ const apply = defineWrite({
       throw new EvenkeelError(
         'invalid_argument',
         'a selection only says what may be deleted: give "prune" too, or leave it out',
+        { params: ['prune'] },
       );
     }
     if (params.prune && !params.dryRun)

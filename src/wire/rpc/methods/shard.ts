@@ -9,7 +9,7 @@ import {
   type Assignment,
   type ResourceKind,
 } from '../../../../placement/index.ts';
-import { EvenkeelError, noneNamed } from '../../../errors.ts';
+import { EvenkeelError, notFound } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
   mapInSlices,
@@ -187,7 +187,7 @@ const show = defineRead({
       const { resource, number } = splitShard(shard);
       const exists = number < (state.resources.get(resource)?.shards ?? 0);
       const unplaced = `${shard} is not placed yet; \`evenkeel shard explain ${shard}\` says why`;
-      throw new EvenkeelError('not_found', exists ? unplaced : noneNamed('shard', shard));
+      throw exists ? new EvenkeelError('not_found', unplaced) : notFound('shard', shard);
     }
     return { assignment: assignmentRow(row), decision: row.decision };
   },

@@ -135,7 +135,7 @@ describe('an error response', () => {
     expect(error).toEqual({
       code: -32001,
       message: 'no broker named b1',
-      data: { code: 'not_found', retriable: false, leader: 'n2', revision: 0 },
+      data: { code: 'not_found', thing: 'broker', name: 'b1', retriable: false, leader: 'n2', revision: 0 },
     });
   });
 

@@ -219,7 +219,7 @@ describe.each(Object.keys(GOOD))('%s', (name) => {
           retriable: false,
         });
         expect(error?.message).toContain(key);
-        expect(error?.code).toBe(-32000);
+        expect(error?.code).toBe(-32602);
       }
     },
   );
