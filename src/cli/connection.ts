@@ -3,9 +3,9 @@ import { Option } from 'commander';
 import type { AdminClientOptions, TokenSource } from '../client/index.ts';
 import { quote } from '../command/names.ts';
 import { EvenkeelError } from '../errors.ts';
-import { isLoopback, parseAddress } from '../platform/address.ts';
+import { addressOfEndpoint, isLoopback } from '../platform/address.ts';
 import type { Net } from '../platform/net.ts';
-import { readPrivateFile } from '../platform/private-file.ts';
+import { readTokenFile } from '../platform/private-file.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { profileNamed, readProfiles, type Profile } from './profiles.ts';
@@ -114,7 +114,7 @@ function tokenIn(path: string): TokenSource {
       'invalid_argument',
       '--token-file takes the path of a file, not the token itself',
     );
-  return fresh([path], () => readPrivateFile(path).trim());
+  return fresh([path], () => readTokenFile(path));
 }
 
 /**
@@ -134,8 +134,8 @@ function fresh<T>(paths: readonly (string | undefined)[], read: () => T): () => 
 }
 
 function addressOf(endpoint: string): string {
-  const address = /^(?:http|ws)s?:\/\/([^/]*)\/?$/.exec(endpoint)?.[1] ?? endpoint;
-  if ((parseAddress(address)?.port ?? 0) > 0) return address;
+  const address = addressOfEndpoint(endpoint);
+  if (address !== null) return address;
   throw new EvenkeelError(
     'invalid_argument',
     `endpoint ${quote(endpoint)} is not host:port or http://host:port, as in ${DEFAULT_ENDPOINT}`,

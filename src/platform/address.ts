@@ -3,10 +3,18 @@
  * @returns null if the text is not an address
  */
 export function parseAddress(text: string): { host: string; port: number } | null {
-  const match = /^(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9.-]+)):(\d{1,5})$/.exec(text);
+  const match = /^(?:\[([0-9a-fA-F:.]+)\]|([\w.-]+)):(\d{1,5})$/.exec(text);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   return host !== undefined && port <= 65_535 ? { host, port } : null;
+}
+
+/** Returns `host:port` for an endpoint, which is that already or a URL without a path; null for any other text. */
+export function addressOfEndpoint(endpoint: string): string | null {
+  const url = /^(?:http|ws)(s?):\/\/([^/]*)\/?$/.exec(endpoint);
+  const usualPort = url?.[1] === 's' ? 443 : 80;
+  const forms = url === null ? [endpoint] : [url[2] ?? '', `${url[2]}:${usualPort}`];
+  return forms.find((form) => (parseAddress(form)?.port ?? 0) > 0) ?? null;
 }
 
 /** Whether only this machine can reach `host:port`. */

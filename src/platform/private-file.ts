@@ -26,8 +26,19 @@ export function readPublicFile(path: string): string {
  * @throws EvenkeelError `invalid_argument`
  */
 export function readPrivateFile(path: string): string {
-  const { text, stats } = read(path);
-  const forbidden = stats.uid === 0 && process.getuid?.() !== 0 ? 0o037 : 0o077;
+  const file = read(path);
+  return secretOf(path, file, file.stats.uid === 0 && process.getuid?.() !== 0 ? 0o037 : 0o077);
+}
+
+/**
+ * Reads a token. Its group may read it too: Kubernetes gives a projected token mode 0640.
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function readTokenFile(path: string): string {
+  return secretOf(path, read(path), 0o037).trim();
+}
+
+function secretOf(path: string, { text, stats }: { text: string; stats: Stats }, forbidden: number): string {
   if (process.platform === 'win32' || !stats.isFile() || (stats.mode & forbidden) === 0) return text;
   const mode = (stats.mode & 0o777).toString(8);
   const message = `other users have access to ${path} (mode ${mode}): run \`chmod 600 ${path}\``;

@@ -161,7 +161,9 @@ function bind(server: Server, address: string, host: string, port: number): Prom
               'address_in_use',
               `${address} is in use by another program: stop it or choose another address`,
             )
-          : new EvenkeelError('invalid_argument', `cannot listen on ${address}: ${error.message}`),
+          : new EvenkeelError('invalid_argument', `cannot listen on ${address}: ${error.message}`, {
+              errno: error.code,
+            }),
       );
     });
     server.listen({ host, port }, () => {
