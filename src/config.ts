@@ -51,6 +51,8 @@ export interface ServeOption {
 }
 
 const MAX_MS = 3_600_000;
+/** The placeholders of values in which white space may be meant. */
+const FREE_TEXT = /^(?:dir|path|name)/;
 
 export const SERVE_OPTIONS: readonly ServeOption[] = [
   option('node-id', 'id', "this node's id"),
@@ -168,7 +170,7 @@ const milliseconds = z
   .refine((value) => value <= MAX_MS, `it must be at most ${exactDuration(MAX_MS)}`);
 
 const tlsMode = z.enum(['', 'accept', 'require'], 'it must be accept or require');
-const list = z.string().transform((text) => (text === '' ? [] : text.split(',').map((part) => part.trim())));
+const list = z.string().transform(itemsOf);
 const hostName = z
   .string()
   .regex(/^\w[\w.-]*$/, 'it must list host names, without ports or wildcards')
@@ -272,12 +274,22 @@ function valueOf(
   environment: Readonly<Record<string, string | undefined>>,
 ): string {
   const flag = flags[option.key];
-  if (typeof flag === 'string') return flag;
+  if (typeof flag === 'string') return usualForm(option, flag);
   if (typeof flag === 'boolean') return String(flag);
-  const value = environment[option.environment] ?? option.fallback ?? (option.value === null ? '' : null);
+  // Templates leave a variable empty where they have no value for it.
+  const variable = usualForm(option, environment[option.environment] ?? '');
+  const value = variable || (option.fallback ?? (option.value === null ? '' : null));
   if (value === null)
     throw invalid(`${option.flag} (${option.environment}) is required: ${option.description}`);
   return value;
+}
+
+/** Returns the value as the schema takes it: choices in lower case, and without the line end of an env file. */
+function usualForm({ value: placeholder }: ServeOption, text: string): string {
+  const word = text.trim().toLowerCase();
+  if (placeholder === null) return word.replace(/^(?:yes|on)$/, 'true').replace(/^(?:no|off)$/, 'false');
+  if (placeholder === 'level' || placeholder.includes('|')) return word;
+  return FREE_TEXT.test(placeholder) ? text : text.trim();
 }
 
 /** Checks the relations between limits before anything starts. */
@@ -313,14 +325,22 @@ function checkLoopback({ listen, peerListen, tls, access }: ServeConfig): void {
   }
 }
 
+/** The items of a list stand between commas or on lines of their own. A template may leave a comma at the end. */
+function itemsOf(text: string): string[] {
+  return text
+    .split(/[,\n]/)
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+}
+
 function parseMembers(text: string, context: z.RefinementCtx): ReadonlyMap<string, string> {
   const members = new Map<string, string>();
   const problem = (message: string): typeof z.NEVER => {
     context.addIssue({ code: 'custom', message });
     return z.NEVER;
   };
-  for (const part of text.split(',')) {
-    const [member = '', at = '', ...more] = part.trim().split('=');
+  for (const part of itemsOf(text)) {
+    const [member = '', at = '', ...more] = part.split('=');
     const wrong = idProblem('node id', member);
     if (wrong !== null) return problem(wrong);
     const parsed = more.length === 0 ? parseAddress(at) : null;

@@ -1,4 +1,4 @@
-import { CliExit, type CliCommand, type CliEnvironment } from './cli/index.ts';
+import { CLIENT_VARIABLES, CliExit, joinList, type CliCommand, type CliEnvironment } from './cli/index.ts';
 import { createSystemClock } from './platform/clock.ts';
 import { readServeConfig, SERVE_OPTIONS, type ServeConfig } from './config.ts';
 import { WorkerPlanner } from './control/index.ts';
@@ -9,6 +9,8 @@ import { createProcessMetrics } from './metrics/index.ts';
 import { createWebSocketNet } from './platform/net-ws.ts';
 import { onUncaughtError } from './platform/uncaught-errors.ts';
 import { createSystemRandom } from './platform/random.ts';
+import { didYouMean } from './platform/similar.ts';
+import { unknownVariables } from './platform/variables.ts';
 import { startNode, type RunningNode } from './server.ts';
 
 /** The node stopped itself because of a failed disk or a broken invariant. */
@@ -31,7 +33,9 @@ export function defineServe(command: CliCommand, environment: CliEnvironment): v
     });
   for (const { flag, value, environment, description, fallback } of SERVE_OPTIONS) {
     const ending = fallback === null || fallback === '' ? '' : `; default ${fallback}`;
-    command.option(value === null ? flag : `${flag} <${value}>`, `${description} (${environment}${ending})`);
+    const flags = value === null ? flag : `${flag} <${value}>`;
+    const option = command.createOption(flags, `${description} (${environment}${ending})`);
+    command.addOption(value === 'list' ? option.argParser(joinList) : option);
   }
 }
 
@@ -41,12 +45,22 @@ function configOf(command: CliCommand, flags: Readonly<Record<string, unknown>>)
     return readServeConfig(flags, process.env);
   } catch (error) {
     if (!(error instanceof EvenkeelError)) throw error;
-    return command.error(`error: ${error.message} (${error.code})`);
+    const warnings = variableWarnings().map((warning) => `\nwarning: ${warning}`);
+    return command.error(`error: ${error.message} (${error.code})${warnings.join('')}`);
   }
+}
+
+/** A mistyped variable would leave its option at the default without a word, and so a node without TLS. */
+function variableWarnings(): string[] {
+  const known = [...SERVE_OPTIONS.map(({ environment }) => environment), ...CLIENT_VARIABLES];
+  return unknownVariables(process.env, known).map(
+    ({ name, meant }) => `${name} is not a known variable; ${didYouMean(meant) ?? 'it has no effect'}`,
+  );
 }
 
 async function serve(config: ServeConfig, environment: CliEnvironment): Promise<number> {
   const logger = createLogger({ level: config.logLevel, node: config.nodeId });
+  for (const warning of variableWarnings()) logger.warn({}, warning);
   const interrupted = new Promise<Interrupt>((resolve) => {
     environment.onInterrupt((signal) => resolve({ signal }));
   });

@@ -46,14 +46,49 @@ export function parseList(text: string, before: readonly string[] = []): string[
   return [...before, ...text.split(',').map((item) => item.trim())];
 }
 
+/** For a list that stays text: `--endpoints a --endpoints b` is `--endpoints a,b`. */
+export function joinList(text: string, before?: string): string {
+  return before === undefined || before === text ? text : `${before},${text}`;
+}
+
 /** Collects `key=value` arguments in a map. With `removable`, `key-` gives `null`, which removes the label. */
 export function collectLabels(removable: boolean) {
-  return (text: string, before: Record<string, string | null> = {}): Record<string, string | null> => {
-    const match = /^([^=]+)=(.*)$/s.exec(text);
-    if (match !== null) return { ...before, [match[1] ?? '']: match[2] ?? '' };
-    if (removable && text.endsWith('-') && text.length > 1) return { ...before, [text.slice(0, -1)]: null };
+  return (text: string, before: Record<string, string | null> = {}): Record<string, string | null> => ({
+    ...before,
+    ...Object.fromEntries(parseLabels(text, removable)),
+  });
+}
+
+/**
+ * Reads `a=1` or `a=1,b=2`. A comma belongs to the value unless another label follows it. It also does if it is
+ * written `\,`, or if the first value has a `=` of its own, as in `owner=cn=web,ou=shop`.
+ */
+export function parseLabels(text: string, removable: boolean): [key: string, value: string | null][] {
+  const next = removable ? String.raw`(?=\s*[^\s,=]+(?:=|-(?:,|$)))` : String.raw`(?=\s*[^\s,=]+=)`;
+  const parts = /^[^,=]*=[^,=]*=/.test(text)
+    ? [text]
+    : text.split(new RegExp(String.raw`(?<!\\),${next}\s*`));
+  return parts.map((part) => {
+    const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(part) ?? [];
+    if (key !== undefined) return [key, value.replace(new RegExp(String.raw`\\,${next}`, 'g'), ',')];
+    if (removable && part.endsWith('-') && part.length > 1) return [part.slice(0, -1), null];
     throw new InvalidArgumentError(`It must be key=value${removable ? ', or key- to remove it' : ''}.`);
-  };
+  });
+}
+
+const DATE_TIME =
+  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|([+-]\d\d):?(\d\d)?)?)?$/i;
+
+/** Reads a duration, or a date with an optional time. A time without an offset is UTC, like all that we print. */
+export function parseSince(text: string): { readonly withinMs: number } | { readonly wallMs: number } {
+  if (parseDurationMs(text) !== null) return { withinMs: parseDuration(text) };
+  const [, day = '', time = '00:00', hours = '+00', minutes = '00'] = DATE_TIME.exec(text.trim()) ?? [];
+  const wallMs = day === '' ? NaN : Date.parse(`${day}T${time}${hours}:${minutes}`);
+  // `Date` takes February 30 for a day in March.
+  if (!Number.isNaN(wallMs) && new Date(day).toISOString().startsWith(day)) return { wallMs };
+  throw new InvalidArgumentError(
+    'It must be a duration like 10m or 1h, or a date like 2026-03-01 or 2026-03-01T14:30Z.',
+  );
 }
 
 /** Reads `orders`, `stream:orders` or `cache:kv`. A kind in the name must be that of the command. */

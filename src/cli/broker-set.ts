@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import { OVERRIDABLE, type Override } from '../../placement/model/overrides.ts';
-import { collectLabels, parseCount, parsePositive } from './arguments.ts';
+import { collectLabels, parseCount, parseList, parsePositive } from './arguments.ts';
 import { waitUntilLevel } from './broker-wait.ts';
 import { clusterCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
@@ -70,8 +70,8 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
 }
 
 function collectSettings(text: string, before: Setting[] | true = []): Setting[] | true {
-  const named = text.split(',').map((name) => {
-    const setting = OVERRIDABLE.find((key) => key === name.replace('max-shards', 'maxShards'));
+  const named = parseList(text).map((name) => {
+    const setting = OVERRIDABLE.find((key) => key.toLowerCase() === name.toLowerCase().replace('-', ''));
     if (setting === undefined) throw new InvalidArgumentError(`It must be ${UNSET_NAMES}.`);
     return setting;
   });

@@ -59,5 +59,5 @@ export function formatOf(args: readonly string[]): string | undefined {
     if (word === '-o' || word === '--output') format = args[i + 1];
     else format = /^(?:-o|--output=)(.+)$/.exec(word)?.[1] ?? format;
   }
-  return format;
+  return format?.toLowerCase();
 }

@@ -1,4 +1,4 @@
-import { Command, Help, type Option } from 'commander';
+import { Command, Help, type Argument, type Option } from 'commander';
 
 /** By verb: the name that other tools give it. */
 const ALIASES: Readonly<Record<string, string>> = {
@@ -7,6 +7,9 @@ const ALIASES: Readonly<Record<string, string>> = {
   delete: 'rm',
   remove: 'rm',
 };
+
+/** The options that name one thing, and that people may expect to repeat for several. */
+const NAMES_ONE = /<(?:broker|file|kind|name|path|principal|resource|shard|zone)>/;
 
 /**
  * A command of the CLI: a noun, a verb or the program. The placeholder of a value says how a shell completes it, as in
@@ -28,6 +31,26 @@ export class CliCommand extends Command {
 
   override createHelp(): Help {
     return new CliHelp();
+  }
+
+  override addArgument(argument: Argument): this {
+    return super.addArgument(inAnyCase(argument));
+  }
+
+  override addOption(option: Option): this {
+    if (option.parseArg === undefined && NAMES_ONE.test(option.flags)) this.#warnIfRepeated(option);
+    return super.addOption(inAnyCase(option));
+  }
+
+  /** The last value counts, so that a script can override an earlier one. */
+  #warnIfRepeated(option: Option): void {
+    const key = option.attributeName();
+    this.on(`option:${option.name()}`, (value: string) => {
+      if (this.getOptionValueSource(key) !== 'cli' || this.getOptionValue(key) === value) return;
+      this.configureOutput().writeErr?.(
+        `warning: ${option.long} takes one value: only the last one counts\n`,
+      );
+    });
   }
 
   /** Adds command lines to the help, without the leading `evenkeel`. A test parses each of them. */
@@ -73,6 +96,16 @@ export class CliCommand extends Command {
   get path(): string {
     return this.parent instanceof CliCommand ? `${this.parent.path} ${this.name()}`.trim() : '';
   }
+}
+
+/** Lets an option or argument take its choices in any letter case. */
+function inAnyCase<T extends Argument | Option>(taker: T): T {
+  const { argChoices: choices, parseArg: choose } = taker;
+  if (choices === undefined || choose === undefined) return taker;
+  taker.argParser((text: string, before: unknown) =>
+    choose(choices.find((choice) => choice.toLowerCase() === text.toLowerCase()) ?? text, before),
+  );
+  return taker;
 }
 
 /** Shows required options in the usage line, and examples at the end. */

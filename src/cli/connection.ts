@@ -6,6 +6,9 @@ import { EvenkeelError } from '../errors.ts';
 import { addressOfEndpoint, isLoopback } from '../platform/address.ts';
 import type { Net } from '../platform/net.ts';
 import { readTokenFile } from '../platform/private-file.ts';
+import { didYouMean } from '../platform/similar.ts';
+import { unknownVariables } from '../platform/variables.ts';
+import { joinList } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { profileNamed, readProfiles, type Profile } from './profiles.ts';
@@ -35,14 +38,19 @@ export const CREDENTIAL_VARIABLES: readonly string[] = [
   'EVENKEEL_PROFILE',
 ];
 
+/** All variables that a client reads. */
+export const CLIENT_VARIABLES: readonly string[] = ['EVENKEEL_ENDPOINTS', ...CREDENTIAL_VARIABLES];
+
 /** What every client of a cluster is built from. */
 export type Connection = Omit<AdminClientOptions, 'timeoutMs'>;
 type Settings = Profile & { token?: string };
 
 /** Adds the options that a profile can keep. */
 export function addSettingOptions(command: CliCommand): CliCommand {
-  for (const [, flags, variable, description] of SETTINGS)
-    command.addOption(new Option(flags, `${description} (${variable})`).helpGroup(CONNECTION_GROUP));
+  for (const [setting, flags, variable, description] of SETTINGS) {
+    const option = new Option(flags, `${description} (${variable})`).helpGroup(CONNECTION_GROUP);
+    command.addOption(setting === 'endpoints' ? option.argParser(joinList) : option);
+  }
   return command;
 }
 
@@ -58,6 +66,7 @@ export function addConnectionOptions(command: CliCommand): CliCommand {
  */
 export async function connectionOf(command: CliCommand, environment: CliEnvironment): Promise<Connection> {
   const { env } = environment;
+  warnOfMistypedVariables(environment);
   const flags = command.opts<Profile & { profile?: string }>();
   const variables: Settings = env['EVENKEEL_TOKEN'] ? { token: env['EVENKEEL_TOKEN'] } : {};
   for (const [setting, , variable] of SETTINGS) if (env[variable]) variables[setting] = env[variable];
@@ -70,6 +79,13 @@ export async function connectionOf(command: CliCommand, environment: CliEnvironm
     merged(flags, flags.profile === undefined ? merged(variables, profile) : profile),
     environment,
   );
+}
+
+/** A name that is unlike those of a client may be meant for a node. */
+function warnOfMistypedVariables({ env, note }: CliEnvironment): void {
+  for (const { name, meant } of unknownVariables(env, CLIENT_VARIABLES)) {
+    if (meant.length > 0) note(`warning: ${name} is not a known variable; ${didYouMean(meant)}\n`);
+  }
 }
 
 /** Credentials come from one source, so that a leftover token does not outrank the certificate in a flag. */

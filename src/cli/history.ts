@@ -1,5 +1,5 @@
 import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
-import { parseCount, parseDuration, parsePositive } from './arguments.ts';
+import { parseCount, parsePositive, parseSince } from './arguments.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -16,7 +16,7 @@ const PAGE_ROWS = 1_000;
 const FOLLOW_MS = 500;
 
 interface Options extends Filter {
-  readonly since?: number;
+  readonly since?: ReturnType<typeof parseSince>;
   readonly limit?: number;
   readonly follow?: true;
 }
@@ -30,7 +30,11 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
       .option('--resource <resource>', 'only of this resource, such as orders or cache:kv')
       .option('--event <name>', 'only this event, such as broker_down')
       .option('--by <principal>', 'only what this principal asked for, such as token:alice')
-      .option('--since <duration>', 'only of this last stretch of time, such as 1h', parseDuration)
+      .option(
+        '--since <when>',
+        'only of this last stretch of time, such as 1h, or from a date, such as 2026-03-01T14:30Z',
+        parseSince,
+      )
       .option('--before <id>', 'only events before this one', parseCount)
       .option('-n, --limit <n>', `how many of the newest (${DEFAULT_ROWS}; all with --since)`, parsePositive)
       .addOption(
@@ -42,7 +46,10 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
     async (session, { shard, broker, resource, event, by, since, before, limit, follow }: Options) => {
       const filter = { shard, broker, resource, event, by };
       const most = limit ?? (since === undefined ? DEFAULT_ROWS : Infinity);
-      const data = await newest(session.client, { ...filter, withinMs: since, before }, most);
+      const data =
+        since !== undefined && 'wallMs' in since
+          ? await newestSince(session.client, { ...filter, before }, most, since.wallMs)
+          : await newest(session.client, { ...filter, ...since, before }, most);
       if (follow === true) return followFrom(session, filter, data);
       session.show({ data, text: (wide) => historyTable(data.items, wide) });
       if (data.next !== null) environment.note(`there are older events: add --before ${data.next}\n`);
@@ -51,16 +58,30 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
   );
 }
 
-/** Reads pages backwards until it has enough events. */
-async function newest(client: AdminClient, filter: Filter, most: number): Promise<Page> {
+/** Reads pages backwards until it has enough events, or one from before `fromMs`. */
+async function newest(client: AdminClient, filter: Filter, most: number, fromMs = 0): Promise<Page> {
   const page = await client.call('history.list', { ...filter, limit: Math.min(most, PAGE_ROWS) });
-  if (page.next === null || most <= PAGE_ROWS) return page;
+  if (page.next === null || most <= PAGE_ROWS || page.items.some(({ wallMs }) => wallMs < fromMs))
+    return page;
   const { items, next, completeFrom } = await newest(
     client,
     { ...filter, before: page.next },
     most - PAGE_ROWS,
+    fromMs,
   );
   return { ...page, items: [...items, ...page.items], next, completeFrom };
+}
+
+/** The same from a date. It is compared with the times of the events, since this machine's clock may differ. */
+async function newestSince(client: AdminClient, filter: Filter, most: number, fromMs: number): Promise<Page> {
+  const page = await newest(client, filter, most, fromMs);
+  const items = page.items.filter(({ wallMs }) => wallMs >= fromMs);
+  return {
+    ...page,
+    items,
+    next: items.length < page.items.length ? null : page.next,
+    completeFrom: (page.completeFrom?.wallMs ?? 0) < fromMs ? null : page.completeFrom,
+  };
 }
 
 async function followFrom({ client, environment }: Session, filter: Filter, first: Page): Promise<void> {

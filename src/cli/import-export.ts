@@ -2,6 +2,7 @@ import type { AdminClient } from '../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../placement/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import type { StagedImportItem } from '../wire/index.ts';
+import { parseList } from './arguments.ts';
 import { serialize, table, type Column } from './output.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
@@ -60,7 +61,7 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
     .option('--overwrite', 'import into a cluster that is not empty; its records stay where they are')
     .option('--discard-records', 'with --overwrite: replace everything, so that brokers delete all records')
     .option('--stores <reports...>', 'recover from a lost quorum: `doctor -o json` of every broker')
-    .option('--lost <brokers...>', 'with --stores: the brokers whose data directories are gone')
+    .option('--lost <brokers...>', 'with --stores: the brokers whose data directories are gone', parseList)
     .option('--list', 'list unfinished imports instead')
     .option('--abort <import>', 'abort an unfinished import instead')
     .destructive();

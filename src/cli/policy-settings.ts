@@ -3,7 +3,7 @@ import { policyFields } from '../../placement/model/policy.ts';
 import { quote } from '../command/names.ts';
 import { EvenkeelError } from '../errors.ts';
 import { exactDuration, parseDurationMs } from '../platform/durations.ts';
-import { didYouMean, similar } from './similar.ts';
+import { didYouMean, similar } from '../platform/similar.ts';
 import { parseList } from './arguments.ts';
 
 const FIELDS: readonly (readonly [string, Field])[] = Object.entries(policyFields);
@@ -41,7 +41,8 @@ export function parseSetting(text: string): [string, unknown] {
     throw invalid(`no policy key named ${name}; ${hint}`);
   }
   const words = wordsOf(field);
-  const word = words.find((each) => String(each) === value);
+  // In a list, `NULL` may be the name of a zone.
+  const word = words.find((each) => String(each) === (field.type === 'list' ? value : value.toLowerCase()));
   if (word !== undefined) return [key, word];
   if (field.type === 'list') return [key, value === 'any' ? null : parseList(value)];
   if (field.type !== 'integer')

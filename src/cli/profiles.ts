@@ -5,7 +5,7 @@ import { EvenkeelError } from '../errors.ts';
 import { readPrivateFile, writePrivateFile } from '../platform/private-file.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
 import type { CliEnvironment } from './environment.ts';
-import { didYouMean, similar } from './similar.ts';
+import { didYouMean, similar } from '../platform/similar.ts';
 
 const PATH_SETTINGS = ['ca', 'cert', 'key', 'tokenFile'] as const;
 const SETTINGS: readonly string[] = ['endpoints', ...PATH_SETTINGS];

@@ -6,7 +6,7 @@ import { exactDuration } from '../platform/durations.ts';
 import type { CliCommand } from './command.ts';
 import { knownIds, knownResources } from './known-names.ts';
 import { resourceText } from './output.ts';
-import { didYouMean, similar } from './similar.ts';
+import { didYouMean, similar } from '../platform/similar.ts';
 
 /** Returns a node's error for the user of a command: with its flags instead of parameters, or with a similar name. */
 export async function reworded(

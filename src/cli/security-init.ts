@@ -95,12 +95,12 @@ function parseHost(text: string): string {
   return host;
 }
 
-function parseHosts(text: string): string[] {
-  return text.split(',').map((part) => parseHost(part.trim()));
+function parseHosts(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...text.split(',').map((part) => parseHost(part.trim()))];
 }
 
-function parseMembers(text: string): Map<string, string> {
-  const members = new Map<string, string>();
+function parseMembers(text: string, before?: ReadonlyMap<string, string>): Map<string, string> {
+  const members = new Map(before);
   for (const part of text.split(',')) {
     const [, id, host = ''] = /^(.*?)=(.*)$/.exec(part.trim()) ?? [];
     if (id === undefined || members.has(id))

@@ -61,9 +61,11 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
     token
       .command('create <name>')
       .description('make a token and print it, this once')
-      .requiredOption('--role <role>', 'view, operate, admin or broker:<id>')
+      .requiredOption('--role <role>', 'view, operate, admin or broker:<id>', (text) =>
+        text.replace(/^[^:]+/, (role) => role.toLowerCase()),
+      )
       .option('--expires-in <duration>', 'its lifetime, or never (90d)', (text) =>
-        text === 'never' ? text : parseDuration(text),
+        text.toLowerCase() === 'never' ? 'never' : parseDuration(text),
       )
       .option('--out <file>', 'write the token to this new file, with mode 0600, instead of printing it')
       .example(

@@ -7,9 +7,17 @@ export function bytesText(bytes: number): string {
   return `${Math.round((10 * bytes) / STEP ** power) / 10} ${UNITS[power]}`;
 }
 
-/** Reads `512MiB` or a plain number of bytes. Returns null for any other text. */
+/**
+ * Reads a size such as `512MiB`, `1.5 GiB`, `1Gi`, `1GB` or `1g`, or a plain number of bytes. A unit with an `i`
+ * is a power of 1,024, and one without is a power of 1,000.
+ * @returns whole bytes, or null if the text is not a size
+ */
 export function parseBytes(text: string): number | null {
-  const [, digits = '', unit = 'B'] = /^(\d{1,15})([KMGT]iB|B)?$/.exec(text) ?? [];
-  const bytes = digits === '' ? NaN : Number(digits) * STEP ** UNITS.findIndex((name) => name === unit);
+  const [, amount, prefix, binary] =
+    /^(\d+(?:\.\d+)?) ?(?:([KMGT])(I)?)?B?$/.exec(text.trim().toUpperCase()) ?? [];
+  if (amount === undefined) return null;
+  const unit =
+    prefix === undefined ? 1 : (binary === undefined ? 1_000 : STEP) ** ('KMGT'.indexOf(prefix) + 1);
+  const bytes = unit === 1 ? Number(amount) : Math.round(Number(amount) * unit);
   return Number.isSafeInteger(bytes) ? bytes : null;
 }

@@ -52,7 +52,7 @@ test.each([
   [{ members: Array.from({ length: 16 }, (_, at) => `n${at}=h:${at + 1}`).join(',') }, /at most 15/],
   [{ dataDir: '' }, /--data-dir/],
   [{ listen: '7401' }, /--listen .*"7401" is not host:port/],
-  [{ diskReserve: '2 GB' }, /--disk-reserve .*"2 GB" is not a size such as 512MiB/],
+  [{ diskReserve: '10%' }, /--disk-reserve .*"10%" is not a size such as 512MiB/],
   [{ initialClusterState: 'old' }, /--initial-cluster-state/],
   [{ logLevel: 'loud' }, /--log-level/],
   [{ leaseMs: '1.5' }, /--lease-ms .*whole number/],
@@ -100,4 +100,29 @@ test('readServeConfig allows addresses beyond loopback only if TLS and credentia
   });
   for (const weaker of [{ peerTls: 'accept' }, { clientTls: 'accept' }, { auth: 'accept' }, { auth: 'off' }])
     expect(() => readServeConfig({ ...open, ...weaker }, {})).toThrow(/other machines/);
+});
+
+test('variables may have another letter case, a line end, or no value', () => {
+  const config = readServeConfig(
+    { nodeId: 'n1', dataDir: '/data' },
+    {
+      EVENKEEL_CLUSTER_ID: 'Demo\r',
+      EVENKEEL_MEMBERS: 'n1=10.0.0.1:7501\nn2=10.0.0.2:7501,\n',
+      EVENKEEL_LOG_LEVEL: 'WARN',
+      EVENKEEL_INITIAL_CLUSTER_STATE: 'New',
+      EVENKEEL_INSECURE: 'Yes',
+      EVENKEEL_OPEN_METRICS: 'False',
+      EVENKEEL_DISK_RESERVE: '1Gi',
+      EVENKEEL_LEASE_MS: '',
+    },
+  );
+  expect(config).toMatchObject({
+    clusterId: 'Demo',
+    logLevel: 'warn',
+    initialClusterState: 'new',
+    diskReserveBytes: 2 ** 30,
+    access: { openMetrics: false },
+    broker: { leaseMs: 4_000 },
+  });
+  expect([...config.members.keys()]).toEqual(['n1', 'n2']);
 });

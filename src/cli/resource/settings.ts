@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Constraints, ZonePolicy } from '../../../placement/index.ts';
 import type { ResourcePatch } from '../../command/index.ts';
-import { collectLabels, parseCount, parseList } from '../arguments.ts';
+import { collectLabels, joinList, parseCount, parseLabels, parseList } from '../arguments.ts';
 import type { CliCommand } from '../command.ts';
 import { pairsText } from '../output.ts';
 
@@ -40,6 +40,7 @@ export function withSettings(command: CliCommand): CliCommand {
     .option(
       '--leader-zones <zones>',
       "zones for its leaders, the first choice first; or any, or default (the cluster's policy)",
+      joinList,
     );
   const constraints = [
     new Option('--require <key=value>', 'only brokers with this label; repeatable').argParser(collectOnce),
@@ -98,8 +99,9 @@ function leaderZonesIn(text: string): string[] | null {
 
 /** A second value for a key would silently replace the first. */
 function collectOnce(text: string, before: Labels = {}): Labels {
-  const all = collectLabels(false)(text, before) as Labels;
-  if (Object.keys(all).length > Object.keys(before).length) return all;
+  const pairs = [...Object.entries(before), ...parseLabels(text, false)];
+  const all = Object.fromEntries(pairs) as Labels;
+  if (Object.keys(all).length === pairs.length) return all;
   throw new InvalidArgumentError('It takes one value for each key.');
 }
 

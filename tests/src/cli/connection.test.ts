@@ -47,6 +47,7 @@ const PROD = { to: 'prod:1', token: 'saved', tls: { ca: ann.ca } };
 test.each<[string, string, Record<string, string>, object]>([
   ['the profile in use', '', {}, PROD],
   ['no profile for other endpoints', '--endpoints other:1', {}, { to: 'other:1' }],
+  ['every --endpoints', '--endpoints a:1,b:1 --endpoints c:1', {}, { to: 'a:1,b:1,c:1' }],
   ['a variable before the profile', '', TOKEN, { ...PROD, token: 'variable' }],
   ['a flag before a variable', '--token-file ~/flag', TOKEN, { ...PROD, token: 'flag' }],
   ['--profile before the variables', '--profile prod', { ...TOKEN, EVENKEEL_ENDPOINTS: 'dev:1' }, PROD],

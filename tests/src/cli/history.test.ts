@@ -90,3 +90,25 @@ it('history follows a resource back through a rename, and not to the next owner 
   expect(await ids('--shard t/0')).toEqual([2, 3, 5]);
   expect(await ids('--resource s')).toEqual([2, 3, 4, 6]);
 });
+
+it('--since takes a date, and gives the same events as the duration since then', async () => {
+  toggle(1_100);
+  const date = new Date(Date.now() - 3_600_000).toISOString();
+  const found = await page(`--since ${date}`);
+  expect(found.items.map(({ id }) => id)).toEqual(await ids('--since 1h'));
+  expect(found).toMatchObject({ items: { length: 1_100 }, next: null });
+  expect(await ids('--since 2999-01-01')).toEqual([]);
+});
+
+it('choices take any letter case, and an option that takes one name says so if it gets two', async () => {
+  const { out, note } = await runCli(words('history --broker b2 --broker b1 -o JSON'));
+  expect(JSON.parse(out)).toMatchObject({ command: 'history' });
+  expect(note).toBe('warning: --broker takes one value: only the last one counts\n');
+});
+
+it('a mistyped variable gets a warning with the right name', async () => {
+  const env = { EVENKEEL_TOKENFILE: 'x', EVENKEEL_TLS_DIR: 'of a node' };
+  expect((await runCli(words('history'), { env })).note).toBe(
+    'warning: EVENKEEL_TOKENFILE is not a known variable; did you mean EVENKEEL_TOKEN_FILE?\n',
+  );
+});

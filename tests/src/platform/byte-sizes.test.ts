@@ -20,9 +20,15 @@ test.each([
   ['', null],
   ['MiB', null],
   ['-1', null],
-  ['1.5GiB', null],
-  ['2 GiB', null],
-  ['2GB', null],
+  ['1.5GiB', 1.5 * 2 ** 30],
+  ['2 GiB', 2 ** 31],
+  ['1Gi', 2 ** 30],
+  ['512mib', 2 ** 29],
+  ['2GB', 2e9],
+  ['500M', 5e8],
+  ['1.5', null],
+  ['1,5GB', null],
+  ['2iB', null],
   ['999999999999999TiB', null],
 ])('"%s" is %s', (text, bytes) => {
   expect(parseBytes(text)).toBe(bytes);

@@ -3,9 +3,10 @@ const MAX_SUGGESTIONS = 3;
 /** Returns the known words that a typing mistake in `word` explains best; none if all are too different. */
 export function similar(word: string, known: readonly string[]): string[] {
   const limit = Math.min(3, Math.max(1, Math.floor(word.length / 3)));
+  const typed = letters(word);
   const scored = [...new Set(known)]
-    .filter((each) => Math.abs(each.length - word.length) <= limit)
-    .map((each) => ({ each, edits: distance(word.toLowerCase(), each.toLowerCase()) }));
+    .filter((each) => Math.abs(letters(each).length - typed.length) <= limit)
+    .map((each) => ({ each, edits: distance(typed, letters(each)) }));
   const least = scored.reduce((min, { edits }) => Math.min(min, edits), limit);
   const nearest = scored.filter(({ edits }) => edits === least).map(({ each }) => each);
   const found = nearest.length > 0 || word === '' ? nearest : known.filter((each) => each.startsWith(word));
@@ -15,6 +16,11 @@ export function similar(word: string, known: readonly string[]): string[] {
 /** Returns `did you mean b1 or b2?`, or null without a suggestion. */
 export function didYouMean(words: readonly string[]): string | null {
   return words.length === 0 ? null : `did you mean ${words.join(' or ')}?`;
+}
+
+/** `min_in_sync`, `min-in-sync` and `minInSync` are the same word. */
+function letters(word: string): string {
+  return word.toLowerCase().replace(/[\s_-]/g, '');
 }
 
 /** The optimal string alignment distance: an edit inserts, deletes or replaces a letter, or swaps two neighbours. */
