@@ -47,7 +47,7 @@ export interface AcceptorOptions {
   readonly names?: MemberNames | undefined;
   readonly admit: (hello: HelloFrame) => EvenkeelError | null;
   readonly roster: () => Roster | null;
-  readonly onHello: (identity: PeerIdentity) => void;
+  readonly onHello: (hello: HelloFrame) => void;
   readonly onMessages: (messages: readonly Message[], from: PeerIdentity) => void;
   /** Runs a peer's request. */
   readonly run: (from: MemberId, frame: RequestFrame) => Promise<Uint8Array>;

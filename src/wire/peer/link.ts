@@ -2,6 +2,7 @@ import type { Clock, MemberId, Message, Random, Snapshot, Timer } from '../../..
 import { EvenkeelError } from '../../errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Connection, Net } from '../../platform/net.ts';
+import { PeerAddresses } from './addresses.ts';
 import { OutgoingCalls } from './calls.ts';
 import {
   decodePeerFrame,
@@ -43,8 +44,10 @@ export interface PeerLinkOptions {
   readonly logger: Logger;
   readonly self: PeerIdentity;
   readonly peer: MemberId;
-  /** Where to dial it first. `PeerLink.address` can change that. */
+  /** Its address in the group's configuration. */
   readonly address: string;
+  /** Its address in this node's `--members`, if it has one. */
+  readonly givenAddress?: string | undefined;
   /** Returns why this identity with this roster may not be the peer, or `null` if it may. */
   readonly admit: (identity: PeerIdentity, roster: Roster | null) => EvenkeelError | null;
   /** Where others reach this member. */
@@ -60,8 +63,9 @@ export interface PeerLinkOptions {
 /** The sockets that this member dialed to one peer. Everything it sends to that peer goes over them. */
 export class PeerLink {
   readonly #options: PeerLinkOptions;
-  /** The next attempt to connect goes there. */
-  address: string;
+  readonly addresses: PeerAddresses;
+  /** The address of the attempt under way, or of the open lanes. */
+  #dialed: string;
   readonly #calls: OutgoingCalls;
   #state: LinkState = 'closed';
   #lanes: ReadonlyMap<Lane, Connection> = new Map();
@@ -75,11 +79,15 @@ export class PeerLink {
   #timer: Timer | null = null;
   /** Increases with each attempt and each stop. Events of an older attempt are ignored. */
   #attempt = 0;
-  #lastComplaint = '';
+  /** The attempt under way began before a CA was removed. */
+  #isDistrusted = false;
+  /** By address: why the last attempt there failed. */
+  readonly #complaints = new Map<string, string>();
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
-    this.address = options.address;
+    this.addresses = new PeerAddresses(options.address, options.givenAddress);
+    this.#dialed = options.address;
     this.#calls = new OutgoingCalls(options.clock, options.peer);
     this.#header = headerOf(options, '');
   }
@@ -142,12 +150,12 @@ export class PeerLink {
   async fetchChunk(snapshot: Snapshot, offset: number): Promise<Uint8Array | null> {
     if (this.#state !== 'open') throw this.#unreachable();
     if (this.#snapshots === null || this.#snapshots.isClosed)
-      this.#snapshots = new SnapshotLane({ ...this.#options, address: this.address });
+      this.#snapshots = new SnapshotLane({ ...this.#options, address: this.#dialed });
     return this.#snapshots.fetch(snapshot, offset);
   }
 
   #unreachable(): EvenkeelError {
-    const why = this.#lastComplaint === '' ? '' : `: ${this.#lastComplaint}`;
+    const why = this.#complaints.size === 0 ? '' : `: ${[...this.#complaints.values()].join('; ')}`;
     return new EvenkeelError('unavailable', `cannot connect to ${this.#options.peer} now${why}`);
   }
 
@@ -163,9 +171,13 @@ export class PeerLink {
     if (this.#state === 'open') this.#lost();
   }
 
-  /** A CA is no longer trusted. Gives up the connections, and an attempt that is under way. */
+  /**
+   * A CA is no longer trusted. Connects again: at once, or when the attempt under way has ended. That attempt must not
+   * count as failed, or Raft would take a healthy leader for gone.
+   */
   distrust(): void {
-    if (this.#state !== 'waiting') this.#laneClosed(this.#attempt);
+    this.#isDistrusted = true;
+    this.redial();
   }
 
   #connect(state: 'connecting' | 'retrying'): void {
@@ -174,7 +186,9 @@ export class PeerLink {
     this.#attempt += 1;
     const attempt = this.#attempt;
     const { net, clock, self, peer, admit, ownAddress, roster, onRoster } = this.#options;
-    const { address } = this;
+    const address = this.addresses.next;
+    this.#dialed = address;
+    this.#isDistrusted = false;
     const hooks = {
       onFrame: (data: string | Uint8Array) => this.#received(attempt, data),
       onClosed: () => this.#laneClosed(attempt),
@@ -192,8 +206,9 @@ export class PeerLink {
     }
     this.#enter('open');
     this.#lanes = lanes;
+    if (this.#isDistrusted) return this.#lost();
     this.#backoffMs = BACKOFF_MIN_MS;
-    this.#lastComplaint = '';
+    this.#complaints.clear();
     const before = this.#identity?.directoryId;
     if (before !== undefined && before !== identity.directoryId) {
       const fields = { peer: identity.memberId, before, now: identity.directoryId };
@@ -206,20 +221,33 @@ export class PeerLink {
     this.#reportDown();
     this.#reported = true;
     this.#options.logger.info({ peer: identity.memberId, boot: identity.bootCount }, 'peer connected');
+    this.#warnIfMoved();
     this.#options.onUp(identity);
+  }
+
+  #warnIfMoved(): void {
+    const { logger, peer } = this.#options;
+    const { recorded } = this.addresses;
+    if (this.#dialed === recorded) return;
+    logger.warn(
+      { peer, address: this.#dialed, recorded },
+      `${peer} is not at its recorded address: if it has moved for good, run \`evenkeel member update ${peer} --address ${this.#dialed}\``,
+    );
   }
 
   #failed(attempt: number, error: unknown): void {
     if (attempt !== this.#attempt || this.#state === 'closed') return;
     const { clock, random, logger, peer } = this.#options;
-    const { address } = this;
+    const address = this.#dialed;
+    this.addresses.failed(address);
     // Ignore the other lanes of this attempt, which are still closing.
     this.#attempt += 1;
     this.#enter('waiting');
     const reason = error instanceof Error ? error.message : String(error);
     // Logged once for each reason, not for each attempt.
-    if (reason !== this.#lastComplaint) logger.warn({ peer, address, reason }, 'cannot connect to peer');
-    this.#lastComplaint = reason;
+    if (reason !== this.#complaints.get(address))
+      logger.warn({ peer, address, reason }, 'cannot connect to peer');
+    this.#complaints.set(address, reason);
     const part = random.nextUint32() / 0x1_0000_0000;
     const delayMs = this.#backoffMs * (0.5 + part / 2);
     this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MAX_MS);

@@ -32,8 +32,8 @@ export interface PeerTransportOptions {
   /** Where this member listens for its peers, `host:port`. */
   readonly listen: string;
   /**
-   * Addresses by member id, `host:port`, until a configuration is known. This member's own entry tells the others
-   * where it is; without one it is the address where it listens.
+   * Addresses by member id, `host:port`. Once a configuration is known, they are tried if its addresses fail. This
+   * member's own entry tells the others where it is; without one it is the address where it listens.
    */
   readonly peers: ReadonlyMap<MemberId, string>;
   /**
@@ -96,7 +96,11 @@ export class PeerTransport implements Transport {
       names: tls?.names,
       admit: (hello) => this.#greeted(hello),
       roster: () => this.roster,
-      onHello: (identity) => this.#links.get(identity.memberId)?.heard(identity),
+      onHello: (hello) => {
+        const link = this.#links.get(hello.memberId);
+        link?.addresses.told(hello.address);
+        link?.heard(hello);
+      },
       onMessages: (messages, from) => {
         const counted = this.#admission.counted(from, messages);
         if (counted.length > 0 && !this.#firstProbe.keeps(counted)) this.#handler?.onMessages(counted);
@@ -236,7 +240,7 @@ export class PeerTransport implements Transport {
         this.#links.delete(peer);
         continue;
       }
-      link.address = address;
+      link.addresses.record(address);
       if (link.identity !== null && !isPeer(link.identity)) link.redial();
     }
     this.#acceptor.keepOnly(isPeer);
@@ -293,6 +297,7 @@ export class PeerTransport implements Transport {
         self,
         peer,
         address,
+        givenAddress: peers.get(peer),
         admit: (identity, theirs) => this.#admit(identity, theirs, peer),
         ownAddress: () => peers.get(self.memberId) ?? this.address,
         roster: () => this.roster,

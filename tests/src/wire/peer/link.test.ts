@@ -156,7 +156,6 @@ describe('a link that connects', () => {
 
   test.each<[string, (link: PeerLink, first: HandConnection | undefined) => void]>([
     ['one of its lanes has closed', (_, first) => first?.break()],
-    ['a CA is no longer trusted', (link) => link.distrust()],
     ['it is stopped', (link) => link.stop()],
   ])('does not use an attempt during which %s', async (how, happen) => {
     const { link, net, clock, told } = linkToB();
@@ -169,6 +168,16 @@ describe('a link that connects', () => {
     expect([link.isOpen, endsOf(rest), told]).toEqual([false, ALL_TERMINATED.slice(1), []]);
     await clock.advance(10);
     expect(await net.dialed()).toHaveLength(how === 'it is stopped' ? 0 : 4);
+  });
+
+  test('repeats an attempt during which a CA was removed, and does not report the peer as down', async () => {
+    const { link, net, told } = await open();
+    link.redial();
+    link.distrust();
+    const overtaken = await net.dialed(WELCOME);
+    expect([link.isOpen, endsOf(overtaken)]).toEqual([false, ALL_TERMINATED]);
+    await net.dialed(WELCOME);
+    expect([link.isOpen, told]).toEqual([true, ['up 1']]);
   });
 
   test.each(['before', 'after'])(
@@ -196,7 +205,7 @@ describe('an open link', () => {
   ])('ends its calls and connects again, unnoticed by Raft, when %s', async (_, happen) => {
     const { link, net, lanes, told } = await open();
     const call = outcomeOf(link.call('any', NONE, 100));
-    link.address = 'b:2';
+    link.addresses.record('b:2');
     happen(link, lanes[1]);
     expect([link.isOpen, link.isReported]).toEqual([false, true]);
     const again = await net.dialed(WELCOME);
@@ -272,19 +281,19 @@ describe('an open link', () => {
 describe('the lane for snapshots', () => {
   async function fetching() {
     const parts = await open();
-    parts.link.address = 'b:2';
+    parts.link.addresses.record('b:2');
     const fetch = () => outcomeOf(parts.link.fetchChunk(snapshotAt(9), 0));
     const chunks = [fetch(), fetch()];
     const dialed = await parts.net.dialed(WELCOME);
     return { ...parts, fetch, chunks, dialed, lane: dialed[0] as HandConnection };
   }
 
-  test('is opened once, at the present address, and passes on chunks and errors', async () => {
+  test('is opened once, at the address of the open link, and passes on chunks and errors', async () => {
     const { dialed, lane, chunks } = await fetching();
     lane.receive({ kind: 'failure', id: 1, code: 'corrupt', message: '', data: '{}' });
     lane.receive({ kind: 'answer', id: 2, result: encodeChunk(0, Uint8Array.of(7)) });
     await flush();
-    expect(dialed).toMatchObject([{ remoteAddress: 'b:2', path: '/peer/snapshots', end: null }]);
+    expect(dialed).toMatchObject([{ remoteAddress: 'b:1', path: '/peer/snapshots', end: null }]);
     expect(chunks.map(({ now }) => now)).toEqual(['corrupt', Uint8Array.of(7)]);
   });
 

@@ -6,6 +6,7 @@ import { MemberNames } from '../../../../src/wire/peer/member-names.ts';
 import { PeerTransport, type PeerTransportOptions } from '../../../../src/wire/peer/transport.ts';
 import { flush } from '../../../raft/support/outcome.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { loggerInto } from '../../../support/certificates.ts';
 import { HandNet, welcomeOf, type HandConnection } from '../../../support/hand-net.ts';
 import { helloOf, identityOf } from '../../../support/peer-client.ts';
 
@@ -60,7 +61,7 @@ function member(change: Partial<PeerTransportOptions> = {}) {
     });
   const greet = (hello: Partial<HelloFrame> = {}): HandConnection => {
     const connection = net.accept(hello.lane === 'calls' ? '/peer/calls' : '/peer');
-    connection.receive({ ...helloOf(identityOf('b'), 'a', 'control'), ...hello });
+    connection.receive({ ...helloOf(identityOf('b'), 'a', 'control'), address: 'b:1', ...hello });
     return connection;
   };
   return { net, clock, told, transport, bind, greet };
@@ -122,6 +123,33 @@ describe('a transport dials', () => {
     const moved = await net.dialed(WELCOME);
     transport.configure(groupOf('a'), { index: 2, isCommitted: true });
     expect([addressesOf(moved), moved[0]?.end, await net.dialed()]).toEqual([['b:2'], 'terminated', []]);
+  });
+
+  test('the addresses of the group and of --members in turn, logs each failure once, and names the repair', async () => {
+    const lines: string[] = [];
+    const { transport, net, clock } = member({ peers: new Map([['b', 'b:2']]), logger: loggerInto(lines) });
+    transport.configure(groupOf('ab'), { index: 1, isCommitted: true });
+    await transport.start();
+    const tried: string[] = [];
+    for (const answer of ['text', 'text', 'text', WELCOME]) {
+      tried.push(...addressesOf(await net.dialed(answer)));
+      await clock.advance(100);
+    }
+    expect([tried, transport.isConnected('b')]).toEqual([['b:1', 'b:2', 'b:1', 'b:2'], true]);
+    expect(lines.filter((line) => line.startsWith('cannot connect'))).toHaveLength(2);
+    expect(lines.at(-1)).toContain('evenkeel member update b --address b:2');
+  });
+
+  test.each([
+    ['a member', {}, ['b:3']],
+    ['a stranger', { directoryId: 'another' }, []],
+  ])('after a hello of %s with a new address', async (_, identity, dialed) => {
+    const { transport, net, greet } = member();
+    transport.configure(groupOf('ab'), { index: 1, isCommitted: true });
+    await transport.start();
+    await net.dialed('text');
+    greet({ ...identity, address: 'b:3' });
+    expect(addressesOf(await net.dialed())).toEqual(dialed);
   });
 
   test('in vain if another member answers at the address', async () => {
