@@ -6,8 +6,13 @@ import type { Certificate, Handshake } from './net.ts';
 /** One alternative name as Node prints it. A value with a comma or a quote is a JSON string. */
 const ALTERNATIVE_NAME = /([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-/** Read once for each socket: an HTTP connection carries many requests. */
-const certificates = new WeakMap<TLSSocket, Certificate | null>();
+interface Verified {
+  readonly chain: X509Certificate;
+  readonly described: Certificate;
+}
+
+/** Read once for each socket: an HTTP connection carries many requests, and Node returns the intermediates only once. */
+const certificates = new WeakMap<TLSSocket, Verified | null>();
 
 /** Returns what is known about the other end of an HTTP request, or of the response to an upgrade. */
 export function handshakeOf({ socket, headers }: IncomingMessage): Handshake {
@@ -18,9 +23,18 @@ export function handshakeOf({ socket, headers }: IncomingMessage): Handshake {
 
 /** Returns the certificate of the other end; null if it has none, or one that is not trusted. */
 export function verifiedCertificate(socket: TLSSocket): Certificate | null {
+  return verified(socket)?.described ?? null;
+}
+
+/** Like `verifiedCertificate`, with the intermediates that the other end has sent. */
+export function verifiedChain(socket: TLSSocket): X509Certificate | null {
+  return verified(socket)?.chain ?? null;
+}
+
+function verified(socket: TLSSocket): Verified | null {
   if (!certificates.has(socket)) {
-    const presented = socket.authorized ? socket.getPeerX509Certificate() : undefined;
-    certificates.set(socket, presented === undefined ? null : describeCertificate(presented));
+    const chain = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+    certificates.set(socket, chain === undefined ? null : { chain, described: describeCertificate(chain) });
   }
   return certificates.get(socket) ?? null;
 }

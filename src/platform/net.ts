@@ -98,7 +98,7 @@ export interface DialTls {
 }
 
 export interface ListenTls {
-  /** When a CA is no longer trusted, the listener drops all clients that have shown a certificate. */
+  /** When a CA is no longer trusted, the listener drops the clients that have shown a certificate of it. */
   readonly keys: RotatingKeys;
   /** Whether the port also serves clients without TLS. */
   readonly allowPlain: boolean;

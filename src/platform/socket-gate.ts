@@ -1,15 +1,21 @@
+import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { verifiedCertificate } from './handshake.ts';
+import { verifiedCertificate, verifiedChain } from './handshake.ts';
 import type { ListenOptions, ListenTls, RefusalKind, TlsKeys } from './net.ts';
 import { refuseSocket, type Refusal } from './refusal.ts';
 import { SocketShares } from './socket-shares.ts';
-import { certificateProblem, contextOptions } from './tls.ts';
+import { TrustAnchors } from './tls-anchors.ts';
+import { certificateProblem, serverOptions, UNTRUSTED } from './tls.ts';
+import { unawaited } from './unawaited.ts';
 
 /** How long a new socket may take for its first byte and its TLS handshake together, ms. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** A handshake costs about a millisecond, and Raft shares the thread. */
 const HANDSHAKES_PER_TURN = 4;
+/** The check of a certificate's signatures costs about a tenth of that. */
+const CHECKS_PER_TURN = 32;
 /** The first byte of a TLS handshake (RFC 8446, 5.1). No HTTP request begins with it. */
 const TLS_HANDSHAKE = 22;
 
@@ -30,8 +36,17 @@ interface Visitor {
   restriction: Restriction | null;
   /** Set during the TLS handshake: what to report if the socket closes now. */
   failure: string | null;
-  /** `open`: handed on without a certificate. `certified`: handed on with one. */
-  stage: 'new' | 'open' | 'certified';
+  isHandedOn: boolean;
+  /** Its certificate, if OpenSSL has verified one. */
+  chain: X509Certificate | null;
+}
+
+/** What the gate derives from one set of keys. */
+interface Secure {
+  readonly keys: TlsKeys;
+  readonly server: Server;
+  /** null: the public CAs. */
+  readonly anchors: TrustAnchors | null;
 }
 
 /** Everything that happens to a socket before HTTP: the limits by address, TLS, and the check of a certificate. */
@@ -43,16 +58,15 @@ export class SocketGate {
   readonly #visitors = new Map<string, Visitor>();
   readonly #waiting: Socket[] = [];
   readonly #unsubscribe: (() => void) | undefined;
-  /** How often a CA was removed. */
-  #distrusts = 0;
-  #secure: { readonly keys: TlsKeys; readonly server: Server } | null = null;
+  #secure: Secure | null = null;
 
   /** @param pass - takes each socket that is ready for HTTP. */
   constructor(options: ListenOptions, pass: (socket: Socket, restriction: Restriction | null) => void) {
     this.#options = options;
     this.#pass = pass;
     this.#shares = new SocketShares(options.maxConnectionsPerAddress);
-    this.#unsubscribe = options.tls?.keys.onDistrust(() => this.#distrust());
+    const { tls } = options;
+    this.#unsubscribe = tls?.keys.onDistrust(() => unawaited(this.#dropDistrusted(tls)));
   }
 
   accept(socket: Socket): void {
@@ -67,7 +81,8 @@ export class SocketGate {
       deadline: setTimeout(() => socket.destroy(), HANDSHAKE_TIMEOUT_MS).unref(),
       restriction: limit === null ? null : { kind: 'limit', status: 429, reason: limit },
       failure: null,
-      stage: 'new',
+      isHandedOn: false,
+      chain: null,
     };
     this.#visitors.set(ends, visitor);
     socket.on('error', () => {});
@@ -84,7 +99,7 @@ export class SocketGate {
   /** Drops the sockets that it has not handed on. */
   close(): void {
     this.#unsubscribe?.();
-    this.#drop('new');
+    for (const { socket, isHandedOn } of this.#visitors.values()) if (!isHandedOn) socket.destroy();
   }
 
   #sort(visitor: Visitor, firstByte: number | undefined): void {
@@ -97,42 +112,38 @@ export class SocketGate {
       return;
     }
     if (tls?.allowPlain === false) visitor.restriction = NEEDS_TLS;
-    this.#handOn(visitor, visitor.socket, 'open');
+    this.#handOn(visitor, visitor.socket);
     visitor.socket.resume();
   }
 
   #shakeHands(tls: ListenTls): void {
     for (const socket of this.#waiting.splice(0, HANDSHAKES_PER_TURN)) {
-      if (!socket.destroyed) this.#serverFor(tls).emit('connection', socket);
+      if (!socket.destroyed) this.#secureFor(tls).server.emit('connection', socket);
     }
     if (this.#waiting.length > 0) setImmediate(() => this.#shakeHands(tls));
   }
 
-  #serverFor(tls: ListenTls): Server {
+  #secureFor(tls: ListenTls): Secure {
     const keys = tls.keys.current;
-    if (this.#secure?.keys === keys) return this.#secure.server;
-    // OpenSSL still verifies. `#verify` acts on the verdict, so that both ends learn the reason.
-    const server = createServer({ ...contextOptions(keys), requestCert: true, rejectUnauthorized: false });
-    const distrusts = this.#distrusts;
-    server.on('secureConnection', (socket) => {
-      // A handshake that began before a CA was removed still trusts that CA.
-      if (socket.authorized && distrusts !== this.#distrusts) socket.destroy();
-      else this.#verify(socket, tls);
-    });
+    if (this.#secure?.keys === keys) return this.#secure;
+    // `#verify` acts on OpenSSL's verdict, so that both ends learn the reason.
+    const server = createServer(serverOptions(keys), (socket) => this.#verify(socket, tls));
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const visitor = this.#visitors.get(endsOf(socket));
       if (visitor !== undefined) visitor.failure = `the TLS handshake failed: ${error.code}`;
       socket.destroy();
     });
-    this.#secure = { keys, server };
-    return server;
+    this.#secure = { keys, server, anchors: keys.ca === undefined ? null : new TrustAnchors(keys.ca) };
+    return this.#secure;
   }
 
   #verify(socket: TLSSocket, tls: ListenTls): void {
     const visitor = this.#visitors.get(endsOf(socket));
     if (visitor === undefined) return void socket.destroy();
     visitor.failure = null;
-    const problem = clientProblem(socket, tls);
+    visitor.chain = verifiedChain(socket);
+    // A handshake that began before a CA was removed still trusts that CA.
+    const problem = this.#isDistrusted(visitor, tls) ? UNTRUSTED : clientProblem(socket, tls);
     if (problem !== null) {
       const reason = `the client certificate ${problem}`;
       this.#options.onRefused?.({ kind: 'certificate', host: visitor.host, reason });
@@ -144,22 +155,26 @@ export class SocketGate {
       this.#shares.delete(visitor.socket);
       visitor.restriction = null;
     }
-    this.#handOn(visitor, socket, socket.authorized ? 'certified' : 'open');
+    this.#handOn(visitor, socket);
   }
 
-  #handOn(visitor: Visitor, socket: Socket, stage: Visitor['stage']): void {
+  #handOn(visitor: Visitor, socket: Socket): void {
     clearTimeout(visitor.deadline);
-    visitor.stage = stage;
+    visitor.isHandedOn = true;
     this.#pass(socket, visitor.restriction);
   }
 
-  #distrust(): void {
-    this.#distrusts += 1;
-    this.#drop('certified');
+  #isDistrusted({ chain }: Visitor, tls: ListenTls): boolean {
+    return chain !== null && this.#secureFor(tls).anchors?.vouchFor(chain, Date.now()) === false;
   }
 
-  #drop(dropped: Visitor['stage']): void {
-    for (const { socket, stage } of this.#visitors.values()) if (stage === dropped) socket.destroy();
+  /** Spares the certificates of the remaining CAs: members that lose a new link too would hold an election. */
+  async #dropDistrusted(tls: ListenTls): Promise<void> {
+    const certified = [...this.#visitors.values()].filter(({ chain }) => chain !== null);
+    for (const [index, visitor] of certified.entries()) {
+      if (this.#isDistrusted(visitor, tls)) visitor.socket.destroy();
+      if ((index + 1) % CHECKS_PER_TURN === 0) await nextTurn();
+    }
   }
 }
 

@@ -1,6 +1,12 @@
 import { constants } from 'node:crypto';
-import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import {
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TlsOptions,
+} from 'node:tls';
 import type { Net, TlsKeys } from './net.ts';
+import { TrustAnchors } from './tls-anchors.ts';
 
 /**
  * Returns a network that dials with TLS 1.3, and checks that a server's certificate names the host that was dialed. It
@@ -19,20 +25,29 @@ export function withTls(net: Net, keys: TlsKeys | (() => TlsKeys)): Net {
 }
 
 /** The settings of both ends. Sessions are not resumed: that would skip the check of a certificate. */
-export function contextOptions({ ca, cert, key }: TlsKeys): SecureContextOptions {
+function contextOptions({ ca, cert, key }: TlsKeys): SecureContextOptions {
   return { ca, cert, key, minVersion: 'TLSv1.3', secureOptions: constants.SSL_OP_NO_TICKET };
+}
+
+/** The settings of a listener. It asks for a certificate, and leaves it to its owner to act on OpenSSL's verdict. */
+export function serverOptions(keys: TlsKeys): TlsOptions {
+  // Of two forms of one certificate, OpenSSL keeps the first.
+  const ca = keys.ca && new TrustAnchors(keys.ca).trustedIntermediates.join('') + keys.ca;
+  return { ...contextOptions({ ...keys, ca }), requestCert: true, rejectUnauthorized: false };
 }
 
 const contexts = new WeakMap<TlsKeys, SecureContext>();
 
-/** Parses the keys once, not for each connection. */
+/** The settings of a dialer. Parses the keys once, not for each connection. */
 export function contextOf(keys: TlsKeys): SecureContext {
-  const context = contexts.get(keys) ?? createSecureContext(contextOptions(keys));
+  const context =
+    contexts.get(keys) ??
+    createSecureContext({ ...contextOptions(keys), allowPartialTrustChain: keys.ca !== undefined });
   contexts.set(keys, context);
   return context;
 }
 
-const UNTRUSTED = 'is not signed by a trusted CA';
+export const UNTRUSTED = 'is not signed by a trusted CA';
 const PROBLEMS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'has expired',
   CERT_NOT_YET_VALID: 'is not valid yet: check the clocks',

@@ -8,7 +8,7 @@ import { describeCertificate } from './handshake.ts';
 import type { Logger } from './logger.ts';
 import type { Certificate, RotatingKeys, TlsKeys } from './net.ts';
 import { certificatesIn, readTlsFiles, tlsPathsIn } from './tls-files.ts';
-import { certificateProblem, contextOptions } from './tls.ts';
+import { certificateProblem, contextOf, serverOptions } from './tls.ts';
 import { unawaited } from './unawaited.ts';
 
 /** The time between two looks at the files, ms. Unlike inotify, a look follows the links that Kubernetes swaps. */
@@ -134,7 +134,7 @@ export class WatchedKeys implements RotatingKeys {
       'loaded the TLS files',
     );
     if (before.trusted.every((ca) => trusted.includes(ca))) return;
-    logger.info({}, 'a CA is no longer trusted: everyone with a certificate has to connect again');
+    logger.info({}, 'a CA is no longer trusted: its certificates lose their connections');
     for (const callback of this.#onDistrust) callback();
   }
 
@@ -182,15 +182,14 @@ async function shakeOwnHand(keys: TlsKeys): Promise<void> {
   const ends = duplexPair();
   try {
     await new Promise<void>((resolve, reject) => {
-      const options = contextOptions(keys);
-      const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false }, (socket) => {
+      const server = createServer(serverOptions(keys), (socket) => {
         socket.on('error', reject);
         if (socket.authorized) resolve();
         else reject(new Error(String(socket.authorizationError)));
       });
       server.on('tlsClientError', reject).emit('connection', ends[0]);
       const client = { socket: ends[1], rejectUnauthorized: true, checkServerIdentity: () => undefined };
-      connect({ ...options, ...client }).on('error', reject);
+      connect({ ...client, secureContext: contextOf(keys) }).on('error', reject);
     });
   } finally {
     for (const end of ends) end.destroy();

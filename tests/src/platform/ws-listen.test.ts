@@ -120,34 +120,37 @@ test('a TLS listener resumes no session, so it checks a certificate each time', 
   expect(reused).toEqual([false, false]);
 });
 
-test('when a CA is no longer trusted, a listener drops the clients with certificates and no others', async () => {
-  const keys = new TestKeys(node);
+test('when a CA is no longer trusted, a listener drops the clients with its certificates and no others', async () => {
+  const next = await (await TestAuthority.create()).issue('admin/bob');
+  const keys = new TestKeys({ ...node, ca: ca + next.ca });
   const { dial, accepted } = await listen({ tls: { ...tls, keys } });
-  const [without, certified] = [await dial({ ca }), await dial(ann)];
-  keys.trustOnly(ca);
-  await Promise.all(
-    [certified, accepted[1]!].map((end) => new Promise((resolve) => (end.onClose = resolve))),
-  );
-  accepted[0]?.send('here');
-  expect(await new Promise((resolve) => (without.onMessage = resolve))).toBe('here');
+  const dropped = await dial(ann);
+  const spared = [await dial({ ca }), await dial({ ...next, ca })];
+  keys.trustOnly(next.ca);
+  await Promise.all([dropped, accepted[0]!].map((end) => new Promise((resolve) => (end.onClose = resolve))));
+  for (const [index, end] of spared.entries()) {
+    accepted[index + 1]?.send('here');
+    expect(await new Promise((resolve) => (end.onMessage = resolve))).toBe('here');
+  }
 });
 
-test('a handshake that is under way when its CA is removed fails, unless the client shows no certificate', async () => {
-  const other = (await TestAuthority.create()).own.cert;
+test('a handshake that is under way when its CA is removed fails only with a certificate of that CA', async () => {
+  const next = await (await TestAuthority.create()).issue('admin/bob');
   const overtaken = async (client: TlsKeys) => {
-    const keys = new TestKeys(node);
+    const keys = new TestKeys({ ...node, ca: ca + next.ca });
     const { status } = await listen({ tls: { ...tls, keys } });
     // The listener has sent its half of the handshake, and has not read the client's yet.
     return status('/', {
       ...client,
       checkServerIdentity: () => {
-        keys.trustOnly(other);
+        keys.trustOnly(next.ca);
         return undefined;
       },
     });
   };
   expect(await overtaken({ ca })).toBe(200);
-  await expect(overtaken(ann)).rejects.toThrow(/hang up|ECONNRESET|EPIPE/);
+  expect(await overtaken({ ...next, ca })).toBe(200);
+  expect(await overtaken(ann)).toBe(403);
 });
 
 test.each(['evil.example:7401', 'localhost.evil.example', '127.0.0.1.evil.example', 'evil@localhost'])(
