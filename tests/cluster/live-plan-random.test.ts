@@ -3,16 +3,17 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planFile, type ClusterFile, type Plan } from '../../placement/index.ts';
 import { parseClusterFile } from '../../src/cluster-file/index.ts';
+import { SCALE, scaled } from '../support/scale.ts';
 import { dice, randomCluster } from '../placement/support/random-cluster.ts';
-import { RUNS, SEED } from '../placement/support/seed.ts';
+import { SEED } from '../placement/support/seed.ts';
 import { comparable, improvesOn } from '../support/comparable-plan.ts';
 import { LivePlans } from '../support/live-plans.ts';
 import type { Moment } from '../support/plan-witness.ts';
 import { Stage } from '../support/stage.ts';
 
-const CLUSTERS = 200 * RUNS;
+const CLUSTERS = scaled(200);
 /** About 50 s of work on a fast machine, and more on a busy one. */
-const TIMEOUT_MS = 600_000 * RUNS;
+const TIMEOUT_MS = 600_000 * Math.max(1, SCALE);
 
 /** One cluster in this many gets a new Raft leader during the test. */
 const CLUSTERS_PER_LEADER = 20;

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
+import { compareObjectives } from '../../placement/layout/objective.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { judgeCalm, judgeEnd } from './support/judge.ts';
-import { copiesOf } from './support/trials.ts';
+import { copiesOf, rankAt } from './support/trials.ts';
 
 /** Layouts that broke other systems, with a link to each report, and the results they must have. */
 interface Case {
@@ -16,8 +17,8 @@ interface Case {
 
 const read = (file: string): Case[] =>
   JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as Case[];
-const CASES = ['cases/cases.json', 'cases/copies-kept.json', 'cases/own.json', 'cases/pools.json'].flatMap(
-  read,
+const CASES = ['cases', 'copies-kept', 'limits', 'own', 'pools'].flatMap((name) =>
+  read(`cases/${name}.json`),
 );
 const MAX_PASSES = 3_000;
 
@@ -122,6 +123,7 @@ const CHECKS: Record<string, (f: Facts, v: never) => boolean> = {
   },
   reasonContains: (f, v: string) =>
     JSON.stringify([f.phase.waiting, f.phase.unplaceable, f.phase.unspread, f.phase.conflicts]).includes(v),
+  objectiveAtMost: (f, v: number[]) => compareObjectives(rankAt(f.before, f.phase.cluster), v) <= 0,
   conflictsAtLeast: (f, v: number) => f.phase.conflicts.length >= v,
 };
 

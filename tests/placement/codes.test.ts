@@ -4,8 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { Planner, simulate, type ClusterFile, type PassResult } from '../../placement/index.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { layoutHeader } from '../support/rows.ts';
+import { scaled } from '../support/scale.ts';
 import { assignment, broker, clusterOf, resource } from './support/rows.ts';
 import { randomCluster } from './support/random-cluster.ts';
+import { SEED } from './support/seed.ts';
 
 /** The codes in the tables of the README, by heading. Scripts may rely on this closed set. */
 function documented(): Map<string, Set<string>> {
@@ -20,7 +22,7 @@ function documented(): Map<string, Set<string>> {
   return codes;
 }
 
-/** Codes that none of these clusters produces. Other tests cover them. */
+/** Codes that none of the cases produces. Other tests cover them. */
 const UNMET: readonly string[] = [
   'reason operator',
   'rule draining_last_choice',
@@ -46,7 +48,9 @@ const UNMET: readonly string[] = [
   'waiting destination_failed',
   'waiting out_of_sync',
   'waiting awaits_approval',
+  'waiting no_room',
   'unplaceable no_live_broker',
+  'unspread pending',
 ];
 
 interface Case {
@@ -69,13 +73,14 @@ const RING = clusterOf({
   layout: layoutHeader(),
 });
 
-describe('codes', () => {
-  const known = documented();
-  const seen = new Map([...known.keys()].map((heading) => [heading, new Set<string>()]));
+const KNOWN = new Set([...documented()].flatMap(([of, codes]) => [...codes].map((code) => `${of} ${code}`)));
+
+/** The codes of all passes of a simulation, each after its heading. Each must come with a detail. */
+function codesOf(file: ClusterFile, events: ReturnType<typeof parseEvents> = []): string[] {
+  const seen = new Set<string>();
   const note = (heading: string, code: string, detail: string): void => {
-    if (known.get(heading)?.has(code) !== true) throw new Error(`${heading} ${code} is not in the README`);
     if (detail === '') throw new Error(`${heading} ${code} has no detail`);
-    seen.get(heading)?.add(code);
+    seen.add(`${heading} ${code}`);
   };
   const noting = (made: PassResult): PassResult => {
     for (const step of made.steps) {
@@ -87,36 +92,41 @@ describe('codes', () => {
     for (const row of made.findings.unspread) note('unspread', row.reason, row.detail);
     return made;
   };
-  const run = (file: ClusterFile, events: ReturnType<typeof parseEvents> = []): void =>
-    void simulate(file, { events, maxPasses: 4_000 }, (cluster) => {
-      const planner = new Planner(cluster);
-      return { pass: (nowMs, reports) => noting(planner.pass(nowMs, reports)) };
-    });
+  simulate(file, { events, maxPasses: 4_000 }, (cluster) => {
+    const planner = new Planner(cluster);
+    return { pass: (nowMs, reports) => noting(planner.pass(nowMs, reports)) };
+  });
+  return [...seen];
+}
 
-  it('of every case are in the README', { timeout: 60_000 }, () => {
-    expect([...known.keys()]).toEqual(['reason', 'rule', 'waiting', 'unplaceable', 'unspread']);
-    for (const { cluster, events } of cases) {
-      const parsed = events === undefined ? [] : parseEvents(JSON.stringify(events), 'events');
-      run(parseClusterFile(JSON.stringify(cluster)), parsed);
-    }
+describe('the codes in the README', () => {
+  it('are those of the cases, and those that other tests cover', () => {
+    const seen = cases.flatMap(({ cluster, events = [] }) =>
+      codesOf(parseClusterFile(JSON.stringify(cluster)), parseEvents(JSON.stringify(events), 'events')),
+    );
+    const all = new Set([...seen, ...codesOf(RING), ...UNMET]);
+    expect([...all].sort()).toEqual([...KNOWN].sort());
   });
 
-  it('of random clusters are in the README (300 clusters, seed 19507)', { timeout: 120_000 }, () => {
+  it(`include those of random clusters (${scaled(300)} clusters, seed ${SEED})`, () => {
     const shape = {
-      ...{ brokers: 9, resources: 4, shards: 9, weights: true, zones: true, caps: true, troubles: true },
-      ...{ outOfSync: true, ephemeral: true, skewed: true, fresh: true },
+      brokers: 9,
+      resources: 4,
+      shards: 9,
+      weights: true,
+      zones: true,
+      caps: true,
+      troubles: true,
+      outOfSync: true,
+      ephemeral: true,
+      skewed: true,
+      fresh: true,
     };
     fc.assert(
-      fc.property(randomCluster(shape), (file) => run(file)),
-      { numRuns: 300, seed: 19_507 },
+      fc.property(randomCluster(shape), (file) => {
+        expect(codesOf(file).filter((code) => !KNOWN.has(code))).toEqual([]);
+      }),
+      { numRuns: scaled(300), seed: SEED },
     );
-    run(RING);
-  });
-
-  it('in the README all occur, except those that need time, reports or an operator', () => {
-    const unmet = [...known].flatMap(([heading, codes]) =>
-      [...codes].filter((code) => seen.get(heading)?.has(code) !== true).map((code) => `${heading} ${code}`),
-    );
-    expect(unmet).toEqual(UNMET);
   });
 });

@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
 import { simulate, type Assignment, type ClusterFile } from '../../placement/index.ts';
+import { SCALE, scaled } from '../support/scale.ts';
 import { judgeCalm, judgeMinimum } from './support/judge.ts';
 import { dice, randomCluster } from './support/random-cluster.ts';
-import { RUNS, SEED } from './support/seed.ts';
+import { SEED } from './support/seed.ts';
 
 const MAX_PASSES = 3_000;
 const TIMEOUT_MS = 120_000;
@@ -23,13 +24,13 @@ function withMoves(file: ClusterFile, seed: number): ClusterFile {
 }
 
 describe('moves in flight that the planner would not make', () => {
-  const clusters = 200 * RUNS;
+  const clusters = scaled(200);
   const shape = { brokers: 7, resources: 4, shards: 10, zones: true, skewed: true, fresh: true };
 
   it(
     `count as finished, and the claimed minimum holds (${clusters} clusters, seed ${SEED})`,
     {
-      timeout: TIMEOUT_MS * RUNS,
+      timeout: TIMEOUT_MS * Math.max(1, SCALE),
     },
     () => {
       fc.assert(

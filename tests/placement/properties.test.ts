@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan, simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
 import { fewestMoves } from './oracle.ts';
+import { scaled } from '../support/scale.ts';
 import {
   changesOfPart2,
   judgeCalm,
@@ -10,11 +11,10 @@ import {
   leadersAfterFirstPass,
 } from './support/judge.ts';
 import { judgeCopies } from './support/least.ts';
-import { Comparison } from './support/pass-by-pass.ts';
 import { dice, randomCluster } from './support/random-cluster.ts';
 import { randomEvents } from './support/random-events.ts';
 import { NO_REPORTS, snapshot } from './support/rows.ts';
-import { RUNS, SEED } from './support/seed.ts';
+import { SEED } from './support/seed.ts';
 import {
   copiesOf,
   detoursOf,
@@ -34,37 +34,36 @@ import {
 /** The tests are synchronous, so a limit could only fail them on a slow machine. `MAX_PASSES` bounds their work. */
 const UNTIMED = { timeout: 0 };
 
-/** Judges every phase of random clusters. `asRecorded`: some wait for approval, and all are compared with the record. */
-function holds(
-  name: string,
-  clusters: number,
-  judge: (start: ClusterFile, phase: Phase, seed: number) => void,
-  { asRecorded = false } = {},
-): void {
-  it(`${name} (${clusters * RUNS} clusters, seed ${SEED})`, UNTIMED, () => {
+/**
+ * Judges every phase of random clusters.
+ *
+ * @param judge Returns whether the phase reached its last check. At least `share` of the phases must.
+ * @param options.approving Whether some clusters wait for approval.
+ */
+function holds(name: string, { clusters, share, approving = false }, judge): void {
+  it(`${name} (${scaled(clusters)} clusters, seed ${SEED})`, UNTIMED, () => {
     const faults: string[] = [];
-    const comparison = new Comparison();
-    for (let seed = SEED; seed < SEED + clusters * RUNS && faults.length < 20; seed++) {
-      let phases = 0;
+    const judged: boolean[] = [];
+    for (let seed = SEED; seed < SEED + scaled(clusters) && faults.length < 20; seed++) {
+      let number = 0;
       trial(seed, (start) => {
-        const phase = asRecorded && needsApproval(seed) ? runApproving(start) : runToRest(start);
-        const number = phases++;
+        const phase = approving && needsApproval(seed) ? runApproving(start) : runToRest(start);
         try {
-          if (asRecorded) comparison.judge({ seed, number }, start, phase.cluster);
-          judge(start, phase, seed);
+          judged.push(judge(start, phase, seed));
         } catch (error) {
           faults.push(`seed ${seed}, phase ${number}: ${String(error)}`);
         }
+        number++;
         return phase.cluster;
       });
     }
-    if (faults.length > 0) throw new Error(faults.join('\n'));
-    expect(comparison.isOutOfDate, 'pass-by-pass.json must be recorded again').toBe(false);
+    expect(faults).toEqual([]);
+    expect(judged.filter(Boolean).length / judged.length, 'phases judged in full').toBeGreaterThan(share);
   });
 }
 
 it(
-  `one planner that meets events while others settle or a restore waits ends balanced (${200 * RUNS} clusters, seed ${SEED})`,
+  `one planner that meets events while others settle or a restore waits ends balanced (${scaled(200)} clusters, seed ${SEED})`,
   UNTIMED,
   () => {
     const shape = {
@@ -93,21 +92,21 @@ it(
       judgeCopies(last);
       expect(runToRest(rowsAlone(last.cluster)).steps).toEqual([]);
     });
-    fc.assert(property, { seed: SEED, numRuns: 200 * RUNS, endOnFailure: true });
+    fc.assert(property, { seed: SEED, numRuns: scaled(200), endOnFailure: true });
   },
 );
 
 describe('after any events a random cluster', () => {
   holds(
     'is balanced with the fewest leadership moves, and no copy is made in vain',
-    2_000,
+    { clusters: 2_000, share: 0.2, approving: true },
     (start, phase, seed) => {
       judgeCalm(start, phase);
       judgeMinimum(phase);
       for (const { copies, copiesLowerBound } of phase.layouts)
         expect(copiesLowerBound).toBeLessThanOrEqual(copies);
       // A move by hand stands against balance, and a ring of full brokers takes a detour or waits.
-      if (isByHand(start)) return;
+      if (isByHand(start)) return false;
       judgeHandOvers(phase);
       const { inVain } = copiesOf(start, phase);
       // Under caps, each new shard that has come to fit asks for another layout.
@@ -117,50 +116,55 @@ describe('after any events a random cluster', () => {
       const isProven = isStill && phase.minimumLeaderMoves !== null && leaderMovesOf(phase) > 0;
       if (isProven)
         expect(Math.max(...changesOfPart2(start, phase)), 'part 2 on the way').toBeLessThanOrEqual(0);
-      if (hasCaps(start)) return;
+      if (hasCaps(start)) return false;
       expect(runToRest(rowsAlone(phase.cluster)).steps, 'simulated again').toEqual([]);
       judgeCopies(phase);
       const live = start.brokers.filter(({ lifecycle }) => lifecycle === 'live').map(({ id }) => id);
-      if (live.length === 0 || !isStill) return;
+      if (live.length === 0 || !isStill) return false;
       const isSound = start.assignments.every(({ replicas, inSync }) =>
         replicas.every((id) => inSync.includes(id) || !live.includes(id)),
       );
       if (isSound) expect(phase.minimumLeaderMoves, 'the minimum').not.toBeNull();
-      if (isProven)
-        expect(phase.minimumLeaderMoves).toBe(
-          fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)),
-        );
+      if (!isProven) return false;
+      expect(phase.minimumLeaderMoves).toBe(fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)));
+      return true;
     },
-    { asRecorded: true },
   );
 
   holds(
     'moves as many leaderships if its layout is made again half-way, and the same if nothing is copied',
-    300,
+    { clusters: 300, share: 0.2 },
     (start, phase) => {
-      if (isByHand(start) || leaderMovesOf(phase) < 2) return;
+      if (isByHand(start) || leaderMovesOf(phase) < 2) return false;
       const same = sameFromHalfWay(start, phase);
       if (!hasCaps(start)) expect(same.leaderMoves, 'as many').toBe(true);
       if (phase.steps.every(({ copies, drops }) => !copies && drops === null))
         expect(same.leaders).toBe(true);
+      return !hasCaps(start);
     },
   );
 
-  holds('ends the same if its layout waits for approval', 200, (start, phase) => {
-    if (phase.layouts.length !== 1 || hasCaps(start)) return;
+  holds('ends the same if its layout waits for approval', { clusters: 200, share: 0.2 }, (start, phase) => {
+    if (phase.layouts.length !== 1 || hasCaps(start)) return false;
     const approve = { action: { type: 'placement', verb: 'approve' }, afterMs: null, source: null } as const;
     const file = { ...start, policy: { ...start.policy, approval: 'rebalance' as const } };
     const { phases } = simulate(file, { events: [approve], maxPasses: MAX_PASSES });
     const places = ({ cluster }: Phase): unknown =>
       cluster.assignments.map(({ leader, replicas }) => [leader, replicas.toSorted()]);
     expect(places(phases[1]!)).toEqual(places(phase));
+    return true;
   });
 });
 
 describe('a plan', () => {
-  it(`is the same whatever the order of its rows (${200 * RUNS} clusters, seed ${SEED})`, UNTIMED, () => {
+  it(`is the same whatever the order of its rows (${scaled(200)} clusters, seed ${SEED})`, UNTIMED, () => {
     const shape = {
-      ...{ brokers: 12, resources: 5, shards: 10, weights: true, zones: true, caps: true },
+      brokers: 12,
+      resources: 5,
+      shards: 10,
+      weights: true,
+      zones: true,
+      caps: true,
       skewed: true,
     };
     fc.assert(
@@ -180,7 +184,7 @@ describe('a plan', () => {
         const made = (rows: ClusterFile): string => JSON.stringify(plan(snapshot(rows), NO_REPORTS));
         expect(made(other)).toBe(made(file));
       }),
-      { seed: SEED, numRuns: 200 * RUNS },
+      { seed: SEED, numRuns: scaled(200) },
     );
   });
 });

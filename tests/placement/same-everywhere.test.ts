@@ -3,10 +3,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
+import { scaled } from '../support/scale.ts';
 import { digestOfPlans } from './support/digest.ts';
 import { SEED } from './support/seed.ts';
 
-const CLUSTERS = 120;
+const CLUSTERS = scaled(120);
 const SCRIPT = new URL('support/digest.ts', import.meta.url);
 const ARGS = ['digest', `${CLUSTERS}`, `${SEED}`];
 const TIMEOUT_MS = 120_000;
@@ -28,11 +29,13 @@ describe(`a plan is the same (${CLUSTERS} clusters, seed ${SEED})`, () => {
     expect(digestOfPlans(CLUSTERS, SEED + 1)).not.toBe(here);
   });
 
-  it.each([
-    { LC_ALL: 'tr_TR.UTF-8', TZ: 'Europe/Istanbul' },
-    { LC_ALL: 'de_DE.UTF-8', TZ: 'America/St_Johns' },
-    { LC_ALL: 'C', TZ: 'Pacific/Kiritimati' },
-  ])('in a process with $LC_ALL in $TZ', { timeout: TIMEOUT_MS }, async (env) => {
+  it.each(
+    [
+      { LC_ALL: 'tr_TR.UTF-8', TZ: 'Europe/Istanbul' },
+      { LC_ALL: 'de_DE.UTF-8', TZ: 'America/St_Johns' },
+      { LC_ALL: 'C', TZ: 'Pacific/Kiritimati' },
+    ].slice(0, scaled(3)),
+  )('in a process with $LC_ALL in $TZ', { timeout: TIMEOUT_MS }, async (env) => {
     expect(await ofProcess(env)).toBe(here);
   });
 

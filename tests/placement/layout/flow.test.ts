@@ -8,9 +8,10 @@ import { chooseLeaders } from '../../../placement/layout/leaders.ts';
 import { outside } from '../../../placement/layout/shares.ts';
 import { targetsOf, type Target, type Targets } from '../../../placement/layout/targets.ts';
 import { minorFor } from '../../../placement/layout/weights.ts';
+import { SCALE, scaled } from '../../support/scale.ts';
 import { randomCluster } from '../support/random-cluster.ts';
 import { resource, snapshot } from '../support/rows.ts';
-import { RUNS, SEED } from '../support/seed.ts';
+import { SEED } from '../support/seed.ts';
 
 /** Compares both flows with trying every possibility. Costs are written out here, from the README. */
 
@@ -25,7 +26,7 @@ const SHAPE = {
   skewed: true,
   fresh: true,
 };
-const CLUSTERS = 200 * RUNS;
+const CLUSTERS = scaled(200);
 const MOST_POSSIBILITIES = 1_500;
 
 /** By counted shard: its seats. */
@@ -151,8 +152,12 @@ describe.each([true, false])(`with scores %s (${CLUSTERS} clusters, seed ${SEED}
   it.each([
     ['leaders', judgeLeaders],
     ['copies', judgeCopies],
-  ] as const)('finds no better %s than the flow', { timeout: 120_000 * RUNS }, (_name, judge) => {
-    const property = fc.property(randomCluster(SHAPE), (file) => judge(sceneOf(file, scored)));
-    fc.assert(property, { seed: SEED, numRuns: CLUSTERS, unbiased: true, endOnFailure: true });
-  });
+  ] as const)(
+    'finds no better %s than the flow',
+    { timeout: 120_000 * Math.max(1, SCALE) },
+    (_name, judge) => {
+      const property = fc.property(randomCluster(SHAPE), (file) => judge(sceneOf(file, scored)));
+      fc.assert(property, { seed: SEED, numRuns: CLUSTERS, unbiased: true, endOnFailure: true });
+    },
+  );
 });

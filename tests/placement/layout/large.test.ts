@@ -3,9 +3,10 @@ import type { Broker, Snapshot } from '../../../placement/index.ts';
 import { Network } from '../../../placement/layout/flow/network.ts';
 import { layout } from '../../../placement/layout/index.ts';
 import { fewestMoves } from '../oracle.ts';
+import { SCALE, scaled } from '../../support/scale.ts';
 import { dice } from '../support/random-cluster.ts';
 import { assignment, broker } from '../support/rows.ts';
-import { RUNS, SEED } from '../support/seed.ts';
+import { SEED } from '../support/seed.ts';
 import { cluster, place, racks, withRows } from './support.ts';
 
 /** Clusters in which a search tries only some seats of each broker. */
@@ -20,7 +21,7 @@ function joined(from: Snapshot, first: Partial<Broker> = {}): Snapshot {
 
 afterEach(() => void vi.restoreAllMocks());
 
-describe('a large layout', { timeout: 120_000 * RUNS }, () => {
+describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
   it('finds the only two seats among thousands that can level the totals', () => {
     const resources = streams(2_000, (i) => (i % 1_000 === 500 ? 1 : 2), 1);
     const rows = resources.flatMap(({ name, shards }) =>
@@ -30,8 +31,8 @@ describe('a large layout', { timeout: 120_000 * RUNS }, () => {
     expect(aims).toMatchObject([{ shard: expect.stringMatching(/500\/0$/) as string, leader: 'b2' }]);
   });
 
-  it(`moves the fewest leaders, and then wants nothing (${6 * RUNS} clusters, seed ${SEED})`, () => {
-    for (let seed = SEED; seed < SEED + 6 * RUNS; seed++) {
+  it(`moves the fewest leaders, and then wants nothing (${scaled(6)} clusters, seed ${SEED})`, () => {
+    for (let seed = SEED; seed < SEED + scaled(6); seed++) {
       const roll = dice(seed);
       const zones = Array.from({ length: 6 + roll(8) }, () => 'ABCD'[roll(4)]).join('');
       const { end } = place(
@@ -52,7 +53,7 @@ describe('a large layout', { timeout: 120_000 * RUNS }, () => {
     const { aims } = layout(
       cluster(
         racks(`${'ABC'.repeat(33)}A`),
-        streams(4_000, () => 12, 3),
+        streams(Math.max(1_000, scaled(4_000)), () => 12, 3),
       ),
     );
     const doubled = aims.filter(
@@ -64,16 +65,17 @@ describe('a large layout', { timeout: 120_000 * RUNS }, () => {
   });
 
   it('of 101 brokers in uneven zones searches few resources after the join, and then wants nothing', () => {
+    const count = Math.max(1_000, scaled(8_000));
     const { end } = place(
       cluster(
         racks(`${'ABC'.repeat(33)}A`),
-        streams(8_000, () => 2, 3),
+        streams(count, () => 2, 3),
       ),
     );
     const opened = vi.spyOn(Network.prototype, 'open');
     layout(joined(end));
     // Each of the two flows opens every resource once to count it.
-    expect(opened.mock.calls.length - 2 * 8_000).toBeLessThan(3 * 8_000);
+    expect(opened.mock.calls.length - 2 * count).toBeLessThan(3 * count);
     expect(place(joined(end)).later).toEqual([]);
   });
 });

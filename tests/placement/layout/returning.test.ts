@@ -1,14 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan, simulate } from '../../../placement/index.ts';
+import { SCALE, scaled } from '../../support/scale.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
-import { RUNS, SEED } from '../support/seed.ts';
+import { SEED } from '../support/seed.ts';
 
-const TIMEOUT_MS = 60_000 * RUNS;
+const TIMEOUT_MS = 60_000 * Math.max(1, SCALE);
 
 describe('a broker that returns with its data', () => {
   const title = 'gets its share of leaderships without copying, as soon as its copies are in sync';
-  const clusters = 300 * RUNS;
+  const clusters = scaled(300);
   it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, () => {
     const layout = fc.record({
       count: fc.integer({ min: 2, max: 7 }),

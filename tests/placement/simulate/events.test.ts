@@ -10,10 +10,11 @@ import {
   type SimAction,
   type SimEvent,
 } from '../../../placement/index.ts';
+import { SCALE, scaled } from '../../support/scale.ts';
 import { broker } from '../../support/rows.ts';
-import { RUNS, SEED } from '../support/seed.ts';
+import { SEED } from '../support/seed.ts';
 
-const TIMEOUT_MS = 60_000 * RUNS;
+const TIMEOUT_MS = 60_000 * Math.max(1, SCALE);
 const IDS = ['b1', 'b2', 'b3', 'b4', 'b5'] as const;
 
 const zonePolicy = fc.constantFrom('broker' as const, 'zone' as const, 'majority' as const);
@@ -99,7 +100,7 @@ const events = fc
 describe('any sequence of events', () => {
   const title =
     'yields only steps that a cluster accepts, converges after each event, and ignores the order of rows';
-  const clusters = 60 * RUNS;
+  const clusters = scaled(60);
   it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, () => {
     fc.assert(
       fc.property(start, events, (file, happening) => {

@@ -1,4 +1,2 @@
 /** The seed of random tests. Every title prints it; EVENKEEL_SEED sets another. */
 export const SEED = Number(process.env['EVENKEEL_SEED'] ?? 19_507);
-/** Multiplies the number of random clusters (EVENKEEL_RUNS). */
-export const RUNS = Number(process.env['EVENKEEL_RUNS'] ?? 1);

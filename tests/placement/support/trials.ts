@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import {
   EventRefused,
@@ -37,10 +36,10 @@ export function needsApproval(seed: number): boolean {
  *
  * @throws {Error} If an optional move starts before that, unless a drain or restore needs it.
  */
-export function runApproving(file: ClusterFile, build = { simulate, Planner }): Phase {
+export function runApproving(file: ClusterFile, Planning = Planner): Phase {
   const asking = { ...file, policy: { ...file.policy, approval: 'rebalance' as const } };
-  const [phase] = build.simulate(asking, { events: [], maxPasses: MAX_PASSES }, (rows) => {
-    const planner = new build.Planner(rows);
+  const [phase] = simulate(asking, { events: [], maxPasses: MAX_PASSES }, (rows) => {
+    const planner = new Planning(rows);
     let approves = false;
     const pass: Planner['pass'] = (nowMs, reports) => {
       if (approves) rows.facts = { ...rows.facts, layout: { ...rows.facts.layout!, approved: true } };
@@ -186,18 +185,9 @@ export function detoursOf(start: ClusterFile, approving: boolean): number {
       return result;
     }
   }
-  if (approving) runApproving(start, { simulate, Planner: Counting });
+  if (approving) runApproving(start, Counting);
   else simulate(start, { events: [], maxPasses: MAX_PASSES }, (rows) => new Counting(rows));
   return detours;
-}
-
-/** Tells whether a phase starts from the same rows as when another planner's result was recorded. */
-export function fingerprintOf({ brokers, assignments }: ClusterFile): string {
-  const rows = assignments.map(({ shard, leader, replicas, inSync, move }) =>
-    [shard, leader, replicas.toSorted(), inSync.toSorted(), move?.to].join(),
-  );
-  const text = [...brokers.map(({ lifecycle }) => lifecycle), ...rows.sort()].join();
-  return createHash('sha256').update(text).digest('base64url').slice(0, 4);
 }
 
 export function leaderMovesOf({ moves }: Phase): number {

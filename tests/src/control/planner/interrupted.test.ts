@@ -10,12 +10,13 @@ import {
 import { readClusterFile } from '../../../../src/cluster-file/index.ts';
 import { rowOf } from '../../../../src/control/placement-rows.ts';
 import { snapshotOf } from '../../../../src/control/planner/host.ts';
+import { SCALE, scaled } from '../../../support/scale.ts';
 import { dice, randomCluster } from '../../../placement/support/random-cluster.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
-import { RUNS, SEED } from '../../../placement/support/seed.ts';
+import { SEED } from '../../../placement/support/seed.ts';
 import { Live } from './live.ts';
 
-const CLUSTERS = 40 * RUNS;
+const CLUSTERS = scaled(40);
 const SHAPE = { brokers: 6, resources: 2, shards: 6, zones: true, caps: true, ephemeral: true, skewed: true };
 
 /** Does one random thing to the cluster, which may refuse it. */
@@ -51,7 +52,7 @@ function disturb(live: Live, roll: (sides: number) => number): void {
 
 it(
   `events in the middle of passes and walks leave nothing undone (${CLUSTERS} clusters, seed ${SEED})`,
-  { timeout: 120_000 * RUNS },
+  { timeout: 120_000 * Math.max(1, SCALE) },
   async () => {
     const property = fc.asyncProperty(randomCluster(SHAPE), fc.nat(), async (file, seed) => {
       fc.pre(file.assignments.length > 0);

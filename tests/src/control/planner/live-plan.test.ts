@@ -2,12 +2,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planFile } from '../../../../placement/index.ts';
 import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
+import { SCALE, scaled } from '../../../support/scale.ts';
 import { randomCluster } from '../../../placement/support/random-cluster.ts';
-import { RUNS, SEED } from '../../../placement/support/seed.ts';
+import { SEED } from '../../../placement/support/seed.ts';
 import { comparable, improvesOn } from '../../../support/comparable-plan.ts';
 import { Live } from './live.ts';
 
-const CLUSTERS = 200 * RUNS;
+const CLUSTERS = scaled(200);
 /** Passes for one cluster. Most need fewer to have no steps left. */
 const MAX_PASSES = 12;
 
@@ -16,7 +17,7 @@ describe('the plan of a running cluster', () => {
   // It takes about 14 s, and much longer on a busy machine.
   it(
     `equals the offline plan of its export in every pass (${CLUSTERS} clusters, seed ${SEED})`,
-    { timeout: 300_000 * RUNS },
+    { timeout: 300_000 * Math.max(1, SCALE) },
     async () => {
       const shape = { brokers: 7, resources: 4, shards: 12, weights: true, zones: true, caps: true };
       const troubled = {
@@ -53,8 +54,8 @@ describe('the plan of a running cluster', () => {
         ),
         { seed: SEED, numRuns: CLUSTERS },
       );
-      expect(improved.size).toBeLessThanOrEqual(0.025 * CLUSTERS);
-      expect(steps).toBeGreaterThan(1_000);
+      expect(improved.size).toBeLessThanOrEqual(Math.ceil(0.025 * CLUSTERS));
+      expect(steps).toBeGreaterThan(5 * CLUSTERS);
     },
   );
 });
