@@ -47,9 +47,12 @@ async function showOnceHealthy(session: Session): Promise<void> {
 }
 
 function viewOf(health: Health): View {
-  const lines = health.checks.map(
-    ({ name, ok, detail }) => `${ok ? paint('good', '[+]') : paint('bad', '[-]')} ${name}: ${detail}`,
-  );
+  const lines = health.checks.map((check) => `${markOf(check)} ${check.name}: ${check.detail}`);
   const verdict = health.healthy ? paint('good', 'healthy') : paint('bad', 'unhealthy');
   return { data: health, text: () => [...lines, verdict].join('\n') };
+}
+
+function markOf({ ok, unknown }: Health['checks'][number]): string {
+  if (unknown === true) return paint('warning', '[?]');
+  return ok ? paint('good', '[+]') : paint('bad', '[-]');
 }

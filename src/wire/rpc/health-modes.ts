@@ -1,6 +1,8 @@
+import type { Clock } from '../../../raft/index.ts';
 import { compareStrings, isServing } from '../../../placement/index.ts';
+import type { Concerns } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
-import { emptyLoad, ledAloneText, modeLines, type Load } from '../../views/index.ts';
+import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../../views/index.ts';
 
 /** The most findings in one check. */
 const MAX_LINES = 5;
@@ -14,19 +16,30 @@ interface Finding {
  * Returns the checks `modes` and `settings`, each only if it has something to say. Modes and overrides are reminders.
  * A broker fails if it is in maintenance but cannot stop without harm, or if it is above its cap.
  */
-export function modeChecks(
+export async function modeChecks(
   state: StateView,
-  loads: ReadonlyMap<string, Load>,
-  nowMs: number | null,
-): (Finding & { readonly name: string })[] {
+  clock: Clock,
+  concerns: Concerns | null,
+): Promise<(Finding & { readonly name: string })[]> {
+  const loads = await countLoads(state, clock);
+  const nowMs = concerns?.nowMs ?? null;
+  const silent = new Set(concerns?.unheard.map(({ broker }) => broker));
   const modes: Finding[] = [];
   const settings: Finding[] = [];
   for (const broker of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
     const { id, maxShards, maintenance, registered } = broker;
     const { copies, ledAlone } = loads.get(id) ?? emptyLoad();
     modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
-    if (maintenance !== undefined && isServing(broker) && ledAlone.count > 0)
-      modes.push({ ok: false, detail: ledAloneText(id, ledAlone) });
+    // Each look visits every shard, so it ends once the check has no room for more failures.
+    if (maintenance !== undefined && isServing(broker) && modes.filter(({ ok }) => !ok).length <= MAX_LINES) {
+      const obstacles =
+        ledAlone.count > 0
+          ? [ledAloneText(id, ledAlone)]
+          : (await stopObstacles(state, clock, id, silent)).map(
+              ({ detail }) => `do not stop ${id}: ${detail}`,
+            );
+      modes.push(...obstacles.map((detail) => ({ ok: false, detail })));
+    }
     if (registered !== undefined)
       settings.push({
         ok: true,

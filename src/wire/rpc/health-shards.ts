@@ -1,6 +1,13 @@
 import * as z from 'zod';
 import type { Clock } from '../../../raft/index.ts';
-import { blame, compareStrings, failureCounts, MOST_TRIES, type Failure } from '../../../placement/index.ts';
+import {
+  blame,
+  compareStrings,
+  failureCounts,
+  isServing,
+  MOST_TRIES,
+  type Failure,
+} from '../../../placement/index.ts';
 import type { Concerns } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
 import {
@@ -12,6 +19,8 @@ import {
   perRevisionInSlices,
   replacedAtMs,
   sumReplication,
+  unservedReason,
+  type Load,
 } from '../../views/index.ts';
 import { modeChecks } from './health-modes.ts';
 import { conditionChecks } from './health-conditions.ts';
@@ -59,12 +68,14 @@ export async function shardChecks(
   const failing = await failingMoves(state, clock);
   const { resourcesOutOfLevel } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
+  const loads = await countLoads(state, clock);
+  const leaderless = counts.leaderless + (await countLapsed(state, clock, known));
   return [
-    leadersCheck(counts, known, state),
-    copiesCheck(counts.short),
+    leadersCheck({ ...counts, leaderless }, known, state, loads),
+    copiesCheck(counts.short, state, loads),
     ...(await conditionChecks(state, clock, known)),
     brokersCheck(state, known),
-    ...modeChecks(state, await countLoads(state, clock), known?.nowMs ?? null),
+    ...(await modeChecks(state, clock, known)),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
     ...stopChecks(known),
@@ -72,10 +83,22 @@ export async function shardChecks(
   ];
 }
 
+/** Counts the shards whose leader has no lease any more, and is not declared down yet. */
+async function countLapsed(state: StateView, clock: Clock, concerns: Concerns | null): Promise<number> {
+  const unheard = new Set(concerns?.unheard.map(({ broker }) => broker));
+  let count = 0;
+  await inSlices(unheard.size === 0 ? [] : state.assignments.list(), clock, (row) => {
+    if (unheard.has(row.leader) && unservedReason(row, (id) => state.brokers.get(id)?.lifecycle) === null)
+      count++;
+  });
+  return count;
+}
+
 function leadersCheck(
   { leaderless, handingOver }: { leaderless: number; handingOver: number },
   concerns: Concerns | null,
   state: StateView,
+  loads: ReadonlyMap<string, Load>,
 ): Check {
   const name = 'leaders';
   const longest = concerns?.stuck.longest ?? null;
@@ -95,32 +118,61 @@ function leadersCheck(
       `${concerns?.stuck.count} for too long: ${longest.shard} has waited ${forText} for ${who} to ${task}; check the log of ${who}`,
     );
   } else if (unserved > 0) {
-    parts.push('start the brokers that have their copies');
+    const gone = brokersWith(state, (row) => !isServing(row) && (loads.get(row.id)?.leaders ?? 0) > 0);
+    const unheard = (concerns?.unheard ?? []).map(({ broker }) => `${broker} is not heard`);
+    const missing = [...gone.map(absenceText), ...unheard];
+    parts.push(
+      missing.length === 0
+        ? 'evenkeel placement plan says what they wait for'
+        : `start the brokers that have their copies: ${someOf(missing)}`,
+    );
   }
   return { name, ok: unserved === 0 && longest === null, detail: parts.join('; ') };
 }
 
-function copiesCheck(short: number): Check {
-  const detail =
-    short === 0
-      ? 'every shard has all its in-sync copies'
-      : `${shardsText(short)} with too few in-sync copies; start missing brokers, or wait for new copies`;
-  return { name: 'copies', ok: short === 0, detail };
+function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string, Load>): Check {
+  const name = 'copies';
+  if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
+  const behind = brokersWith(state, ({ id }) => (loads.get(id)?.outOfSync ?? 0) > 0);
+  const parts = [`${shardsText(short)} with too few in-sync copies`];
+  if (behind.length > 0) parts.push(someOf(behind.map(absenceText)));
+  if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
+    parts.push('start missing brokers, or wait for new copies');
+  return { name, ok: false, detail: parts.join('; ') };
+}
+
+function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): BrokerRow[] {
+  return [...state.brokers.values()].filter(matches).sort((a, b) => compareStrings(a.id, b.id));
+}
+
+/** Says why the copies of a broker do not count now. */
+function absenceText(row: BrokerRow): string {
+  const gone = row.lifecycle === 'left' ? 'has left' : 'is down';
+  return `${row.id} ${isServing(row) ? 'is behind' : gone}${maintenanceText(row)}`;
+}
+
+function maintenanceText(row: BrokerRow | undefined): string {
+  if (row?.maintenance === undefined) return '';
+  const { reason } = row.maintenance;
+  return ` during planned maintenance${reason === '' ? '' : ` (${reason})`}`;
+}
+
+function someOf(texts: readonly string[]): string {
+  const more = texts.length > MAX_NAMED ? ` and ${texts.length - MAX_NAMED} more` : '';
+  return texts.slice(0, MAX_NAMED).join(', ') + more;
 }
 
 const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${count} shards`);
 
 /** Names the missing brokers, since when they are missing, and when their copies are replaced. */
 function brokersCheck(state: StateView, concerns: Concerns | null): Check {
-  const gone = [...state.brokers.values()]
-    .filter(({ lifecycle }) => lifecycle === 'down' || lifecycle === 'left')
-    .sort((a, b) => compareStrings(a.id, b.id));
+  const gone = brokersWith(state, (row) => !isServing(row));
   const needed = gone.filter(({ id }) => state.copies.has(id));
   const lines = needed.map((row) => goneText(row, state, concerns?.nowMs ?? state.timeMs));
   for (const { broker, forMs } of concerns?.unheard ?? []) {
     const leftMs = Math.max(0, (concerns?.downAfterMs ?? 0) - forMs);
     lines.push(
-      `${broker} has not been heard for ${durationText(forMs)} and counts as down in ${durationText(leftMs)}`,
+      `${broker} has not been heard for ${durationText(forMs)}${maintenanceText(state.brokers.get(broker))} and counts as down in ${durationText(leftMs)}`,
     );
   }
   if (lines.length === 0) {
@@ -137,11 +189,11 @@ function goneText(row: BrokerRow, state: StateView, nowMs: number): string {
   const sinceMs = Math.max(0, nowMs - (downSinceMs ?? nowMs));
   const since =
     lifecycle === 'left' ? `left ${durationText(sinceMs)} ago` : `has been down for ${durationText(sinceMs)}`;
-  const what = `${id} ${since}; its ${copies === 1 ? 'copy is' : `${copies} copies are`}`;
+  const what = `${id} ${since}${maintenanceText(row)}; its ${copies === 1 ? 'copy is' : `${copies} copies are`}`;
   if (state.policy.paused) return `${what} replaced once placement resumes`;
   const waitMs = replacedAtMs(row, state.policy) - nowMs;
   if (waitMs > 0) return `${what} replaced in ${durationText(waitMs)} unless it comes back`;
-  return `${what} being replaced`;
+  return `${what} replaced as soon as other brokers can take them`;
 }
 
 interface Failing {

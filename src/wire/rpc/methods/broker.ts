@@ -7,6 +7,7 @@ import { countLoads, emptyLoad, replacedAtMs } from '../../../views/index.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
+import { canStop } from './broker-can-stop.ts';
 import { EVICTION_METHODS } from './broker-evict.ts';
 
 const brokerItem = brokerRowSchema
@@ -170,4 +171,4 @@ async function refuseIfConnected(context: RpcContext, id: string): Promise<void>
   );
 }
 
-export const BROKER_METHODS = [list, show, drain, undrain, remove, ...EVICTION_METHODS];
+export const BROKER_METHODS = [list, show, canStop, drain, undrain, remove, ...EVICTION_METHODS];

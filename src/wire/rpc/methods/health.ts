@@ -2,20 +2,25 @@ import * as z from 'zod';
 import type { Concerns, ControlNode, DiskStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { bytesText } from '../../../platform/byte-sizes.ts';
-import { countRules, durationText } from '../../../views/index.ts';
+import { countRules, durationText, findZoneBreaches } from '../../../views/index.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health-shards.ts';
 import { certificateChecks } from '../health-certificates.ts';
 import { rulesChecks } from '../health-rules.ts';
 import { tokenChecks } from '../health-tokens.ts';
+import { zoneChecks } from '../health-zones.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
 /** The check of the state's size fails above this, %. */
 const MAX_STATE_PERCENT = 80;
 
+/** The checks of the replicated state that every cluster has. */
+const STATE_CHECKS = ['leaders', 'copies', 'brokers', 'moves', 'paused', 'placement'];
+
 const checkRow = z.object({
   name: z.string().describe('a stable name of the check'),
   ok: z.boolean().describe('whether it passed'),
+  unknown: z.literal(true).optional().describe('present if this node cannot tell; `ok` is false then'),
   detail: z.string().describe('for people: the finding, and what to do'),
 });
 export type HealthCheck = z.output<typeof checkRow>;
@@ -32,7 +37,7 @@ const health = defineRead({
   role: 'view',
   name: 'cluster.health',
   summary:
-    'Checks whether an operator has to act: Raft leader, members, their disks, state hashes, shards without leader or copies, missing brokers, failing moves, paused or blocked placement',
+    'Checks whether an operator has to act: Raft leader, members, their disks, state hashes, shards without leader or copies, zone policies, missing brokers, failing moves, paused or blocked placement',
   params: {},
   answer: {
     healthy: z.boolean().describe('whether every check passed'),
@@ -46,21 +51,61 @@ const health = defineRead({
       certificateChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
       askConcerns(context),
     ]);
+    const { node } = context;
+    const noQuorum = whyNoQuorum(node, members);
     const checks = [
-      leaderCheck(context.node),
-      membersCheck(members),
-      applicantsCheck(context.node),
-      disksCheck(disks),
+      leaderCheck(node, noQuorum),
+      membersCheck(members, noQuorum === null),
+      applicantsCheck(node, members, noQuorum === null),
+      disksCheck(disks, members),
       hashesCheck(members),
-      sizeCheck(context.node),
+      sizeCheck(node),
       ...certificates,
-      ...tokenChecks(context.node.state, context.clock.wallNow()),
-      ...(await shardChecks(context.node.state, context.clock, concerns)),
-      ...rulesChecks(await countRules(context.node.state, context.clock)),
+      ...tokenChecks(node.state, context.clock.wallNow()),
+      ...(unknownChecks(node, noQuorum === null) ?? (await stateChecks(context, concerns))),
     ];
     return { healthy: checks.every(({ ok }) => ok), checks };
   },
 });
+
+/** Judges shards and brokers by this node's state, which must be current. */
+async function stateChecks(
+  { node: { state }, clock }: RpcContext,
+  concerns: Concerns | string,
+): Promise<HealthCheck[]> {
+  return [
+    ...(await shardChecks(state, clock, concerns)),
+    ...zoneChecks(await findZoneBreaches(state, clock)),
+    ...rulesChecks(await countRules(state, clock)),
+  ];
+}
+
+/** Stands in for `stateChecks` if this node's state may be out of date. Returns null if it is current. */
+function unknownChecks(node: ControlNode, hasQuorum: boolean): HealthCheck[] | null {
+  if (hasQuorum && node.raftStatus().ready) return null;
+  const why = hasQuorum ? `unknown until ${node.nodeId} has caught up` : 'unknown without a quorum';
+  return STATE_CHECKS.map((name) => ({
+    name,
+    ok: false,
+    unknown: true,
+    detail: name === 'leaders' && !hasQuorum ? `${why}: brokers stop serving when their leases end` : why,
+  }));
+}
+
+/** A Raft leader that has lost its majority does not know so at once, so the voters that answer count too. */
+function whyNoQuorum(node: ControlNode, members: readonly MemberRow[]): string | null {
+  const { leaderId, term } = node.leadership();
+  const voters = members.filter(({ voter }) => voter);
+  const reached = voters.filter(({ role }) => role !== 'unreachable').length;
+  const needed = Math.floor(voters.length / 2) + 1;
+  const noLeader = `no Raft leader in term ${term}`;
+  if (reached >= needed)
+    return leaderId === null ? `${noLeader}; if no election ends soon, read the logs of the members` : null;
+  return (
+    `${leaderId === null ? noLeader : 'no quorum'}: ${node.nodeId} reaches ${reached} of ${voters.length} voters, and a quorum is ${needed}; ` +
+    'start or reconnect the others with their data directories; if those are lost, follow docs/recovery.md'
+  );
+}
 
 /** Returns the facts that only the Raft leader knows, or a text that says why there are none. */
 async function askConcerns(context: RpcContext): Promise<Concerns | string> {
@@ -89,16 +134,12 @@ async function askDisks(context: RpcContext): Promise<ReadonlyMap<string, DiskSt
   return disks;
 }
 
-function leaderCheck(node: ControlNode): HealthCheck {
+function leaderCheck(node: ControlNode, noQuorum: string | null): HealthCheck {
   const { leaderId, term } = node.leadership();
-  const detail =
-    leaderId === null
-      ? `no Raft leader in term ${term}; start or reconnect members until a majority runs`
-      : `${leaderId} leads term ${term}`;
-  return { name: 'leader', ok: leaderId !== null, detail };
+  return { name: 'leader', ok: noQuorum === null, detail: noQuorum ?? `${leaderId} leads term ${term}` };
 }
 
-function membersCheck(members: readonly MemberRow[]): HealthCheck {
+function membersCheck(members: readonly MemberRow[], hasQuorum: boolean): HealthCheck {
   const lacking = members.filter(({ ready }) => !ready);
   const detail =
     lacking.length === 0
@@ -107,26 +148,32 @@ function membersCheck(members: readonly MemberRow[]): HealthCheck {
           .map(({ id, address, role }) =>
             role === 'unreachable'
               ? `${id} cannot be reached at ${address}; start it or check the network`
-              : `${id} is still catching up`,
+              : `${id} ${hasQuorum ? 'is still catching up' : 'waits for a Raft leader'}`,
           )
           .join('; ');
   return { name: 'members', ok: lacking.length === 0, detail };
 }
 
-/** A member without its data directory protects nothing until an operator takes it back. */
-function applicantsCheck(node: ControlNode): HealthCheck {
+/** Limits a finding about the members to those that have answered. */
+function exceptUnreached(finding: string, members: readonly MemberRow[]): string {
+  const unreached = members.filter(({ role }) => role === 'unreachable').map(({ id }) => id);
+  return unreached.length === 0 ? finding : `unknown for ${unreached.join(', ')}; otherwise ${finding}`;
+}
+
+/** A member without its data directory protects nothing until an operator takes it back, which needs a quorum. */
+function applicantsCheck(node: ControlNode, members: readonly MemberRow[], hasQuorum: boolean): HealthCheck {
   const lost = node.raftStatus().applicants.filter(({ isMember }) => isMember);
+  const advice = (id: string): string =>
+    hasQuorum ? `run \`evenkeel member replace ${id}\`` : 'only a quorum of the others can take it back';
   const detail =
     lost.length === 0
-      ? 'every member has its data directory'
-      : lost
-          .map(({ id }) => `${id} has lost its data directory: run \`evenkeel member replace ${id}\``)
-          .join('; ');
+      ? exceptUnreached('every member has its data directory', members)
+      : lost.map(({ id }) => `${id} has lost its data directory: ${advice(id)}`).join('; ');
   return { name: 'directories', ok: lost.length === 0, detail };
 }
 
 /** A member stops when its disk is full, so an operator has to make room before that. */
-function disksCheck(disks: ReadonlyMap<string, DiskStatus>): HealthCheck {
+function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly MemberRow[]): HealthCheck {
   const problems = [...disks].flatMap(([id, { freeBytes, reserveBytes, nearlyFull, syncMs, slow }]) => {
     const free = `${id} has ${bytesText(freeBytes ?? 0)} free, less than its reserve of ${bytesText(reserveBytes)}`;
     return [
@@ -138,7 +185,9 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>): HealthCheck {
   return {
     name: 'disks',
     ok,
-    detail: ok ? 'disks have free space and sync in time' : problems.sort().join('; '),
+    detail: ok
+      ? exceptUnreached('disks have free space and sync in time', members)
+      : problems.sort().join('; '),
   };
 }
 
@@ -174,7 +223,8 @@ function hashesCheck(members: readonly MemberRow[]): HealthCheck {
       byIndex.set(point.at, point.hash);
     }
   }
-  return { name: 'hashes', ok: true, detail: 'members have the same state at the same index' };
+  const detail = exceptUnreached('members have the same state at the same index', members);
+  return { name: 'hashes', ok: true, detail };
 }
 
 export const HEALTH_METHODS = [health];

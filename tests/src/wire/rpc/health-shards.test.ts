@@ -62,6 +62,12 @@ describeCheck('leaders', [
     () => s0({ state: 'draining' }),
   ],
   ['a leader is down', false, /^1 shard without a serving leader; start the brokers/, gone],
+  [
+    'the lease of a leader has run out',
+    false,
+    /^1 shard without a serving leader; .*b1 is not heard$/,
+    () => told({ unheard: [{ broker: 'b1', forMs: 5_500 }] }),
+  ],
   ['two shards are not placed', false, /^2 shards without/, () => state.stream('t', 2)],
   [
     'a drain takes too long',
@@ -101,7 +107,7 @@ describeCheck('brokers', [
   [
     'one is down for restoreAfterMs',
     false,
-    /are being replaced$/,
+    /are replaced as soon as other brokers can take them$/,
     () => gone({ downSinceMs: NOW_MS - 300_000 }),
   ],
   ['one is down in maintenance', false, 'replaced in 10 m 0 s', () => gone({ maintenance: MODE })],
@@ -121,7 +127,7 @@ describeCheck('brokers', [
   [
     'one has left',
     false,
-    'b1 left 1 m 0 s ago; its copy is being replaced',
+    'b1 left 1 m 0 s ago; its copy is replaced as soon as',
     () => [gone({ lifecycle: 'left' }), state.shard(S1, ['b2'])],
   ],
   [
@@ -355,3 +361,23 @@ describeCheck('settings', [
   ['a broker is above its cap', false, /^b1 has 2 of maxShards 1:/, () => b1({ maxShards: 1 })],
   ['a broker has copies and a cap of zero', false, /^b1 has 2 of maxShards 0:/, () => b1({ maxShards: 0 })],
 ]);
+
+describe('planned maintenance', () => {
+  it('is named by every check that fails because the broker is down', async () => {
+    gone({ maintenance: { ...MODE, reason: 'new kernel' } });
+    s0({ inSync: ['b1'] });
+    state.shard(S1, ['b2', 'b1'], { inSync: ['b2'] });
+    const failed = (await checks()).filter(({ ok }) => !ok);
+    expect(failed.map(({ name }) => name)).toEqual(['leaders', 'copies', 'brokers']);
+    for (const { detail } of failed) expect(detail).toContain('during planned maintenance (new kernel)');
+  });
+
+  it('fails the check of modes while minInSync needs the broker', async () => {
+    state.stream('s', 2, { minInSync: 2 });
+    b1({ maintenance: MODE });
+    expect((await checks()).find(({ name }) => name === 'modes')).toMatchObject({
+      ok: false,
+      detail: expect.stringMatching(/^do not stop b1: .* minInSync/),
+    });
+  });
+});

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_POLICY, planFile } from '../../../../placement/index.ts';
 import { RPC_METHODS, findMethod } from '../../../../src/wire/index.ts';
+import { NO_CONCERNS } from '../../../support/hand-state.ts';
 import { AdminNode } from '../../../support/admin-node.ts';
 import { importOf } from '../../apply/harness.ts';
 import { assignment, HALF_WAY, importedBroker, replicated } from '../../../support/rows.ts';
@@ -29,6 +30,8 @@ beforeAll(async () => {
   admin.node.serve('raft.transfer', async () => ({ from: 'n2', to: 'n1', term: 3 }));
   admin.node.serve('member.change', async ({ id }) => ({ id, changed: true, warning: null }));
   admin.node.serve('raft.snapshot', async () => ({ id: 'n1', index: 5 }));
+  admin.node.serve('broker.contacts', async () => ({ nowMs: 0, brokers: [] }));
+  admin.node.serve('cluster.concerns', async () => NO_CONCERNS);
   admin.node.serve('placement.progress', async () => HALF_WAY);
   admin.node.serve('placement.status', async () => ({
     paused: false,
@@ -85,6 +88,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'raft.snapshot': {},
   'broker.list': { deadlineMs: 1_000 },
   'broker.show': { id: 'b1' },
+  'broker.canStop': { id: 'b1' },
   'broker.drain': { id: 'b2' },
   'broker.undrain': { id: 'b2' },
   'broker.evict': { id: 'b2', force: true },

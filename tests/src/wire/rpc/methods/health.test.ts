@@ -48,7 +48,7 @@ describe('cluster.health', () => {
 
   it.each<[string, () => unknown]>([
     ['members: n2 is still catching up', () => says({ ready: false })],
-    ['members: n2 cannot be reached at n2:1', () => (other = {})],
+    ['members: n2 cannot be reached at n2:1', () => [(other = {}), (c.node.members[1].voter = false)]],
     ['hashes: n2 has another state than a member at the same index 1', () => says({ appliedIndex: 1 })],
     [
       'hashes: n2 has another state than a member at the same mark 0',
@@ -93,6 +93,71 @@ describe('cluster.health', () => {
   it('fails without a Raft leader', async () => {
     c.node.leaderId = null;
     expect((await failures())[0]).toContain('leader: no Raft leader in term 3');
+  });
+
+  it.each([
+    ['knows of no Raft leader', null],
+    ['still takes itself for the Raft leader', 'n1'],
+  ])('does not judge shards and brokers if the node has no majority and %s', async (_, leaderId) => {
+    other = {};
+    c.node.leaderId = leaderId;
+    applies(true);
+    const { checks } = await c.call<{ checks: HealthCheck[] }>('cluster.health');
+    const text = checks.map(({ detail }) => detail).join('\n');
+    expect(checks[0]).toMatchObject({
+      ok: false,
+      detail: expect.stringMatching(/1 of 2 voters.*recovery\.md/),
+    });
+    expect(checks.filter(({ ok, unknown }) => !ok && unknown).map(({ name }) => name)).toEqual([
+      'leaders',
+      'copies',
+      'brokers',
+      'moves',
+      'paused',
+      'placement',
+    ]);
+    expect(text).not.toMatch(/every shard|member replace/);
+    expect(text).toContain('unknown for n2; otherwise disks have free space');
+  });
+
+  describe('with brokers in the zones a, b, b and c', () => {
+    beforeEach(() => {
+      for (const id of ['a1', 'b1', 'b2', 'c1']) state.broker(id, { zone: id[0] });
+    });
+
+    const place = (zonePolicy, replicas, fields = {}) => {
+      state.stream('s', 1, { replicationFactor: 3, zonePolicy });
+      state.shard('stream:s/0', replicas, fields);
+    };
+
+    it.each(['majority', 'zone'])('fails if a shard breaks the zone policy %s', async (policy) => {
+      place(policy, ['b1', 'b2', 'c1']);
+      expect(await failures()).toEqual([
+        expect.stringContaining(
+          `zones: 1 shard breaks the zone policy ${policy}: stream:s/0 has 2 of its 3 copies in zone b`,
+        ),
+      ]);
+    });
+
+    it.each([
+      ['majority', 1],
+      ['zone', 0],
+      ['broker', 0],
+    ])(
+      'once zone a is lost and the copies are restored, the policy %s fails %i checks',
+      async (policy, count) => {
+        state.broker('a1', { zone: 'a', lifecycle: 'left' });
+        state.policy({ zonePolicy: policy });
+        place(null, ['b1', 'b2', 'c1']);
+        expect((await failures()).filter((line) => line.startsWith('zones'))).toHaveLength(count);
+      },
+    );
+
+    it('passes while a copy moves within its zone', async () => {
+      const move = { role: 'follower', from: 'b1', to: 'b2', drops: 'b1', step: 'staged' };
+      place('majority', ['a1', 'b1', 'c1', 'b2'], { move });
+      expect(await failures()).toEqual([]);
+    });
   });
 
   it('includes the constraints of resources', async () => {

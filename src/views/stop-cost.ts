@@ -1,0 +1,92 @@
+import type { Clock } from '../../raft/index.ts';
+import { compareShards, compareStrings, isServing, splitShard } from '../../placement/index.ts';
+import type { BrokerRow, StateView } from '../state/index.ts';
+import { inSlices } from './per-revision.ts';
+
+const MAX_NAMED = 5;
+
+/** What stopping a broker may do to a shard. The codes are stable. */
+export const STOP_HARMS = ['last_copy', 'min_in_sync'] as const;
+type Harm = (typeof STOP_HARMS)[number];
+
+/** The shards that need a broker for the same reason. */
+export interface StopObstacle {
+  readonly reason: Harm;
+  /** The replication factor leaves no copy to spare, so waiting does not help. */
+  readonly permanent: boolean;
+  readonly count: number;
+  /** The first few of them. */
+  readonly shards: string[];
+  readonly detail: string;
+}
+
+interface Tally {
+  readonly reason: Harm;
+  readonly permanent: boolean;
+  readonly shards: string[];
+  /** By broker with another copy: why nobody can rely on that. */
+  readonly absent: Map<string, string>;
+}
+
+/**
+ * Finds the shards that lose their last copy in sync, or their appends, if the broker stops now.
+ *
+ * @param silent - brokers that count as serving, but that the Raft leader does not hear.
+ */
+export async function stopObstacles(
+  state: StateView,
+  clock: Clock,
+  id: string,
+  silent: ReadonlySet<string>,
+): Promise<StopObstacle[]> {
+  const doubts = new Map([...state.brokers].map(([other, row]) => [other, whyUnreliable(row, silent)]));
+  const resources = new Map(state.resources);
+  const isDraining = state.brokers.get(id)?.drain === true;
+  const tallies = new Map<string, Tally>();
+  await inSlices(state.assignments.list(), clock, ({ shard, replicas, inSync, move, aim }) => {
+    const resource = inSync.includes(id) ? resources.get(splitShard(shard).resource) : undefined;
+    if (resource === undefined) return;
+    const { replicationFactor, minInSync = 1 } = resource;
+    const left = inSync.filter((other) => other !== id && doubts.get(other) === null).length;
+    if (left >= minInSync) return;
+    const reason = left === 0 ? 'last_copy' : 'min_in_sync';
+    const leaves = isDraining || move?.drops === id || aim?.replicas.includes(id) === false;
+    const permanent = replicationFactor <= minInSync && !leaves;
+    const key = `${reason} ${permanent}`;
+    const tally: Tally = tallies.get(key) ?? { reason, permanent, shards: [], absent: new Map() };
+    tallies.set(key, tally);
+    tally.shards.push(shard);
+    for (const other of replicas) {
+      const why = doubts.get(other) ?? (inSync.includes(other) ? null : 'is not in sync');
+      if (other !== id && why !== null) tally.absent.set(other, why);
+    }
+  });
+  return [...tallies].sort(([a], [b]) => compareStrings(a, b)).map(([, tally]) => obstacleOf(id, tally));
+}
+
+/** A broker in maintenance may have been told that it can stop, so a second one must not count on it. */
+function whyUnreliable(broker: BrokerRow, silent: ReadonlySet<string>): string | null {
+  if (!isServing(broker)) return broker.lifecycle === 'left' ? 'has left' : 'is down';
+  if (silent.has(broker.id)) return 'does not answer';
+  if (broker.shutdown !== undefined) return 'is stopping';
+  if (broker.disk === 'failed') return 'has a failed disk';
+  return broker.maintenance === undefined ? null : 'is in maintenance and may stop at any time';
+}
+
+function obstacleOf(id: string, { reason, permanent, shards, absent }: Tally): StopObstacle {
+  const first = shards.sort(compareShards).slice(0, MAX_NAMED);
+  const named = listed(first, shards.length);
+  const harm =
+    reason === 'last_copy'
+      ? `${id} has the only copy of ${named} to rely on`
+      : `${named} would have fewer copies in sync than minInSync without ${id}, and refuse appends`;
+  const others = [...absent].map(([other, why]) => `${other} ${why}`).sort();
+  const cause = permanent
+    ? `the replication factor leaves no copy to spare; raise it, or drain ${id}`
+    : listed(others.slice(0, MAX_NAMED), others.length) || 'another copy is still to be made';
+  return { reason, permanent, count: shards.length, shards: first, detail: `${harm}: ${cause}` };
+}
+
+function listed(first: readonly string[], count: number): string {
+  return first.join(', ') + (count > first.length ? ` and ${count - first.length} more` : '');
+}

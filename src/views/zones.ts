@@ -1,0 +1,91 @@
+import {
+  compareShards,
+  isLive,
+  mayHold,
+  splitShard,
+  type Broker,
+  type Resource,
+  type ZonePolicy,
+} from '../../placement/index.ts';
+import type { AssignmentRow } from '../state/index.ts';
+import { inSlices, perRevisionInSlices } from './per-revision.ts';
+
+/** The shards that break one zone policy. */
+export interface ZoneBreach {
+  readonly policy: ZonePolicy;
+  readonly shards: number;
+  /** The first of them, and the zone that has the most of its copies. */
+  readonly first: {
+    readonly shard: string;
+    readonly zone: string;
+    readonly inZone: number;
+    readonly copies: number;
+  };
+}
+
+/** A resource may need a look at every broker. */
+const RESOURCES_PER_SLICE = 200;
+
+/**
+ * Finds the shards that break the zone policy `majority` or `zone`. Returns `null` if no resource with several copies
+ * has either.
+ */
+export const findZoneBreaches = perRevisionInSlices(async (state, clock): Promise<ZoneBreach[] | null> => {
+  const { zonePolicy: usual } = state.policy;
+  const zoned = [...state.resources].filter(
+    ([, { zonePolicy, replicationFactor }]) => (zonePolicy ?? usual) !== 'broker' && replicationFactor > 1,
+  );
+  if (zoned.length === 0) return null;
+  const brokers = new Map(state.brokers);
+  const assignments = state.assignments.list();
+  const live = [...brokers.values()].filter(isLive);
+  const rules = new Map<string, Rule>();
+  await inSlices(
+    zoned,
+    clock,
+    ([key, resource]) => rules.set(key, ruleOf(resource, resource.zonePolicy ?? usual, live)),
+    RESOURCES_PER_SLICE,
+  );
+  const breaches = new Map<ZonePolicy, ZoneBreach>();
+  await inSlices(assignments, clock, (row) => {
+    const rule = rules.get(splitShard(row.shard).resource);
+    if (rule === undefined) return;
+    const zones = presentCopies(row).map((id) => brokers.get(id)?.zone);
+    const named = zones.filter((zone) => typeof zone === 'string');
+    const distinct = [...new Set(named)];
+    // A broker without a zone is a zone of its own.
+    if (distinct.length === named.length) return;
+    const counts = distinct.map((zone) => named.filter((each) => each === zone).length);
+    const inZone = Math.max(...counts);
+    const span = zones.length - named.length + distinct.length;
+    if (inZone <= rule.mostInZone && span >= Math.min(rule.span, zones.length)) return;
+    const { policy } = rule;
+    const before = breaches.get(policy);
+    const first =
+      before !== undefined && compareShards(before.first.shard, row.shard) < 0
+        ? before.first
+        : { shard: row.shard, zone: distinct[counts.indexOf(inZone)] ?? '', inZone, copies: zones.length };
+    breaches.set(policy, { policy, shards: (before?.shards ?? 0) + 1, first });
+  });
+  return [...breaches.values()];
+});
+
+interface Rule {
+  readonly policy: ZonePolicy;
+  readonly mostInZone: number;
+  /** The fewest zones that a shard must span. */
+  readonly span: number;
+}
+
+/** `majority` holds or not, whatever zones there are. `zone` asks only for the zones that have a live broker. */
+function ruleOf(resource: Resource, policy: ZonePolicy, live: readonly Broker[]): Rule {
+  const { replicationFactor } = resource;
+  if (policy === 'majority') return { policy, mostInZone: Math.floor((replicationFactor - 1) / 2), span: 1 };
+  const zones = live.filter((broker) => mayHold(broker, resource)).map(({ id, zone }) => zone ?? `/${id}`);
+  return { policy, mostInZone: Infinity, span: Math.min(replicationFactor, new Set(zones).size) };
+}
+
+/** A copy that replaces another counts once its move has finished. */
+function presentCopies({ replicas, move }: AssignmentRow): readonly string[] {
+  return move === null || move.drops === null ? replicas : replicas.filter((id) => id !== move.to);
+}
