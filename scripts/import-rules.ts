@@ -8,7 +8,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   errors: '',
   version: '',
   platform: 'errors raft',
-  state: 'errors placement',
+  state: 'errors platform placement',
   watch: 'state',
   views: 'state raft placement',
   protocol: 'errors platform placement',

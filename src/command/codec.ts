@@ -1,14 +1,12 @@
-import { Packr } from 'msgpackr';
+import { decodeStored, encodeStored } from '../platform/msgpack.ts';
 import { Fields, Malformed } from '../state/index.ts';
 import { MAX_ENTRY_BYTES, MAX_PLACEMENT_ENTRY_BYTES } from './limits.ts';
 import { readCommand, UnknownCommand } from './read-command.ts';
 import { COMMAND_VERSION, type Command, type CommandEnvelope } from './types.ts';
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true });
-
 /** Encodes one entry. The caller owns the bytes: they are never a view of a shared buffer. */
 export function encodeCommand(envelope: CommandEnvelope): Uint8Array {
-  return new Uint8Array(packr.pack(envelope));
+  return new Uint8Array(encodeStored(envelope));
 }
 
 /**
@@ -17,7 +15,12 @@ export function encodeCommand(envelope: CommandEnvelope): Uint8Array {
  * @throws Malformed if the bytes are not a valid command
  */
 export function decodeCommand(data: Uint8Array): CommandEnvelope {
-  const f = new Fields(unpack(data), 'entry');
+  return readEntry(unpack(data));
+}
+
+/** Does the same as `decodeCommand` for a decoded value. */
+export function readEntry(value: unknown): CommandEnvelope {
+  const f = new Fields(value, 'entry');
   const version = f.integer('version');
   if (version !== COMMAND_VERSION) {
     throw new UnknownCommand(
@@ -50,8 +53,7 @@ export function entryLimit(command: Command): number {
 
 function unpack(data: Uint8Array): unknown {
   try {
-    // Pass a new view, because the decoder leaves a property on what it reads and the log keeps the bytes.
-    return packr.unpack(data.subarray());
+    return decodeStored(data);
   } catch (error) {
     throw new Malformed(
       'entry',

@@ -62,6 +62,9 @@ export function parseResource(text: string): { kind: ResourceKind; name: string 
  * @returns what is wrong, or null
  */
 export function textProblem(what: string, text: string): string | null {
+  // UTF-8 has no form for it, so the log would get another character.
+  if (/\p{Surrogate}/u.test(text))
+    return `${what} ${quote(text)} has half of a surrogate pair: send whole characters`;
   return UNPRINTABLE.test(text)
     ? `${what} ${quote(text)} has a control character: use letters, digits, signs and spaces`
     : null;

@@ -1,10 +1,9 @@
-import { Packr } from 'msgpackr';
 import { RaftError, type Timer } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { checkPlainMsgpack } from '../platform/plain-msgpack.ts';
+import { decodeFrame, encodeStored } from '../platform/msgpack.ts';
 import { containsToken } from '../platform/secrets.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
-import { decodeCommand, encodeCommand, entryLimit } from './codec.ts';
+import { decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
 import { MAX_STATE_BYTES } from './limits.ts';
 import type { Proposed, ProposeOptions } from './proposal.ts';
 import { SilentLeader, unlessSilent, type LeaderNews } from './silent-leader.ts';
@@ -31,8 +30,6 @@ export interface ProposalPath extends LeaderNews {
 /** The first wait after a leader refused or was unreachable. It doubles with each try. */
 const FIRST_BACK_OFF_MS = 50;
 const MAX_BACK_OFF_MS = 1_000;
-
-const packr = new Packr({ useRecords: false, mapsAsObjects: true });
 
 /**
  * Takes commands on any member, checks them, passes them to the leader and resolves once they are applied.
@@ -101,7 +98,7 @@ export class Proposer {
       timeMs: this.#timeMs(),
       wallMs: this.#wallMs(),
     });
-    return packr.pack(await this.#proposeHere(entry, deadlineMs));
+    return encodeStored(await this.#proposeHere(entry, deadlineMs));
   }
 
   #checkSpace({ type }: Command): void {
@@ -156,8 +153,7 @@ export class Proposer {
 
   async #forward(leaderId: string, data: Uint8Array, deadlineMs: number): Promise<CommandResult> {
     const response = await unlessSilent(this.#path, leaderId, this.#path.forward(leaderId, data, deadlineMs));
-    checkPlainMsgpack(response);
-    return readResult(packr.unpack(response), 'result');
+    return readResult(decodeFrame(response), 'result');
   }
 
   /** Resolves once there is a leader other than the one tried, or one in a new term, or after the delay. */
@@ -195,8 +191,7 @@ function checkSize(command: Command, data: Uint8Array): void {
 
 function decodeForwarded(data: Uint8Array): CommandEnvelope {
   try {
-    checkPlainMsgpack(data);
-    const envelope = decodeCommand(data);
+    const envelope = readEntry(decodeFrame(data));
     checkSize(envelope.command, data);
     return envelope;
   } catch (error) {

@@ -1,7 +1,6 @@
-import { Packr } from 'msgpackr';
 import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/index.ts';
 import type { ErrorCode } from '../errors.ts';
-import { checkPlainMsgpack } from '../platform/plain-msgpack.ts';
+import { decodeFrame, encodeFrame } from '../platform/msgpack.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
 
 /** The path of the protocol on every node, and its two encodings (docs/protocol.md). */
@@ -140,12 +139,6 @@ export interface BrokerCodec {
   decode(frame: string | Uint8Array): unknown;
 }
 
-/**
- * 64-bit integers become doubles. Later checks accept only safe integers, which excludes everything above
- * 2^53.
- */
-const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'number' });
-
 const jsonCodec: BrokerCodec = {
   encode: (message) => JSON.stringify(message),
   decode(frame) {
@@ -155,11 +148,10 @@ const jsonCodec: BrokerCodec = {
 };
 
 const msgpackCodec: BrokerCodec = {
-  encode: (message) => new Uint8Array(packr.pack(message)),
+  encode: encodeFrame,
   decode(frame) {
     if (typeof frame === 'string') throw new Error('a text frame arrived on a MessagePack connection');
-    checkPlainMsgpack(frame);
-    return packr.unpack(frame);
+    return decodeFrame(frame);
   },
 };
 

@@ -28,7 +28,8 @@ function factsOf(message: string): Record<string, unknown> {
     const start = noneNamed(thing, '');
     if (message.startsWith(start)) return { thing, name: message.slice(start.length) };
   }
-  return message.includes('give "overwrite"') ? { params: ['overwrite'] } : {};
+  const params = ['overwrite', 'force'].filter((param) => message.includes(`give "${param}"`));
+  return params.length > 0 ? { params } : {};
 }
 
 function readError(f: Fields): { code: ErrorCode; message: string } {

@@ -1,7 +1,4 @@
-// This build has no native string reader, which is three times slower for the short strings of rows.
-import { Packr } from 'msgpackr/index-no-eval';
-
-const packr = new Packr({ useRecords: false, mapsAsObjects: true });
+import { decodeStoredAt, TruncatedValue } from '../platform/msgpack.ts';
 
 const ARRAY_32 = 0xdd;
 
@@ -76,19 +73,15 @@ export class SequenceReader {
 
   /** Reads up to `count` values that are complete. Returns their number. */
   #read(count: number, each: (value: unknown) => void): number {
-    const from = this.#at;
     let read = 0;
-    if (count === 0 || from === this.#data.length) return 0;
     try {
-      // Pass a new view each time: the decoder sets a property on the buffer that it reads.
-      packr.unpackMultiple(this.#data.subarray(from), (value: unknown, _start?: number, end?: number) => {
+      for (; read < count && this.#at < this.#data.length; read += 1) {
+        const { value, end } = decodeStoredAt(this.#data, this.#at);
+        this.#at = end;
         each(value);
-        this.#at = from + (end ?? 0);
-        read += 1;
-        return read < count;
-      });
+      }
     } catch (error) {
-      if (!(error instanceof Error && 'incomplete' in error && error.incomplete === true)) throw error;
+      if (!(error instanceof TruncatedValue)) throw error;
     }
     return read;
   }

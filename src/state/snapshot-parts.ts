@@ -1,5 +1,5 @@
-import { Packr } from 'msgpackr';
 import { compareStrings, resourceKey } from '../../placement/index.ts';
+import { encodeStored } from '../platform/msgpack.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { columnWriterOf } from './columns.ts';
 import type { Plain } from './hash.ts';
@@ -18,7 +18,6 @@ export const SNAPSHOT_KEYS = 9;
 const ROWS_PER_PART = 500;
 const NOTHING = new Uint8Array(0);
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true });
 const assignmentColumns = columnWriterOf(assignmentRowFields);
 
 /**
@@ -108,7 +107,7 @@ function* list<Row>(
 }
 
 function packed(value: Plain): Uint8Array {
-  return packr.pack(value);
+  return encodeStored(value);
 }
 
 /** Joins the parts into a new array, since the packer reuses its buffer. */

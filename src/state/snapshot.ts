@@ -58,7 +58,7 @@ export function* decodeInSteps(): Steps<ClusterState> {
   try {
     return yield* decode(new SequenceReader());
   } catch (error) {
-    if (error instanceof EvenkeelError) throw error;
+    if (error instanceof EvenkeelError && error.code !== 'protocol_error') throw error;
     const what = error instanceof Error ? error.message : 'unreadable';
     throw new EvenkeelError('corrupt', `the snapshot of the state cannot be read: ${what}`);
   }

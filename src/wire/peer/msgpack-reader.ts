@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 
 const TWO_POW_32 = 0x1_0000_0000;
-const UTF8 = new TextDecoder('utf-8', { fatal: true });
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
  * Reads MessagePack values of a known shape, one after the other. It checks each length against a limit and against the

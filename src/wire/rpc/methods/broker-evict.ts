@@ -41,7 +41,7 @@ const evict = defineWrite({
       if (resource !== undefined && row.served !== 'never') cost.add(row, resource);
     });
     if (cost.refusal !== null && !force && known.evicted !== 'operator')
-      throw new EvenkeelError('refused', cost.refusal);
+      throw new EvenkeelError('refused', cost.refusal, { params: ['force'] });
     return { revision: state.revision, loss: cost.text };
   },
 });

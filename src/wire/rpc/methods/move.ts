@@ -85,8 +85,8 @@ const start = defineWrite({
   http: { verb: 'POST', path: '/shard-moves' },
   async handler(context, { shard, role, from, to, replace, dryRun, expectedGeneration }) {
     if (role === 'follower' && from === undefined) {
-      const message = 'move.start: "from" is required for a follower: give the broker whose copy moves';
-      throw new EvenkeelError('invalid_argument', message);
+      const message = '"from" is required for a follower: give the broker whose copy moves';
+      throw new EvenkeelError('invalid_argument', message, { params: ['from'] });
     }
     const started = await context.askLeader('move.start', {
       shard,

@@ -37,7 +37,7 @@ const create = defineWrite({
       .describe('unique among tokens; its principal is `token:<name>`'),
     role: z
       .string()
-      .refine((text): boolean => isRole(text), 'must be view, operate, admin or broker:<id>')
+      .refine((text): boolean => isRole(text), 'a role is view, operate, admin or broker:<id>')
       .describe('`view`, `operate`, `admin` or `broker:<id>`'),
     expiresInMs: z
       .int()

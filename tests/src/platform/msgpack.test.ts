@@ -1,29 +1,71 @@
+import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, test } from 'vitest';
 import { brokerCodec, JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL } from '../../../src/protocol/messages.ts';
-import { checkPlainMsgpack, MAX_MSGPACK_NESTING } from '../../../src/platform/plain-msgpack.ts';
+import { decodeFrame, decodeStored, encodeFrame, encodeStored } from '../../../src/platform/msgpack.ts';
+import { MAX_MSGPACK_NESTING } from '../../../src/platform/msgpack-decoder.ts';
+import { scaled } from '../../support/scale.ts';
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true });
+const packr = new Packr({ useRecords: false, int64AsType: 'number' });
 const text = (value: string): number[] => [0xa0 + value.length, ...Buffer.from(value)];
 
 describe('plain MessagePack', () => {
-  test('plain data passes in every encoding', () => {
+  test('plain data is read as it was written, also by msgpackr', () => {
+    const anyText = fc.string({ unit: 'binary', maxLength: 100 });
     const leaf = fc.oneof(
       fc.string({ maxLength: 300 }),
-      fc.double(),
+      anyText,
+      fc.double().filter((number) => number !== 0),
       fc.maxSafeInteger(),
+      fc.integer({ min: -70_000, max: 70_000 }),
       fc.boolean(),
       fc.constant(null),
-      fc.uint8Array({ maxLength: 300 }),
+      fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
     );
-    const key = fc.string({ maxLength: 40 }).filter((one) => one !== '__proto__');
+    const names = fc.constantFrom('toJSON', ...Object.getOwnPropertyNames(Object.prototype));
+    const key = fc.oneof(anyText, names).filter((one) => one !== '__proto__');
     const value = fc.letrec((tie) => ({
-      any: fc.oneof({ maxDepth: 5 }, leaf, tie('list'), tie('map')),
-      list: fc.array(tie('any'), { maxLength: 40 }),
-      map: fc.dictionary(key, tie('any'), { maxKeys: 40 }),
+      any: fc.oneof({ maxDepth: 3 }, leaf, tie('list'), tie('map')),
+      list: fc.array(tie('any'), { maxLength: 20, size: 'max' }),
+      map: fc.dictionary(key, tie('any'), { maxKeys: 20, noNullPrototype: true }),
     })).any;
-    fc.assert(fc.property(value, (given) => checkPlainMsgpack(packr.pack(given))));
+    fc.assert(
+      fc.property(value, (given) => {
+        deepStrictEqual(decodeStored(encodeStored(given)), given);
+        deepStrictEqual(decodeFrame(encodeFrame(given)), given);
+        deepStrictEqual(packr.unpack(Buffer.from(encodeFrame(given))), given);
+      }),
+      { numRuns: scaled(1_000) },
+    );
+  });
+
+  test.each([0, 20, 70, 300, 70_000])('a leading U+FEFF stays before %i more characters', (length) => {
+    const note = `\uFEFF${'x'.repeat(length)}`;
+    expect(decodeStored(encodeStored({ [note]: note }))).toEqual({ [note]: note });
+    expect(decodeFrame(encodeFrame({ [note]: 1, [note.slice(1)]: 2 }))).toEqual({
+      [note]: 1,
+      [note.slice(1)]: 2,
+    });
+  });
+
+  test('a frame has integers of 64 bits and no `undefined`, and leaves the message as it is', () => {
+    const message = { a: [2 ** 40], b: undefined };
+    expect([...encodeFrame(message)]).toEqual([0xde, 0, 1, ...text('a'), 0x91, 0xd3, 0, 0, 1, 0, 0, 0, 0, 0]);
+    expect(message).toStrictEqual({ a: [2 ** 40], b: undefined });
+  });
+
+  test('stored bytes have a float for such an integer, which every release reads', () => {
+    expect(encodeStored(2 ** 40)[0]).toBe(0xcb);
+  });
+
+  test('stored bytes may have a key twice, as two halves of surrogate pairs leave it', () => {
+    expect(decodeStored(encodeStored({ '\uD800': 'a', '\uD801': 'b' }))).toEqual({ '\uFFFD': 'b' });
+  });
+
+  test('a stored key `__proto__` is a key', () => {
+    const map = JSON.parse('{"__proto__": {"a": 1}}');
+    deepStrictEqual(decodeStored(encodeStored(map)), map);
   });
 
   test('every length encoding passes, and fails if truncated', () => {
@@ -45,26 +87,26 @@ describe('plain MessagePack', () => {
       [0xcd, 1, 1],
     ];
     for (const frame of frames) {
-      checkPlainMsgpack(Uint8Array.from(frame));
+      decodeFrame(Uint8Array.from(frame));
       for (let end = 0; end < frame.length; end += 1) {
-        expect(() => checkPlainMsgpack(Uint8Array.from(frame.slice(0, end)))).toThrow(/past its end/);
+        expect(() => decodeFrame(Uint8Array.from(frame.slice(0, end)))).toThrow(/past its end/);
       }
-      expect(() => checkPlainMsgpack(Uint8Array.from([...frame, 1]))).toThrow(/after its end/);
+      expect(() => decodeFrame(Uint8Array.from([...frame, 1]))).toThrow(/after its end/);
     }
   });
 
   test('nesting up to the limit passes', () => {
     const nested = (levels: number, code: number): Uint8Array =>
       Uint8Array.from([...Array.from({ length: levels }, () => code), 0xc0]);
-    checkPlainMsgpack(nested(MAX_MSGPACK_NESTING, 0x91));
-    expect(() => checkPlainMsgpack(nested(MAX_MSGPACK_NESTING + 1, 0x91))).toThrow(/16 levels/);
-    expect(() => checkPlainMsgpack(nested(20_000, 0x91))).toThrow(/16 levels/);
+    decodeFrame(nested(MAX_MSGPACK_NESTING, 0x91));
+    expect(() => decodeFrame(nested(MAX_MSGPACK_NESTING + 1, 0x91))).toThrow(/16 levels/);
+    expect(() => decodeFrame(nested(20_000, 0x91))).toThrow(/16 levels/);
     const maps = Array.from({ length: 20_000 }, () => [0x81, ...text('a')]).flat();
-    expect(() => checkPlainMsgpack(Uint8Array.from([...maps, 0xc0]))).toThrow(/16 levels/);
+    expect(() => decodeFrame(Uint8Array.from([...maps, 0xc0]))).toThrow(/16 levels/);
   });
 });
 
-describe('hazard 38: a malformed broker frame is refused before it is decoded', () => {
+describe('hazard 38: a malformed broker frame is refused', () => {
   const decode = (bytes: readonly number[]) =>
     brokerCodec(MSGPACK_SUBPROTOCOL).decode(Uint8Array.from(bytes));
 
