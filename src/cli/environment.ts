@@ -1,9 +1,8 @@
-import { readFile } from 'node:fs/promises';
 import { isatty } from 'node:tty';
 import type { Clock } from '../../raft/index.ts';
 import { createSystemClock } from '../platform/clock.ts';
-import { EvenkeelError } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
+import { readTextFile } from '../platform/text-file.ts';
 import { printable } from '../command/names.ts';
 import { printableLines } from './output.ts';
 import { openStandardOutput } from './standard-output.ts';
@@ -31,8 +30,8 @@ export interface CliEnvironment {
   readonly status: ((line: string) => void) | null;
   /** Asks a question and resolves with the reply. Null unless standard input and error are a terminal. */
   readonly ask: ((question: string) => Promise<string>) | null;
-  /** Reads a file's text; `-` is standard input. Rejects with `not_found` or `invalid_argument`. */
-  readonly readText: (path: string) => Promise<string>;
+  /** Reads a file's text; `-` is standard input. Rejects with `not_found`, `invalid_argument` or `limit_exceeded`. */
+  readonly readText: (path: string, maxBytes?: number) => Promise<string>;
   /** Calls back at the first SIGINT, SIGTERM or SIGHUP. Returns a function that removes the callback. */
   readonly onInterrupt: (callback: (signal: string) => void) => () => void;
   /**
@@ -62,7 +61,7 @@ export function processEnvironment(): ProcessEnvironment {
     size: () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 }),
     status: isatty(2) && canDraw ? status : null,
     ask: isatty(0) && isatty(2) ? ask : null,
-    readText,
+    readText: readTextFile,
     onInterrupt(callback) {
       for (const signal of INTERRUPTS) process.once(signal, callback);
       return () => {
@@ -101,18 +100,4 @@ function outputFailed(code: string): never {
   if (code === 'EPIPE') process.exit(process.exitCode);
   process.stderr.write(`error: cannot write the output: ${code}; the output is not complete\n`);
   process.exit(OUTPUT_FAILED);
-}
-
-async function readText(path: string): Promise<string> {
-  if (path === '-') return (await import('node:stream/consumers')).text(process.stdin);
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
-    const missing = code === 'ENOENT';
-    throw new EvenkeelError(
-      missing ? 'not_found' : 'invalid_argument',
-      missing ? `no such file: ${path}` : `cannot read ${path}: ${code}`,
-    );
-  }
 }

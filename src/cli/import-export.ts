@@ -2,9 +2,11 @@ import type { AdminClient } from '../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../placement/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import type { StagedImportItem } from '../wire/index.ts';
+import { sourceOf } from '../platform/text-file.ts';
 import { parseList } from './arguments.ts';
 import { serialize, table, type Column } from './output.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
+import { yamlInPieces } from './yaml.ts';
 import type { CliCommand } from './command.ts';
 import { durationText } from '../views/duration.ts';
 
@@ -20,9 +22,9 @@ export function defineExport(command: CliCommand, environment: CliEnvironment): 
     // A cluster file is JSON or YAML, without the envelope of an answer.
     const { brokers, resources, assignments } = cluster;
     const isLarge = brokers.length + resources.length + assignments.length > MOST_INDENTED_ROWS;
-    if (format === 'yaml' || !isLarge)
-      environment.out(serialize(cluster, format === 'yaml' ? 'yaml' : 'json'));
-    else for (const piece of rowPerLine(cluster)) environment.out(piece);
+    if (format === 'yaml') for (const piece of yamlInPieces(cluster)) environment.out(piece);
+    else if (isLarge) for (const piece of rowPerLine(cluster)) environment.out(piece);
+    else environment.out(serialize(cluster, 'json'));
   });
 }
 
@@ -128,11 +130,6 @@ export async function readClusterFile(
 ): Promise<ClusterFile> {
   const { parseClusterFile } = await import('../cluster-file/index.ts');
   return parseClusterFile(await environment.readText(path), sourceOf(path), options);
-}
-
-/** Returns the name of a file for messages. */
-export function sourceOf(path: string): string {
-  return path === '-' ? 'standard input' : path;
 }
 
 export async function exportCluster(client: AdminClient): Promise<ClusterFile> {

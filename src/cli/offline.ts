@@ -12,6 +12,7 @@ import {
 } from '../../placement/index.ts';
 import { AdminClient } from '../client/admin-client.ts';
 import { EvenkeelError } from '../errors.ts';
+import { sourceOf } from '../platform/text-file.ts';
 import { MoveCount, worded } from '../views/index.ts';
 import { parseCount } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -21,7 +22,7 @@ import { levelsText } from './placement.ts';
 import { findingsLines, layoutText, planText } from './plan-text.ts';
 import { CliExit } from './run.ts';
 import { addConnectionOptions, connectionOf } from './connection.ts';
-import { exportCluster, readClusterFile, sourceOf } from './import-export.ts';
+import { exportCluster, readClusterFile } from './import-export.ts';
 import type { CliCommand } from './command.ts';
 import { print } from './print.ts';
 import { durationText } from '../views/duration.ts';

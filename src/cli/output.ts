@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { printable } from '../command/names.ts';
 import { paint, painted, type Tone } from './colour.ts';
-import { toYaml } from './yaml.ts';
+import { yamlInPieces } from './yaml.ts';
 
 export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -36,7 +36,7 @@ export function render(view: View, format: Format, colour = false): string {
 }
 
 export function serialize(data: object, format: 'json' | 'yaml'): string {
-  return format === 'yaml' ? toYaml(data) : `${JSON.stringify(data, null, 2)}\n`;
+  return format === 'yaml' ? [...yamlInPieces(data)].join('') : `${JSON.stringify(data, null, 2)}\n`;
 }
 
 export type Cell = string | number | boolean | null;

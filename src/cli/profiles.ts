@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { quote } from '../command/names.ts';
 import { EvenkeelError } from '../errors.ts';
+import { parseDocument } from '../platform/document.ts';
 import { readPrivateFile, writePrivateFile } from '../platform/private-file.ts';
-import { parseStrictJson } from '../platform/strict-json.ts';
 import type { CliEnvironment } from './environment.ts';
 import { didYouMean, similar } from '../platform/similar.ts';
 
@@ -21,14 +21,18 @@ export interface Profiles {
 
 type Env = CliEnvironment['env'];
 
-function pathOf({ XDG_CONFIG_HOME, HOME, USERPROFILE }: Env): string | null {
-  const home = HOME || USERPROFILE;
-  const base = XDG_CONFIG_HOME || (home && join(home, '.config'));
+function homeOf({ HOME, USERPROFILE }: Env): string | undefined {
+  return HOME || USERPROFILE;
+}
+
+function pathOf(env: Env): string | null {
+  const home = homeOf(env);
+  const base = env['XDG_CONFIG_HOME'] || (home && join(home, '.config'));
   return base ? join(base, 'evenkeel', 'config.json') : null;
 }
 
 /**
- * Reads `~/.config/evenkeel/config.json`, if it exists. Its paths may be relative to its directory. It decides where a
+ * Reads `~/.config/evenkeel/config.json`, if it exists. Its paths may be relative to its directory, or begin with `~/`. It decides where a
  * token is sent, so other users may have no access to it.
  * @throws EvenkeelError `invalid_argument`
  */
@@ -36,17 +40,30 @@ export function readProfiles(env: Env): Profiles {
   const path = pathOf(env);
   if (path === null || !existsSync(path)) return { current: null, profiles: new Map() };
   const invalid = (problem: string): Error => new EvenkeelError('invalid_argument', `${path}: ${problem}`);
-  const file = parseJson(readPrivateFile(path));
+  const file = parseDocument(readPrivateFile(path), path);
   const { current = null, profiles } = isObject(file) ? file : {};
   if (!isObject(profiles) || (current !== null && typeof current !== 'string'))
-    throw invalid(
-      'it must be JSON of the form {"current": "name", "profiles": {"name": {…}}}, with no key twice',
-    );
-  const entries = Object.entries(profiles).map(([name, profile]): [string, Profile] => {
-    if (isProfile(profile)) return [name, withAbsolutePaths(profile, dirname(path))];
-    throw invalid(`profile ${quote(name)} may only have the texts ${SETTINGS.join(', ')}`);
+    throw invalid('it must have the form {"current": "name", "profiles": {"name": {…}}}');
+  const entries = Object.entries(profiles).map(([name, fields]): [string, Profile] => {
+    const profile = profileOf(fields, env, (problem) => invalid(`profile ${quote(name)}: ${problem}`));
+    return [name, withAbsolutePaths(profile, dirname(path))];
   });
   return { current, profiles: new Map(entries) };
+}
+
+// Checked by hand: every command reads this file, and loading zod would slow its start.
+function profileOf(fields: unknown, env: Env, invalid: (problem: string) => Error): Profile {
+  const rule = `it may only have the texts ${SETTINGS.join(', ')}`;
+  if (!isObject(fields)) throw invalid(rule);
+  const home = homeOf(env);
+  const settings = Object.entries(fields).map(([key, value]): [string, string] => {
+    if (!SETTINGS.includes(key))
+      throw invalid(`${quote(key)} is not a known key: ${didYouMean(similar(key, SETTINGS)) ?? rule}`);
+    if (key === 'endpoints' && Array.isArray(value)) return [key, value.join(',')];
+    if (typeof value !== 'string') throw invalid(`${key} must be text`);
+    return [key, home && value.startsWith('~/') ? join(home, value.slice(2)) : value];
+  });
+  return Object.fromEntries(settings);
 }
 
 export function writeProfiles(env: Env, { current, profiles }: Profiles): void {
@@ -69,23 +86,6 @@ export function withAbsolutePaths(profile: Profile, base: string): Profile {
     if (profile[setting] !== undefined) absolute[setting] = resolve(base, profile[setting]);
   }
   return absolute;
-}
-
-/** The parser's own message would quote the file, into which somebody may have pasted a token. */
-function parseJson(text: string): unknown {
-  try {
-    return parseStrictJson(text, 'the file');
-  } catch {
-    return null;
-  }
-}
-
-// Checked by hand: every command reads this file, and loading zod would slow its start.
-function isProfile(value: unknown): value is Profile {
-  return (
-    isObject(value) &&
-    Object.entries(value).every(([key, text]) => SETTINGS.includes(key) && typeof text === 'string')
-  );
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

@@ -1,42 +1,43 @@
-/**
- * Returns a JSON value as YAML 1.2 in block style. Strings that YAML could read as another type are quoted as in JSON.
- */
+import type { ScalarTag } from 'yaml';
+import { yamlPackage } from '../platform/yaml.ts';
+
+/** Text that no version of YAML takes for anything else. */
+const PLAIN = /^(?!(?:true|false|null|yes|no|on|off|y|n|e-?\d+)$)[a-z][\w./-]*$/i;
+/** YAML forbids these characters, or version 1.1 takes them for line breaks. */
+const NEEDS_ESCAPE = /[\u007F-\u009F\u2028\u2029\uFEFF\uFFFE\uFFFF]/g;
+
+const ITEMS_PER_PIECE = 1_000;
+
+/** Scalars are written as in JSON, in a form that readers of YAML 1.1 and 1.2 agree on. */
+const SCALARS: ScalarTag = {
+  tag: 'tag:yaml.org,2002:str',
+  default: true,
+  // Of the tags that identify a value, the package prefers the first that has a test.
+  test: /(?!)/,
+  identify: (value) => typeof value === 'number' || (typeof value === 'string' && !PLAIN.test(value)),
+  resolve: (text) => text,
+  stringify: ({ value }) =>
+    JSON.stringify(value)
+      .replace(/^(-?\d)e/, '$1.0e')
+      .replace(NEEDS_ESCAPE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`),
+};
+
+/** Returns a JSON value as YAML in block style. */
 export function toYaml(value: unknown): string {
-  return isNested(value) ? `${block(value, '').join('\n')}\n` : `${scalar(value)}\n`;
+  return yamlPackage().stringify(value, {
+    customTags: (tags) => [SCALARS, ...tags],
+    aliasDuplicateObjects: false,
+    lineWidth: 0,
+  });
 }
 
-function block(value: object, indent: string): string[] {
-  if (Array.isArray(value)) {
-    return value.flatMap((item: unknown) => {
-      if (!isNested(item)) return [`${indent}- ${scalar(item)}`];
-      const [first = '', ...rest] = block(item, `${indent}  `);
-      return [`${indent}- ${first.trimStart()}`, ...rest];
-    });
+/** Returns the same text for an object in pieces. The package would need gigabytes for a long list as a whole. */
+export function* yamlInPieces(data: object): Generator<string, void, void> {
+  for (const [key, value] of Object.entries(data) as [string, unknown][]) {
+    if (value === undefined) continue;
+    const items: unknown[] = Array.isArray(value) ? value : [];
+    yield toYaml({ [key]: items.length > 0 ? items.slice(0, ITEMS_PER_PIECE) : value });
+    for (let from = ITEMS_PER_PIECE; from < items.length; from += ITEMS_PER_PIECE)
+      yield toYaml({ items: items.slice(from, from + ITEMS_PER_PIECE) }).slice('items:\n'.length);
   }
-  return Object.entries(value)
-    .filter(([, item]) => item !== undefined)
-    .flatMap(([key, item]: [string, unknown]) =>
-      isNested(item)
-        ? [`${indent}${scalar(key)}:`, ...block(item, `${indent}  `)]
-        : [`${indent}${scalar(key)}: ${scalar(item)}`],
-    );
-}
-
-/** Whether the value needs lines of its own: an object or list that is not empty. */
-function isNested(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && Object.keys(value).length > 0;
-}
-
-/**
- * Strings that need no quotes: a letter, and then characters without a meaning in YAML. `RESERVED` words are excluded.
- */
-const PLAIN = /^[A-Za-z][A-Za-z0-9_./-]*$/;
-const RESERVED = /^(true|false|null|yes|no|on|off|y|n)$/i;
-
-function scalar(value: unknown): string {
-  if (value === null || value === undefined) return 'null';
-  if (Array.isArray(value)) return '[]';
-  if (typeof value === 'object') return '{}';
-  if (typeof value !== 'string') return JSON.stringify(value);
-  return PLAIN.test(value) && !RESERVED.test(value) ? value : JSON.stringify(value);
 }

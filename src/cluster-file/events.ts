@@ -34,17 +34,22 @@ import {
   resourceProblem,
   type Problem,
 } from '../command/index.ts';
-import { parseStrictJson } from '../platform/strict-json.ts';
+import { parseDocument } from '../platform/document.ts';
+import { didYouMean, similar } from '../platform/similar.ts';
 import { givenSettings, invalid, withoutProblem, type Reader } from './event-reader.ts';
 import { checked } from './parse.ts';
 import { checkAsLive, MANY_READERS, resourcePatchSchema } from './resource-events.ts';
 import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from './schema.ts';
 import { rowSchema } from './table-schema.ts';
+import { EXTENSION_KEY } from './usual-forms.ts';
 
 const id = z.string().refine((text) => idProblem('broker id', text) === null, {
   error: ({ input }) => idProblem('broker id', String(input)) ?? undefined,
 });
-const delayMs = z.int().min(0).max(policyFields.settleMs.max).optional();
+const timing = z.object({
+  afterMs: z.int().min(0).max(policyFields.settleMs.max).optional(),
+  afterPasses: z.int().min(0).optional(),
+});
 
 const modeSchema = z.preprocess(
   (value) => (typeof value === 'string' ? { id: value } : value),
@@ -95,29 +100,34 @@ const ACTIONS = {
 type ActionName = keyof typeof ACTIONS | keyof typeof MANY_READERS;
 
 /**
- * Reads the text of an events file.
+ * Reads the text of an events file: JSON or YAML.
  *
  * @param name how error messages call the file
  * @throws EvenkeelError that says which event is wrong, and why
  */
 export function parseEvents(text: string, name: string): readonly SimEvent[] {
-  const json = checked(z.array(z.record(z.string(), z.unknown())), parseStrictJson(text, name), name);
+  const json = checked(z.array(z.record(z.string(), z.unknown())), parseDocument(text, name), name);
   return json.map((event, i) => readEvent(event, `${name}[${i}]`));
 }
 
 function readEvent(source: Record<string, unknown>, name: string): SimEvent {
-  const { afterMs, afterPasses, ...named } = source;
-  const [key, ...others] = Object.keys(named);
-  const known = Object.keys(READERS).join(', ');
-  if (key === undefined) throw invalid(name, `has no event: write one of ${known}`);
-  if (!isAction(key)) throw invalid(name, `${quote(key)} is not a known event: write one of ${known}`);
+  const timingKeys = Object.keys(timing.shape);
+  const keys = Object.keys(source).filter((key) => !timingKeys.includes(key) && !EXTENSION_KEY.test(key));
+  const known = Object.keys(READERS);
+  const advice = `write one of ${known.join(', ')}`;
+  const unknown = keys.find((key): boolean => !isAction(key));
+  if (unknown !== undefined) {
+    const hint = didYouMean(similar(unknown, [...known, ...timingKeys])) ?? advice;
+    throw invalid(name, `${quote(unknown)} is not a known event: ${hint}`);
+  }
+  const [key, ...others] = keys.filter(isAction);
+  if (key === undefined) throw invalid(name, `has no event: ${advice}`);
   if (others.length > 0)
     throw invalid(name, `has both ${key} and ${others.map(quote).join(', ')}: write one event each`);
-  const after = checked(delayMs, afterMs, `${name}.afterMs`);
-  const passes = checked(z.int().min(0).optional(), afterPasses, `${name}.afterPasses`);
+  const { afterMs: after, afterPasses: passes } = checked(timing, source, name);
   if (after !== undefined && passes !== undefined)
     throw invalid(name, 'has both afterMs and afterPasses: leave one out');
-  const action = READERS[key](named[key], `${name}.${key}`);
+  const action = READERS[key](source[key], `${name}.${key}`);
   return {
     action,
     afterMs: after ?? null,

@@ -2,15 +2,17 @@ import type { z } from 'zod';
 import { clusterFile, type ClusterFile } from '../../placement/index.ts';
 import { clusterProblem, endedModeProblem, policyProblem, quote, stopsProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { parseStrictJson } from '../platform/strict-json.ts';
+import { parseDocument } from '../platform/document.ts';
+import { didYouMean, similar } from '../platform/similar.ts';
 import { aimsProblem } from './aims.ts';
-import { clusterFileSchema } from './schema.ts';
+import { clusterFileSchema, IGNORED_KEYS } from './schema.ts';
+import { inUsualForm, isDuration } from './usual-forms.ts';
 
 /** The most problems that one message lists. */
 const MAX_LISTED = 5;
 
 /**
- * Reads the text of a cluster file.
+ * Reads the text of a cluster file: JSON or YAML, or the API's answer to `export`.
  *
  * @param name how error messages call the file
  * @param options with `fresh`, the file's layout and aims are left out unchecked
@@ -22,7 +24,7 @@ export function parseClusterFile(
   name = 'the cluster file',
   { fresh = false } = {},
 ): ClusterFile {
-  return readClusterFile(parseStrictJson(text, name), name, { fresh });
+  return readClusterFile(parseDocument(text, name), name, { fresh });
 }
 
 /** Does the same as `parseClusterFile` for parsed JSON. */
@@ -31,7 +33,7 @@ export function readClusterFile(
   name = 'the cluster file',
   { fresh = false } = {},
 ): ClusterFile {
-  const given = checked(clusterFileSchema, json, name);
+  const given = checked(clusterFileSchema, withoutEnvelope(json, name), name);
   const file = fresh ? clusterFile({ ...given, layout: undefined }) : given;
   const problem =
     clusterProblem(file) ??
@@ -43,9 +45,29 @@ export function readClusterFile(
   return clusterFile(file);
 }
 
+/** The answer of `GET /v1/export` has the file in `cluster`, and that of JSON-RPC in `result.cluster`. */
+function withoutEnvelope(json: unknown, name: string): unknown {
+  if (typeof json !== 'object' || json === null || 'version' in json) return json;
+  if ('error' in json)
+    throw new EvenkeelError(
+      'invalid_argument',
+      `${name} has the error of a failed call, not a cluster: export it again`,
+    );
+  const answer = 'result' in json ? json.result : json;
+  return typeof answer === 'object' && answer !== null && 'cluster' in answer ? answer.cluster : json;
+}
+
+/** Checks a value of a file, which may be written in any of the usual forms. */
+export function safeRead<T extends z.ZodType>(schema: T, value: unknown): z.ZodSafeParseResult<z.output<T>> {
+  const options = { reportInput: true, error: unknownKeysText };
+  const result = schema.safeParse(value, options);
+  const usual = result.success ? undefined : inUsualForm(value, result.error.issues);
+  return usual === undefined ? result : schema.safeParse(usual, options);
+}
+
 /** Returns the value that a schema reads. Throws `invalid_argument` with the first few problems. */
 export function checked<T extends z.ZodType>(schema: T, value: unknown, name: string): z.output<T> {
-  const result = schema.safeParse(value, { reportInput: true });
+  const result = safeRead(schema, value);
   if (result.success) return result.data;
   const issues = result.error.issues
     .slice(0, MAX_LISTED)
@@ -62,10 +84,24 @@ export function place(path: readonly PropertyKey[]): string {
 }
 
 export function issueText(issue: z.core.$ZodIssue): string {
-  if (issue.code === 'unrecognized_keys') {
-    const keys = issue.keys.map(quote).join(', ');
-    return `${keys} is not a known key: remove it`;
-  }
-  if (issue.code === 'invalid_type' && issue.input === undefined) return `is missing (${issue.expected})`;
+  if (issue.code !== 'invalid_type') return issue.message;
+  const { expected, input } = issue;
+  if (input === undefined) return `is missing (${expected})`;
+  if (isDuration(issue)) return 'must be a duration such as "5m", or milliseconds without quotes';
+  if (expected === 'string' && (typeof input === 'number' || typeof input === 'boolean'))
+    return 'must be text: put it in quotes';
+  if (expected === 'boolean') return 'must be true or false, without quotes';
+  if (expected === 'number' && typeof input === 'string')
+    return `must be a number without quotes, not ${quote(input)}`;
   return issue.message;
+}
+
+/** Names the key that was probably meant. Advice to remove a misspelled key would lose its setting. */
+function unknownKeysText(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code !== 'unrecognized_keys') return undefined;
+  const known = Object.keys((issue.inst as z.ZodObject).shape).filter((key) => !IGNORED_KEYS.includes(key));
+  const [first = '', ...others] = issue.keys;
+  const hint = didYouMean(similar(first, known)) ?? `the keys are ${known.join(', ')}`;
+  const more = others.length === 0 ? '' : ` (nor is ${others.slice(0, MAX_LISTED).map(quote).join(', ')})`;
+  return `${quote(first)} is not a known key${more}: ${hint}`;
 }

@@ -60,6 +60,7 @@ export const brokerSchema = z
 export const resourceSchema: z.ZodType<Resource> = z.strictObject(fileFields(resourceFields));
 
 /** Exports from before there were layouts have these keys. */
+export const IGNORED_KEYS: readonly string[] = ['moved', 'phase', 'phaseOf'];
 const ignored = z.unknown().optional();
 
 const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(null);

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../errors.ts';
-import { parseStrictJson } from '../platform/strict-json.ts';
+import { parseDocument } from '../platform/document.ts';
 import { checked } from './parse.ts';
 
 const count = z.int().min(0);
@@ -29,13 +29,13 @@ export interface StoreReport {
 }
 
 /**
- * Reads what `evenkeel doctor -o json` prints for the directory of a broker.
+ * Reads what `evenkeel doctor` prints with `-o json` or `-o yaml` for the directory of a broker.
  *
  * @param name how error messages call the file
  * @throws EvenkeelError `invalid_argument`, also if the directory is damaged
  */
 export function parseStoreReport(text: string, name: string): StoreReport {
-  const { id, content } = checked(reportSchema, parseStrictJson(text, name), name);
+  const { id, content } = checked(reportSchema, parseDocument(text, name), name);
   if (content !== null) return { id, content };
   throw new EvenkeelError(
     'invalid_argument',

@@ -3,7 +3,7 @@ import {
   fstatSync,
   mkdirSync,
   openSync,
-  readFileSync,
+  readSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -11,6 +11,11 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { EvenkeelError } from '../errors.ts';
+import { checkSize, decodeLeniently } from './text-file.ts';
+
+/** Far more than a bundle of all public CAs takes. */
+const MAX_BYTES = 8 * 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 
 /**
  * Reads a text file that an option names.
@@ -68,12 +73,26 @@ function read(path: string): { text: string; stats: Stats } {
   let file: number | undefined;
   try {
     file = openSync(path, 'r');
-    return { stats: fstatSync(file), text: readFileSync(file, 'utf8') };
+    return { stats: fstatSync(file), text: decodeLeniently(readAll(file, path)) };
   } catch (error) {
+    if (error instanceof EvenkeelError) throw error;
     const { code } = error as NodeJS.ErrnoException;
     const why = code === 'ENOENT' ? 'it does not exist' : code;
     throw new EvenkeelError('invalid_argument', `cannot read ${path}: ${why}`);
   } finally {
     if (file !== undefined) closeSync(file);
   }
+}
+
+/** The file may be a pipe, whose size is not known. */
+function readAll(file: number, path: string): Buffer {
+  const chunk = Buffer.alloc(CHUNK_BYTES);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for (let length = readSync(file, chunk); length > 0; length = readSync(file, chunk)) {
+    bytes += length;
+    checkSize(path, bytes, MAX_BYTES);
+    chunks.push(Buffer.from(chunk.subarray(0, length)));
+  }
+  return Buffer.concat(chunks);
 }

@@ -1,11 +1,12 @@
 import { resourceKey } from '../../../placement/model/names.ts';
 import type { ListedResource } from '../../cluster-file/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { sourceOf } from '../../platform/text-file.ts';
+import { MAX_YAML_BYTES } from '../../platform/yaml.ts';
 import { MAX_RPC_MESSAGE_BYTES } from '../../protocol/admin.ts';
 import { clusterCommand } from '../cluster-command.ts';
 import type { CliCommand } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { sourceOf } from '../import-export.ts';
 import { dryRunOption, withWait } from '../wait.ts';
 import { waitIfAsked } from '../wait-placed.ts';
 import { changeMany } from './changes.ts';
@@ -66,7 +67,7 @@ async function readFiles({ readText }: CliEnvironment, paths: readonly string[])
   const { checkListedOnce, parseResourceFile } = await import('../../cluster-file/index.ts');
   let listed: ListedResource[] = [];
   for (const path of paths)
-    listed = listed.concat(await parseResourceFile(await readText(path), sourceOf(path)));
+    listed = listed.concat(parseResourceFile(await readText(path, MAX_YAML_BYTES), sourceOf(path)));
   checkListedOnce(listed);
   return listed;
 }

@@ -96,9 +96,9 @@ test('profile list marks the profile in use', async () => {
 
 test.each([
   ['{"profiles": {}}', 0o644, '(mode 644)'],
-  ['s3cret', 0o600, 'it must be JSON'],
-  ['{"profiles": {"s3cret": {}, "s3cret": {}}}', 0o600, 'no key twice'],
-  ['{"profiles": {"a": {"token": "s3cret"}}}', 0o600, 'may only have'],
+  ['s3cret', 0o600, 'it must have the form'],
+  ['{"profiles": {"a": s3cret}}', 'line 1, column 20'],
+  ['{"profiles": {"a": {"token": "s3cret"}}}', 0o600, 'did you mean tokenFile?'],
 ])('the profile file %s is refused without being quoted', async (text, mode, why) => {
   const file = join(home.path, 'bad/.config/evenkeel/config.json');
   writePrivateFile(file, text);
@@ -106,4 +106,13 @@ test.each([
   const { note } = await profile('list', join(home.path, 'bad'));
   expect(note).toContain(why);
   expect(note).not.toContain('s3cret');
+});
+
+test('the profile file may be YAML, with a list of endpoints and paths below ~', async () => {
+  const HOME = join(home.path, 'yaml');
+  const text =
+    'current: a\nprofiles:\n  a:\n    endpoints: [localhost:1, localhost:2]\n    tokenFile: ~/../saved';
+  writePrivateFile(join(HOME, '.config', 'evenkeel', 'config.json'), text);
+  const dial = await dialer('', { HOME });
+  expect(await dial()).toEqual({ to: 'localhost:1,localhost:2', token: 'saved' });
 });

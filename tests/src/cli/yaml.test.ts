@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { toYaml } from '../../../src/cli/yaml.ts';
+import { toYaml, yamlInPieces } from '../../../src/cli/yaml.ts';
 
 describe('toYaml', () => {
   it('a value has the expected YAML form', () => {
@@ -35,6 +35,7 @@ describe('toYaml', () => {
     fc.assert(
       fc.property(value, (any) => {
         expect(parse(toYaml(any))).toEqual(any);
+        expect(parse(toYaml(any), { version: '1.1' })).toEqual(any);
       }),
       { numRuns: 500 },
     );
@@ -57,8 +58,30 @@ describe('toYaml', () => {
     ' a',
     'a\nb',
     '2001-01-01',
+    'E0',
+    '1:30',
+    '1_000',
+    '<<',
+    '=',
   ])('the string %j stays a string', (text) => {
     expect(parse(toYaml([text]))).toEqual([text]);
     expect(parse(toYaml({ [text]: text }))).toEqual({ [text]: text });
+    expect(parse(toYaml({ [text]: text }), { version: '1.1' })).toEqual({ [text]: text });
+  });
+
+  it('escapes the line breaks of YAML 1.1, and gives an exponent the dot that it needs', () => {
+    expect(toYaml(['a\u0085\u2028b', 1e-7])).toBe('- "a\\u0085\\u2028b"\n- 1.0e-7\n');
+  });
+
+  it('pieces add up to the same text', () => {
+    const shared = ['b1'];
+    const value = {
+      a: 1,
+      none: undefined,
+      rows: Array.from({ length: 2_001 }, (_, n) => ({ n, shared })),
+      z: [],
+    };
+    expect([...yamlInPieces(value)].join('')).toBe(toYaml(value));
+    expect(toYaml(value)).not.toContain('*');
   });
 });

@@ -17,7 +17,16 @@ test.each([
   ['{"a": [{"x": {"b": 1,\n"c": "{,", "b": 2}}]}', 'line 2: an object has the key "b" twice'],
   ['{"a": 1, "\\u0061": 2}', 'twice'],
   ['{"labels": {"__proto__": "x"}}', 'the key "__proto__" which is not allowed'],
-  ['{"a": ', 'the file is not JSON'],
+  ['{"a": ', 'the file is not JSON: line 1, column 7: it ends too early'],
+  ['{\n  "a": 1,\n}', 'line 3, column 1: remove the comma before "}"'],
+  ['{"a": ["],", true,\n ]}', 'line 2, column 2: remove the comma before "]"'],
+  ['{"a": 1\n "b": 2}', "line 2, column 2: expected ',' or '}'"],
+  ['{"a": [],\n"b": True}', 'line 2, column 6: expected a value'],
+  ['{"a": -1.5e3,\n"b": }', 'line 2, column 6: expected a value'],
+  ['{\n// no\n}', 'line 2, column 1: JSON has no comments'],
+  ['{"a": “b”}', 'line 1, column 7: write text in straight double quotes'],
+  ['{"a": "C:\\x"}', 'line 1, column 11: bad escaped character'],
+  ['{}\n{}', 'line 2, column 1: unexpected non-whitespace'],
 ])('parseStrictJson refuses %s', (text, message) => {
   expect(() => parseStrictJson(text, 'the file')).toThrow(EvenkeelError);
   expect(() => parseStrictJson(text, 'the file')).toThrow(message);
