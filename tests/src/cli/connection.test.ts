@@ -97,7 +97,7 @@ test('profile list marks the profile in use', async () => {
 test.each([
   ['{"profiles": {}}', 0o644, '(mode 644)'],
   ['s3cret', 0o600, 'it must have the form'],
-  ['{"profiles": {"a": s3cret}}', 'line 1, column 20'],
+  ['{"profiles": {"a": s3cret}}', 0o600, 'line 1, column 20'],
   ['{"profiles": {"a": {"token": "s3cret"}}}', 0o600, 'did you mean tokenFile?'],
 ])('the profile file %s is refused without being quoted', async (text, mode, why) => {
   const file = join(home.path, 'bad/.config/evenkeel/config.json');
