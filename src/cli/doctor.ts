@@ -4,6 +4,7 @@ import type { BrokerContent } from '../broker/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { MemberContent } from '../log/index.ts';
 import { bytesText } from '../platform/byte-sizes.ts';
+import { diskError, isSystemRefusal, reasonOf } from '../platform/disk-errors.ts';
 import { createSystemRandom } from '../platform/random.ts';
 import type { CliEnvironment } from './environment.ts';
 import { outputOption } from './output.ts';
@@ -31,7 +32,10 @@ export function defineDoctor(command: CliCommand, environment: CliEnvironment): 
     .example('doctor /var/lib/evenkeel')
     .addOption(outputOption())
     .action(async (directory: string) => {
-      const found = await examine(directory);
+      const found = await examine(directory).catch((error: unknown) => {
+        // The exit code of `disk_failed` would tell a script that the directory is damaged.
+        throw isSystemRefusal(error) ? new EvenkeelError('invalid_argument', reasonOf(error)) : error;
+      });
       print(command, environment, { data: found, text: () => diagnosisText(found) });
       if (found.problem !== null) throw new CliExit(DAMAGED);
     });
@@ -40,7 +44,10 @@ export function defineDoctor(command: CliCommand, environment: CliEnvironment): 
 async function examine(directory: string): Promise<Diagnosis> {
   const isDirectory = await stat(directory).then(
     (found) => found.isDirectory(),
-    () => false,
+    (error: unknown) => {
+      if (isSystemRefusal(error)) throw diskError(error, `cannot open ${directory}`);
+      return false;
+    },
   );
   if (!isDirectory) throw new EvenkeelError('not_found', `no such directory: ${directory}`);
   const { createReadOnlyDisk } = await import('../platform/read-only-disk.ts');

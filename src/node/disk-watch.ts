@@ -1,6 +1,7 @@
 import type { Clock, Timer } from '../../raft/index.ts';
 import { bytesText } from '../platform/byte-sizes.ts';
 import type { Disk } from '../platform/disk.ts';
+import { isSystemRefusal } from '../platform/disk-errors.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { SyncTimes } from '../platform/sync-times.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -98,7 +99,14 @@ export class DiskWatch {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + CHECK_EVERY_MS;
     this.#options.check().catch((error: unknown) => {
-      if (!this.#stopped) this.#options.onDamage(error);
+      if (this.#stopped) return;
+      const { logger } = this.#options;
+      if (!isSystemRefusal(error)) this.#options.onDamage(error);
+      else
+        logger.warn(
+          { error: String(error) },
+          'could not check the store; the node tries again in 10 minutes',
+        );
     });
   }
 

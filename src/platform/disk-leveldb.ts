@@ -5,6 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { Level } from 'level';
 import type { Disk, FixedFile, KeyValueStore } from './disk.ts';
 import { EvenkeelError } from '../errors.ts';
+import { causeCode, codeOf, diskError, isSystemRefusal, reasonOf } from './disk-errors.ts';
 import { findDamagedTable } from './leveldb-tables.ts';
 
 type Store = Level<Uint8Array, Uint8Array>;
@@ -45,6 +46,7 @@ async function openStore(directory: string, options: { createIfMissing: boolean 
   const path = await claim(directory);
   try {
     await checkStore(path);
+    await readLogs(path);
     return new LevelStore(await openLevel(path, options.createIfMissing), path);
   } catch (error) {
     openHere.delete(path);
@@ -55,6 +57,12 @@ async function openStore(directory: string, options: { createIfMissing: boolean 
 async function checkStore(directory: string): Promise<void> {
   const damage = await findDamagedTable(directory);
   if (damage !== null) throw new EvenkeelError('corrupt', `the store ${directory} is damaged: ${damage}`);
+}
+
+/** LevelDB skips a log of recent writes that it cannot read, and then deletes it. So it must not get that far. */
+async function readLogs(directory: string): Promise<void> {
+  for (const name of await list(directory))
+    if (/^\d+\.log$/.test(name)) await readWhole(join(directory, name));
 }
 
 class LevelStore implements KeyValueStore {
@@ -124,7 +132,7 @@ async function makeDirectory(directory: string): Promise<void> {
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     await access(directory, constants.W_OK | constants.X_OK);
-    await syncDirectory(dirname(resolve(directory)));
+    await syncParent(directory);
   } catch (error) {
     const why = UNUSABLE.get(codeOf(error) ?? '');
     if (why !== undefined) {
@@ -132,6 +140,15 @@ async function makeDirectory(directory: string): Promise<void> {
       throw new EvenkeelError('invalid_argument', text);
     }
     throw diskError(error, `cannot make the directory ${directory}`);
+  }
+}
+
+/** The parent may be closed to this user, as with mode 711, or on a read-only file system that has no sync. */
+async function syncParent(directory: string): Promise<void> {
+  try {
+    await syncDirectory(dirname(resolve(directory)));
+  } catch (error) {
+    if (!['EACCES', 'EPERM', 'EROFS', 'EINVAL'].includes(codeOf(error) ?? '')) throw error;
   }
 }
 
@@ -228,21 +245,25 @@ async function freeBytes(directory: string): Promise<number | null> {
 
 async function usedBytes(directory: string): Promise<number> {
   try {
-    const names = await readdir(directory, { recursive: true });
-    const sizes = await Promise.all(names.map((name) => sizeOf(join(directory, name))));
-    return sizes.reduce((sum, bytes) => sum + bytes, 0);
+    return await sizeOfContent(directory);
   } catch (error) {
     throw diskError(error, `cannot list the directory ${directory}`);
   }
 }
 
-/** LevelDB may delete a file at any time. */
+async function sizeOfContent(directory: string): Promise<number> {
+  const sizes = await Promise.all((await readdir(directory)).map((name) => sizeOf(join(directory, name))));
+  return sizes.reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** LevelDB may delete a file at any time, and only root may read the `lost+found` of a volume. */
 async function sizeOf(path: string): Promise<number> {
   try {
     const found = await stat(path);
+    if (found.isDirectory()) return await sizeOfContent(path);
     return found.isFile() ? found.size : 0;
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return 0;
+    if (['ENOENT', 'EACCES', 'ELOOP'].includes(codeOf(error) ?? '')) return 0;
     throw error;
   }
 }
@@ -270,7 +291,7 @@ async function openLockStore(path: string): Promise<Store> {
   try {
     return await openLevel(path, true);
   } catch (error) {
-    if (isLocked(error)) throw error;
+    if (isLocked(error) || isSystemRefusal(error)) throw error;
     const names = (await readdir(path)).filter((name) => name !== 'LOCK');
     await Promise.all(names.map((name) => rm(join(path, name), { recursive: true })));
     return openLevel(path, true);
@@ -321,6 +342,7 @@ function inUse(directory: string): EvenkeelError {
 function storeError(error: unknown, directory: string): EvenkeelError {
   if (error instanceof EvenkeelError) return error;
   if (isLocked(error)) return inUse(directory);
+  if (isSystemRefusal(error)) return diskError(error, `the store ${directory} failed`);
   const text = reasonOf(error);
   if (causeCode(error) === 'LEVEL_CORRUPTION' || text.startsWith('Corruption')) {
     return new EvenkeelError('corrupt', `the store ${directory} is damaged: ${text}`);
@@ -331,30 +353,8 @@ function storeError(error: unknown, directory: string): EvenkeelError {
   return diskError(error, `the store ${directory} failed`);
 }
 
-function diskError(error: unknown, what: string): EvenkeelError {
-  if (error instanceof EvenkeelError) return error;
-  const text = reasonOf(error);
-  const full = codeOf(error) === 'ENOSPC' || text.includes('No space left');
-  const advice = full ? '; free some space and restart the node' : '';
-  return new EvenkeelError('disk_failed', `${what}: ${text}${advice}`);
-}
-
 function isLocked(error: unknown): boolean {
-  return causeCode(error) === 'LEVEL_LOCKED';
-}
-
-function causeCode(error: unknown): string | undefined {
-  return error instanceof Error && error.cause !== undefined ? codeOf(error.cause) : codeOf(error);
-}
-
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? error.cause.message : error.message;
-}
-
-function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined;
-  return typeof error.code === 'string' ? error.code : undefined;
+  return causeCode(error) === 'LEVEL_LOCKED' && !isSystemRefusal(error);
 }
 
 /**

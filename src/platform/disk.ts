@@ -7,7 +7,7 @@ export interface Disk {
   openStore(directory: string, options: { createIfMissing: boolean }): Promise<KeyValueStore>;
   /**
    * Reads the files of a store, open or not. LevelDB does not notice when one that it uses turns bad.
-   * @throws EvenkeelError `corrupt`, with the name of a damaged file
+   * @throws EvenkeelError `corrupt`, with the name of a damaged file; `disk_failed` if a file cannot be read
    */
   checkStore(directory: string): Promise<void>;
   makeDirectory(directory: string): Promise<void>;

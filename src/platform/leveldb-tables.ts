@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { codeOf, diskError } from './disk-errors.ts';
 
 /**
  * LevelDB, as the binding opens it, does not check the checksums of its tables: a flipped bit makes it return
@@ -22,6 +23,7 @@ const CRC_MASK_DELTA = 0xa282ead8;
 /**
  * Describes the first damaged table. Returns null if there is none, or if LevelDB itself will fail to open
  * the store.
+ * @throws EvenkeelError `disk_failed` if a file exists and cannot be read
  */
 export async function findDamagedTable(directory: string): Promise<string | null> {
   for (const [name, bytes] of await readTables(directory)) {
@@ -40,12 +42,13 @@ async function damageOf(directory: string, name: string, bytes: number): Promise
 }
 
 /**
- * Returns the size of each table in use, by file name. Empty if the manifest is unreadable, which LevelDB reports
+ * Returns the size of each table in use, by file name. Empty if the manifest is missing or malformed, which LevelDB reports
  * itself.
  */
 export async function readTables(directory: string): Promise<ReadonlyMap<string, number>> {
   const current = await readOrNull(join(directory, 'CURRENT'));
-  const manifest = current && (await readOrNull(join(directory, current.toString('latin1').trim())));
+  const name = current?.toString('latin1').trim() ?? '';
+  const manifest = /^MANIFEST-\d{1,20}$/.test(name) ? await readOrNull(join(directory, name)) : null;
   const tables = new Map<number, number>();
   try {
     for (const edit of logRecords(manifest ?? Buffer.alloc(0))) applyEdit(new Cursor(edit), tables);
@@ -221,10 +224,12 @@ function crcOf(byte: number, zeros: number): number {
   return CRC32C_TABLE[256 * zeros + (byte & 0xff)] ?? 0;
 }
 
+/** Returns null if the file does not exist. */
 async function readOrNull(path: string): Promise<Buffer | null> {
   try {
     return await readFile(path);
-  } catch {
-    return null;
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return null;
+    throw diskError(error, `cannot read ${path}`);
   }
 }

@@ -1,8 +1,9 @@
 import { constants } from 'node:fs';
-import { access, copyFile, mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
+import { access, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { Disk, FixedFile, KeyValueStore } from './disk.ts';
+import { codeOf } from './disk-errors.ts';
 import { createLevelDisk } from './disk-leveldb.ts';
 import { EvenkeelError } from '../errors.ts';
 import { readTables } from './leveldb-tables.ts';
@@ -42,16 +43,54 @@ async function openInMemory(disk: Disk, path: string, sizeBytes: number): Promis
 
 /** LevelDB changes files even if it only reads. So it gets a directory of its own, with the same content. */
 async function openCopy(disk: Disk, directory: string): Promise<KeyValueStore> {
-  const copy = await mkdtemp(join(tmpdir(), 'evenkeel-read-only-'));
+  const content = await contentOf(disk, directory);
+  const failures: string[] = [];
+  // A container with a read-only root has shared memory, or at least the volume of its data.
+  for (const place of new Set([tmpdir(), '/var/tmp', '/dev/shm', dirname(directory)])) {
+    try {
+      return await openIn(place, disk, content);
+    } catch (error) {
+      // An EvenkeelError is about the store, unless LevelDB has run out of space here.
+      const errno = error instanceof EvenkeelError ? error.data['errno'] : codeOf(error);
+      if (error instanceof EvenkeelError && errno !== 'ENOSPC' && errno !== 'EDQUOT') throw error;
+      failures.push(`${place}: ${String(errno)}`);
+    }
+  }
+  const message = `no temporary directory can be written (${failures.join(', ')}): set TMPDIR to one that can`;
+  throw new EvenkeelError('invalid_argument', message);
+}
+
+/** The files of a store, by name. */
+interface Content {
+  readonly directory: string;
+  readonly linked: readonly string[];
+  readonly copied: ReadonlyMap<string, Uint8Array>;
+}
+
+async function contentOf(disk: Disk, directory: string): Promise<Content> {
+  const tables = await readTables(directory);
+  const linked: string[] = [];
+  const copied = new Map<string, Uint8Array>();
+  for (const name of await disk.list(directory)) {
+    const path = join(directory, name);
+    // Tables are large, and LevelDB never changes one in use. The link to LOCK makes it take the original's lock.
+    if (tables.has(name) || (name === 'LOCK' && (await isWritable(path)))) linked.push(name);
+    const bytes = COPIED.test(name) ? await disk.readFile(path) : null;
+    if (bytes !== null) copied.set(name, bytes);
+  }
+  return { directory, linked, copied };
+}
+
+async function openIn(
+  place: string,
+  disk: Disk,
+  { directory, linked, copied }: Content,
+): Promise<KeyValueStore> {
+  const copy = await realpath(await mkdtemp(join(place, 'evenkeel-read-only-')));
   const remove = (): Promise<void> => rm(copy, { recursive: true, force: true });
   try {
-    const tables = await readTables(directory);
-    for (const name of await readdir(directory)) {
-      const [from, to] = [resolve(directory, name), join(copy, name)];
-      // Tables are large, and LevelDB never changes one in use. The link to LOCK makes it take the original's lock.
-      if (tables.has(name) || (name === 'LOCK' && (await isWritable(from)))) await symlink(from, to);
-      else if (COPIED.test(name)) await copyFile(from, to);
-    }
+    for (const name of linked) await symlink(resolve(directory, name), join(copy, name));
+    for (const [name, bytes] of copied) await writeFile(join(copy, name), bytes);
     const store = await disk.openStore(copy, { createIfMissing: false });
     return {
       get: (key) => store.get(key),
@@ -64,7 +103,8 @@ async function openCopy(disk: Disk, directory: string): Promise<KeyValueStore> {
     };
   } catch (error) {
     await remove();
-    throw aboutOriginal(error, copy, directory);
+    if (!(error instanceof EvenkeelError)) throw error;
+    throw new EvenkeelError(error.code, error.message.replaceAll(copy, directory), error.data);
   }
 }
 
@@ -75,10 +115,4 @@ async function isWritable(path: string): Promise<boolean> {
   } catch {
     return false;
   }
-}
-
-function aboutOriginal(error: unknown, copy: string, directory: string): unknown {
-  if (error instanceof EvenkeelError)
-    return new EvenkeelError(error.code, error.message.replaceAll(copy, directory));
-  return new EvenkeelError('disk_failed', `cannot read the store ${directory}: ${String(error)}`);
 }

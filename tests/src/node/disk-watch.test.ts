@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { DiskWatch, type DiskStatus } from '../../../src/node/index.ts';
 import type { Disk, KeyValueStore } from '../../../src/platform/disk.ts';
+import { diskError } from '../../../src/platform/disk-errors.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logger.ts';
 import { SyncTimes } from '../../../src/platform/sync-times.ts';
 import { SimProcess, SimWorld } from '../../../src/sim/index.ts';
@@ -40,7 +41,7 @@ it('a slow disk is reported though the system does not say how much space is fre
 
 const TEN_MINUTES_MS = 600_000;
 
-function watching() {
+function watching(failure = new Error('damage')) {
   const clock = new VirtualClock();
   const disk = { freeBytes: 100 as number | null, syncMs: 0, gate: new Gate() };
   const events: string[] = [];
@@ -51,7 +52,7 @@ function watching() {
     onTrouble: () => events.push('trouble'),
     check: () => (
       events.push('check'),
-      new Promise((_, reject) => clock.setTimeout(() => reject(new Error('damage')), 10))
+      new Promise((_, reject) => clock.setTimeout(() => reject(failure), 10))
     ),
     onDamage: (error) => events.push(String(error)),
   });
@@ -111,4 +112,13 @@ it('a stopped watch sets no timer, and reports nothing of the look that was unde
   await disk.gate.open();
   clock.setTimeout = () => expect.unreachable('a timer was set');
   expect(await after(5_000)).toEqual([]);
+});
+
+it('a check that runs out of file descriptors is repeated, and is not damage', async () => {
+  const { after } = watching(diskError(Object.assign(new Error('open'), { code: 'EMFILE' }), 'cannot read'));
+  expect(await after(2 * TEN_MINUTES_MS)).toEqual([
+    'check',
+    expect.stringContaining('warn: could not'),
+    'check',
+  ]);
 });
