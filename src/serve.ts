@@ -85,8 +85,9 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
     processMetrics: createProcessMetrics(config.nodeId),
     onFatal: (error) => stoppedItself(error),
   });
-  if (config.tls !== undefined) {
-    // With keys to read again, SIGHUP no longer asks the node to stop. A failed start is reported below.
+  const hasAuditFile = (config.access?.auditLog?.path ?? '-') !== '-';
+  if (config.tls !== undefined || hasAuditFile) {
+    // Tools that renew keys or rotate logs send SIGHUP, and mean no stop. A failed start is reported below.
     const reload = (): void => void starting.then((node) => node.reloadKeys()).catch(() => {});
     process.removeAllListeners('SIGHUP').on('SIGHUP', reload);
   }

@@ -1,4 +1,5 @@
 import { pino } from 'pino';
+import { LogDestination } from './log-destination.ts';
 import type { LogLevel } from './log-levels.ts';
 import { printable } from './printable.ts';
 import { withoutSecrets } from './secrets.ts';
@@ -24,15 +25,15 @@ export interface Logger {
 
 /**
  * Creates a logger of JSON lines, on stderr by default. It writes each line at once, so that none is lost in
- * a crash.
+ * a crash. While stderr takes no lines, they wait or are lost, and the process continues.
  */
 export function createLogger(options: {
   readonly level: LogLevel;
   readonly node: string;
   readonly destination?: { write(line: string): void };
 }): Logger {
-  const destination = options.destination ?? pino.destination({ dest: 2, sync: true });
-  return pino(
+  const destination = options.destination ?? new LogDestination(process.stderr);
+  const logger = pino(
     {
       level: options.level,
       base: { node: options.node },
@@ -43,6 +44,9 @@ export function createLogger(options: {
     },
     destination,
   );
+  if (destination instanceof LogDestination)
+    destination.onRecovered = (lost) => logger.warn({ lost }, 'the log is written again: lines were lost');
+  return logger;
 }
 
 /** Drops every line. */

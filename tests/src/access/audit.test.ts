@@ -1,4 +1,13 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { auditedParams } from '../../../src/access/audit-params.ts';
@@ -94,4 +103,22 @@ it("a node's log shows no token and no JWT", async () => {
     where: expect.stringMatching(/=eyJ[\w-]+\.[\w-]+\.\[redacted\]$/),
     msg: `evk_${'a'.repeat(16)}_[redacted]`,
   });
+});
+
+it.each([
+  ['moved', (name) => renameSync(name, `${name}-old`), 'audit'],
+  ['deleted', (name) => rmSync(name), 'audit'],
+  ['replaced', (name) => (renameSync(name, `${name}-old`), writeFileSync(name, '')), 'audit'],
+  ['truncated', (name) => truncateSync(name), 'audit'],
+  ['moved and blocked', (name) => (renameSync(name, `${name}-old`), symlinkSync('none', name)), 'audit-old'],
+])('an audit file that another program has %s loses no later line', async (_, change, target) => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const file = new RotatingFile(join(path, 'audit'), 10);
+  file.write('before\n');
+  change(join(path, 'audit'));
+  file.write('after\n');
+  file.close();
+  expect(readFileSync(join(path, target), 'utf8')).toMatch(/after\n$/);
+  expect(readdirSync(path)).not.toContain('audit.1');
 });
