@@ -35,6 +35,7 @@ import { createMetrics, type ProcessMetrics, type StorageFigures } from './metri
 import type { Net } from './platform/net.ts';
 import { SyncTimes } from './platform/sync-times.ts';
 import { onePerTurn } from './platform/one-per-turn.ts';
+import { waitingForOwnName } from './platform/own-name.ts';
 import { unawaited } from './platform/unawaited.ts';
 import type { StateView } from './state/index.ts';
 import { VERSION } from './version.ts';
@@ -121,7 +122,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 }
 
 async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningNode> {
-  const { config, clock, net, disk, random, logger } = options;
+  const { config, clock, disk, random, logger } = options;
   const { nodeId: memberId, clusterId } = config;
   const listeners = await prepareListeners(options);
   stoppers.add(() => listeners.keys?.stop());
@@ -133,9 +134,14 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   let storage: RaftStorage | null = directory.storage;
   // The storage must be closed here until Raft owns it.
   stoppers.add(() => storage?.close());
-  const door = await FrontDoor.open(net, config.listen, listeners.client);
+  const doorNet = waitingForOwnName(options.net, clock, (reason) => logger.warn({}, reason));
+  const door = await FrontDoor.open(doorNet, config.listen, listeners.client);
   stoppers.add(() => door.close());
-  const peers = createPeers(options, directory, listeners);
+  const peerNet = waitingForOwnName(options.net, clock, (reason) => {
+    logger.warn({}, reason);
+    door.waitFor(reason);
+  });
+  const peers = createPeers({ ...options, net: peerNet }, directory, listeners);
   await peers.start();
   stoppers.add(() => peers.stop());
   const configuration = await joinGroup(options, { directory, peers, door });

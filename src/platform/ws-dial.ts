@@ -6,17 +6,20 @@ import { EvenkeelError } from '../errors.ts';
 import { describeCertificate } from './handshake.ts';
 import type { ConnectOptions, Connection, DialTls } from './net.ts';
 import { reasonOf } from './refusal.ts';
+import { createSharedLookup } from './shared-lookup.ts';
 import { certificateProblem, contextOf } from './tls.ts';
 import { WebSocketConnection } from './ws-connection.ts';
+
+const lookup = createSharedLookup();
 
 /** `Net.connect` over a real WebSocket. */
 export function connect(address: string, options: ConnectOptions): Promise<Connection> {
   const { path, tls, subprotocol } = options;
   return new Promise((resolve, reject) => {
     const url = `${tls === undefined ? 'ws' : 'wss'}://${address}${path}`;
-    const secure: object = tls === undefined ? {} : tlsOptions(tls);
+    const ofSocket: object = { lookup, ...(tls !== undefined && tlsOptions(tls)) };
     const socket = new WebSocket(url, subprotocol === undefined ? [] : [subprotocol], {
-      ...secure,
+      ...ofSocket,
       perMessageDeflate: false,
       maxPayload: options.maxPayloadBytes,
       handshakeTimeout: options.timeoutMs,
