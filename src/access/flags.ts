@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { MAX_STATE_BYTES } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseBytes } from '../platform/byte-sizes.ts';
+import { parseRoleMap } from './jwt-roles.ts';
 import { AUTH_MODES, OPEN_ACCESS, type AccessConfig, type JwtConfig } from './options.ts';
 
 const MIB = 1024 * 1024;
@@ -19,6 +20,7 @@ export const ACCESS_FLAGS: readonly (readonly [string, string | null, string, st
   ['jwt-audience', 'name', 'the aud that JWTs must have', ''],
   ['jwt-keys', 'path-or-url', "the issuer's JSON Web Key Set", ''],
   ['jwt-roles-claim', 'name', 'the claim with the roles', 'roles'],
+  ['jwt-role-map', 'list', 'roles for JWTs by the value of a claim: claim=value=role,...', ''],
   ['open-metrics', null, 'serve /metrics without credentials', null],
   ['audit-log', 'path', 'file for a line on each write and each denial; -: standard output', ''],
   ['audit-log-size', 'size', 'size at which the audit log is rotated', '100MiB'],
@@ -54,6 +56,12 @@ export const accessFlags = z.object({
     .string()
     .refine(isSafeSource, 'it must be a file, or a URL with https (http only on loopback) and no password'),
   jwtRolesClaim: z.string().min(1, 'it must name a claim'),
+  jwtRoleMap: z.string().transform((text, context) => {
+    const rules = parseRoleMap(text);
+    if (typeof rules !== 'string') return rules;
+    context.addIssue({ code: 'custom', message: rules });
+    return z.NEVER;
+  }),
   openMetrics: z.enum(['true', 'false', '1', '0', '']).transform((text) => text === 'true' || text === '1'),
   auditLog: z.string(),
   auditLogSize: sizeUpTo(100_000 * MIB),
@@ -90,10 +98,11 @@ function jwtOf({
   jwtAudience: audience,
   jwtKeys: keys,
   jwtRolesClaim,
+  jwtRoleMap: roleMap,
 }: AccessFlags): JwtConfig | null {
   const given = [issuer, audience, keys].filter((text) => text !== '').length;
-  if (given === 0) return null;
-  if (given === 3) return { issuer, audience, keys, rolesClaim: jwtRolesClaim };
+  if (given === 0 && roleMap.length === 0) return null;
+  if (given === 3) return { issuer, audience, keys, rolesClaim: jwtRolesClaim, roleMap };
   throw new EvenkeelError('invalid_argument', 'JWTs need all of --jwt-issuer, --jwt-audience and --jwt-keys');
 }
 

@@ -23,6 +23,17 @@ export interface JwtConfig {
   readonly keys: string;
   /** The name of the claim with the roles, or a path to it such as `realm_access.roles`. */
   readonly rolesClaim: string;
+  /** Further roles, for issuers whose JWTs cannot name them. */
+  readonly roleMap?: readonly RoleRule[];
+}
+
+/** Gives a role to each JWT whose claim is this value, or a list with it. */
+export interface RoleRule {
+  /** A name or a path, like `rolesClaim`. */
+  readonly claim: string;
+  readonly value: string;
+  /** A role, or `broker:{CLAIM}` for the broker whose id is the value of that claim. */
+  readonly role: string;
 }
 
 /** Everybody may do everything. */

@@ -16,6 +16,9 @@ it.each([{ tlsDir: 'tls' }, { adminVerifierFile: 'v' }, JWT])(
 it.each([
   [{ auth: 'on' }, '--auth'],
   [{ ...JWT, auth: 'off' }, 'checks no tokens'],
+  [{ jwtRoleMap: 'sub=ci=view' }, 'need all of'],
+  [{ ...JWT, jwtRoleMap: 'ci=view' }, 'is not claim=value=role'],
+  [{ ...JWT, jwtRoleMap: 'sub=a=veiw,sub=b=admin' }, '"veiw" is not a role'],
   [{ ...JWT, jwtAudience: '' }, 'need all of'],
   [{ ...JWT, jwtKeys: 'http://id.example/keys' }, 'https'],
   [{ maxStateBytes: '401MiB' }, 'from 1MiB to 400MiB'],

@@ -3,8 +3,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { expect, it, onTestFinished } from 'vitest';
-import { createJwtVerifier, JWT_CLOCK_SKEW_MS, KEY_FILE_MAX_AGE_MS } from '../../../src/access/jwt.ts';
-import { createSystemClock, SILENT_LOGGER } from '../../../src/index.ts';
+import { KEY_FILE_MAX_AGE_MS, KEY_URL_MAX_AGE_MS } from '../../../src/access/jwt-keys.ts';
+import { parseRoleMap } from '../../../src/access/jwt-roles.ts';
+import { createJwtVerifier, JWT_CLOCK_SKEW_MS } from '../../../src/access/jwt.ts';
+import { createSystemClock } from '../../../src/index.ts';
+import { loggerInto } from '../../support/certificates.ts';
 import { createIssuer, ISSUED } from '../../support/issuer.ts';
 
 const issuer = await createIssuer();
@@ -13,6 +16,7 @@ const NOW = 1_000_000;
 function verifier(
   change: object = {},
   file = { keys: issuer.keys, nowMs: 0 },
+  logged: string[] = [],
 ): ReturnType<typeof createJwtVerifier> {
   const clock = { ...createSystemClock(), now: () => file.nowMs, wallNow: () => NOW * 1_000 };
   const config = {
@@ -25,7 +29,7 @@ function verifier(
   return createJwtVerifier(config, {
     clock,
     disk: { readFile: async () => Buffer.from(file.keys) },
-    logger: SILENT_LOGGER,
+    logger: loggerInto(logged),
   });
 }
 
@@ -35,6 +39,7 @@ it.each([
   ['scope', { scope: 'openid operate', roles: ['admin'] }, 'operate'],
   ['realm_access.roles', { realm_access: { roles: ['view'] } }, 'view'],
   ['https://example.com/roles', { 'https://example.com/roles': ['view'] }, 'view'],
+  ['access.ek.example.org.roles', { access: { ek: {}, 'ek.example.org': { roles: ['view'] } } }, 'view'],
   ['realm_access.roles', {}, null],
 ])('the claim %s of the JWT %j gives the role %s', async (rolesClaim, claims, role) => {
   expect(await (await verifier({ rolesClaim }))(await issuer.sign(claims))).toMatchObject({
@@ -62,6 +67,7 @@ it.each([
     'the public keys as a shared secret',
     new SignJWT(claims).setProtectedHeader({ alg: 'HS256', kid: 'k1' }).sign(Buffer.from(issuer.keys)),
   ],
+  ['the type of a logout', issuer.sign({}, { kid: 'k1', typ: 'logout+jwt' })],
   ['malformed parts', 'a.b.c'],
 ])('a JWT with %s is refused', async (_, jwt) => {
   await expect((await verifier())(await jwt)).rejects.toMatchObject({ code: 'unauthenticated' });
@@ -76,15 +82,95 @@ it('a file of keys is read again, and must be valid at the start', async () => {
   await expect(verifier({}, { keys: '{}', nowMs: 0 })).rejects.toThrow('--jwt-keys');
 });
 
-it('keys come from a URL, and a login can be retried while it fails', async () => {
-  let status = 503;
-  const server = createServer((_, response) =>
-    response.writeHead(status, { connection: 'close' }).end(issuer.keys),
-  );
+const ROLE_MAP = parseRoleMap(
+  'sub=system:serviceaccount:prod:ci=operate, email=ann@example.org=admin, groups=cn=ops\\,dc=org=view,' +
+    'scope=ek.read=view, sub=brokers=broker:{kubernetes.io.pod.name}, project=7=broker:b7',
+);
+
+it.each([
+  [{ sub: 'system:serviceaccount:prod:ci' }, 'operate'],
+  [{ sub: 'x system:serviceaccount:prod:ci' }, null],
+  [{ sub: 'system:serviceaccount:prod:ci', roles: ['admin'] }, 'admin'],
+  [{ email: 'ann@example.org', email_verified: true, roles: ['view'] }, 'admin'],
+  [{ email: 'ann@example.org', email_verified: false }, null],
+  [{ groups: ['other', 'cn=ops,dc=org'] }, 'view'],
+  [{ scope: 'openid ek.read' }, 'view'],
+  [{ project: 7 }, 'broker:b7'],
+  [{ sub: 'brokers' }, null],
+  [{ sub: 'other', 'kubernetes.io': { pod: { name: 'b-0' } } }, null],
+])('the role map gives the JWT %j the role %s', async (given, role) => {
+  const verify = await verifier({ roleMap: ROLE_MAP });
+  expect(await verify(await issuer.sign(given))).toMatchObject({ name: `jwt:${given.sub ?? 'ann'}`, role });
+});
+
+it('pods that share a service account are brokers and principals of their own', async () => {
+  const verify = await verifier({ roleMap: ROLE_MAP });
+  const jwt = await issuer.sign({ sub: 'brokers', 'kubernetes.io': { pod: { name: 'b-0' } } });
+  expect(await verify(jwt)).toMatchObject({ name: 'jwt:brokers/broker:b-0', role: 'broker:b-0' });
+});
+
+it('a JWT without a key id is checked against each key', async () => {
+  const [second, stranger] = [await createIssuer('k2'), await createIssuer('k3')];
+  const keys = JSON.stringify({ keys: [issuer, second].flatMap((each) => JSON.parse(each.keys).keys) });
+  const verify = await verifier({}, { keys, nowMs: 0 });
+  await expect(verify(await second.sign({}, {}))).resolves.toBeDefined();
+  await expect(verify(await stranger.sign({}, {}))).rejects.toMatchObject({ code: 'unauthenticated' });
+});
+
+it('a half-written file of keys does not replace the last keys', async () => {
+  const file = { keys: issuer.keys, nowMs: 0 };
+  const verify = await verifier({}, file);
+  Object.assign(file, { keys: '{"ke', nowMs: KEY_FILE_MAX_AGE_MS });
+  await expect(verify(await issuer.sign({}))).resolves.toBeDefined();
+});
+
+async function served(status: number) {
+  const site = { status, keys: issuer.keys, nowMs: 0, fetches: 0 };
+  const server = createServer((_, response) => {
+    site.fetches += 1;
+    const moved = site.status === 301 && { location: '/new' };
+    response.writeHead(site.status, { connection: 'close', ...moved }).end(site.keys);
+  });
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const verify = await verifier({ keys: `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys` });
-  await expect(verify(await issuer.sign({}))).rejects.toMatchObject({ code: 'unavailable' });
-  status = 200;
-  await expect(verify(await issuer.sign({}))).resolves.toBeDefined();
+  const logged: string[] = [];
+  const keys = `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys`;
+  const verify = await verifier({ keys }, site, logged);
+  const login = async (by = issuer) =>
+    verify(await by.sign({})).then(
+      () => 'ok',
+      ({ code }) => code,
+    );
+  return { site, server, logged, login };
+}
+
+it('a node asks an issuer that is down less and less often, and logs why once', async () => {
+  const { site, logged, login } = await served(503);
+  for (; site.nowMs < 100_000; site.nowMs += 1_000) expect(await login()).toBe('unavailable');
+  // At 0, 1, 3, 7, 15, 31, 61 and 91 s.
+  expect([site.fetches, logged]).toEqual([8, [expect.stringContaining('HTTP status 503')]]);
+  Object.assign(site, { status: 200, nowMs: 121_000 });
+  expect(await login()).toBe('ok');
+});
+
+it('the last keys stay in use while the issuer is down, and a new key is fetched once it is back', async () => {
+  const { site, login } = await served(200);
+  const next = await createIssuer('k2');
+  expect([await login(), await login(next), site.fetches]).toEqual(['ok', 'unauthenticated', 1]);
+  Object.assign(site, { status: 503, nowMs: KEY_URL_MAX_AGE_MS });
+  expect([await login(), await login(next), site.fetches]).toEqual(['ok', 'unavailable', 2]);
+  Object.assign(site, { status: 200, keys: next.keys, nowMs: KEY_URL_MAX_AGE_MS + 1_000 });
+  expect([await login(next), await login()]).toEqual(['ok', 'unauthenticated']);
+});
+
+it('the log names a redirect and a refused connection', async () => {
+  const { site, server, logged, login } = await served(301);
+  await login();
+  await once(server.close(), 'close');
+  site.nowMs = 1_000;
+  await login();
+  expect(logged).toEqual([
+    expect.stringContaining('redirect to /new'),
+    expect.stringContaining('ECONNREFUSED'),
+  ]);
 });

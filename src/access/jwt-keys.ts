@@ -1,0 +1,135 @@
+import type { JWTVerifyGetKey } from 'jose';
+import type { Clock } from '../../raft/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { Disk } from '../platform/disk.ts';
+import type { Logger } from '../platform/logger.ts';
+
+/** A file of keys is read again after this time, so that keys change without a restart. */
+export const KEY_FILE_MAX_AGE_MS = 10_000;
+export const KEY_URL_MAX_AGE_MS = 10 * 60_000;
+/** A JWT with an unknown key makes the node fetch the keys again, once they are this old. */
+const UNKNOWN_KEY_AGE_MS = 30_000;
+const FETCH_TIMEOUT_MS = 5_000;
+const BACKOFF_MIN_MS = 1_000;
+const BACKOFF_MAX_MS = 30_000;
+
+export interface Surroundings {
+  readonly clock: Clock;
+  readonly disk: Pick<Disk, 'readFile'>;
+  readonly logger: Logger;
+}
+
+/** Throws if the text is not a JSON Web Key Set. */
+type ParseKeys = (text: string) => JWTVerifyGetKey;
+
+/** The keys of a JWT issuer, from a file or a URL. While they cannot be read, the last ones stay in use. */
+export class IssuerKeys {
+  readonly #source: string;
+  readonly #isUrl: boolean;
+  readonly #parse: ParseKeys;
+  readonly #around: Surroundings;
+  #keys: JWTVerifyGetKey | null = null;
+  #readAtMs = -Infinity;
+  #reading: Promise<void> | null = null;
+  /** Null unless the last attempt to read them failed. */
+  #outage: { readonly reason: string; readonly backoffMs: number; readonly retryAtMs: number } | null = null;
+
+  private constructor(source: string, parse: ParseKeys, around: Surroundings) {
+    this.#source = source;
+    this.#isUrl = /^https?:\/\//i.test(source);
+    this.#parse = parse;
+    this.#around = around;
+  }
+
+  /**
+   * Reads a file now, and a URL at the first login: a node must start while the issuer is down.
+   * @throws EvenkeelError `invalid_argument` if the file cannot be read
+   */
+  static async open(source: string, parse: ParseKeys, around: Surroundings): Promise<IssuerKeys> {
+    const keys = new IssuerKeys(source, parse, around);
+    try {
+      if (!keys.#isUrl) await keys.#read();
+    } catch (error) {
+      const message = `--jwt-keys: ${source} is not a readable JSON Web Key Set: ${reasonOf(error)}`;
+      throw new EvenkeelError('invalid_argument', message);
+    }
+    return keys;
+  }
+
+  /** Returns the key that a JWT names. Rejects with `unavailable` if the issuer may have it but cannot be asked. */
+  async find(...jwt: Parameters<JWTVerifyGetKey>): Promise<Awaited<ReturnType<JWTVerifyGetKey>>> {
+    const refreshed = this.#refresh(this.#isUrl ? KEY_URL_MAX_AGE_MS : KEY_FILE_MAX_AGE_MS);
+    // An issuer that is known to be down must not delay logins.
+    if (this.#keys === null || this.#outage === null) await refreshed;
+    if (this.#keys === null) throw unavailable();
+    try {
+      return await this.#keys(...jwt);
+    } catch (error) {
+      if ((error as { code?: unknown }).code !== 'ERR_JWKS_NO_MATCHING_KEY') throw error;
+    }
+    await this.#refresh(UNKNOWN_KEY_AGE_MS);
+    if (this.#outage !== null) throw unavailable();
+    return this.#keys(...jwt);
+  }
+
+  /** Reads the keys if they are this old, unless it is too soon after a failure. Never rejects. */
+  async #refresh(maxAgeMs: number): Promise<void> {
+    const nowMs = this.#around.clock.now();
+    if (nowMs - this.#readAtMs < maxAgeMs || nowMs < (this.#outage?.retryAtMs ?? -Infinity)) return;
+    this.#reading ??= this.#read()
+      .catch((error: unknown) => this.#failed(reasonOf(error)))
+      .finally(() => (this.#reading = null));
+    await this.#reading;
+  }
+
+  async #read(): Promise<void> {
+    const { clock, disk, logger } = this.#around;
+    const bytes = this.#isUrl ? await download(this.#source) : await disk.readFile(this.#source);
+    if (bytes === null) throw new Error('it does not exist');
+    this.#keys = this.#parse(new TextDecoder().decode(bytes));
+    this.#readAtMs = clock.now();
+    if (this.#outage !== null) logger.info({}, 'the keys of the JWT issuer can be read again');
+    this.#outage = null;
+  }
+
+  #failed(reason: string): void {
+    const { clock, logger } = this.#around;
+    const effect = this.#keys === null ? 'logins by JWT fail' : 'keeping the last ones';
+    if (reason !== this.#outage?.reason)
+      logger.warn({ source: this.#source, reason }, `the keys of the JWT issuer cannot be read: ${effect}`);
+    const backoffMs =
+      this.#outage === null ? BACKOFF_MIN_MS : Math.min(2 * this.#outage.backoffMs, BACKOFF_MAX_MS);
+    this.#outage = { reason, backoffMs, retryAtMs: clock.now() + backoffMs };
+  }
+}
+
+/** Follows no redirect: it could lead to a URL without TLS. */
+async function download(url: string): Promise<Uint8Array> {
+  const response = await fetch(url, {
+    headers: { accept: 'application/json, application/jwk-set+json' },
+    redirect: 'manual',
+    signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
+  });
+  if (response.status === 200) return new Uint8Array(await response.arrayBuffer());
+  await response.body?.cancel();
+  const location = response.headers.get('location');
+  const redirect = location === null ? '' : `, a redirect to ${location}: give --jwt-keys the final URL`;
+  throw new Error(`HTTP status ${response.status}${redirect}`);
+}
+
+/** `fetch` says only "fetch failed". The reason is in the cause. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ');
+  if (error.cause !== undefined) return reasonOf(error.cause);
+  const isUntrusted = /SELF_SIGNED|^UNABLE_TO_(?:GET_ISSUER|VERIFY)/.test(
+    String((error as { code?: unknown }).code),
+  );
+  return isUntrusted
+    ? `${error.message}: set NODE_EXTRA_CA_CERTS to a file with the issuer's CA`
+    : error.message;
+}
+
+function unavailable(): EvenkeelError {
+  return new EvenkeelError('unavailable', 'this node cannot read the keys of the JWT issuer; retry later');
+}
