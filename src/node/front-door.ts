@@ -7,6 +7,7 @@ import {
   RPC_SUBPROTOCOL,
 } from '../protocol/index.ts';
 import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net.ts';
+import { adviceFor } from '../platform/refusal.ts';
 
 /** The handlers of a node that serves. */
 export interface Surfaces {
@@ -22,6 +23,8 @@ interface Behind {
 }
 
 const TRY_AGAIN_LATER = 1013;
+/** A synchronous WebSocket library replies to pings only inside a call. It gets as long as a slow reader. */
+const CLIENT_SILENCE_MS = 30_000;
 
 /**
  * The listener for brokers, RPC and HTTP. It opens before everything else. So a port in use is an error at once, and
@@ -54,12 +57,14 @@ export class FrontDoor {
         '/broker': {
           subprotocols: [JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL],
           maxPayloadBytes: MAX_BROKER_REQUEST_BYTES,
+          maxSilenceMs: CLIENT_SILENCE_MS,
           onConnection: admit('broker'),
         },
         '/rpc': {
           subprotocols: [],
           optionalSubprotocols: [RPC_SUBPROTOCOL],
           maxPayloadBytes: MAX_RPC_MESSAGE_BYTES,
+          maxSilenceMs: CLIENT_SILENCE_MS,
           onConnection: admit('rpc'),
         },
       },
@@ -91,7 +96,9 @@ export class FrontDoor {
 }
 
 function starting(request: IncomingMessage, response: ServerResponse, reason: string): void {
-  const alive = request.url === '/livez';
-  response.writeHead(alive ? 200 : 503, { 'content-type': 'text/plain; charset=utf-8', connection: 'close' });
-  response.end(alive ? 'ok\n' : `not ok: ${reason}\n`);
+  const [path, query] = (request.url ?? '').split('?', 2);
+  const status = path === '/livez' ? 200 : 503;
+  const checks = new URLSearchParams(query).has('verbose') ? '[+] eventLoop\n' : '';
+  const headers = { 'content-type': 'text/plain; charset=utf-8', connection: 'close', ...adviceFor(status) };
+  response.writeHead(status, headers).end(status === 200 ? `${checks}ok\n` : `not ok: ${reason}\n`);
 }

@@ -40,6 +40,11 @@ export interface Route {
   /** Subprotocols that the route chooses if they are offered, but does not ask for. */
   readonly optionalSubprotocols?: readonly string[];
   readonly maxPayloadBytes: number;
+  /**
+   * A client that sends nothing for this long, not even the reply to a ping, is closed with 1013. By default it is
+   * dropped as soon as it misses one ping.
+   */
+  readonly maxSilenceMs?: number;
   onConnection(connection: Connection): void;
 }
 

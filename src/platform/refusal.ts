@@ -35,11 +35,18 @@ export function reasonOf({ statusCode, headers }: IncomingMessage): string {
   return `${typeof reason === 'string' ? plain(reason) : 'it refused the upgrade'} (status ${statusCode})`;
 }
 
-function responseTo({ reason }: Refusal): { headers: Record<string, string>; body: string } {
+/** Returns the headers that tell a client what to do about a status (RFC 9110, 10.2.3 and 15.5.22). */
+export function adviceFor(status: number): Record<string, string> {
+  if (status === 426) return { upgrade: 'TLS/1.3, HTTP/1.1', connection: 'upgrade, close' };
+  return status === 429 || status === 503 ? { 'retry-after': '1' } : {};
+}
+
+function responseTo({ status, reason }: Refusal): { headers: Record<string, string>; body: string } {
   const body = `${plain(reason)}\n`;
   const headers = {
     ...BROWSER_HEADERS,
     connection: 'close',
+    ...adviceFor(status),
     'content-type': 'text/plain; charset=utf-8',
     'content-length': String(body.length),
     [REASON_HEADER]: plain(reason),

@@ -1,4 +1,4 @@
-/** The time between two pings. If nothing was read in between, the connection is dropped. */
+/** The time between two pings. If nothing was read in between, the connection counts as silent. */
 export const PING_EVERY_MS = 5_000;
 
 /**

@@ -9,6 +9,13 @@ import { Liveness, PING_EVERY_MS } from './silence.ts';
 /** How long a peer may take to reply to a close before its socket is dropped. */
 export const CLOSE_GRACE_MS = 1_000;
 const MAX_REASON_BYTES = 123;
+const CLOSE_TRY_LATER = 1013;
+
+/** What a listener sets for the connections that it accepts. */
+interface Accepted {
+  readonly turns?: ReadTurns;
+  readonly maxSilenceMs?: number | undefined;
+}
 
 /** Events that arrive before the owner can set its handlers wait until the end of that turn. */
 export class WebSocketConnection implements Connection {
@@ -23,10 +30,13 @@ export class WebSocketConnection implements Connection {
   readonly #pings: NodeJS.Timeout;
   #early: (() => void)[] | null = [];
   readonly #liveness = new Liveness();
+  readonly #maxSilenceMs: number | undefined;
+  #silentMs = 0;
   #gathering = false;
 
-  constructor(socket: WebSocket, upgrade: IncomingMessage, remoteAddress: string, turns?: ReadTurns) {
-    this.#turns = turns;
+  constructor(socket: WebSocket, upgrade: IncomingMessage, remoteAddress: string, accepted: Accepted = {}) {
+    this.#turns = accepted.turns;
+    this.#maxSilenceMs = accepted.maxSilenceMs;
     this.#socket = socket;
     this.#stream = upgrade.socket;
     this.handshake = handshakeOf(upgrade);
@@ -124,11 +134,17 @@ export class WebSocketConnection implements Connection {
    */
   #ping(): void {
     setImmediate(() => {
-      if (this.#liveness.isSilent(this.#stream.bytesRead)) {
-        this.#socket.terminate();
-        return;
+      this.#silentMs = this.#liveness.isSilent(this.#stream.bytesRead) ? this.#silentMs + PING_EVERY_MS : 0;
+      if (this.#silentMs < (this.#maxSilenceMs ?? PING_EVERY_MS)) {
+        if (this.#socket.readyState === this.#socket.OPEN) this.#socket.ping();
+      } else if (this.#maxSilenceMs === undefined) {
+        this.terminate();
+      } else {
+        this.close(
+          CLOSE_TRY_LATER,
+          `no message and no reply to a ping for ${this.#silentMs / 1_000} s: connect again`,
+        );
       }
-      if (this.#socket.readyState === this.#socket.OPEN) this.#socket.ping();
     });
   }
 }

@@ -13,6 +13,11 @@ import { CLOSE_GRACE_MS, WebSocketConnection } from './ws-connection.ts';
 
 /** The head of a request or upgrade: its size in bytes, and how long a client may take to send it, ms. */
 const HEAD_LIMITS = { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, connectionsCheckingInterval: 2_000 };
+/**
+ * How long an idle HTTP connection stays open. A load balancer must close first, or it answers 502 on a connection that
+ * has just ended. The most patient ones wait 600 s.
+ */
+const KEEP_ALIVE_MS = 620_000;
 /** A socket with more HTTP requests than this without a response is dropped. */
 export const MAX_PIPELINED = 32;
 
@@ -59,9 +64,7 @@ export async function listen(address: string, options: ListenOptions): Promise<L
   const http = serveHttp(options, { host, open, clients, turns });
   const gate = new SocketGate(options, (socket, restriction) => {
     clients.set(socket, { restriction, unanswered: 0, endPace: turns.pace(socket) });
-    http.emit('connection', socket);
-    // Unless somebody else listens, Node's parser reads from the system, past the stream and its pace.
-    socket.on('data', () => {});
+    readHttp(http, socket);
   });
   server.on('connection', (socket) => gate.accept(socket));
   // The process has run out of file descriptors. The port stays open.
@@ -90,7 +93,9 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
     if (refusal !== undefined) options.onRefused?.({ ...refusal, host: request.socket.remoteAddress ?? '' });
     return refusal;
   };
-  const server = createHttpServer(HEAD_LIMITS, (request, response) => {
+  // Later versions of Node ask `shouldUpgradeCallback`. Earlier ones hand over every upgrade.
+  const settings = { ...HEAD_LIMITS, keepAliveTimeout: KEEP_ALIVE_MS, shouldUpgradeCallback: wantsWebSocket };
+  const server = createHttpServer(settings, (request, response) => {
     const client = parts.clients.get(request.socket);
     if (
       client === undefined ||
@@ -110,6 +115,13 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
   });
   const upgrades = new Map(Object.entries(routes).map(([path, route]) => [path, upgradeTo(route, parts)]));
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+    // The earlier responses would be written into the new protocol.
+    if (parts.clients.get(socket)?.unanswered !== 0) return void socket.destroy();
+    if (!wantsWebSocket(request)) {
+      socket.unshift(Buffer.concat([headWithoutUpgrade(request), head]));
+      readHttp(server, socket);
+      return;
+    }
     const refusal = screen(request, false);
     const upgrade = upgrades.get(pathOf(request));
     if (refusal === undefined && upgrade !== undefined) upgrade(request, socket, head);
@@ -118,6 +130,26 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
   // The server has no port of its own, and enforces its time limits only from this event on.
   server.emit('listening');
   return server;
+}
+
+function readHttp(server: HttpServer, socket: Duplex): void {
+  server.emit('connection', socket);
+  // Unless somebody else listens, Node's parser reads from the system, past the stream and its pace.
+  socket.off('data', ignore).on('data', ignore);
+}
+
+function ignore(): void {}
+
+function wantsWebSocket({ headers }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket';
+}
+
+/** A server may ignore an offer such as `Upgrade: h2c` (RFC 9110, 7.8), which Java and curl make unasked. */
+function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
+  const lines = rawHeaders.flatMap((name, i) =>
+    i % 2 === 1 || name.toLowerCase() === 'upgrade' ? [] : [`${name}:${rawHeaders[i + 1]}\r\n`],
+  );
+  return Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${lines.join('')}\r\n`, 'latin1');
 }
 
 function pathOf({ url = '' }: IncomingMessage): string {
@@ -144,7 +176,10 @@ function upgradeTo(route: Route, { open, clients, turns }: Parts): Upgrade {
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
       clients.get(socket)?.endPace();
       const { remoteAddress, remotePort } = request.socket;
-      const connection = new WebSocketConnection(webSocket, request, `${remoteAddress}:${remotePort}`, turns);
+      const connection = new WebSocketConnection(webSocket, request, `${remoteAddress}:${remotePort}`, {
+        turns,
+        maxSilenceMs: route.maxSilenceMs,
+      });
       open.add(connection);
       webSocket.once('close', () => open.delete(connection));
       route.onConnection(connection);

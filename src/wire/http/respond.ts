@@ -1,7 +1,9 @@
+import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock, Timer } from '../../../raft/index.ts';
 import { BYTES_PER_REQUEST, type Quota } from '../../access/index.ts';
 import { ERRORS, EvenkeelError } from '../../errors.ts';
+import { adviceFor } from '../../platform/refusal.ts';
 import type { Reply } from '../rpc/answer-memory.ts';
 import { READ_WINDOW_MS, ReadPace } from '../rpc/read-pace.ts';
 import type { Caller } from '../rpc/call.ts';
@@ -12,6 +14,9 @@ export const BODY_TIMEOUT_MS = 10_000;
 
 /** How often the node checks a client that reads slowly, ms. */
 const POLL_MS = 1_000;
+
+/** A body in another format than plain JSON. Its status is 415. */
+class UnsupportedBody extends EvenkeelError {}
 
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   send(response, status, 'application/json; charset=utf-8', `${JSON.stringify(body)}\n`);
@@ -86,6 +91,7 @@ export function sendText(response: ServerResponse, status: number, body: string)
 export function send(response: ServerResponse, status: number, contentType: string, body: string): void {
   if (response.headersSent || response.destroyed) return;
   response.writeHead(status, {
+    ...adviceFor(status),
     'content-type': contentType,
     'content-length': Buffer.byteLength(body),
   });
@@ -97,7 +103,7 @@ export function sendError(
   response: ServerResponse,
   caller: Caller,
   error: EvenkeelError,
-  status: number = ERRORS[error.code].http,
+  status: number = error instanceof UnsupportedBody ? 415 : ERRORS[error.code].http,
 ): void {
   const { message, data } = caller.describe(error);
   if (error.code === 'unauthenticated' && !response.headersSent)
@@ -120,16 +126,23 @@ export function sendWrongVerb(response: ServerResponse, caller: Caller, verbs: r
 /**
  * Reads the whole body as text.
  *
- * @throws `limit_exceeded` past 1 MiB, `invalid_argument` if the content type is not JSON (so that no web page can send
- * it unasked), `protocol_error` if the body is too slow or incomplete.
+ * @throws `limit_exceeded` past 1 MiB, `invalid_argument` if it is compressed or not UTF-8, or if its type is not JSON
+ * (so that no web page can send it unasked), `protocol_error` if the body is too slow or incomplete.
  */
 export async function readJsonBody(request: IncomingMessage, clock: Clock, quota: Quota): Promise<string> {
   const body = await readBody(request, clock);
   if (body.length >= BYTES_PER_REQUEST) await keepPace(quota, body.length);
-  const type = request.headers['content-type'] ?? '';
-  if (body.length > 0 && !/^application\/json\s*(;|$)/i.test(type)) {
-    throw new EvenkeelError('invalid_argument', 'the content type of a body must be application/json');
-  }
+  if (body.length === 0) return '';
+  const { 'content-type': type = '', 'content-encoding': encoding = 'identity' } = request.headers;
+  if (!/^application\/json\s*(;|$)/i.test(type))
+    throw new UnsupportedBody('invalid_argument', 'the content type of a body must be application/json');
+  if (encoding.toLowerCase() !== 'identity')
+    throw new UnsupportedBody(
+      'invalid_argument',
+      'the body must not be compressed: leave out content-encoding',
+    );
+  if (!isUtf8(body))
+    throw new EvenkeelError('invalid_argument', 'the body is not UTF-8: send it in that encoding');
   return body.toString('utf8');
 }
 

@@ -114,8 +114,7 @@ function gatherParams(
 }
 
 function parseBody(text: string): Record<string, unknown> {
-  if (text.trim() === '') return {};
-  const body = parseStrictJson(text, 'the body');
+  const body = text.trim() === '' ? {} : parseStrictJson(text, 'the body');
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
     throw new EvenkeelError('invalid_argument', 'the body must be a JSON object');
   }

@@ -4,6 +4,8 @@ import { EvenkeelError } from '../../errors.ts';
 import { jsonInSlices, type JsonText } from '../../platform/json-in-slices.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 
+/** Each piece is a frame and a write of its own, so a response up to this size is sent as one. */
+const MAX_JOINED_BYTES = 16 * 1024;
 /** The longest answer of one call, bytes. The export of a full state fits, and a client can hold it in one string. */
 export const MAX_ANSWER_BYTES = 500 * 1024 * 1024;
 /** The most bytes in all results of one batch together. */
@@ -88,9 +90,10 @@ export function joined(before: string, replies: readonly Reply[], between: strin
   }
   pieces.push(after);
   const around = Buffer.byteLength(before + after) + between.length * Math.max(0, replies.length - 1);
+  const bytes = replies.reduce((sum, reply) => sum + reply.bytes, around);
   return {
-    pieces,
-    bytes: replies.reduce((sum, { bytes }) => sum + bytes, around),
+    pieces: bytes <= MAX_JOINED_BYTES ? [pieces.join('')] : pieces,
+    bytes,
     release: () => {
       for (const reply of replies) reply.release();
     },

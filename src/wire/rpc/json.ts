@@ -3,7 +3,8 @@ import { EvenkeelError } from '../../errors.ts';
 import { withoutSecrets } from '../../platform/secrets.ts';
 import { parseStrictJson } from '../../platform/strict-json.ts';
 import { joined, MAX_BATCH_BYTES, textOf, type Reply } from './answer-memory.ts';
-import type { Caller } from './call.ts';
+import type { Caller, WireError } from './call.ts';
+import { writtenIds } from './ids.ts';
 import { findMethod } from './registry.ts';
 import type { Client } from './call-slots.ts';
 
@@ -20,7 +21,9 @@ const INVALID_PARAMS = -32602;
 /** What runs the calls of a message and words their errors. */
 export type Calls = Pick<Caller, 'call' | 'describe' | 'answers'>;
 
-type Id = string | number | null;
+/** The id of a request, as JSON text. */
+type Id = string;
+const NO_ID: Id = 'null';
 
 /**
  * Runs one JSON-RPC 2.0 message: a request, a notification or a batch of them.
@@ -33,18 +36,22 @@ export async function answerJsonRpc(text: string, caller: Calls, client: Client)
     message = parseStrictJson(text, 'the message');
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error);
-    return new Answering(caller, client, null).fault(null, PARSE_ERROR, what);
+    return new Answering(caller, client, null).fault(NO_ID, PARSE_ERROR, what);
   }
-  if (!Array.isArray(message)) return new Answering(caller, client, null).one(message);
+  if (!Array.isArray(message)) {
+    const written = mayBeRounded(message) ? writtenIds(text, false).get(0) : undefined;
+    return new Answering(caller, client, null).one(message, written);
+  }
   const answering = new Answering(caller, client, MAX_BATCH_BYTES);
-  if (message.length === 0) return answering.fault(null, INVALID_REQUEST, 'the batch is empty');
+  if (message.length === 0) return answering.fault(NO_ID, INVALID_REQUEST, 'the batch is empty');
   if (message.length > MAX_BATCH) {
     const text = `the batch has ${message.length} requests; the limit is ${MAX_BATCH}`;
     const error = new EvenkeelError('limit_exceeded', text);
-    return answering.refusal(null, error);
+    return answering.refusal(NO_ID, error);
   }
   client.pass.quota.throttle?.charge(message.length - 1);
-  const replies = await Promise.all(message.map((one: unknown) => answering.one(one)));
+  const written = message.some(mayBeRounded) ? writtenIds(text, true) : null;
+  const replies = await Promise.all(message.map((one: unknown, i) => answering.one(one, written?.get(i))));
   const responses = replies.filter((reply) => reply !== null);
   return responses.length === 0 ? null : joined('[', responses, ',', ']');
 }
@@ -62,23 +69,25 @@ class Answering {
     this.#left = maxBytes;
   }
 
-  async one(message: unknown): Promise<Reply | null> {
+  /** @param writtenId a numeric id as the client wrote it */
+  async one(message: unknown, writtenId?: string): Promise<Reply | null> {
     if (typeof message !== 'object' || message === null || Array.isArray(message)) {
-      return this.fault(null, INVALID_REQUEST, 'a request must be an object');
+      return this.fault(NO_ID, INVALID_REQUEST, 'a request must be an object');
     }
     const { jsonrpc, id, method, params } = message as Record<string, unknown>;
-    const known = id === undefined || isId(id) ? (id ?? null) : null;
+    const isValidId = id === undefined || isId(writtenId ?? id);
+    const known = isValidId ? (writtenId ?? JSON.stringify(id ?? null)) : NO_ID;
     if (jsonrpc !== '2.0') return this.fault(known, INVALID_REQUEST, '"jsonrpc" must be "2.0"');
-    if (id !== undefined && !isId(id)) {
+    if (!isValidId) {
       return this.fault(
-        null,
+        NO_ID,
         INVALID_REQUEST,
         `"id" must be a string, a number or null, of at most ${MAX_ID_CHARS} characters`,
       );
     }
     if (typeof method !== 'string') return this.fault(known, INVALID_REQUEST, '"method" must be a string');
-    // OpenRPC tools send an empty list to a method without params.
-    const isEmpty = Array.isArray(params) && params.length === 0;
+    // To a method without params, OpenRPC tools send an empty list, and clients in Go and Rust `null`.
+    const isEmpty = params === null || (Array.isArray(params) && params.length === 0);
     const reply = await this.#run(known, method, isEmpty ? {} : params);
     if (id !== undefined) return reply;
     reply.release();
@@ -86,7 +95,7 @@ class Answering {
   }
 
   async #run(id: Id, name: string, params: unknown): Promise<Reply> {
-    if (params !== undefined && (typeof params !== 'object' || params === null || Array.isArray(params))) {
+    if (params !== undefined && (typeof params !== 'object' || Array.isArray(params))) {
       return this.fault(id, INVALID_PARAMS, '"params" must be an object with a key for each parameter');
     }
     try {
@@ -98,7 +107,7 @@ class Answering {
         ...(this.#left !== null && { maxBytes: () => this.#left ?? 0 }),
       });
       if (this.#left !== null) this.#left -= result.bytes;
-      return joined(`{"jsonrpc":"2.0","id":${JSON.stringify(id)},"result":`, [result], '', '}');
+      return joined(`{"jsonrpc":"2.0","id":${id},"result":`, [result], '', '}');
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       return this.refusal(id, error);
@@ -106,25 +115,31 @@ class Answering {
   }
 
   refusal(id: Id, error: EvenkeelError): Reply {
-    return this.#hold({ jsonrpc: '2.0', id, error: this.#caller.describe(error) });
+    return this.#failure(id, this.#caller.describe(error));
   }
 
   fault(id: Id, code: number, message: string): Reply {
     const data = { code: 'invalid_argument', retriable: false } as const;
-    return this.#hold({
-      jsonrpc: '2.0',
-      id,
-      error: { code, message: `JSON-RPC: ${withoutSecrets(message)}`, data },
-    });
+    return this.#failure(id, { code, message: `JSON-RPC: ${withoutSecrets(message)}`, data });
   }
 
-  #hold(response: object): Reply {
-    return this.#caller.answers.keep(textOf(response));
+  #failure(id: Id, error: WireError): Reply {
+    return joined(
+      `{"jsonrpc":"2.0","id":${id},"error":`,
+      [this.#caller.answers.keep(textOf(error))],
+      '',
+      '}',
+    );
   }
 }
 
-function isId(value: unknown): value is Id {
+function isId(value: unknown): boolean {
   return (
     value === null || (typeof value === 'string' && value.length <= MAX_ID_CHARS) || Number.isFinite(value)
   );
+}
+
+function mayBeRounded(request: unknown): boolean {
+  const id = (request as { id?: unknown } | null)?.id;
+  return Number.isFinite(id) && !Number.isSafeInteger(id);
 }

@@ -28,6 +28,7 @@ export class Outbox {
   #unread: Sent[] = [];
   #waitingBytes = 0;
   #pace: ReadPace | null = null;
+  #isCheckDue = false;
   #ended = false;
 
   constructor(connection: Connection, clock: Clock, onStuck: () => void) {
@@ -48,7 +49,8 @@ export class Outbox {
     }
     this.#queue.push(reply);
     this.#waitingBytes += reply.bytes;
-    if (this.#pace === null) this.#pump();
+    const hasSent = this.#pump();
+    if (!this.#isCheckDue) this.#checkLater(hasSent);
   }
 
   /** The connection is closed: drops everything that waits. */
@@ -60,23 +62,37 @@ export class Outbox {
     this.#unread = [];
   }
 
-  #pump(): void {
-    if (this.#ended) return;
+  /** Sends what the connection has capacity for, and releases what was read. Returns whether it sent anything. */
+  #pump(): boolean {
+    const before = this.#sentBytes;
     while (this.#queue.length > 0 && this.#connection.bufferedBytes < HIGH_WATER_BYTES) this.#sendPiece();
-    const taken = this.#sentBytes - this.#connection.bufferedBytes;
+    const taken = this.#takenBytes;
     while (this.#unread[0] !== undefined && this.#unread[0].end <= taken)
       this.#unread.shift()?.reply.release();
-    if (this.#queue.length + this.#unread.length === 0) {
-      this.#pace = null;
-      return;
-    }
-    this.#pace ??= new ReadPace(this.#clock.now(), taken);
-    if (this.#pace.isTooSlow(this.#clock.now(), taken)) {
-      this.#onStuck();
-      return;
-    }
-    // Deferred once more: after a long turn of this process, the operating system first takes what it can.
-    this.#clock.setTimeout(() => this.#clock.defer(() => this.#pump()), POLL_MS);
+    if (this.#queue.length + this.#unread.length === 0) this.#pace = null;
+    else this.#pace ??= new ReadPace(this.#clock.now(), taken);
+    return this.#sentBytes > before;
+  }
+
+  get #takenBytes(): number {
+    return this.#sentBytes - this.#connection.bufferedBytes;
+  }
+
+  /** The connection gathers what is sent in one turn, so only bytes that outlast their turn show a slow reader. */
+  #checkLater(hasSent: boolean): void {
+    this.#isCheckDue = this.#pace !== null;
+    if (!this.#isCheckDue) return;
+    // Deferred after the timer too: after a long turn of this process, the operating system first takes what it can.
+    const check = (): void => this.#clock.defer(() => this.#check());
+    if (hasSent) check();
+    else this.#clock.setTimeout(check, POLL_MS);
+  }
+
+  #check(): void {
+    if (this.#ended) return;
+    const hasSent = this.#pump();
+    if (this.#pace?.isTooSlow(this.#clock.now(), this.#takenBytes) === true) this.#onStuck();
+    else this.#checkLater(hasSent);
   }
 
   #sendPiece(): void {

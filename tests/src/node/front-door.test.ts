@@ -24,6 +24,8 @@ describe('FrontDoor', () => {
     const { address } = await open();
     const get = (path: string): Promise<Response> => fetch(`http://${address}${path}`);
     expect((await get('/livez')).status).toBe(200);
+    expect(await (await get('/livez?verbose')).text()).toBe('[+] eventLoop\nok\n');
+    expect((await get('/readyz')).headers.get('retry-after')).toBe('1');
     for (const path of ['/readyz', '/metrics', '/v1/brokers', '/'])
       expect((await get(path)).status).toBe(503);
     expect(await (await get('/readyz')).text()).toBe('not ok: starting\n');

@@ -6,9 +6,11 @@ import { connect, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, expect, test, vi } from 'vitest';
+import { WebSocket } from 'ws';
 import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
 import type { Connection, ListenOptions, Refused, TlsKeys } from '../../../src/platform/net.ts';
 import { SLICE_BYTES, SLICES_PER_TURN } from '../../../src/platform/read-turns.ts';
+import { PING_EVERY_MS } from '../../../src/platform/silence.ts';
 import { HANDSHAKE_TIMEOUT_MS } from '../../../src/platform/socket-gate.ts';
 import { MAX_SPARE_PER_ADDRESS } from '../../../src/platform/socket-shares.ts';
 import { withTls } from '../../../src/platform/tls.ts';
@@ -286,4 +288,70 @@ test('bodies that are read in turns arrive whole, also at a reader that pauses',
     expect((await buffer(response as http.IncomingMessage)).equals(body)).toBe(true);
   });
   await Promise.all(echoes);
+});
+
+test('an offer of HTTP/2 is ignored, request after request on one connection, with a body of any length', async () => {
+  const ports = new Set();
+  const { at } = await listen({
+    http: async (request, response) => {
+      ports.add(request.socket.remotePort);
+      response.end(await buffer(request));
+    },
+  });
+  const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
+  undo.push(() => agent.destroy());
+  const warned = vi.spyOn(process, 'emitWarning');
+  const headers = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAMAAABk' };
+  for (let i = 0; i < 24; i += 1) {
+    const body = randomBytes([0, 10, 5_000, 200_000][i % 4]);
+    const request = http.request({ ...at, agent, headers, method: 'POST', path: '/ws' });
+    // Without a length the body is sent in chunks.
+    if (i % 3 === 0) request.write(body);
+    request.end(i % 3 === 0 ? undefined : body);
+    const [response] = await once(request, 'response');
+    expect(response.statusCode).toBe(200);
+    expect((await buffer(response)).equals(body)).toBe(true);
+  }
+  expect(ports.size).toBe(1);
+  expect(warned).not.toHaveBeenCalled();
+});
+
+test('an upgrade behind an unanswered request ends the connection', async () => {
+  const { idle } = await listen({ http: () => {} });
+  const [socket] = await idle(1);
+  const head = 'GET / HTTP/1.1\r\nhost: localhost\r\n';
+  socket.write(`${head}\r\n${head}connection: upgrade\r\nupgrade: h2c\r\n\r\n`);
+  await once(socket, 'close');
+  expect(socket.bytesRead).toBe(0);
+});
+
+test('an idle connection outlasts those of load balancers', async () => {
+  const { get } = await listen();
+  const { headers } = await get('/', { headers: { connection: 'keep-alive' } });
+  expect(headers['keep-alive']).toBe('timeout=620');
+});
+
+test('status 426 names the protocol to use', async () => {
+  const { get } = await listen({ tls });
+  const { statusCode, headers } = await get('/');
+  expect([statusCode, headers.upgrade, headers.connection]).toEqual([
+    426,
+    'TLS/1.3, HTTP/1.1',
+    'upgrade, close',
+  ]);
+});
+
+test('a client that ignores pings has the time of its route, and learns why it is closed', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const route = { subprotocols: [], maxPayloadBytes: 9, maxSilenceMs: 30_000, onConnection: () => {} };
+  const { at } = await listen({ routes: { '/ws': route } });
+  const client = new WebSocket(`ws://${at.host}:${at.port}/ws`, { autoPong: false });
+  await once(client, 'open');
+  for (let waitedMs = 0; waitedMs < 30_000; waitedMs += PING_EVERY_MS) {
+    vi.advanceTimersByTime(PING_EVERY_MS);
+    await once(client, 'ping');
+  }
+  vi.advanceTimersByTime(PING_EVERY_MS);
+  const [code, reason] = await once(client, 'close');
+  expect([code, String(reason)]).toEqual([1013, 'no message and no reply to a ping for 30 s: connect again']);
 });

@@ -412,3 +412,27 @@ describe('a client that does not read its response', () => {
     await unread.stop();
   });
 });
+
+describe('what a usual client relies on', () => {
+  it.each([
+    [415, { 'content-type': 'application/x-www-form-urlencoded' }, '{}', 'application/json'],
+    [415, { 'content-type': 'application/json', 'content-encoding': 'gzip' }, '{}', 'compressed'],
+    [400, { 'content-type': 'application/json' }, '{"name": "a", "labels": {"by": "Müller"}}', 'not UTF-8'],
+  ])('status %i for a body in Latin-1 with %j', async (status, headers, text, cause) => {
+    for (const path of ['/v1/resources', '/rpc']) {
+      expect(
+        await fetchJson(path, { method: 'POST', headers, body: Buffer.from(text, 'latin1') }),
+      ).toMatchObject({
+        status,
+        body: { error: { code: 'invalid_argument', message: expect.stringContaining(cause) } },
+      });
+    }
+  });
+
+  it('`Retry-After` with status 503, and not with 404', async () => {
+    admin.node.leaderId = null;
+    const unready = await fetch(`${admin.url}/readyz`);
+    expect([unready.status, unready.headers.get('retry-after')]).toEqual([503, '1']);
+    expect((await fetch(`${admin.url}/none`)).headers.has('retry-after')).toBe(false);
+  });
+});

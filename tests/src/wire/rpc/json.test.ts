@@ -38,7 +38,7 @@ describe('JSON-RPC 2.0', () => {
     ['an id that is an object', request({ method: 'raft.status', id: {} }), -32600, null],
     ['an id that is true', request({ method: 'raft.status', id: true }), -32600, null],
     ['params that are a list', request({ method: 'raft.status', params: [1], id: 1 }), -32602, 1],
-    ['params that are null', request({ method: 'raft.status', params: null, id: 1 }), -32602, 1],
+    ['a param of the wrong type', request({ method: 'broker.show', params: { id: 7 }, id: 1 }), -32602, 1],
     ['params that are text', request({ method: 'raft.status', params: 'x', id: 1 }), -32602, 1],
     ['an unknown method', request({ method: 'foobar', id: '1' }), -32601, '1'],
     ['a method that every JavaScript object has', request({ method: 'toString', id: 1 }), -32601, 1],
@@ -47,6 +47,27 @@ describe('JSON-RPC 2.0', () => {
     expect(refusal).toMatchObject({ jsonrpc: '2.0', id, error: { code } });
     expect(refusal).not.toHaveProperty('result');
     expect(refusal.error.data.retriable).toBe(false);
+  });
+
+  it('takes `params: null` for no params', async () => {
+    expect(await answer(request({ method: 'broker.list', params: null, id: 1 }))).toHaveProperty('result');
+  });
+
+  it('returns ids of 64 bits digit for digit, in results, errors and batches', async () => {
+    const idsIn = async (body: string) =>
+      [...(await (await admin.post(body)).text()).matchAll(/"2\.0","id":([^,]+),/g)].map(([, id]) => id);
+    const one = (id: string, method: string) =>
+      `{"jsonrpc": "2.0", "params": {"id": 5, "x": [1, "id", 2]}, "id" : ${id}, "method": "${method}", "n": 3}`;
+    const list = '{"id": 18446744073709551615, "jsonrpc": "2.0", "method": "broker.list"}';
+    expect(await idsIn(list)).toEqual(['18446744073709551615']);
+    expect(await idsIn(one('-9007199254740993', 'none'))).toEqual(['-9007199254740993']);
+    expect(await idsIn(`[${one('"id"', 'none')}, 7, ${list}, ${one('9007199254740993', 'none')}]`)).toEqual([
+      '"id"',
+      'null',
+      '18446744073709551615',
+      '9007199254740993',
+    ]);
+    expect(await idsIn(one('9'.repeat(257), 'none'))).toEqual(['null']);
   });
 
   it.each([1, 0, -1, 'a', '', null, 1.5])('returns the id %j unchanged', async (id) => {

@@ -53,6 +53,11 @@ function world() {
     get buffered() {
       return buffered;
     },
+    /** The system takes everything, and no timer fires. */
+    async nextTurn(): Promise<void> {
+      buffered = 0;
+      await steps.run();
+    },
     /** The client reads, and then time passes. */
     async pass(ms: number, read: number): Promise<void> {
       buffered = Math.max(0, buffered - read);
@@ -214,5 +219,19 @@ test('what a client read earlier gives it no more time for a later message', asy
 test('the last piece of a message ends it, with nothing more after it', () => {
   const w = world();
   w.outbox.send(w.answers.keep({ pieces: ['x'.repeat(300_000)], bytes: 300_000 }));
+  expect(w.sent).toHaveLength(1);
+});
+
+test('a response does not wait for earlier ones that the connection has only gathered', () => {
+  const w = world();
+  for (const text of ['one', 'two', 'three']) w.outbox.send(w.answers.keep(textOf(text)));
+  expect(w.sent).toEqual(['"one"', '"two"', '"three"']);
+});
+
+test('a long message continues in the next turn, without a timer, if the system has taken its start', async () => {
+  const w = world();
+  w.outbox.send(w.answers.keep({ pieces: ['x'.repeat(300_000), 'y'], bytes: 300_001 }));
+  expect(w.sent).toEqual([]);
+  await w.nextTurn();
   expect(w.sent).toHaveLength(1);
 });
