@@ -170,6 +170,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     ...{ node, raft, clock },
     applicants: () => peers.applicants,
     newcomers: () => peers.newcomers,
+    runsAt: (id: string) => peers.runsAt(id),
   };
   serveMembership(membership);
   stoppers.add(rejoinLostMembers(membership, logger));

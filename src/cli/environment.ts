@@ -49,6 +49,8 @@ export interface ProcessEnvironment extends CliEnvironment {
 export function processEnvironment(): ProcessEnvironment {
   let onLost: (code: string) => void = outputFailed;
   const output = openStandardOutput((code) => onLost(code));
+  // A message that cannot be written must not end a command halfway.
+  process.stderr.on('error', () => {});
   const canDraw = process.env['TERM'] !== 'dumb';
   return {
     net: lazyNet(),

@@ -68,6 +68,8 @@ interface Parts {
   readonly applicants: () => readonly Applicant[];
   /** Former applicants that the group has let in a moment ago. */
   readonly newcomers: () => readonly string[];
+  /** The address at which this node reaches a member now, or its own; `null`: it is not connected. */
+  readonly runsAt: (id: string) => string | null;
 }
 
 /** Pause before another try when no leader takes a change, ms. */
@@ -128,7 +130,7 @@ export function rejoinLostMembers(parts: Parts, logger: Logger): () => void {
 }
 
 async function changeMembers(parts: Parts, change: MemberChange, expiresAt: number): Promise<MemberChanged> {
-  const { raft, clock, applicants, newcomers } = parts;
+  const { raft, clock, newcomers } = parts;
   try {
     // A new leader may change nothing before the first entry of its term is committed.
     await raft.readBarrier(expiresAt, false);
@@ -143,7 +145,7 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
     // A newcomer that votes already may have lost its data once more: it must wait as an applicant first.
     const isNew = newcomers().includes(change.id) && status.configuration.learners.includes(change.id);
     const isRetry = change.action === 'replace' && isNew;
-    const wanted = isRetry ? null : changeOf(change, status, applicants());
+    const wanted = isRetry ? null : changeOf(change, status, parts);
     const configuration =
       wanted === null ? status.configuration : await raft.changeConfiguration([wanted], expiresAt);
     if (wanted !== null) recordInHistory(parts.node, EVENTS[change.action], change.id, change.by);
@@ -164,12 +166,12 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
 function changeOf(
   change: MemberChange,
   { configuration, progress, id: self }: RaftStatus,
-  applicants: readonly Applicant[],
+  { applicants, runsAt }: Pick<Parts, 'applicants' | 'runsAt'>,
 ): ConfigurationChange | null {
   const { id } = change;
   const { members, voters, removed } = configuration;
   const record = members[id];
-  const applicant = applicants.find((each) => each.id === id);
+  const applicant = applicants().find((each) => each.id === id);
   if (change.action === 'add') return additionOf(change, configuration, applicant);
   if (record === undefined) {
     if (change.action === 'remove' && removed.includes(id)) return null;
@@ -184,7 +186,8 @@ function changeOf(
     case 'update': {
       const { address } = change;
       if (address === record.address) return null;
-      checkAddress(configuration, id, address);
+      // Members that have swapped their addresses must be updated one after the other.
+      if (runsAt(id) !== address) checkAddress(configuration, id, address);
       return { type: 'update', id, record: { ...record, address } };
     }
     case 'replace': {

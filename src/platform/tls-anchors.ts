@@ -13,6 +13,11 @@ export class TrustAnchors {
     this.#cas = Array.from(bundle.matchAll(CERTIFICATE), ([pem]) => new X509Certificate(pem));
   }
 
+  /** Whether the bundle has an intermediate together with the CA that signed it. */
+  get hasChain(): boolean {
+    return this.#cas.some((ca) => !ca.checkIssued(ca) && this.#cas.some((parent) => hasSigned(parent, ca)));
+  }
+
   /**
    * The intermediates as TRUSTED CERTIFICATE blocks, at which OpenSSL ends a client's chain. `tls.Server` ignores
    * `allowPartialTrustChain`, so it needs these.

@@ -7,6 +7,7 @@ import { EvenkeelError } from '../errors.ts';
 import { describeCertificate } from './handshake.ts';
 import type { Logger } from './logger.ts';
 import type { Certificate, RotatingKeys, TlsKeys } from './net.ts';
+import { TrustAnchors } from './tls-anchors.ts';
 import { certificatesIn, readTlsFiles, tlsPathsIn } from './tls-files.ts';
 import { certificateProblem, contextOf, serverOptions } from './tls.ts';
 import { unawaited } from './unawaited.ts';
@@ -154,7 +155,7 @@ async function versionOf(directory: string): Promise<string> {
   return found.map((file) => `${file?.ino} ${file?.size} ${file?.ctimeMs}`).join();
 }
 
-async function load({ directory, check }: WatchedKeysOptions): Promise<Loaded> {
+async function load({ directory, check, logger }: WatchedKeysOptions): Promise<Loaded> {
   const paths = tlsPathsIn(directory);
   const keys = readTlsFiles(paths);
   const own = new X509Certificate(keys.cert ?? '');
@@ -166,6 +167,10 @@ async function load({ directory, check }: WatchedKeysOptions): Promise<Loaded> {
         certificateProblem(code ?? message) ?? `fails: ${message}`,
     ));
   if (problem !== null) throw new EvenkeelError('invalid_argument', `${paths.cert} ${problem}`);
+  if (new TrustAnchors(keys.ca ?? '').hasChain) {
+    const text = `${paths.ca} has an intermediate CA and its issuer, so all CAs of that issuer can name members and admins`;
+    logger.warn({}, `${text}: remove the issuer to trust only the intermediate`);
+  }
   const cas = certificatesIn(keys.ca ?? '').sort(byExpiry);
   const chain = [own, ...certificatesIn(keys.cert ?? '').slice(1)];
   const root = cas.findLast((ca) => chain.at(-1)?.checkIssued(ca));

@@ -104,6 +104,20 @@ describe('a node', () => {
     }
   });
 
+  it('keeps serving if its log and its audit lines go to a full disk', async () => {
+    cluster = new Cluster({ nodes: 1 });
+    await cluster.reservePorts();
+    const address = cluster.address(0);
+    const args = [process.execPath, MAIN, ...cluster.serveArguments(0), '--audit-log', '-'];
+    const node = spawn('bash', ['-c', 'exec "$0" "$@" >/dev/full 2>&1', ...args], { stdio: 'ignore' });
+    onTestFinished(() => void node.kill('SIGKILL'));
+    const exited = once(node, 'exit');
+    await until('a ready node', async () => (await fetch(`http://${address}/readyz`)).ok);
+    for (const name of ['a', 'b']) await rpc(address, 'resource.create', { kind: 'stream', name, shards: 1 });
+    node.kill('SIGTERM');
+    expect(await exited).toEqual([0, null]);
+  });
+
   it('exits with 70 and logs the reason when its disk is full', async () => {
     cluster = new Cluster({ nodes: 1 });
     await cluster.reservePorts();

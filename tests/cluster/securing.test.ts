@@ -74,7 +74,7 @@ it('a running cluster moves to TLS and credentials without a failed call, and th
   await expect(stranger.call('resource.list')).rejects.toMatchObject({ code: 'unauthenticated' });
 });
 
-it('then it changes its CA and all certificates without a restart or a failed call', async () => {
+it('then it changes its CA and all certificates without a restart, an election or a failed call', async () => {
   const { ca: old, token } = credentialsIn(secrets);
   const stolen = readTlsFiles(tlsPathsIn(join(secrets, 'member/n2')));
   const next = await TestAuthority.create();
@@ -93,10 +93,14 @@ it('then it changes its CA and all certificates without a restart or a failed ca
   );
 
   const clients = endpoints.map((each) => adminOf(secrets, [each]));
+  const termOf = async () => (await clients[0]?.call('raft.status'))?.term;
+  const term = await termOf();
+  expect(term).toBeGreaterThan(0);
   await underLoad(clients.map(through), () =>
     rotate('no longer trusted', async () => ({ ca: next.own.cert })),
   );
   expect((await clients[0]?.call('resource.list'))?.items).toHaveLength(written);
+  expect(await termOf()).toBe(term);
   for (const each of [...clients, ...links]) each.close();
 
   const thief = connect({ ...stolen, ca: next.own.cert, host: '127.0.0.1', port: cluster.peerPort(0) });

@@ -78,6 +78,7 @@ export class ScriptedLeader {
   } as unknown as ControlNode;
 
   readonly applicants = (): Applicant[] => this.waiting;
+  readonly runsAt = (): null => null;
   readonly newcomers = (): string[] => this.admitted;
 
   call(service: string, params: unknown): Promise<unknown> {

@@ -104,6 +104,11 @@ export class PeerLink {
     return this.#reported;
   }
 
+  /** The address of the open lanes; `null` without any. */
+  get openAt(): string | null {
+    return this.isOpen ? this.#dialed : null;
+  }
+
   get identity(): PeerIdentity | null {
     return this.#identity;
   }

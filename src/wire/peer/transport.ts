@@ -173,6 +173,13 @@ export class PeerTransport implements Transport {
     return this.#listener.address;
   }
 
+  /** The address at which this member reaches a peer now, or its own; `null` if the peer is not connected. */
+  runsAt(member: MemberId): string | null {
+    const { self, peers } = this.#options;
+    if (member === self.memberId) return peers.get(member) ?? this.address;
+    return this.#links.get(member)?.openAt ?? null;
+  }
+
   /** Bytes that the peer has not read yet. */
   bufferedBytes(peer: MemberId): number {
     return this.#links.get(peer)?.bufferedBytes ?? 0;

@@ -339,6 +339,32 @@ describe('members that come and go', () => {
     await write(w, n1, 'x');
     await w.until('the write', () => has(moved, 'x'));
   });
+
+  it('all members return at new addresses, find each other, and can have these recorded', async () => {
+    const w = new ServerWorld();
+    for (const life of await w.quorum()) w.kill(life);
+    const members = new Map(['n1', 'n2', 'n3'].map((id) => [id, `${id}:7599`]));
+    const lives = [...members].map(([id, peerListen]) => w.begin(id, { members, peerListen }));
+    await w.until('a leader', () => w.leader(lives) !== undefined);
+    const leader = w.leader(lives)!;
+    for (const [id, address] of members) await change(w, leader, { action: 'update', id, address });
+    const recorded = leader.running.node.raftStatus().members.map(({ address }) => address);
+    expect(recorded).toEqual([...members.values()]);
+  });
+
+  it('a member takes the recorded address of another only if it runs there', async () => {
+    const w = new ServerWorld();
+    const [n1, , n3] = await w.quorum();
+    await change(w, n1, { action: 'update', id: 'n2', address: 'n3:7599' });
+    const update = () => change(w, n1, { action: 'update', id: 'n3', address: 'n3:7599' });
+    await expect(update()).rejects.toThrow('is the address of n2');
+    w.kill(n3);
+    const members = new Map([['n3', 'n3:7599']]);
+    const moved = w.begin('n3', { members, peerListen: 'n3:7599' });
+    await w.until('n3', () => moved.node?.node.raftStatus().ready === true);
+    await w.advance(2_000);
+    expect(await update()).toMatchObject({ changed: true });
+  });
 });
 
 it('the history and the watch feed have elections and changes of members, and no retry', async () => {

@@ -4,10 +4,9 @@ import * as x509 from '@peculiar/x509';
 import { expect, onTestFinished, test } from 'vitest';
 import { issueCertificate } from '../../../src/platform/certificate-authority.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
-import { SILENT_LOGGER } from '../../../src/platform/logger.ts';
 import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
 import { WatchedKeys } from '../../../src/platform/watched-keys.ts';
-import { inDays, TestKeys, writeKeys } from '../../support/certificates.ts';
+import { inDays, loggerInto, TestKeys, writeKeys } from '../../support/certificates.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
@@ -64,14 +63,18 @@ async function connect(server, client) {
   );
 }
 
-test('a node starts with an intermediate as its only CA', async () => {
+test.each([
+  ['alone', ours.cert, []],
+  ['and its root, and warns of that', root.cert + ours.cert, [expect.stringContaining('remove the issuer')]],
+])('a node starts with an intermediate CA %s', async (_, ca, warnings) => {
   const { path: directory, remove } = await temporaryDirectory();
   onTestFinished(remove);
-  writeKeys(directory, own);
+  writeKeys(directory, { ...own, ca });
+  const lines = [];
   const clock = createSystemClock();
-  const keys = await WatchedKeys.open({ directory, clock, logger: SILENT_LOGGER, check: () => null });
+  const keys = await WatchedKeys.open({ directory, clock, logger: loggerInto(lines), check: () => null });
   keys.stop();
-  expect(keys.current).toEqual(own);
+  expect([keys.current, lines]).toEqual([{ ...own, ca }, warnings]);
 });
 
 test.each([
