@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 /** These replace a module or count garbage, so each needs a process of its own. */
-const ISOLATED = ['tests/src/platform/disk-leveldb.test.ts', 'tests/src/sim/memory.test.ts'];
+const ISOLATED = ['tests/src/platform/disk-{errors,leveldb}.test.ts', 'tests/src/sim/memory.test.ts'];
 /** These start real processes of the built binary. */
 const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
 /** The few of them that `npm test` runs. */
