@@ -23,6 +23,11 @@ export function conflictsOf({ pools, shards }: Cluster, { zones }: Targets): Zon
   });
 }
 
+/** Ends a sentence that states `own` with the figure that it replaces, unless the two are the same. */
+export function insteadOf(own: string | undefined, usual: string | undefined): string {
+  return own === usual ? '' : ` instead of ${usual}`;
+}
+
 /** @param sizes The number of shards of each resource. */
 function conflictsOfRule(brokers: Brokers, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
   const { factor, policy, most, wanted } = rule;
@@ -54,7 +59,7 @@ function conflictsOfRule(brokers: Brokers, rule: ZoneRule, sizes: readonly numbe
     const details = [
       `zone ${zone} has ${brokersShare} of the weight but can hold only ${limit} of the copies without a second copy of some shard`,
       `with balanced brokers (policy broker) ${shardsDoubled} of ${overAll((n) => n)} shards have two or more copies in it, and ${withAtLeast(Math.ceil(factor / 2))} lose their majority with it`,
-      `with spread zones (policy zone) brokers hold ${range(spread)} copies instead of ${range(level)}`,
+      `with spread zones (policy zone) brokers hold ${range(spread)} copies${insteadOf(range(spread), range(level))}`,
     ];
     if (most > wanted)
       details.push(

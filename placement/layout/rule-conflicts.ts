@@ -1,6 +1,7 @@
 import { mayHold, splitShard, type RuleConflict } from '../model/index.ts';
 import { RANK } from './brokers.ts';
 import type { Cluster } from './cluster.ts';
+import { insteadOf } from './conflicts.ts';
 import type { Places } from './objective.ts';
 import { NONE } from './sets.ts';
 import { rounded, type Shares } from './shares.ts';
@@ -61,7 +62,7 @@ function ofConstraints(cluster: Cluster, targets: Targets, r: number, isFull: bo
     return range(rounded(parts.map((part) => part * shards)), among.liveList);
   });
   const price =
-    factor === 0 ? [] : [`each of these brokers should hold ${own} of its copies instead of ${level}`];
+    factor === 0 ? [] : [`each of these brokers should hold ${own} of its copies${insteadOf(own, level)}`];
   return [
     `its constraints allow ${pool.liveList.length} of ${brokers.liveList.length} live brokers`,
     ...clashes,
@@ -84,7 +85,7 @@ function ofLeaderZones({ pools, shards, brokers }: Cluster, r: number, { leader 
   return [
     ...skipped,
     leading.length < able.length &&
-      `zone ${leaderZones[best]} has ${leading.length} of ${able.length} brokers, and each should lead ${own} of its ${count} shards instead of ${level}`,
+      `zone ${leaderZones[best]} has ${leading.length} of ${able.length} brokers, and each should lead ${own} of its ${count} shards${insteadOf(own, level)}`,
     away.length > 0 &&
       `${away.length} of its leaders stay outside zone ${leaderZones[best]}, for a cap, a cordon or the lack of a copy in sync`,
   ].filter((text) => text !== false);

@@ -32,3 +32,10 @@ export function lostAtMs(broker: Broker, { restoreAfterMs }: Pick<Policy, 'resto
   if (broker.maintenance !== undefined && !broker.drain && broker.evicted === undefined) return Infinity;
   return (broker.downSinceMs ?? 0) + (broker.lifecycle === 'left' ? 0 : restoreAfterMs);
 }
+
+/** When the copies of a broker that is gone are replaced if nobody acts, cluster time in ms. */
+export function replacedAtMs(broker: Broker, policy: Policy): number {
+  const atMs = lostAtMs(broker, policy);
+  const { maintenance, ...afterwards } = broker;
+  return atMs < Infinity ? atMs : Math.max(maintenance?.untilMs ?? 0, lostAtMs(afterwards, policy));
+}

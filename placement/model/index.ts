@@ -30,3 +30,4 @@ export * from './failures.ts';
 export * from './row.ts';
 export * from './hash.ts';
 export * from './home.ts';
+export * from './due.ts';

@@ -72,18 +72,34 @@ export interface ZoneConflict {
   readonly detail: string;
 }
 
-/**
- * Leaders and copies by broker, and the differences between brokers. Resources are named by key,
- * `stream:orders`.
- */
-export interface Levels {
-  readonly leaders: Readonly<Record<string, Readonly<Record<string, number>>>>;
-  readonly leadersTotal: Readonly<Record<string, number>>;
-  readonly copiesTotal: Readonly<Record<string, number>>;
+/** Most minus fewest, among some brokers. */
+export interface Spreads {
   readonly maxLeaderSpreadPerResource: number;
   readonly leaderSpreadTotal: number;
   readonly copySpreadTotal: number;
   readonly maxCopySpreadPerResource: number;
+}
+
+/** A broker that should have no share of some resources. */
+export interface LeftOut {
+  readonly broker: string;
+  /** Its lifecycle, `drained`, its mode or condition, `constraints` or `leader_zones`. */
+  readonly reason: string;
+  /** For how many resources. */
+  readonly resources: number;
+}
+
+/**
+ * Leaders and copies by broker, and the differences between brokers. Resources are named by key,
+ * `stream:orders`. Its own spreads compare the brokers that should have a share of the same resources.
+ */
+export interface Levels extends Spreads {
+  readonly leaders: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  readonly leadersTotal: Readonly<Record<string, number>>;
+  readonly copiesTotal: Readonly<Record<string, number>>;
+  /** The spreads among all brokers that are not `down`, `left` or `drained`. */
+  readonly actual: Spreads;
+  readonly leftOut: readonly LeftOut[];
   readonly minZonesPerShard: number;
 }
 

@@ -1,7 +1,9 @@
 import {
+  DueLater,
   nextModeEndMs,
   nextPauseEndMs,
   type ClusterFile,
+  type DueRow,
   type Findings,
   type LayoutHeader,
   type Levels,
@@ -121,17 +123,21 @@ export function simulate(
 }
 
 /**
- * Plans a cluster file at the time of its export: its layout or a new one, every move to come, and the next pass.
+ * Plans a cluster file at the time of its export: its layout or a new one, every move to come, the next pass, and
+ * what is due `later`.
  *
  * @param file A whole cluster file. `parseClusterFile` of `evenkeel/cluster-file` reads one and fills in defaults.
  * @example
  * const { moves } = planFile(parseClusterFile(await readFile('cluster.json', 'utf8')));
  */
-export function planFile(file: ClusterFile): Plan {
+export function planFile(file: ClusterFile): Plan & { readonly later: readonly DueRow[] } {
   checkWhole(file);
   const cluster = new SimCluster(file);
   cluster.beginPass();
-  return plan(cluster.snapshot(), cluster.reports());
+  const snapshot = cluster.snapshot();
+  const due = new DueLater(snapshot);
+  if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
+  return Object.assign(plan(snapshot, cluster.reports()), { later: due.list() });
 }
 
 function happen(cluster: SimCluster, event: SimEvent, number: number): SimStep[] {

@@ -1,3 +1,4 @@
+import { firstOf } from '../platform/give-up.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -39,6 +40,7 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
     session.done(`${id} may register again`, await client.call('broker.readmit', { id }), [id]);
     if (wait !== true) return;
     await waitUntil(session, {
+      until: `${id} has registered again`,
       async check() {
         const { lifecycle } = (await client.call('broker.show', { id })).broker;
         const done = lifecycle === 'live' || lifecycle === 'draining';
@@ -50,9 +52,11 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
 }
 
 /** It does not wait for a shard without another copy in sync: no broker can take that over. */
-function waitUntilReplaced(session: Session, id: string): Promise<void> {
+async function waitUntilReplaced(session: Session, id: string): Promise<void> {
   let led = new Set<string>();
-  return waitUntil(session, {
+  let unserved: string[] = [];
+  await waitUntil(session, {
+    until: `other brokers lead the shards of ${id}`,
     async check() {
       const { items } = await listShards(session.client, { broker: id });
       led = new Set(
@@ -60,6 +64,9 @@ function waitUntilReplaced(session: Session, id: string): Promise<void> {
           .filter(({ leader, inSync }) => leader === id && inSync.some((other) => other !== id))
           .map(({ shard }) => shard),
       );
+      unserved = items
+        .filter(({ shard, leader }) => leader === id && !led.has(shard))
+        .map(({ shard }) => shard);
       return {
         done: led.size === 0,
         text: `${id}: ${counted(led.size, 'leader')} left to replace`,
@@ -69,4 +76,6 @@ function waitUntilReplaced(session: Session, id: string): Promise<void> {
     reasons: () => waitingReasons(session.client, (shard) => led.has(shard)),
     afterwards: 'it is evicted all the same',
   });
+  if (unserved.length > 0)
+    session.environment.note(`warning: nobody serves ${firstOf(unserved)}: no other copy is in sync\n`);
 }

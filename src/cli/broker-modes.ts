@@ -1,17 +1,16 @@
 import { Argument, InvalidArgumentError } from 'commander';
 import { isServing, type Mode } from '../../placement/model/broker.ts';
 import { DEFAULT_MODE_MS, MODE_ENDS, MODE_WORDS, modeChangeFields } from '../../placement/model/modes.ts';
-import { resourceKey, splitShard } from '../../placement/model/names.ts';
 import { EvenkeelError } from '../errors.ts';
 import { exactDuration } from '../platform/durations.ts';
 import { ledAloneText } from '../views/broker-modes.ts';
 import type { BrokerItem } from '../wire/index.ts';
 import { parseDuration } from './arguments.ts';
 import { waitUntilLevel } from './broker-wait.ts';
+import { refuseIfPermanent, shardsIn, type Obstacles } from './can-stop.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
-import { knownResources } from './known-names.ts';
 import { counted } from './output.ts';
 import { warnOfPauses } from './paused.ts';
 import { waitUntil, withWait, type WaitOptions } from './wait.ts';
@@ -28,7 +27,11 @@ const IS_BACK = 'its copies are in sync and the cluster is level';
 
 /** Adds `broker maintenance`, `cordon`, `uncordon` and `undamp`. */
 export function addModes(noun: CliCommand, environment: CliEnvironment): void {
-  const maintenance = timedCommand(noun, 'maintenance', `it leads nothing (on), or ${IS_BACK} (off)`)
+  const maintenance = timedCommand(
+    noun,
+    'maintenance',
+    `it leads nothing and can stop (on), or ${IS_BACK} (off)`,
+  )
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .description("hand a broker's leaderships over for a time, and keep its copies")
     .example('broker maintenance b2 on --for 30m --reason reboot --wait', 'broker maintenance b2 off --wait');
@@ -43,7 +46,7 @@ export function addModes(noun: CliCommand, environment: CliEnvironment): void {
     .example('broker cordon b2', 'broker cordon b2 --for 2d --reason full-disk');
   clusterCommand(cordon, environment, async (session, options: ModeOptions, [id = '']) => {
     await begin(session, id, 'cordon', options);
-    if (options.wait === true) await waitUntilInForce(session, id, 'cordon');
+    if (options.wait === true) await waitUntilCordoned(session, id);
   });
   for (const [mode, description] of [
     ['cordon', 'end a cordon, so that the broker gets shards again'],
@@ -96,50 +99,82 @@ async function beginMaintenance(session: Session, id: string, options: ModeOptio
   const { ledAlone } = (await client.call('broker.show', { id })).broker;
   await begin(session, id, 'maintenance', options);
   if (ledAlone.count > 0) environment.note(`warning: ${ledAloneText(id, ledAlone)}\n`);
-  if (options.wait === true) await waitUntilInForce(session, id, 'maintenance');
-  else await warnOfPauses(session);
+  if (options.wait === true) return waitUntilReadyToStop(session, id);
+  // The mode has begun, so a failed look must not fail the command.
+  const obstacles = ledAlone.count > 0 ? [] : await obstaclesTo(session, id).catch(() => []);
+  for (const { detail } of obstacles) environment.note(`warning: do not stop ${id} yet: ${detail}\n`);
+  await warnOfPauses(session);
 }
 
-/** Waits until no move goes to the broker. In maintenance it must also lead nothing. */
-function waitUntilInForce(session: Session, id: string, mode: OperatorMode): Promise<void> {
-  const { client } = session;
+/** During an upgrade the node may not have the method yet. Then only a shard that the broker leads keeps it. */
+async function obstaclesTo({ client }: Session, id: string): Promise<Obstacles> {
+  try {
+    return (await client.call('broker.canStop', { id })).obstacles;
+  } catch (error) {
+    if (error instanceof EvenkeelError && error.code === 'unknown_method') return [];
+    throw error;
+  }
+}
+
+function waitUntilCordoned(session: Session, id: string): Promise<void> {
   return waitUntil(session, {
+    until: `no move goes to ${id}`,
     async check() {
-      // In this order, a leadership that arrives between the calls is counted twice instead of never.
-      const { items: moves } = await client.call('move.list');
-      const arriving = moves.filter(({ to }) => to === id).length;
-      const { broker } = await client.call('broker.show', { id });
-      if (broker[mode] === undefined)
-        throw new EvenkeelError(
-          'refused',
-          `the ${mode} of ${id} ended during the wait: begin it again, with a longer --for`,
-        );
-      if (mode === 'maintenance' && moves.every(({ from }) => from !== id))
-        await refuseIfStuck(session, broker);
-      const left = arriving + (mode === 'maintenance' ? broker.leaders : 0);
-      const text = `${id}: ${counted(broker.leaders, 'leader')}, ${counted(arriving, 'move')} to it`;
-      return { done: left === 0, text, left };
+      const { arriving, text } = await lookAt(session, id, 'cordon');
+      return { done: arriving === 0, text, left: arriving };
     },
-    ...(mode === 'maintenance' && { reasons: () => waitingReasons(client, () => true) }),
-    afterwards: `${id} stays ${MODE_WORDS[mode]}`,
+    afterwards: `${id} stays cordoned`,
   });
 }
 
-/** Ends a wait in which the broker has handed over all that it can, and leads a shard that has only one copy. */
-async function refuseIfStuck(
+function waitUntilReadyToStop(session: Session, id: string): Promise<void> {
+  let obstacles: Obstacles = [];
+  return waitUntil(session, {
+    until: `${id} leads nothing and can stop`,
+    async check() {
+      const { broker, arriving, leaving, text } = await lookAt(session, id, 'maintenance');
+      obstacles = await obstaclesTo(session, id);
+      // First the broker hands over all that it can.
+      if (leaving === 0 && broker.leaders <= broker.ledAlone.count)
+        refuseIfPermanent(obstacles, `${id} stays in maintenance, but cannot stop`);
+      const needing = shardsIn(obstacles);
+      const left = arriving + broker.leaders + needing;
+      return {
+        done: left === 0,
+        text: needing === 0 ? text : `${text}, needed by ${counted(needing, 'shard')}`,
+        left,
+      };
+    },
+    reasons: async () => [
+      ...obstacles.map(({ detail }) => detail),
+      ...(await waitingReasons(session.client, () => true)),
+    ],
+    afterwards: `${id} stays in maintenance: do not stop it yet`,
+  });
+}
+
+/** Returns the broker, and the numbers of moves to it and from it. Rejects if its mode has ended. */
+async function lookAt(
   { client }: Session,
-  { id, drain, leaders, ledAlone }: BrokerItem,
-): Promise<void> {
-  if (drain || leaders === 0 || leaders > ledAlone.count) return;
-  const single = (await knownResources(client))
-    .filter(({ replicationFactor }) => replicationFactor === 1)
-    .map(resourceKey);
-  const shard = ledAlone.shards.find((each) => single.includes(splitShard(each).resource));
-  if (shard === undefined) return;
-  throw new EvenkeelError(
-    'refused',
-    `${id} stays in maintenance, but has the only copy of ${shard}, which is not served while ${id} is down: move the shard, or raise its replication factor`,
-  );
+  id: string,
+  mode: OperatorMode,
+): Promise<{ broker: BrokerItem; arriving: number; leaving: number; text: string }> {
+  // In this order, a leadership that arrives between the calls is counted twice instead of never.
+  const { items: moves } = await client.call('move.list');
+  const { broker } = await client.call('broker.show', { id });
+  if (broker[mode] === undefined)
+    throw new EvenkeelError(
+      'refused',
+      `the ${mode} of ${id} ended during the wait: begin it again, with a longer --for`,
+    );
+  const arriving = moves.filter(({ to }) => to === id).length;
+  const leaving = moves.filter(({ from }) => from === id).length;
+  return {
+    broker,
+    arriving,
+    leaving,
+    text: `${id}: ${counted(broker.leaders, 'leader')}, ${counted(arriving, 'move')} to it`,
+  };
 }
 
 async function end(session: Session, id: string, mode: Mode, { wait }: WaitOptions): Promise<void> {

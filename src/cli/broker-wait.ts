@@ -17,6 +17,7 @@ export function waitUntilLevel(
 ): Promise<void> {
   const { client } = session;
   return waitUntil(session, {
+    until: `${id} is ready and the cluster is level`,
     async check() {
       // The broker comes first: once it is ready, the cluster may have more to move.
       const wasReady = isReady((await client.call('broker.show', { id })).broker);
@@ -24,9 +25,17 @@ export function waitUntilLevel(
         .placement;
       const { broker } = await client.call('broker.show', { id });
       const left = (leaderMovesLeft ?? 0) + movesInFlight;
-      return { done: wasReady && level === true && !paused, text: loadText(broker), left };
+      const done = wasReady && level === true && !paused;
+      const rest = paused
+        ? 'placement is paused'
+        : `the cluster is not level, ${counted(movesInFlight, 'move')} in flight`;
+      return { done, text: wasReady && !done ? `${loadText(broker)}; ${rest}` : loadText(broker), left };
     },
-    reasons: () => waitingReasons(client, () => true),
+    async reasons() {
+      const { connected } = (await client.call('broker.show', { id })).broker;
+      const own = connected === false ? [`${id} is not connected: start its process`] : [];
+      return [...own, ...(await waitingReasons(client, () => true))];
+    },
     afterwards,
   });
 }

@@ -31,6 +31,7 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
   noun.lazily(async () => {
     (await import('./broker-set.ts')).addSet(noun, environment);
     (await import('./broker-modes.ts')).addModes(noun, environment);
+    (await import('./can-stop.ts')).addCanStop(noun, environment);
     (await import('./drain.ts')).addDrain(noun, environment);
     (await import('./undrain.ts')).addUndrain(noun, environment);
     (await import('./broker-remove.ts')).addRemove(noun, environment);

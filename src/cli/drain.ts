@@ -25,16 +25,22 @@ export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
 /** @param afterwards - what an error says about the broker if the wait ends before it is empty. */
 export function waitUntilEmpty(session: Session, id: string, afterwards: string): Promise<void> {
   const { client } = session;
+  let isLive = false;
   return waitUntil(session, {
+    until: `${id} has no copies`,
     async check() {
-      const { leaders, copies } = (await client.call('broker.show', { id })).broker;
+      const { leaders, copies, lifecycle } = (await client.call('broker.show', { id })).broker;
+      isLive = lifecycle === 'live';
       const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
       if (copies === 0) return { done: true, text, left: 0 };
       const status = await client.call('placement.status');
       const progress = status.pending === null ? progressText(status) : 'waiting for the next layout';
       return { done: false, text: `${text}; ${progress}`, left: leaders + copies };
     },
-    reasons: () => drainReasons(client, id),
+    reasons: async () => [
+      ...(isLive ? [`${id} is not draining: run \`evenkeel broker drain ${id}\``] : []),
+      ...(await drainReasons(client, id)),
+    ],
     afterwards,
   });
 }

@@ -35,6 +35,7 @@ async function showOnceHealthy(session: Session): Promise<void> {
   let health: Health | undefined;
   const failing = (): Health['checks'] => health?.checks.filter(({ ok }) => !ok) ?? [];
   await waitUntil(session, {
+    until: 'the cluster is healthy',
     async check() {
       health = await readHealth(session);
       const names = failing().map(({ name }) => name);

@@ -6,7 +6,7 @@ import { clusterCommand, viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { counted } from './output.ts';
-import { causesText, layoutText } from './plan-text.ts';
+import { causesText, laterLines, layoutText } from './plan-text.ts';
 import { barText } from './progress.ts';
 import { withWait } from './wait.ts';
 import { progressText, waitIfAsked } from './wait-placed.ts';
@@ -81,7 +81,12 @@ function statusText(status: Status, withBar: boolean): string {
   for (const { leftMs, ...stop } of status.stops ?? [])
     lines.push(`${leftMs === null ? '' : `for ${durationText(leftMs)} more, `}${stopText(stop)}`);
   if (layout?.discarded === true) lines.push('`evenkeel placement rebalance` makes a new layout');
+  const later = laterLines(status.later);
   if (layout !== null && status.level && status.waiting.length === 0)
-    lines.push('every shard is in its place');
-  return lines.join('\n');
+    lines.push(
+      status.later?.some(({ event }) => event === 'restore')
+        ? 'nothing is to move for now'
+        : 'every shard is in its place',
+    );
+  return [...lines, ...later].join('\n');
 }

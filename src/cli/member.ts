@@ -135,6 +135,7 @@ interface Change {
 function changeAndWait(session: Session, { id, line, change, obstacle, votes }: Change): Promise<void> {
   let isChanged = false;
   return waitUntil(session, {
+    until: `${id} has caught up${votes ? ' and votes' : ''}`,
     async check() {
       try {
         if (!isChanged) report(session, line, await change());
@@ -146,7 +147,9 @@ function changeAndWait(session: Session, { id, line, change, obstacle, votes }: 
       }
       return catchUpProgress(session, id, votes);
     },
-    afterwards: '`evenkeel member list` shows how far the change is',
+    get afterwards() {
+      return isChanged ? 'the change is made, and the member goes on' : 'no node has confirmed the change';
+    },
   });
 }
 
@@ -157,6 +160,8 @@ async function catchUpProgress({ client }: Session, id: string, votes: boolean):
   if (member.ready && (member.voter || !votes)) {
     return { done: true, text: `${id} has caught up${votes ? ' and votes' : ''}` };
   }
+  if (member.role === 'unreachable')
+    return { done: false, text: `${id} cannot be reached at ${member.address}` };
   const applied = member.appliedIndex ?? 0;
   const last = Math.max(...members.map(({ commitIndex }) => commitIndex ?? 0));
   return { done: false, text: `${id} has applied ${applied} of ${last} entries`, left: last - applied };

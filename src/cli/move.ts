@@ -76,7 +76,12 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
       if (options.wait !== true) return session.show({ data: answer, text: () => startedText(answer) });
       session.done(startedText(answer), answer);
       await waitUntil(session, {
+        until: `${answer.to} ${answer.role === 'leader' ? 'leads' : 'has a copy of'} ${answer.shard}`,
         check: () => moveProgress(session, answer),
+        reasons: async () =>
+          (await session.client.call('shard.explain', { shard })).waiting.map(
+            ({ reason, detail }) => `${reason}: ${detail}`,
+          ),
         afterwards: 'the move continues',
       });
     },

@@ -1,7 +1,7 @@
-import type { Levels } from '../../placement/index.ts';
+import type { LeftOut, Levels, Spreads } from '../../placement/index.ts';
 import type { ReplicationRow } from '../views/index.ts';
 import type { CliEnvironment } from './environment.ts';
-import { pairsText, resourceText, table, type Column } from './output.ts';
+import { counted, pairsText, resourceText, table, type Column } from './output.ts';
 import { viewCommand } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
 import { addLayout } from './layout.ts';
@@ -64,12 +64,43 @@ export function levelsTable(levels: Levels): string {
     { name: 'LEADERS', cell: ([name]) => name },
     ...brokers.map((id) => ({ name: id, cell: ([, counts]: Row) => counts[id] ?? 0 })),
   ];
-  return [
-    table(columns, rows),
-    '',
-    `leader spread: ${levels.maxLeaderSpreadPerResource} at most per resource, ${levels.leaderSpreadTotal} in total`,
-    `copy spread: ${levels.maxCopySpreadPerResource} at most per resource, ${levels.copySpreadTotal} in total`,
-  ].join('\n');
+  return [table(columns, rows), '', ...spreadLines(levels)].join('\n');
+}
+
+/** The reasons for which a broker is part of no spread. */
+const ABSENT: ReadonlySet<string> = new Set(['down', 'left', 'drained']);
+
+/** Returns the actual spreads, and then those without the brokers that should have no share. */
+function spreadLines(levels: Levels): string[] {
+  // A node of an earlier release sends neither.
+  const { actual = levels, leftOut = [] } = levels;
+  const resources = Object.keys(levels.leaders).length;
+  const named = (rows: readonly LeftOut[]): string =>
+    rows
+      .map(
+        ({ broker, reason, resources: count }) =>
+          `${broker} (${reason}${count < resources ? `, ${counted(count, 'resource')}` : ''})`,
+      )
+      .join(', ');
+  const absent = leftOut.filter(({ reason }) => ABSENT.has(reason));
+  const limited = leftOut.filter(({ reason }) => !ABSENT.has(reason));
+  const lines = [`leader spread: ${leaderSpreadText(actual)}`, `copy spread: ${copySpreadText(actual)}`];
+  if (absent.length > 0) lines.push(`left out: ${named(absent)}`);
+  if (limited.length === 0) return lines;
+  lines.push(`counted, but not meant to have a share: ${named(limited)}`);
+  const hasOthers = Object.keys(levels.leadersTotal).some(
+    (id) => leftOut.reduce((sum, row) => sum + (row.broker === id ? row.resources : 0), 0) < resources,
+  );
+  if (hasOthers) lines.push(`the others differ in leaders by ${leaderSpreadText(levels)}`);
+  return lines;
+}
+
+function leaderSpreadText({ maxLeaderSpreadPerResource, leaderSpreadTotal }: Spreads): string {
+  return `${maxLeaderSpreadPerResource} at most per resource, ${leaderSpreadTotal} in total`;
+}
+
+function copySpreadText({ maxCopySpreadPerResource, copySpreadTotal }: Spreads): string {
+  return `${maxCopySpreadPerResource} at most per resource, ${copySpreadTotal} in total`;
 }
 
 type Replication = ReplicationRow & { readonly leaders: Readonly<Record<string, number>> };

@@ -1,5 +1,14 @@
-import type { Cause, Findings, LayoutHeader, Plan, PlannedMove, Step } from '../../placement/index.ts';
+import type {
+  Cause,
+  DueRow,
+  Findings,
+  LayoutHeader,
+  Plan,
+  PlannedMove,
+  Step,
+} from '../../placement/index.ts';
 import { WAITS } from '../../placement/model/plan.ts';
+import { durationText } from '../views/duration.ts';
 import type { MoveTotals } from '../views/index.ts';
 import { counted, table, type Column } from './output.ts';
 
@@ -88,9 +97,14 @@ function grouped(
   );
 }
 
-/** Returns a plan for people: the layout, every move to come, their totals, the next pass, and what waits. */
+/** Returns a line for each change that is due later. A node of an earlier release reports none. */
+export function laterLines(later: readonly DueRow[] = []): string[] {
+  return later.map(({ inMs, detail }) => `due in ${durationText(inMs)}: ${detail}`);
+}
+
+/** Returns a plan for people: the layout, every move to come, their totals, the next pass, what waits, and what is due. */
 export function planText(
-  plan: Plan & { readonly totals: MoveTotals; readonly paused: boolean },
+  plan: Plan & { readonly totals: MoveTotals; readonly paused: boolean; readonly later: readonly DueRow[] },
   wide: boolean,
 ): string {
   const { layout, pending, moves, steps, totals, paused } = plan;
@@ -115,6 +129,7 @@ export function planText(
   const tail = [
     steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
     ...findingsLines(plan),
+    ...laterLines(plan.later),
     `minimum leader moves: ${plan.minimumLeaderMoves ?? 'unknown'}`,
   ];
   return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');

@@ -3,6 +3,7 @@ import { resourceKey } from '../../placement/model/names.ts';
 import { DEFAULT_PAUSE_MS, scopeFinder, type Scope } from '../../placement/model/stop.ts';
 import { EvenkeelError } from '../errors.ts';
 import { exactDuration } from '../platform/durations.ts';
+import { firstOf } from '../platform/give-up.ts';
 import { parseCount, parseDuration, resourceArgument } from './arguments.ts';
 import { clusterCommand, type Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
@@ -74,14 +75,20 @@ export function addPause(noun: CliCommand, environment: CliEnvironment): void {
 
 function untilStill(session: Session, scope: Scope): Promise<void> {
   const covering = scopeFinder([scope]);
+  let moving: string[] = [];
   return waitUntil(session, {
+    until: 'the moves in flight have finished',
     async check() {
       // It returns after the passes that began before the pause.
       await session.client.call('placement.status');
       const { items } = await session.client.call('move.list');
-      const left = items.filter((move) => covering(move.shard, move) !== undefined).length;
+      moving = items
+        .filter((move) => covering(move.shard, move) !== undefined)
+        .map(({ shard, to, step }) => `${shard} to ${to} (${step})`);
+      const left = moving.length;
       return { done: left === 0, text: `${counted(left, 'move')} in flight`, left };
     },
+    reasons: async () => [`in flight: ${firstOf(moving)}`],
     afterwards: 'the pause stays',
   });
 }
@@ -141,6 +148,7 @@ async function cancelAll({ client, done }: Session, { broker, resource }: ScopeO
 
 function untilServed(session: Session, waiting: Set<string>): Promise<void> {
   return waitUntil(session, {
+    until: 'the shards are served',
     async check() {
       for (const shard of waiting) {
         const { assignment } = await session.client.call('shard.show', { shard });
@@ -149,6 +157,7 @@ function untilServed(session: Session, waiting: Set<string>): Promise<void> {
       const left = waiting.size;
       return { done: left === 0, text: left === 0 ? '' : `${counted(left, 'shard')} not served yet`, left };
     },
+    reasons: async () => [`not served: ${firstOf([...waiting])}`],
     afterwards: 'the moves stay cancelled',
   });
 }

@@ -1,7 +1,8 @@
 import { splitShard } from '../../placement/model/names.ts';
 import type { AdminResult } from '../client/index.ts';
+import { firstOf } from '../platform/give-up.ts';
 import type { Session } from './cluster-command.ts';
-import { counted } from './output.ts';
+import { resourceText } from './output.ts';
 import { waitUntil, type WaitOptions } from './wait.ts';
 import { waitingReasons } from './waiting-reasons.ts';
 
@@ -22,6 +23,7 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
   // Until the layout is reached, any shard can keep the command waiting.
   let isLevel = false;
   return waitUntil(session, {
+    until: 'every shard is in its place',
     async check() {
       const status = await client.call('placement.status');
       const { leaderMoves, copies, level, pending } = status;
@@ -37,7 +39,7 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
       if (open.length === 0) return { done: true, text: 'every shard is in its place' };
       return {
         done: false,
-        text: `leaders or copies of ${counted(open.length, 'resource')} are not in place`,
+        text: `leaders or copies of ${firstOf(open.map(({ resource }) => resourceText(resource)))} are not in place`,
       };
     },
     reasons: () => waitingReasons(client, (shard) => !isLevel || keys.has(splitShard(shard).resource)),

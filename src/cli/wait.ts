@@ -1,15 +1,20 @@
 import { Option } from 'commander';
 import { EvenkeelError } from '../errors.ts';
-import { exactDuration } from '../platform/durations.ts';
+import { cutShort, timedOut, type Unfinished } from '../platform/give-up.ts';
 import { parseDuration } from './arguments.ts';
 import type { Session } from './cluster-command.ts';
 import type { CliCommand } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
 import { poll } from './poll.ts';
 import { ProgressLine } from './progress.ts';
 
 const POLL_MS = 500;
 /** After this many polls without progress, the wait prints its reasons. */
 const POLLS_BEFORE_REASONS = 4;
+/** While nothing advances, it looks for new reasons at this interval. */
+const POLLS_BETWEEN_REASONS = 60;
+/** How long a wait whose time is up may look for its reasons, ms. */
+const LAST_REASONS_MS = 1_000;
 
 export interface WaitOptions {
   readonly wait?: boolean;
@@ -43,16 +48,15 @@ export interface Progress {
   readonly left?: number;
 }
 
-export interface Wait {
+export interface Wait extends Pick<Unfinished, 'until' | 'afterwards'> {
   check(): Promise<Progress>;
   /** Returns lines that say why nothing advances. */
   reasons?(): Promise<readonly string[]>;
-  /** What an error says if the wait ends early, such as "the drain continues". */
-  readonly afterwards: string;
 }
 
 /**
- * Shows progress on stderr until it is done. The wait outlasts elections and restarts of nodes.
+ * Says what it waits for, and shows progress on stderr until it is done. The wait outlasts elections and restarts of
+ * nodes. If it ends early, its error says what is left.
  *
  * @throws EvenkeelError `deadline_exceeded` after `--wait-timeout`, `refused` after a signal
  */
@@ -61,25 +65,40 @@ export async function waitUntil({ command, environment }: Session, wait: Wait): 
   const line = new ProgressLine(environment);
   let last = '';
   let unchanged = 0;
+  let reasons: readonly string[] = [];
+  // The reasons are a courtesy: the next check reports a node that fails.
+  const readReasons = async (): Promise<readonly string[]> =>
+    (await wait.reasons?.().catch(() => null)) ?? reasons;
+  const tell = (found: readonly string[]): void => {
+    for (const reason of found) if (!reasons.includes(reason)) line.note(`  ${reason}`);
+    reasons = found;
+  };
+  line.note(`waiting until ${wait.until}`);
   const end = await poll(environment, { everyMs: POLL_MS, limitMs }, async (signal) => {
     const progress = await wait.check().catch(troubleOf);
+    if (signal.aborted) return false;
     unchanged = progress.text === last ? unchanged + 1 : 0;
     last = progress.text;
-    // The reasons are a courtesy: the next check reports a node that fails.
-    const reasons = unchanged === POLLS_BEFORE_REASONS ? await wait.reasons?.().catch(() => []) : [];
+    if (unchanged === 0) reasons = [];
+    const found = unchanged % POLLS_BETWEEN_REASONS === POLLS_BEFORE_REASONS ? await readReasons() : reasons;
     if (signal.aborted) return false;
-    for (const reason of reasons ?? []) line.note(`  ${reason}`);
+    tell(found);
     line.update(progress.text, progress.left);
     return progress.done;
   }).finally(() => line.end());
-  if (end === 'interrupted')
-    throw new EvenkeelError('refused', `interrupted while waiting; ${wait.afterwards}`);
-  if (end === 'late') {
-    throw new EvenkeelError(
-      'deadline_exceeded',
-      `${last} after ${exactDuration(limitMs ?? 0)}; ${wait.afterwards}`,
-    );
-  }
+  if (end === 'done') return;
+  if (end === 'late') tell((await within(environment, LAST_REASONS_MS, readReasons())) ?? reasons);
+  const { until, afterwards } = wait;
+  const unfinished = { until, undone: last || 'no node has answered yet', reasons, afterwards };
+  throw end === 'late' ? timedOut(unfinished, limitMs ?? 0) : cutShort(unfinished, 'interrupted');
+}
+
+/** Resolves with null if the work takes longer. */
+function within<T>({ clock }: CliEnvironment, limitMs: number, work: Promise<T>): Promise<T | null> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimeout(() => resolve(null), limitMs);
+    work.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
+  });
 }
 
 function troubleOf(error: unknown): Progress {

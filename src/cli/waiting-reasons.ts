@@ -1,13 +1,14 @@
 import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient } from '../client/index.ts';
 import { counted } from './output.ts';
+import { laterLines } from './plan-text.ts';
 
 /** Returns why the planner does not move or place some shards: a line for each reason. */
 export async function waitingReasons(
   client: AdminClient,
   concerns: (shard: string) => boolean,
 ): Promise<string[]> {
-  const { waiting, unplaceable, paused } = await client.call('placement.plan');
+  const { waiting, unplaceable, paused, later = [] } = await client.call('placement.plan');
   const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
   const counts = new Map<string, number>();
   for (const { reason, detail } of rows) {
@@ -17,6 +18,7 @@ export async function waitingReasons(
   const lines = [
     ...(paused ? [WAITS.paused] : []),
     ...[...counts].map(([line, count]) => `${count} waiting, ${line}`),
+    ...laterLines(later.filter(({ event }) => event === 'restore')),
   ];
   const withoutCapacity = rows.filter(({ reason }) => reason === 'no_room').length;
   if (withoutCapacity === 0) return lines;

@@ -1,6 +1,7 @@
 import type { Clock } from '../../raft/index.ts';
 import { delaysShutdown, MAX_STOPPING_MS } from '../../placement/model/shutdown.ts';
 import { EvenkeelError } from '../errors.ts';
+import { firstOf, timedOut } from '../platform/give-up.ts';
 import type { BrokerView } from './broker-view.ts';
 
 /** Below the 30 s after which Kubernetes kills a process, ms. */
@@ -29,6 +30,8 @@ export interface Closed {
   readonly stillLed: readonly string[];
   /** Whether the cluster has confirmed the end of the lease. If not, it may wait for its expiry. */
   readonly leaseEnded: boolean;
+  /** Present if waits were given up: an error for each, which says what it left undone. */
+  readonly gaveUp?: readonly EvenkeelError[];
 }
 
 /** What a shutdown uses of the broker's client. */
@@ -41,6 +44,8 @@ interface Session {
 
 /** The two waits of a controlled shutdown (docs/protocol.md). Each repeats its request, and has a time limit. */
 export class Shutdown {
+  /** An error for each wait that was given up. */
+  readonly gaveUp: EvenkeelError[] = [];
   readonly #id: string;
   readonly #session: Session;
   readonly #clock: Clock;
@@ -68,16 +73,36 @@ export class Shutdown {
       const row = view.brokers.get(this.#id);
       return row?.shutdown === 'stopping' && row.incarnation === session.incarnation;
     };
+    const wasCutOff = this.#isCutOff;
+    const beganAtMs = this.#clock.now();
     await this.#repeat(
       async () => (isAnnounced() ? null : announce()),
       () => this.#isCutOff || (isAnnounced() && !this.#isNeeded()),
       timeoutMs,
     );
-    await this.#repeat(
+    const needing = wasCutOff ? [] : this.#shardsInNeed();
+    if (needing.length > 0) {
+      const wait = {
+        until: 'every shard can do without it',
+        undone: `${this.#id} is still needed by ${firstOf(needing)}`,
+        reasons: isAnnounced() ? [] : ['the cluster has not confirmed the shutdown'],
+        afterwards: 'its leaderships fail over, and a shard below minInSync refuses appends',
+      };
+      this.gaveUp.push(timedOut(wait, Math.min(timeoutMs, Math.round(this.#clock.now() - beganAtMs))));
+    }
+    const isQuiet = await this.#repeat(
       async () => null,
       () => quiesce() || !session.hasLease(),
       QUIESCE_MS,
     );
+    if (!isQuiet) {
+      const wait = {
+        until: 'every append has its answer',
+        undone: 'appends are under way',
+        afterwards: 'their outcome is unknown',
+      };
+      this.gaveUp.push(timedOut(wait, QUIESCE_MS));
+    }
     return [...view.assignments.values()]
       .filter(({ leader }) => leader === this.#id)
       .map(({ shard }) => shard);
@@ -88,11 +113,19 @@ export class Shutdown {
     const limitMs = this.#isCutOff ? 0 : FAREWELL_MS;
     lease.giveUp();
     let isTold = false;
-    await this.#repeat(
+    const isOver = await this.#repeat(
       () => tell().then(() => (isTold = true)),
       () => isTold || this.#session.incarnation === null,
       limitMs,
     );
+    if (!isOver && limitMs > 0) {
+      const wait = {
+        until: 'the cluster confirms the end of the lease',
+        undone: 'no node has answered',
+        afterwards: `the cluster waits for the lease of ${this.#id} to expire`,
+      };
+      this.gaveUp.push(timedOut(wait, limitMs));
+    }
     return isTold;
   }
 
@@ -107,18 +140,31 @@ export class Shutdown {
     return false;
   }
 
-  /** Sends one request at a time until `isDone` or the limit. A request that hangs does not extend the limit. */
-  async #repeat(send: () => Promise<unknown>, isDone: () => boolean, limitMs: number): Promise<void> {
+  #shardsInNeed(): string[] {
+    const { assignments, brokers } = this.#session.view;
+    return [...assignments.values()]
+      .filter((row) => delaysShutdown(row, this.#id, brokers))
+      .map(({ shard }) => shard);
+  }
+
+  /**
+   * Sends one request at a time until `isDone` or the limit. A request that hangs does not extend the limit.
+   *
+   * @returns whether it is done.
+   */
+  async #repeat(send: () => Promise<unknown>, isDone: () => boolean, limitMs: number): Promise<boolean> {
     const clock = this.#clock;
     const untilMs = clock.now() + limitMs;
     let sendAtMs = -Infinity;
     const rest = (): void => void (sendAtMs = clock.now() + RETRY_MS);
-    while (!isDone() && clock.now() < untilMs) {
+    while (!isDone()) {
+      if (clock.now() >= untilMs) return false;
       if (clock.now() >= sendAtMs) {
         sendAtMs = Infinity;
         send().then(rest, rest);
       }
       await new Promise<void>((resolve) => clock.setTimeout(resolve, LOOK_MS));
     }
+    return true;
   }
 }

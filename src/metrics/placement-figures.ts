@@ -1,4 +1,5 @@
 import type { Clock } from '../../raft/index.ts';
+import type { Spreads } from '../../placement/index.ts';
 import type { StateView } from '../state/index.ts';
 import {
   countBelowMinInSync,
@@ -18,6 +19,7 @@ export interface PlacementFigures {
   readonly outOfLevel: number;
   readonly leaderSpreadTotal: number;
   readonly copySpreadTotal: number;
+  readonly actual: Spreads;
   readonly underReplicated: number;
   readonly belowMinInSync: number;
   readonly leaderless: number;
@@ -53,6 +55,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     outOfLevel: spreads.resourcesOutOfLevel,
     leaderSpreadTotal: spreads.leaderSpreadTotal,
     copySpreadTotal: spreads.copySpreadTotal,
+    actual: spreads.actual,
     underReplicated: short,
     belowMinInSync: (await countBelowMinInSync(state, clock)).count,
     leaderless,

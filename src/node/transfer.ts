@@ -3,6 +3,7 @@ import { fromRaft } from '../command/index.ts';
 import type { ControlNode } from './control-node.ts';
 import type { TransferParams, Transferred } from './services.ts';
 import { EvenkeelError, notFound } from '../errors.ts';
+import { logGiveUp, timedOut } from '../platform/give-up.ts';
 import type { Logger } from '../platform/logger.ts';
 
 /** How long a stopping node tries to transfer its leadership, ms. */
@@ -74,25 +75,38 @@ export function successors(raft: RaftNode): string[] {
  * Transfers the leadership before this node stops or its disk fails, so that writes need not wait for an election.
  *
  * @param candidates - the members to try, in this order; by default all connected voters.
+ * @returns the error that it has logged, if it has tried and no other member leads.
  */
 export async function handOver(
   parts: Parts,
   logger: Logger,
   candidates = successors(parts.raft),
-): Promise<void> {
+): Promise<EvenkeelError | null> {
   const { raft, clock } = parts;
-  const expiresAt = clock.now() + STOP_HAND_OVER_MS;
-  const { role, term } = raft.status();
-  if (role !== 'leader') return;
+  const beganAt = clock.now();
+  const { id, role, term } = raft.status();
+  if (role !== 'leader' || candidates.length === 0) return null;
+  const reasons: string[] = [];
   for (const to of candidates) {
-    const deadlineMs = expiresAt - clock.now();
-    if (deadlineMs <= 0 || raft.status().role !== 'leader') return;
+    const deadlineMs = beganAt + STOP_HAND_OVER_MS - clock.now();
+    if (deadlineMs <= 0 || raft.status().role !== 'leader') break;
     try {
       await transfer(parts, { to, deadlineMs });
       logger.info({ term, to }, 'handed the leadership over');
-      return;
+      return null;
     } catch (error) {
       logger.warn({ term, to, error: String(error) }, 'could not hand the leadership over');
+      reasons.push(`${to}: ${String(error)}`);
     }
   }
+  if ((raft.status().leaderId ?? id) !== id) return null;
+  const wait = {
+    until: 'another member leads',
+    undone: `${id} has not handed the Raft leadership over`,
+    reasons,
+    afterwards: `once ${id} stops, writes wait for an election`,
+  };
+  const error = timedOut(wait, Math.round(clock.now() - beganAt));
+  logGiveUp(logger, error);
+  return error;
 }

@@ -1,7 +1,5 @@
 import { MODES, type Broker } from '../../placement/model/broker.ts';
-import { lostAtMs } from '../../placement/model/eligibility.ts';
 import { MODE_WORDS } from '../../placement/model/modes.ts';
-import type { Policy } from '../../placement/model/policy.ts';
 import { durationText } from './duration.ts';
 import type { Load } from './loads.ts';
 
@@ -31,13 +29,6 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
 /** Says why a broker is damped. */
 export function downsText(count: number): string {
   return `it went down ${count === 1 ? 'once' : `${count} times`}`;
-}
-
-/** When the copies of a broker that is gone are replaced if nobody acts, cluster time in ms. */
-export function replacedAtMs(broker: Broker, policy: Policy): number {
-  const atMs = lostAtMs(broker, policy);
-  const { maintenance, ...afterwards } = broker;
-  return atMs < Infinity ? atMs : Math.max(maintenance?.untilMs ?? 0, lostAtMs(afterwards, policy));
 }
 
 /** Names the shards that nobody serves if the broker stops. */

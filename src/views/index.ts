@@ -1,4 +1,5 @@
-export { ledAloneText, modeLines, replacedAtMs } from './broker-modes.ts';
+export { ledAloneText, modeLines } from './broker-modes.ts';
+export { listDue } from './due.ts';
 export { durationText } from './duration.ts';
 export { countLevels, countSpreads } from './levels.ts';
 export { countLoads, emptyLoad, type Load } from './loads.ts';

@@ -5,7 +5,6 @@ import { inSlices, perRevisionInSlices } from './per-revision.ts';
 
 /**
  * Counts leaders and copies by resource and broker. A broker has a column if it is live or has a copy.
- * Spreads compare only the brokers that are meant to have a share.
  */
 export const countLevels = perRevisionInSlices(async (state, clock): Promise<Levels> =>
   (await countAll(state, clock)).levels(clock),
@@ -123,7 +122,11 @@ class LevelCount {
 
   async spreads(clock: Clock): Promise<Spreads> {
     const { brokers, resources, policy } = this.#rows;
-    const balance = new Balance(brokers, policy);
+    const balance = new Balance(
+      brokers,
+      policy,
+      (id) => this.#copies[this.#totals + (this.#numbers.get(id) ?? 0)] === 0,
+    );
     const countsAt = (row = 0): [Int32Array, Int32Array] => [
       this.#leaders.subarray(row, row + brokers.length),
       this.#copies.subarray(row, row + brokers.length),

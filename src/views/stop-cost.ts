@@ -78,7 +78,7 @@ function obstacleOf(id: string, { reason, permanent, shards, absent }: Tally): S
   const named = listed(first, shards.length);
   const harm =
     reason === 'last_copy'
-      ? `${id} has the only copy of ${named} to rely on`
+      ? `${id} has the ${permanent ? 'only' : 'last usable'} copy of ${named}`
       : `${named} would have fewer copies in sync than minInSync without ${id}, and refuse appends`;
   const others = [...absent].map(([other, why]) => `${other} ${why}`).sort();
   const cause = permanent

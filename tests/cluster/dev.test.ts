@@ -100,7 +100,7 @@ describe('evenkeel dev', () => {
     writeFileSync(file, JSON.stringify({ version: 1, brokers, resources, assignments, policy }));
     const one = dev('--port', '0', '--nodes', '1', '--cluster', file, '--until-level', '--timeout', '1s');
     expect((await one.exited).code).toBe(1);
-    expect(one.stderr).toContain('not level after 1 s: placement is paused');
+    expect(one.stderr).toMatch(/not level \(placement is paused; .*leaders b1=.* after 1s/);
     expect(one.stdout).toMatch(/^s:b1=4,b2=0,b3=0$/m);
   });
 

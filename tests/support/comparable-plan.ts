@@ -10,6 +10,7 @@ export function comparable(plan: Plan, file: ClusterFile, live = plan): unknown 
     'progressAtMs',
     'totals',
     'paused',
+    'later',
     ...(file.layout === undefined ? ['layout'] : []),
   ];
   const nextDeadlineMs = Math.min(plan.nextDeadlineMs ?? Infinity, live.layout?.expiresAtMs ?? Infinity);

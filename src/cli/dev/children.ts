@@ -3,6 +3,7 @@ import { createWriteStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { EvenkeelError } from '../../errors.ts';
+import { timedOut } from '../../platform/give-up.ts';
 import { CREDENTIAL_VARIABLES } from '../connection.ts';
 
 const STOP_TIMEOUT_MS = 5_000;
@@ -54,11 +55,19 @@ export class Child {
     throw new EvenkeelError('internal', `${this.name} ended during the start; see ${this.logPath}:\n${last}`);
   }
 
-  async stop(): Promise<void> {
-    if (!this.running) return;
+  /** Resolves with an error if the process had to be killed. */
+  async stop(): Promise<EvenkeelError | null> {
+    if (!this.running) return null;
     this.#process.kill('SIGTERM');
     const timer = setTimeout(() => this.#process.kill('SIGKILL'), STOP_TIMEOUT_MS);
     await this.#exited;
     clearTimeout(timer);
+    if (this.#process.signalCode !== 'SIGKILL') return null;
+    const wait = {
+      until: 'it has stopped in order',
+      undone: `${this.name} still ran`,
+      afterwards: 'dev killed it',
+    };
+    return timedOut(wait, STOP_TIMEOUT_MS);
   }
 }

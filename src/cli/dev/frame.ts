@@ -1,4 +1,5 @@
-import { splitShard, type Broker, type Levels } from '../../../placement/index.ts';
+import { splitShard, type Levels } from '../../../placement/index.ts';
+import type { BrokerItem } from '../../wire/index.ts';
 import type { FinishedMove } from './moves.ts';
 
 /** The state of the cluster at one moment. */
@@ -9,7 +10,7 @@ export interface Frame {
   readonly isLevel: boolean;
   readonly term: number;
   readonly leaderId: string | null;
-  readonly brokers: readonly Pick<Broker, 'id' | 'lifecycle'>[];
+  readonly brokers: readonly Pick<BrokerItem, 'id' | 'lifecycle' | 'copies'>[];
   readonly brokersBefore: Frame['brokers'];
   /** Nodes and brokers that are not in their usual state, as in `b2 draining`. */
   readonly troubles: readonly string[];

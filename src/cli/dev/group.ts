@@ -77,11 +77,13 @@ export class Group {
     return new Child(name, args, join(this.logDirectory, `${log}.log`));
   }
 
-  async stop(): Promise<void> {
+  /** Resolves with an error for each process that had to be killed. */
+  async stop(): Promise<EvenkeelError[]> {
     this.#stopped = true;
     // Brokers first, so that their last reports still find a quorum.
-    await Promise.all(this.brokers.map((broker) => broker.stop()));
-    await Promise.all(this.nodes.map((node) => node.stop()));
+    const brokers = await Promise.all(this.brokers.map((broker) => broker.stop()));
+    const nodes = await Promise.all(this.nodes.map((node) => node.stop()));
+    return [...brokers, ...nodes].filter((error) => error !== null);
   }
 }
 

@@ -65,14 +65,16 @@ export function leaderTable(frame: Frame, columns: number): LeaderTable {
   };
 }
 
-/** Adds up some resources. The spread compares live brokers, because no other is meant to lead. */
+/** Adds up some resources. The spread compares the brokers that `placement levels` counts. */
 function rowOf({ brokers, brokersBefore, before, now }: Frame, name: string, keys: readonly string[]): Row {
   const counts = (leaders: Frame['now'], then: Frame['brokers']): number[] => {
     const led = ({ id }: { id: string }): number =>
       keys.reduce((sum, key) => sum + (leaders[key]?.[id] ?? 0), 0);
-    const live = then.filter(({ lifecycle }) => lifecycle === 'live').map(led);
-    return [...brokers.map(led), live.length === 0 ? 0 : Math.max(...live) - Math.min(...live)];
+    const present = then
+      .filter(({ lifecycle, copies }) => lifecycle === 'live' || (lifecycle === 'draining' && copies > 0))
+      .map(led);
+    return [...brokers.map(led), present.length === 0 ? 0 : Math.max(...present) - Math.min(...present)];
   };
-  const present = counts(now, brokers);
-  return { name, cells: counts(before, brokersBefore).map((count, i) => [count, present[i] ?? 0]) };
+  const after = counts(now, brokers);
+  return { name, cells: counts(before, brokersBefore).map((count, i) => [count, after[i] ?? 0]) };
 }

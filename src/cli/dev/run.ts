@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { AdminClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { durationText } from '../../views/index.ts';
+import { cutShort, timedOut, type Unfinished } from '../../platform/give-up.ts';
 import { connectionFrom } from '../connection.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { counted } from '../output.ts';
+import { counted, pairsText } from '../output.ts';
+import { waitingReasons } from '../waiting-reasons.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
-import type { Setting } from './frame.ts';
+import type { Frame, Setting } from './frame.ts';
 import { Group } from './group.ts';
 import {
   DEFAULT_PORT,
@@ -41,6 +42,11 @@ export interface DevOptions extends LayoutOptions {
 /** Why a run ends: the reason for exit code 1, or null for 0. */
 type Failure = string | null;
 
+/** The last frame; null during the start, and while no node replies. */
+interface Seen {
+  frame: Frame | null;
+}
+
 /**
  * Runs `dev` until it is interrupted, or balanced with `--until-level`. Resolves with the exit code once every process
  * ended.
@@ -60,8 +66,11 @@ export async function runDev(
   const credentials = secrets !== null && { ca: secrets.caFile, tokenFile: secrets.tokenFile };
   const connection = await connectionFrom({ endpoints: group.endpoints.join(), ...credentials }, environment);
   const client = new AdminClient({ ...connection, timeoutMs: CALL_TIMEOUT_MS });
+  const seen: Seen = { frame: null };
   const stopped = new Promise<Failure>((resolve) => {
-    environment.onInterrupt(() => resolve(untilLevel ? 'interrupted before the cluster was level' : null));
+    environment.onInterrupt(() =>
+      resolve(untilLevel ? cutShort(notLevel(seen), 'interrupted').message : null),
+    );
     environment.onOutputLost((why) => resolve(`cannot write the output: ${why}; dev stops`));
   });
   // npm passes Ctrl-C on, so it may come twice. The second must not cut the clean-up short.
@@ -75,14 +84,17 @@ export async function runDev(
   const dev = { environment, layout, group, connection, client, display, signal: ending.signal };
   let failure: Failure | undefined;
   try {
-    failure = await Promise.race([stopped, show(dev, dataDirectory, untilLevel ? options.timeoutMs : null)]);
+    failure = await Promise.race([
+      stopped,
+      show(dev, dataDirectory, untilLevel ? options.timeoutMs : null, seen),
+    ]);
   } finally {
     ending.abort();
     client.close();
     display.end();
     const running = [...group.brokers, ...group.nodes].filter((child) => child.running);
     if (running.length > 0) out(`stopping ${running.map(({ name }) => name).join(', ')}\n`);
-    await group.stop();
+    for (const { message } of await group.stop()) note(`warning: ${message}\n`);
     if (options.dataDir === undefined && failure !== undefined) {
       await rm(dataDirectory, { recursive: true, force: true });
       out(`removed ${dataDirectory}\n`);
@@ -122,7 +134,7 @@ function settingOf(
 }
 
 /** Starts the cluster and shows it. With a time limit it ends once the cluster is level, else never. */
-async function show(dev: Dev, dataDirectory: string, limitMs: number | null): Promise<Failure> {
+async function show(dev: Dev, dataDirectory: string, limitMs: number | null, seen: Seen): Promise<Failure> {
   const { environment, layout, group, client, display } = dev;
   const mustResume = await startCluster(dev);
   const take = await follow(dev);
@@ -140,13 +152,41 @@ async function show(dev: Dev, dataDirectory: string, limitMs: number | null): Pr
   const beganAtMs = environment.clock.now();
   while (group.nodes.some(({ running }) => running)) {
     const frame = await take();
+    seen.frame = frame;
     if (frame !== null) display.show(frame);
     if (limitMs !== null && frame?.isLevel === true) return null;
     if (limitMs !== null && environment.clock.now() - beganAtMs >= limitMs) {
-      const why = frame?.state === 'paused' ? ': placement is paused' : '';
-      return `the cluster is not level after ${durationText(limitMs)}${why}`;
+      // The cluster is about to be stopped, so nobody can ask it afterwards.
+      return [timedOut(notLevel(seen), limitMs).message, ...(await reasonsOf(client))].join('\n  ');
     }
     await sleep(dev, FRAME_MS);
   }
   throw new EvenkeelError('unavailable', `every node has ended; see their logs in ${group.logDirectory}`);
+}
+
+function notLevel({ frame }: Seen): Unfinished {
+  const wait = { until: 'the cluster is level', afterwards: 'dev stops it' };
+  if (frame === null) return { ...wait, undone: 'no node has answered' };
+  const { state, levels, troubles } = frame;
+  const facts = [
+    ...(state === 'paused' ? ['placement is paused'] : []),
+    ...(state === 'no quorum' ? [state] : []),
+    ...troubles,
+    `leaders ${pairsText(levels.leadersTotal)}`,
+  ];
+  return { ...wait, undone: `the cluster is not level (${facts.join('; ')})` };
+}
+
+/** Returns the failed health checks, and why shards wait. */
+async function reasonsOf(client: AdminClient): Promise<string[]> {
+  const lines: string[] = [];
+  try {
+    const { checks, leaderId } = await client.call('cluster.health', { consistency: 'local' });
+    lines.push(...checks.filter(({ ok }) => !ok).map(({ name, detail }) => `${name}: ${detail}`));
+    if (leaderId !== null) lines.push(...(await waitingReasons(client, () => true)));
+  } catch (error) {
+    if (!(error instanceof EvenkeelError)) throw error;
+    lines.push(error.message);
+  }
+  return lines;
 }

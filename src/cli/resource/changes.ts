@@ -1,8 +1,12 @@
 import type { Resource } from '../../../placement/index.ts';
+import { firstOf } from '../../platform/give-up.ts';
 import type { ResourceChangeItem } from '../../wire/index.ts';
 import type { Session } from '../cluster-command.ts';
 import { counted, resourceText } from '../output.ts';
 import { PRICED, priceLines, statePrice, type Trial } from '../price.ts';
+
+/** What a field means that a row lacks, if not `null`. */
+const IF_ABSENT: Partial<Resource> = { protected: false, minInSync: 1 };
 
 /** The answer of a dry run. */
 export interface Preview {
@@ -56,7 +60,11 @@ export async function changeMany(
   for (const change of changes) session.environment.note(`to ${changeText(change)}\n`);
   await priceRules(session, preview, call);
   const loss = lossText(changes, isFromFile);
-  if (loss !== '') await session.confirm(loss);
+  const weaker = isFromFile ? lowerMinInSyncText(changes) : '';
+  // A script that needs no --yes otherwise is only warned.
+  if (weaker !== '' && loss === '' && session.environment.ask === null)
+    session.environment.note(`warning: this will ${weaker}\n`);
+  else if (loss + weaker !== '') await session.confirm([loss, weaker].filter(Boolean).join(', and '));
   const answer = changes.length === 0 ? preview : await call({ unchangedSince: revision });
   const counts = (['created', 'altered', 'deleted'] as const).flatMap((what) =>
     answer[what] ? `${what} ${counted(answer[what], 'resource')}` : [],
@@ -82,6 +90,16 @@ function lossText(changes: readonly ResourceChangeItem[], isFromFile: boolean): 
   ].join(', and ');
 }
 
+/** A file also lowers `minInSync` by leaving it out. Records are then acknowledged with fewer copies. */
+function lowerMinInSyncText(changes: readonly ResourceChangeItem[]): string {
+  const lowered = changes.flatMap(({ resource, before, after }) => {
+    const from = before?.minInSync ?? 1;
+    const to = after?.minInSync ?? 1;
+    return after !== null && to < from ? [`${resourceText(resource)} from ${from} to ${to}`] : [];
+  });
+  return lowered.length === 0 ? '' : `lower minInSync of ${firstOf(lowered)}`;
+}
+
 /** Returns `create logs: 4 shards` or `alter orders: shards 12 -> 24`. */
 function changeText({ action, resource, before, after }: ResourceChangeItem): string {
   const what =
@@ -93,9 +111,7 @@ function changeText({ action, resource, before, after }: ResourceChangeItem): st
 
 function differences(before: Resource, after: Resource): string[] {
   return (Object.keys({ ...before, ...after }) as (keyof Resource)[]).flatMap((key) => {
-    const [from, to] = [before, after].map((row) =>
-      JSON.stringify(row[key] ?? (key === 'protected' ? false : null)),
-    );
+    const [from, to] = [before, after].map((row) => JSON.stringify(row[key] ?? IF_ABSENT[key] ?? null));
     return from === to ? [] : `${key} ${from} -> ${to}`;
   });
 }

@@ -65,6 +65,7 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
 function waitUntilServed(session: Session, key: string, shards: number): Promise<void> {
   const { client } = session;
   return waitUntil(session, {
+    until: `every shard of ${resourceText(key)} is served`,
     async check() {
       const { items } = await client.call('placement.replication');
       const left = items.find(({ resource }) => resource === key)?.leaderless;

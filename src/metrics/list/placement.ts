@@ -71,17 +71,27 @@ export const PLACEMENT_METRICS = [
   ),
   gauge(
     'placement_max_leader_spread_per_resource',
-    'Most leaders on a broker minus fewest, for the worst resource',
+    'Most leaders minus fewest among the brokers that should lead a resource, for the worst one',
     ({ placement }) => placement.maxLeaderSpread,
   ),
   gauge(
     'placement_leader_spread',
-    'Most leaders on a broker minus fewest, over all resources',
+    'Most leaders minus fewest among brokers that should lead the same resources',
     ({ placement }) => placement.leaderSpreadTotal,
   ),
   gauge(
     'placement_copy_spread',
-    'Most copies on a broker minus fewest, over all resources',
+    'Most copies minus fewest among brokers that take the same resources',
     ({ placement }) => placement.copySpreadTotal,
+  ),
+  gauge(
+    'placement_actual_leader_spread',
+    'Most leaders minus fewest among all brokers that are not down, gone or drained',
+    ({ placement }) => placement.actual.leaderSpreadTotal,
+  ),
+  gauge(
+    'placement_actual_copy_spread',
+    'Most copies minus fewest among all brokers that are not down, gone or drained',
+    ({ placement }) => placement.actual.copySpreadTotal,
   ),
 ];

@@ -6,6 +6,7 @@ import {
   failureCounts,
   isServing,
   MOST_TRIES,
+  replacedAtMs,
   type Failure,
 } from '../../../placement/index.ts';
 import type { Concerns } from '../../node/index.ts';
@@ -17,7 +18,6 @@ import {
   durationText,
   inSlices,
   perRevisionInSlices,
-  replacedAtMs,
   sumReplication,
   unservedReason,
   type Load,

@@ -1,5 +1,7 @@
+import type { DueRow } from '../../../placement/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { AnswerOf } from '../../node/index.ts';
+import { listDue } from '../../views/index.ts';
 import type { RpcContext } from './method.ts';
 
 const TIMEOUT_MS = 500;
@@ -17,4 +19,10 @@ export async function leaderHint<K extends 'broker.contacts' | 'cluster.time'>(
     if (!(error instanceof EvenkeelError)) throw error;
     return null;
   }
+}
+
+/** Lists what is due later, by the Raft leader's clock or else by the time of the last entry. */
+export async function dueLater(context: RpcContext): Promise<DueRow[]> {
+  const { state } = context.node;
+  return listDue(state, context.clock, (await leaderHint(context, 'cluster.time')) ?? state.timeMs);
 }

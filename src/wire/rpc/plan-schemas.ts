@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { CONFLICT_RULES, WAITS, type Wait } from '../../../placement/index.ts';
+import { CONFLICT_RULES, DUE_EVENTS, WAITS, type Wait } from '../../../placement/index.ts';
 import { counterSchema, idSchema, shardSchema, stepRowSchema } from './schemas.ts';
 
 const why = z
@@ -42,6 +42,20 @@ export const unspreadRowSchema = waitingRowSchema.extend({
   zones: counterSchema.describe('the zones that its copies span'),
   possible: counterSchema.describe('the zones that they could span'),
 });
+
+export const laterSchema = z
+  .array(
+    z
+      .object({
+        event: z.enum(DUE_EVENTS).describe('what happens'),
+        name: z.string().describe('the id of the broker, or the key of the paused resource'),
+        inMs: counterSchema.describe('the time until then'),
+        copies: counterSchema.describe('the most copies that a restore makes; 0 for other events'),
+        detail: z.string().describe('the same for people'),
+      })
+      .meta({ id: 'DueLater' }),
+  )
+  .describe('what follows at a set time if nobody acts, the earliest first');
 
 const zoneConflictSchema = z.object({
   zone: z.string().describe('the zone'),

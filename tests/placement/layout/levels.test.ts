@@ -28,6 +28,13 @@ it('levels count the leaders and copies of every broker, and their spreads compa
     leaderSpreadTotal: 2,
     copySpreadTotal: 1,
     maxCopySpreadPerResource: 1,
+    actual: {
+      maxLeaderSpreadPerResource: 1,
+      leaderSpreadTotal: 2,
+      copySpreadTotal: 1,
+      maxCopySpreadPerResource: 1,
+    },
+    leftOut: [{ broker: 'b3', reason: 'down', resources: 2 }],
     minZonesPerShard: 1,
   });
 });

@@ -22,6 +22,7 @@ const resourceChanges = [answerOf('resources.apply').partial().meta({ id: 'Resou
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   history: [answerOf('history.list')],
   'broker append': [z.object({ offset: count.describe('the offset of the first new record'), epoch: count })],
+  'broker can-stop': [answerOf('broker.canStop')],
   'broker read': [
     z.object({
       records: z.array(z.object({ offset: count, epoch: count, value: z.string() })),

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterFile } from '../../../placement/index.ts';
 import { CliWorld } from '../../support/cli-world.ts';
 
@@ -116,4 +116,38 @@ it('a broker above its cap is listed until its copies have somewhere to go', asy
   expect(await run('cluster health', 10)).toMatch(/\[-\] settings: b2 has 3 of maxShards 2/);
   await run('broker set b3 --no-max-shards --wait');
   expect(await run('cluster health')).toMatch(/settings: an operator has set maxShards of b1/);
+});
+
+describe('with three copies and minInSync 2', () => {
+  beforeEach(async () => {
+    for (const name of ['orders', 'cache:kv'])
+      await run(`resource alter ${name} --replication-factor 3 --wait`);
+    await run('resource alter orders --min-in-sync 2');
+  });
+
+  it('a broker cannot stop from the moment another dies until that is in sync again', async () => {
+    expect(await run('broker can-stop b2')).toMatch(/^b2 can stop; it leads 1 shard/);
+    world.killHost('b1');
+    await world.advance(100);
+    expect(await run('broker can-stop b2', 10)).toMatch(/orders\/0, .* minInSync .*: b1 does not answer/);
+    await world.advance(10_000);
+    expect(await run('broker maintenance b2 on')).toMatch(/warning: do not stop b2 yet: .*b1 is down/);
+    expect(await run('broker maintenance b2 on --wait-timeout 5s', 124)).toMatch(
+      /minInSync[^]*needed by 3 shards after 5s.*do not stop it yet/,
+    );
+    world.after(3_000, () => world.startBroker('b1'));
+    expect(await run('broker can-stop b2 --wait')).toMatch(/needed by 3 shards\n[^]*b2 can stop\n$/);
+    expect(await shown('b1')).toMatchObject({ outOfSync: 0 });
+  });
+
+  it('only the first of two brokers in maintenance gets the all-clear', async () => {
+    await run('broker maintenance b1 on --wait');
+    expect(await run('broker maintenance b2 on --wait-timeout 5s', 124)).toContain('b1 is in maintenance');
+  });
+
+  it('a wait fails at once if minInSync needs every copy', async () => {
+    await run('resource alter orders --min-in-sync 3');
+    for (const line of ['broker can-stop b2 --wait', 'broker maintenance b2 on --wait'])
+      expect(await run(line, 4)).toContain('the replication factor leaves no copy to spare');
+  });
 });

@@ -206,11 +206,12 @@ n1  127.0.0.1:7501  yes
       '[+] hashes: members have the same state at the same index',
       '[+] stateSize: the state fills 1 % of its 419430400 bytes',
       '[+] leaders: every shard has a serving leader',
-      '[-] copies: 1 shard with too few in-sync copies; start missing brokers, or wait for new copies',
+      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; start missing brokers, or wait for new copies',
       '[+] brokers: no broker with copies is missing',
       '[+] moves: no move keeps failing',
       '[+] paused: placement is not paused',
       '[+] placement: no shard waits for free capacity or for a broker',
+      '[+] zones: every shard keeps its zone policy',
       'unhealthy',
       '',
     ]);
@@ -260,7 +261,7 @@ n1  127.0.0.1:7501  yes
         'b2 has not been heard for 5 s and counts as down in 1.5 s\n',
     );
     expect(out).toContain(
-      '[-] leaders: 1 shard without a serving leader; start the brokers that have their copies\n',
+      '[-] leaders: 2 shards without a serving leader; start the brokers that have their copies: b3 is down, b2 is not heard\n',
     );
     harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     expect((await run('cluster health')).out).toMatch(
@@ -423,6 +424,7 @@ describe('writes', () => {
     });
     expect(code).toBe(0);
     expect(note.split('\n')).toEqual([
+      'waiting until b2 has no copies',
       'b2: 1 leader, 2 copies left; leaderships 1 of 2, copies 2 of 4',
       'b2: 0 leaders, 0 copies left',
       'removed b2',
@@ -444,11 +446,12 @@ describe('writes', () => {
       ],
     }));
     const { code, note } = await run('broker drain b2 --wait', {
-      onStart: (_interrupt, seen) => deleteAllWhen(() => seen().note.includes('waiting')),
+      onStart: (_interrupt, seen) => deleteAllWhen(() => seen().note.includes('1 waiting')),
     });
     expect(code).toBe(0);
     expect(note.split('\n')).toEqual([
       'draining b2',
+      'waiting until b2 has no copies',
       'b2: 1 leader, 2 copies left; leaderships 1 of 2, copies 2 of 4',
       '  placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
       '  1 waiting, no_room: 1 copy of room is missing',

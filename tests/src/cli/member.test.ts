@@ -45,6 +45,7 @@ describe('evenkeel member', () => {
     expect(code).toBe(0);
     expect(asked[1]).toMatchObject({ action: 'add', id: 'n4', address: null, promote: true });
     expect(note.split('\n')).toEqual([
+      'waiting until n4 has caught up and votes',
       'waiting: n4 does not run yet',
       'added n4, to become a voter',
       'warning: 4 voters survive no more failures than 3',

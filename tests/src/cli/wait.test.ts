@@ -18,7 +18,7 @@ describe('--wait', () => {
     expect(lines).toContainEqual(
       expect.stringMatching(/^█+░+ about .* s to go; .* b3 has \d+ of 30 records$/),
     );
-    expect(note).toMatch(/^moving .*\nb3 leads stream:orders\/0\n$/);
+    expect(note).toMatch(/^moving .*\nwaiting until b3 leads stream:orders\/0\nb3 leads stream:orders\/0\n$/);
     expect((await world.cli('shard show orders/0')).out).toMatch(/orders\/0 +b3 .* active/);
   });
 
@@ -71,6 +71,28 @@ describe('--wait', () => {
     );
   });
 
+  it('that gives up before its first pause still says what is left, and why', async () => {
+    await world.cli('placement pause');
+    const { code, out, note } = await world.cli('broker drain b3 --wait-timeout 1ms -o json');
+    expect(code).toBe(124);
+    expect(note).toMatch(/waiting until b3 has no copies\n[^]* {2}placement is paused/);
+    expect(JSON.parse(out).error.data).toMatchObject({
+      until: 'b3 has no copies',
+      undone: expect.stringContaining('b3: 1 leader, 2 copies left'),
+      reasons: expect.arrayContaining([expect.stringContaining('placement is paused')]),
+      afterwards: 'the drain continues',
+    });
+  });
+
+  it('that is interrupted says what is left', async () => {
+    const { code, note } = await world.cli('broker remove b3 --yes --wait', { interruptAfterMs: 4_000 });
+    expect(code).toBe(4);
+    expect(note).toContain('b3 is not draining');
+    expect(note).toMatch(
+      /error: interrupted while waiting until b3 has no copies; b3: 1 leader, 2 copies left/,
+    );
+  });
+
   it('looks once, however short its time limit is', async () => {
     expect((await world.cli('cluster health --wait-timeout 1ms')).code).toBe(0);
   });
@@ -80,7 +102,7 @@ describe('--wait', () => {
     world.after(5_000, () => world.begin('n1', {}, ['n1']));
     const { code, out, note } = await world.cli('cluster health --wait');
     expect(code).toBe(0);
-    expect(note).toMatch(/^waiting: .*n1:7401/);
+    expect(note).toMatch(/^waiting until the cluster is healthy\nwaiting: .*n1:7401/);
     expect(out).toMatch(/\nhealthy\n$/);
   });
 

@@ -95,10 +95,11 @@ describe('a leader that hands over', () => {
         a.status.role = role;
         failing('refused')();
       };
-      await handOver(a, a.logger);
+      const error = await handOver(a, a.logger);
+      expect(error).toMatchObject({ code: 'deadline_exceeded', data: { until: 'another member leads' } });
       expect([a.asked, a.logged]).toEqual([
         asked,
-        asked.map(() => 'warn: could not hand the leadership over'),
+        [...asked.map(() => 'warn: could not hand the leadership over'), `warn: ${error.message}`],
       ]);
     },
   );

@@ -60,6 +60,28 @@ describe('the levels of a cluster', () => {
     );
   });
 
+  it.each([
+    ['damping', { damping: { untilMs: 1, reason: '' } }, 2],
+    ['maintenance', { maintenance: { untilMs: 1, reason: '' } }, 2],
+    ['draining', { lifecycle: 'draining', drain: true }, 2],
+    ['constraints', { zone: 'barred' }, 2],
+    ['leader_zones', { zone: 'other' }, 2],
+    ['down', { lifecycle: 'down' }, 0],
+  ])(
+    'name a broker without a share because of %s, and give the actual spread',
+    async (reason, fields, spread) => {
+      const state = new HandState();
+      for (const id of ['b1', 'b2', 'b3']) state.broker(id, { zone: 'a', ...(id === 'b3' && fields) });
+      state.stream('s', 4, { leaderZones: ['a'], constraints: { notZones: ['barred'] } });
+      for (const n of [0, 1, 2, 3]) state.shard(`stream:s/${n}`, [n < 2 ? 'b1' : 'b2', 'b3']);
+      expect(await countLevels(state.view, new VirtualClock())).toMatchObject({
+        leaderSpreadTotal: 0,
+        actual: { maxLeaderSpreadPerResource: spread, leaderSpreadTotal: spread },
+        leftOut: [{ broker: 'b3', reason, resources: 1 }],
+      });
+    },
+  );
+
   it('show a resource that is uneven even if the totals are even', async () => {
     const state = new HandState('b1', 'b2');
     for (const id of ['b1', 'b2']) {

@@ -1,6 +1,7 @@
 import * as z from 'zod';
+import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { waitSchema } from '../plan-schemas.ts';
+import { laterSchema, waitSchema } from '../plan-schemas.ts';
 import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas.ts';
 
 const progress = z.object({
@@ -41,6 +42,7 @@ const status = defineRead({
       .readonly()
       .optional()
       .describe('the pauses of brokers and resources, and the cancellations, if there are any'),
+    later: laterSchema,
     timeLeftMs: counterSchema
       .nullable()
       .describe(
@@ -48,7 +50,10 @@ const status = defineRead({
       ),
   },
   http: { verb: 'GET', path: '/placement/status' },
-  handler: async (context) => ({ ...(await context.askLeader('placement.progress', {})) }),
+  handler: async (context) => ({
+    ...(await context.askLeader('placement.progress', {})),
+    later: await dueLater(context),
+  }),
 });
 
 const layout = counterSchema.describe('the id of the layout');

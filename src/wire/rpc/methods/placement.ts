@@ -11,9 +11,11 @@ import {
   MoveCount,
 } from '../../../views/index.ts';
 import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas.ts';
+import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import {
   conflictRowSchema,
+  laterSchema,
   plannedMoveSchema,
   stepSchema,
   totalsSchema,
@@ -41,6 +43,30 @@ const levelsAnswer = {
   maxCopySpreadPerResource: counterSchema.describe(
     'most copies minus fewest among the brokers that take a resource, for the worst one',
   ),
+  actual: z
+    .object({
+      maxLeaderSpreadPerResource: counterSchema.describe(
+        'most leaderships minus fewest, for the worst resource',
+      ),
+      leaderSpreadTotal: counterSchema.describe('most leaderships minus fewest'),
+      copySpreadTotal: counterSchema.describe('most copies minus fewest'),
+      maxCopySpreadPerResource: counterSchema.describe('most copies minus fewest, for the worst resource'),
+    })
+    .describe('the same four among all brokers that are not `down`, `left` or `drained`'),
+  leftOut: z
+    .array(
+      z.object({
+        broker: z.string().describe('the id of the broker'),
+        reason: z
+          .string()
+          .describe(
+            '`down`, `left`, `drained`, `draining`, `maintenance`, `stopping`, `disk_slow`, `disk_failed`, `cordon` or `constraints`; for leaderships only, `damping` or `leader_zones`',
+          ),
+        resources: counterSchema.describe('for how many resources'),
+      }),
+    )
+    .readonly()
+    .describe('the brokers that should have no share, and that the four spreads outside `actual` ignore'),
   minZonesPerShard: counterSchema.describe('the fewest zones that the copies of a shard span'),
 };
 
@@ -133,6 +159,7 @@ const plan = defineRead({
     conflicts: z
       .array(conflictRowSchema)
       .describe('what uneven zones, constraints, leader zones, caps and resting brokers cost'),
+    later: laterSchema,
     minimumLeaderMoves: counterSchema
       .nullable()
       .describe('the minimum of leadership moves still needed; `null` if it cannot be proven'),
@@ -146,7 +173,12 @@ const plan = defineRead({
     const plan = await context.askLeader('placement.plan', {});
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
-    return { ...plan, totals: count.totals(), paused: context.node.state.policy.paused };
+    return {
+      ...plan,
+      later: await dueLater(context),
+      totals: count.totals(),
+      paused: context.node.state.policy.paused,
+    };
   },
 });
 

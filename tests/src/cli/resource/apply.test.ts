@@ -41,6 +41,20 @@ it('apply asks before a file that leaves the replication factor out drops copies
   expect((await world.cli('resource list -o name')).out).toBe('stream:orders\n');
 });
 
+it('apply asks before it lowers minInSync, and only warns a script', async () => {
+  const world = await CliWorld.start();
+  await world.cli('resource alter orders --min-in-sync 2');
+  const files = { 'r.yaml': 'resources: [{ name: orders, shards: 3, replicationFactor: 2 }]' };
+  const questions = [];
+  const ask = async (question) => (questions.push(question), 'n');
+  expect((await world.cli('apply -f r.yaml', { files, environment: { ask } })).code).toBe(4);
+  expect(questions).toEqual([expect.stringContaining('lower minInSync of orders from 2 to 1')]);
+  expect(await world.cli('apply -f r.yaml', { files })).toMatchObject({
+    code: 0,
+    note: expect.stringMatching(/minInSync 2 -> 1\nwarning: this will lower minInSync of orders/),
+  });
+});
+
 it.each(['rename cache:kv other', 'delete cache:kv --yes', 'delete --kind cache --all --yes'])(
   'resource %s --wait returns once every shard is in its place',
   async (line) => {

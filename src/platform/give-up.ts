@@ -1,0 +1,39 @@
+import { EvenkeelError } from '../errors.ts';
+import { exactDuration } from './durations.ts';
+import type { Logger } from './logger.ts';
+
+/** A wait that ends before its goal is reached. */
+export interface Unfinished {
+  /** Ends the sentence "waiting until", such as `b2 has no copies`. */
+  readonly until: string;
+  /** What is left, such as `b2: 2 copies left`. */
+  readonly undone: string;
+  /** Why that is left, as far as it is known. */
+  readonly reasons?: readonly string[];
+  /** What happens to the rest, such as `the drain continues`. */
+  readonly afterwards: string;
+}
+
+/** Returns the error of a wait whose time is up. Its code gives the exit code, and its data repeat the facts. */
+export function timedOut(wait: Unfinished, limitMs: number): EvenkeelError {
+  const { until, undone, afterwards } = wait;
+  const message = `${undone} after ${exactDuration(limitMs)}; gave up waiting until ${until}; ${afterwards}`;
+  return new EvenkeelError('deadline_exceeded', message, { reasons: [], ...wait });
+}
+
+/** Returns the error of a wait that something else has ended. @param cause - such as `interrupted`. */
+export function cutShort(wait: Unfinished, cause: string): EvenkeelError {
+  const { until, undone, afterwards } = wait;
+  const message = `${cause} while waiting until ${until}; ${undone}; ${afterwards}`;
+  return new EvenkeelError('refused', message, { reasons: [], ...wait });
+}
+
+/** Logs the error of a wait that was given up. */
+export function logGiveUp(log: Logger, { code, data, message }: EvenkeelError): void {
+  log.warn({ code, ...data }, message);
+}
+
+/** Returns `a, b, c and 7 more`. */
+export function firstOf(names: readonly string[], most = 5): string {
+  return names.slice(0, most).join(', ') + (names.length > most ? ` and ${names.length - most} more` : '');
+}
