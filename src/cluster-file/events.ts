@@ -43,6 +43,8 @@ import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from './
 import { rowSchema } from './table-schema.ts';
 import { EXTENSION_KEY } from './usual-forms.ts';
 
+const MAX_EVENTS = 1_000_000;
+
 const id = z.string().refine((text) => idProblem('broker id', text) === null, {
   error: ({ input }) => idProblem('broker id', String(input)) ?? undefined,
 });
@@ -106,7 +108,11 @@ type ActionName = keyof typeof ACTIONS | keyof typeof MANY_READERS;
  * @throws EvenkeelError that says which event is wrong, and why
  */
 export function parseEvents(text: string, name: string): readonly SimEvent[] {
-  const json = checked(z.array(z.record(z.string(), z.unknown())), parseDocument(text, name), name);
+  const json = checked(
+    z.array(z.record(z.string(), z.unknown())).max(MAX_EVENTS),
+    parseDocument(text, name),
+    name,
+  );
   return json.map((event, i) => readEvent(event, `${name}[${i}]`));
 }
 

@@ -1,3 +1,4 @@
+export { andMore, parseBounded } from './bounded.ts';
 export { exportCluster } from './export.ts';
 export { checkEventLimits } from './event-limits.ts';
 export { parseEvents } from './events.ts';

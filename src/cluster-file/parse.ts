@@ -5,6 +5,7 @@ import { EvenkeelError } from '../errors.ts';
 import { parseDocument } from '../platform/document.ts';
 import { didYouMean, similar } from '../platform/similar.ts';
 import { aimsProblem } from './aims.ts';
+import { andMore, parseBounded } from './bounded.ts';
 import { clusterFileSchema, IGNORED_KEYS } from './schema.ts';
 import { inUsualForm, isDuration } from './usual-forms.ts';
 
@@ -58,7 +59,15 @@ function withoutEnvelope(json: unknown, name: string): unknown {
 }
 
 /** Checks a value of a file, which may be written in any of the usual forms. */
-export function safeRead<T extends z.ZodType>(schema: T, value: unknown): z.ZodSafeParseResult<z.output<T>> {
+export function safeRead<T extends z.ZodType>(
+  schema: T,
+  value: unknown,
+  name: string,
+): z.ZodSafeParseResult<z.output<T>> {
+  return parseBounded(schema, value, name, parseUsualForms);
+}
+
+function parseUsualForms(schema: z.ZodType, value: unknown): z.ZodSafeParseResult<unknown> {
   const options = { reportInput: true, error: unknownKeysText };
   const result = schema.safeParse(value, options);
   const usual = result.success ? undefined : inUsualForm(value, result.error.issues);
@@ -67,13 +76,13 @@ export function safeRead<T extends z.ZodType>(schema: T, value: unknown): z.ZodS
 
 /** Returns the value that a schema reads. Throws `invalid_argument` with the first few problems. */
 export function checked<T extends z.ZodType>(schema: T, value: unknown, name: string): z.output<T> {
-  const result = safeRead(schema, value);
+  const result = safeRead(schema, value, name);
   if (result.success) return result.data;
   const issues = result.error.issues
     .slice(0, MAX_LISTED)
     .map((issue) => `${place(issue.path)}${issueText(issue)}`);
-  const more = result.error.issues.length - issues.length;
-  if (more > 0) issues.push(`and ${more} more`);
+  const found = result.error.issues.length;
+  if (found > MAX_LISTED) issues.push(andMore(found, MAX_LISTED));
   throw new EvenkeelError('invalid_argument', `${name}: ${issues.join('; ')}`);
 }
 

@@ -16,6 +16,7 @@ import {
   type Resource,
   type ValueOf,
 } from '../../placement/index.ts';
+import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from '../command/index.ts';
 import { fieldSchema, rowSchema, type ValueSchemas } from './table-schema.ts';
 
 /**
@@ -102,9 +103,9 @@ const counter = z.int().min(0).max(MAX_COUNTER);
 export const clusterFileSchema = z.strictObject({
   version: z.literal(1),
   timeMs: counter.optional(),
-  brokers: z.array(brokerSchema),
-  resources: z.array(resourceSchema),
-  assignments: z.array(assignmentSchema).default([]),
+  brokers: z.array(brokerSchema).max(MAX_BROKERS),
+  resources: z.array(resourceSchema).max(MAX_RESOURCES),
+  assignments: z.array(assignmentSchema).max(MAX_SHARDS).default([]),
   policy: policyPatchSchema.default({}).transform((patch): Policy => ({ ...DEFAULT_POLICY, ...patch })),
   layout: z.strictObject(fileFields(layoutFields)).optional(),
   stops: z.array(z.strictObject(fileFields(stopFields))).optional(),

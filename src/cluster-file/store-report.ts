@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { MAX_SHARDS } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseDocument } from '../platform/document.ts';
 import { checked } from './parse.ts';
@@ -13,6 +14,7 @@ const contentSchema = z.object({
     .array(
       z.object({ shard: z.string().regex(/\/\d+$/), resourceRevision: count, lastEpoch: count, end: count }),
     )
+    .max(MAX_SHARDS)
     .readonly(),
 });
 

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import type { Clock } from '../../../raft/index.ts';
 import type { Pass } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { REQUEST_JSON } from '../../platform/lengths.ts';
 import { parseStrictJson } from '../../platform/strict-json.ts';
 import { readJsonBody, sendError, sendReply, sendWrongVerb, verbOf } from './respond.ts';
 import type { Caller } from '../rpc/call.ts';
@@ -114,7 +115,7 @@ function gatherParams(
 }
 
 function parseBody(text: string): Record<string, unknown> {
-  const body = text.trim() === '' ? {} : parseStrictJson(text, 'the body');
+  const body = text.trim() === '' ? {} : parseStrictJson(text, 'the body', REQUEST_JSON);
   if (typeof body !== 'object' || body === null || Array.isArray(body)) {
     throw new EvenkeelError('invalid_argument', 'the body must be a JSON object');
   }

@@ -1,5 +1,6 @@
 import { quote } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { REQUEST_JSON } from '../../platform/lengths.ts';
 import { withoutSecrets } from '../../platform/secrets.ts';
 import { parseStrictJson } from '../../platform/strict-json.ts';
 import { joined, MAX_BATCH_BYTES, textOf, type Reply } from './answer-memory.ts';
@@ -33,7 +34,7 @@ const NO_ID: Id = 'null';
 export async function answerJsonRpc(text: string, caller: Calls, client: Client): Promise<Reply | null> {
   let message: unknown;
   try {
-    message = parseStrictJson(text, 'the message');
+    message = parseStrictJson(text, 'the message', REQUEST_JSON);
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error);
     return new Answering(caller, client, null).fault(NO_ID, PARSE_ERROR, what);

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Clock } from '../../../raft/index.ts';
 import type { Guard, Pass } from '../../access/index.ts';
+import { andMore, parseBounded } from '../../cluster-file/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
 import { EvenkeelError, type ParamProblem } from '../../errors.ts';
@@ -207,7 +208,9 @@ function commonParams(checked: Readonly<Record<string, unknown>>): CommonParams 
 }
 
 function parseParams(method: string, schema: z.ZodObject, raw: unknown): Record<string, unknown> {
-  const result = schema.safeParse(raw ?? {}, { error: boundProblem, reportInput: true });
+  const result = parseBounded(schema, raw ?? {}, method, (part, value) =>
+    part.safeParse(value, { error: boundProblem, reportInput: true }),
+  );
   if (result.success) return result.data;
   const { issues } = result.error;
   const known = Object.keys(schema.shape);
@@ -242,8 +245,9 @@ function boundProblem(issue: z.core.$ZodRawIssue): string | undefined {
 /** Joins the first few texts and counts the rest. */
 function someOf<T>(all: readonly T[], separator: string, text: (each: T) => string): string {
   const shown = all.slice(0, MAX_ISSUES_SHOWN).map(text);
-  const left = all.length - shown.length;
-  return [...shown, ...(left > 0 ? [`and ${left} more`] : [])].join(separator);
+  return [...shown, ...(all.length > shown.length ? [andMore(all.length, shown.length)] : [])].join(
+    separator,
+  );
 }
 
 function describeIssue(issue: z.core.$ZodIssue, known: readonly string[]): string {
