@@ -9,7 +9,7 @@ import { Confirmer } from './confirmer.ts';
 import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy-protocol.ts';
 import { CopySource } from './copy-source.ts';
 import { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES, serveData } from './data-api.ts';
-import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
+import { openBrokerDirectory, storeCountOf, type BrokerDirectory } from './data-directory.ts';
 import type { LedShard } from './led-shard.ts';
 import { Reporter } from './reporter.ts';
 import { ShardKeeper } from './shard-keeper.ts';
@@ -32,6 +32,8 @@ export interface BrokerOptions extends Partial<BrokerSettings> {
   readonly copyRate: number;
   /** Records appended to a shard that opens empty, so that a demonstration has something to copy; 0 for none. */
   readonly seedRecords: number;
+  /** How long a copy that the cluster has taken away stays on disk before it is deleted, ms. A day by default. */
+  readonly keepDroppedMs?: number | undefined;
   readonly net: Net;
   /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
   readonly controlNet?: Net;
@@ -53,6 +55,7 @@ export interface BrokerLog {
 
 /** How often a broker that drains before it leaves asks whether it is empty, ms. */
 const LEAVE_POLL_MS = 500;
+const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
 
 /** The cluster refuses such a registration each time: a person has to change its options or free capacity. */
 const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
@@ -78,6 +81,7 @@ export class Broker {
   #renewedAfter = 0;
   /** The revision of its registration. An older view shows rows of an earlier incarnation. */
   #servesFrom = 0;
+  #isTidying = false;
 
   constructor(options: BrokerOptions) {
     this.#options = options;
@@ -194,7 +198,7 @@ export class Broker {
       token: this.#options.token,
       clusterId,
       registration: this.#registration(listener.address),
-      store: directory.identity,
+      store: storeCountOf(directory),
       handlers: {
         onRegistered: (incarnation, resumed, revision) => {
           log.info({ incarnation, resumed }, 'registered');
@@ -211,9 +215,11 @@ export class Broker {
           confirmer.beat();
           this.#term = term;
           this.#reportDisk(client);
+          this.#tidy(directory);
         },
         onRefused: (error) => {
-          if (PERMANENT_REFUSALS.has(error.code)) this.#fail(error);
+          // It keeps asking a cluster that went back: health then names it, and it resumes if the newest disks return.
+          if (PERMANENT_REFUSALS.has(error.code) && error.data['reason'] !== 'went_back') this.#fail(error);
           else log.warn({ code: error.code }, error.message);
         },
         onReplaced: () =>
@@ -241,8 +247,21 @@ export class Broker {
     });
     const reporter = new Reporter(client, clock, keeper.led);
     const confirmer = new Confirmer(client, clock, keeper.led);
+    directory.records.wallNow = () => clock.wallNow();
     directory.records.onFailure = (error) => this.#fail(error);
     return { directory, listener, client, keeper };
+  }
+
+  /** Runs with each heartbeat, so nothing is deleted while the cluster refuses this broker. */
+  #tidy({ records }: BrokerDirectory): void {
+    if (this.#isTidying) return;
+    this.#isTidying = true;
+    const { clock, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
+    Promise.all([records.flushSeen(), records.purge(clock.wallNow() - keepDroppedMs)]).then(
+      () => (this.#isTidying = false),
+      // A failed write has stopped the broker already.
+      () => {},
+    );
   }
 
   #reportDisk(client: BrokerClient): void {

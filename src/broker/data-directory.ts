@@ -1,6 +1,7 @@
 import type { Random } from '../../raft/index.ts';
 import type { Disk, KeyValueStore } from '../platform/disk.ts';
 import { EvenkeelError } from '../errors.ts';
+import type { StoreCount } from '../client/index.ts';
 import { RecordStore } from './record-store.ts';
 import { StoreIdentity } from './store-identity.ts';
 import { StoreMark } from './store-mark.ts';
@@ -48,6 +49,30 @@ export async function openBrokerDirectory(
     await unlock();
     throw error;
   }
+}
+
+/** Returns what the cluster needs to know about a directory. A position counts only in the lineage that it came from. */
+export function storeCountOf({ identity, records }: BrokerDirectory): StoreCount {
+  return {
+    get storeId() {
+      return identity.storeId;
+    },
+    get lineage() {
+      return identity.lineage;
+    },
+    get seen() {
+      return records.seen?.lineage === identity.lineage ? records.seen.position : null;
+    },
+    get hasRecords() {
+      return records.hasRecords;
+    },
+    count: (registered) => identity.count(registered),
+    takeBack: () => identity.takeBack(),
+    join: (lineage) => identity.join(lineage),
+    see(position) {
+      if (identity.lineage !== null) records.see({ lineage: identity.lineage, position });
+    },
+  };
 }
 
 /** Checks every record, and that the store has not lost writes that the mark beside it counts. */

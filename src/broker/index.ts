@@ -3,3 +3,4 @@ export { openBrokerDirectory } from './data-directory.ts';
 export { inspectBrokerDirectory, type BrokerContent } from './inspect.ts';
 export { COPY_PATH } from './copy-protocol.ts';
 export { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from './data-api.ts';
+export { undropCopies } from './undrop.ts';

@@ -2,6 +2,7 @@ import type { Random } from '../../raft/index.ts';
 import type { Disk } from '../platform/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
 import type { LogPosition } from './log-position.ts';
+import type { DroppedLog } from './record-store.ts';
 import { parseIdentity, type Identity } from './store-identity.ts';
 
 /** What a sound data directory of a broker has. */
@@ -13,6 +14,8 @@ export interface BrokerContent {
   readonly lineage: number | null;
   /** Where each log with records ends. A recovery compares them. */
   readonly logs: readonly (LogPosition & { readonly shard: string; readonly resourceRevision: number })[];
+  /** The copies that the cluster has taken away, and that the broker has not deleted yet. */
+  readonly dropped: readonly DroppedLog[];
 }
 
 /** A broker's data directory whose identity was read, and a function that checks all the rest. */
@@ -44,7 +47,7 @@ export async function inspectBrokerDirectory(
       const { clusterId, broker: id, storeId, starts, lineage = null } = identity;
       const directory = await openBrokerDirectory(disk, path, { random, clusterId, id });
       try {
-        const { shards } = directory.records;
+        const { shards, dropped } = directory.records;
         const logs = shards.flatMap((shard) => {
           const log = directory.records.get(shard);
           if (log === undefined || log.end === 0) return [];
@@ -52,7 +55,7 @@ export async function inspectBrokerDirectory(
           return [{ shard, resourceRevision, lastEpoch: log.epochBefore(end), end }];
         });
         const records = logs.reduce((sum, { end }) => sum + end, 0);
-        return { shards: shards.length, records, storeId, starts, lineage, logs };
+        return { shards: shards.length, records, storeId, starts, lineage, logs, dropped };
       } finally {
         await directory.close();
       }

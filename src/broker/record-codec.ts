@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { EvenkeelError } from '../errors.ts';
+import type { HistoryPosition } from '../protocol/index.ts';
 
 /** One record of a shard. */
 export interface StoredRecord {
@@ -19,6 +20,17 @@ export interface ShardMeta {
   readonly end: number;
   /** Where each epoch's records begin: `[epoch, offset]`, both increasing. */
   readonly epochs: readonly (readonly [number, number])[];
+  /**
+   * Present once the log is set aside: its shard, and ms since 1970. `shard` is then a name that no row has, so a release
+   * that does not know this field deletes the log as it would have done at once.
+   */
+  readonly dropped?: { readonly shard: string; readonly atMs: number };
+}
+
+/** The newest position in the cluster's history under which the store was written. */
+export interface StoredPosition {
+  readonly lineage: number;
+  readonly position: HistoryPosition;
 }
 
 const META = 'm'.charCodeAt(0);
@@ -29,6 +41,8 @@ const EPOCH_BYTES = 8;
 const RECORD_KEY_BYTES = 13;
 
 export const METAS = { gte: Uint8Array.of(META), lt: Uint8Array.of(META + 1) };
+
+export const POSITION_KEY = Uint8Array.of('p'.charCodeAt(0));
 
 export function metaKey(id: number): Uint8Array {
   const key = Buffer.alloc(5);
@@ -46,14 +60,21 @@ export function recordKey(id: number, offset: number): Uint8Array {
 }
 
 export function encodeMeta(meta: ShardMeta): Uint8Array {
-  const body = Buffer.from(JSON.stringify(meta));
-  return withCrc(Buffer.concat([Buffer.alloc(CRC_BYTES), body]));
+  return encodeJson(meta);
 }
 
 /** @throws `corrupt` if the checksum does not match. */
 export function decodeMeta(value: Uint8Array): ShardMeta {
-  const body = checked(value, "a shard's description");
-  return JSON.parse(Buffer.from(body).toString('utf8')) as ShardMeta;
+  return decodeJson(value, "a shard's description") as ShardMeta;
+}
+
+export function encodePosition(position: StoredPosition): Uint8Array {
+  return encodeJson(position);
+}
+
+/** @throws `corrupt` if the checksum does not match. */
+export function decodePosition(value: Uint8Array): StoredPosition {
+  return decodeJson(value, 'the last revision seen') as StoredPosition;
 }
 
 /** The checksum covers the offset, so that a record under another record's key is found. */
@@ -76,6 +97,14 @@ export function decodeRecord(offset: number, value: Uint8Array): StoredRecord {
     );
   }
   return { epoch: readUint64(view, EPOCH_BYTES), payload: body.slice(2 * EPOCH_BYTES) };
+}
+
+function encodeJson(value: object): Uint8Array {
+  return withCrc(Buffer.concat([Buffer.alloc(CRC_BYTES), Buffer.from(JSON.stringify(value))]));
+}
+
+function decodeJson(value: Uint8Array, what: string): unknown {
+  return JSON.parse(Buffer.from(checked(value, what)).toString('utf8'));
 }
 
 function withCrc(value: Buffer): Uint8Array {

@@ -1,14 +1,19 @@
 import type { KeyValueStore, StoreOperation } from '../platform/disk.ts';
 import { EvenkeelError } from '../errors.ts';
+import type { LogPosition } from './log-position.ts';
 import {
   decodeMeta,
+  decodePosition,
   decodeRecord,
   encodeMeta,
+  encodePosition,
   encodeRecord,
   metaKey,
   METAS,
+  POSITION_KEY,
   recordKey,
   type ShardMeta,
+  type StoredPosition,
   type StoredRecord,
 } from './record-codec.ts';
 import { SEAL, StoreSeal } from './store-seal.ts';
@@ -20,6 +25,16 @@ const CHECKED_PER_READ = 64;
 /** The most operations in one synced write. */
 const MAX_BATCH_OPERATIONS = 4_096;
 
+/** A log that the broker no longer serves or copies, and has not deleted yet. */
+export interface DroppedLog extends LogPosition {
+  readonly shard: string;
+  readonly resourceRevision: number;
+  /** Ms since 1970. */
+  readonly droppedAtMs: number;
+}
+
+type DroppedMeta = Required<ShardMeta>;
+
 interface Waiting {
   readonly operations: readonly StoreOperation[];
   readonly resolve: () => void;
@@ -28,7 +43,7 @@ interface Waiting {
 
 /**
  * The records of every shard that this broker has a copy of, in one store. Appends that arrive during a synced write
- * share the next one.
+ * share the next one. A log that is no longer wanted is set aside whole, and only `purge` deletes it.
  *
  * The first failure ends the store: it writes nothing more, and rejects everything that waits. A store that went on after
  * a failed write could acknowledge records that are gone when it is opened again: LevelDB stops reading its log at the
@@ -39,9 +54,15 @@ export class RecordStore {
   onFailure: (error: Error) => void = () => {};
   /** Called after each synced write; `writes` counts all writes since the store was made. */
   onWritten: (writes: number) => void = () => {};
+  /** Returns the time at which a log is set aside, ms since 1970. */
+  wallNow: () => number = () => 0;
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
   readonly #logs = new Map<string, ShardLog>();
+  /** By id, in the order in which they were set aside. */
+  readonly #dropped = new Map<number, DroppedMeta>();
+  #seen: StoredPosition | null = null;
+  #isSeenWritten = true;
   #lastId = 0;
   #waiting: Waiting[] = [];
   #writing: Promise<void> | null = null;
@@ -61,8 +82,14 @@ export class RecordStore {
     const descriptions = await readDescriptions(store);
     const [seal] = await store.range({ ...SEAL, limit: 1 });
     opened.#seal.load(seal?.[1] ?? null, descriptions);
-    for (const [, value] of descriptions) {
-      const log = opened.#adopt(decodeMeta(value));
+    const seen = await store.get(POSITION_KEY);
+    opened.#seen = seen === null ? null : decodePosition(seen);
+    const metas = descriptions.map(([, value]) => decodeMeta(value));
+    opened.#lastId = metas.at(-1)?.id ?? 0;
+    for (const meta of metas.filter(isDropped).sort((a, b) => a.dropped.atMs - b.dropped.atMs))
+      opened.#dropped.set(meta.id, meta);
+    for (const meta of metas.filter((each) => !isDropped(each))) {
+      const log = opened.#adopt(meta);
       for (let at = 0; at < log.end; at += CHECKED_PER_READ) await log.read(at, CHECKED_PER_READ);
     }
     return opened;
@@ -87,7 +114,38 @@ export class RecordStore {
     return this.#logs.get(shard);
   }
 
-  /** Returns the shard's log, or a new one. A log of an earlier creation of its resource is deleted first. */
+  /** Whether any log has a record, apart from those set aside. */
+  get hasRecords(): boolean {
+    return [...this.#logs.values()].some(({ end }) => end > 0);
+  }
+
+  /** The logs that are set aside, the oldest first. */
+  get dropped(): DroppedLog[] {
+    return Array.from(this.#dropped.values(), ({ dropped, resourceRevision, epochs, end }) => ({
+      shard: dropped.shard,
+      resourceRevision,
+      lastEpoch: epochs.at(-1)?.[0] ?? 0,
+      end,
+      droppedAtMs: dropped.atMs,
+    }));
+  }
+
+  get seen(): StoredPosition | null {
+    return this.#seen;
+  }
+
+  /** Notes a position. It is part of the next write, so no record on disk is newer than the position beside it. */
+  see(position: StoredPosition): void {
+    this.#seen = position;
+    this.#isSeenWritten = false;
+  }
+
+  /** Writes the position, unless a write has carried it already. */
+  async flushSeen(): Promise<void> {
+    if (!this.#isSeenWritten) await this.#write([]);
+  }
+
+  /** Returns the shard's log, or a new one. A log of another creation of its resource is set aside first. */
   async openShard(shard: string, resourceRevision: number): Promise<ShardLog> {
     const known = this.#logs.get(shard);
     if (known?.resourceRevision === resourceRevision) return known;
@@ -97,11 +155,44 @@ export class RecordStore {
     return this.#adopt({ id: this.#lastId + 1, shard, resourceRevision, end: 0, epochs: [] });
   }
 
+  /** Sets the shard's log aside. */
   async removeShard(shard: string): Promise<void> {
     const log = this.#logs.get(shard);
     if (log === undefined) return;
     this.#logs.delete(shard);
-    await log.destroy();
+    await log.drop();
+  }
+
+  /**
+   * Takes the shard's log that was set aside last back into use, unless the shard has a log with records.
+   *
+   * @param resourceRevision - only a log of this creation of the resource.
+   * @returns whether it did.
+   */
+  async undrop(shard: string, resourceRevision?: number): Promise<boolean> {
+    const found = [...this.#dropped.values()].findLast(
+      (each) =>
+        each.dropped.shard === shard && each.resourceRevision === (resourceRevision ?? each.resourceRevision),
+    );
+    if (found === undefined || (this.#logs.get(shard)?.end ?? 0) > 0) return false;
+    this.#dropped.delete(found.id);
+    await this.removeShard(shard);
+    const { dropped: _dropped, ...rest } = found;
+    const meta = { ...rest, shard };
+    await this.#write([{ type: 'put', key: metaKey(meta.id), value: encodeMeta(meta) }]);
+    this.#adopt(meta);
+    return true;
+  }
+
+  /** Deletes the logs that were set aside at or before that time, ms since 1970. */
+  async purge(untilMs: number): Promise<void> {
+    for (const meta of this.#dropped.values()) {
+      if (meta.dropped.atMs > untilMs) return;
+      this.#dropped.delete(meta.id);
+      // The description goes first: after a crash, a log that has lost some records must not come back into use.
+      await this.#write([{ type: 'delete', key: metaKey(meta.id) }]);
+      await deleteRecords((operations) => this.#write(operations), meta.id, 0, meta.end);
+    }
   }
 
   async close(): Promise<void> {
@@ -116,11 +207,25 @@ export class RecordStore {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
         fail: (error) => this.#fail(error),
+        setAside: (old) => this.#setAside(old),
       },
       meta,
     );
     this.#logs.set(meta.shard, log);
     return log;
+  }
+
+  /** Returns the description of an empty log that can take the place of this one. */
+  async #setAside(meta: ShardMeta): Promise<ShardMeta> {
+    const { id, shard, resourceRevision, end } = meta;
+    if (end === 0) {
+      await this.#write([{ type: 'delete', key: metaKey(id) }]);
+      return meta;
+    }
+    const aside = { ...meta, shard: `dropped:${id}`, dropped: { shard, atMs: Math.floor(this.wallNow()) } };
+    await this.#write([{ type: 'put', key: metaKey(id), value: encodeMeta(aside) }]);
+    this.#dropped.set(id, aside);
+    return { id: ++this.#lastId, shard, resourceRevision, end: 0, epochs: [] };
   }
 
   /** Resolves once synced. Writes that wait share one sync. */
@@ -145,6 +250,9 @@ export class RecordStore {
       }
       try {
         const all = batch.flatMap((waiting) => waiting.operations);
+        if (!this.#isSeenWritten && this.#seen !== null)
+          all.push({ type: 'put', key: POSITION_KEY, value: encodePosition(this.#seen) });
+        this.#isSeenWritten = true;
         await this.#store.write([...all, this.#seal.next(all)]);
         this.onWritten(this.#seal.writes);
       } catch (error) {
@@ -175,6 +283,23 @@ export class RecordStore {
   }
 }
 
+function isDropped(meta: ShardMeta): meta is DroppedMeta {
+  return meta.dropped !== undefined;
+}
+
+async function deleteRecords(
+  write: KeyValueStore['write'],
+  id: number,
+  from: number,
+  until: number,
+): Promise<void> {
+  for (let at = from; at < until; at += DELETES_PER_WRITE) {
+    const count = Math.min(DELETES_PER_WRITE, until - at);
+    const keys = Array.from({ length: count }, (_, i) => recordKey(id, at + i));
+    await write(keys.map((key) => ({ type: 'delete', key }) as const));
+  }
+}
+
 async function readDescriptions(store: KeyValueStore): Promise<[Uint8Array, Uint8Array][]> {
   const all: [Uint8Array, Uint8Array][] = [];
   for (let { gte } = METAS; ;) {
@@ -192,6 +317,7 @@ interface Access {
   readonly write: KeyValueStore['write'];
   /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
   readonly fail: (error: unknown) => Error;
+  readonly setAside: (meta: ShardMeta) => Promise<ShardMeta>;
 }
 
 /** One shard's records. Changes run one after the other. */
@@ -200,7 +326,7 @@ export class ShardLog {
   #meta: ShardMeta;
   #last: Promise<void> = Promise.resolve();
   #truncations = 0;
-  #destroyed = false;
+  #isDropped = false;
 
   constructor(store: Access, meta: ShardMeta) {
     this.#store = store;
@@ -281,17 +407,16 @@ export class ShardLog {
     }
   }
 
-  /** Keeps the records below `end`; resolves once the others are deleted from disk. */
+  /** Keeps the records below `end`; resolves once the others are deleted from disk. With 0 they are set aside. */
   truncate(end: number): Promise<void> {
     return this.#inTurn(() => this.#truncate(end));
   }
 
-  /** Deletes the log. Later calls reject. */
-  destroy(): Promise<void> {
+  /** Sets the log aside. Later calls reject. */
+  drop(): Promise<void> {
     return this.#inTurn(async () => {
-      this.#destroyed = true;
-      await this.#truncate(0);
-      await this.#store.write([{ type: 'delete', key: metaKey(this.#meta.id) }]);
+      this.#isDropped = true;
+      await this.#setAside();
     });
   }
 
@@ -333,21 +458,23 @@ export class ShardLog {
   async #truncate(end: number): Promise<void> {
     const { id, end: before } = this.#meta;
     if (end >= before) return;
+    if (end === 0) return this.#setAside();
     this.#truncations++;
     const meta = { ...this.#meta, end, epochs: this.#meta.epochs.filter(([, start]) => start < end) };
     // The description changes first: after a crash no reader reaches the remaining records, and appends overwrite them.
     await this.#store.write([{ type: 'put', key: metaKey(id), value: encodeMeta(meta) }]);
     this.#meta = meta;
-    for (let at = end; at < before; at += DELETES_PER_WRITE) {
-      const count = Math.min(DELETES_PER_WRITE, before - at);
-      const keys = Array.from({ length: count }, (_, i) => recordKey(id, at + i));
-      await this.#store.write(keys.map((key) => ({ type: 'delete', key }) as const));
-    }
+    await deleteRecords(this.#store.write, id, end, before);
+  }
+
+  async #setAside(): Promise<void> {
+    this.#truncations++;
+    this.#meta = await this.#store.setAside(this.#meta);
   }
 
   #inTurn<T>(run: () => Promise<T>): Promise<T> {
     const turn = this.#last.then(() => {
-      if (this.#destroyed) throw new Error(`${this.shard}: this broker has deleted its copy`);
+      if (this.#isDropped) throw new Error(`${this.shard}: this broker has deleted its copy`);
       return run();
     });
     this.#last = turn.then(

@@ -29,7 +29,7 @@ export interface ShardKeeperOptions {
 }
 
 /**
- * Carries out the rows of the view: opens and closes shards that this broker leads, keeps its copies, deletes old ones.
+ * Carries out the rows of the view: opens and closes shards that this broker leads, keeps its copies, drops old ones.
  */
 export class ShardKeeper {
   readonly led = new Map<string, LedShard>();
@@ -120,7 +120,7 @@ export class ShardKeeper {
     }
     // The resource is deleted; another change removes the row soon.
     if (row.resourceRevision === null) return;
-    // The resource was deleted and created again: `openShard` below deletes this log.
+    // The resource was deleted and created again: `openShard` below sets this log aside.
     if (records.get(shard)?.resourceRevision !== row.resourceRevision) {
       this.#stopLeading(shard);
       this.#unfollow(shard);

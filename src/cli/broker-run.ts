@@ -21,6 +21,7 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly label?: Record<string, string>;
   readonly copyRate: number;
   readonly seedRecords: number;
+  readonly keepDropped?: number;
   readonly shutdownTimeout?: number;
   readonly logLevel: LogLevel;
 }
@@ -46,6 +47,11 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       DEFAULT_COPY_RATE,
     )
     .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
+    .option(
+      '--keep-dropped <duration>',
+      'how long a copy that the cluster took away stays on disk (24h)',
+      parseDuration,
+    )
     .option(
       '--shutdown-timeout <duration>',
       'how long it may hand leaderships over after a signal (20s, at most 5m)',
@@ -92,6 +98,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     ...(options.label !== undefined && { labels: options.label }),
     copyRate,
     seedRecords,
+    keepDroppedMs: options.keepDropped,
     random: createSystemRandom(),
     disk: createLevelDisk(),
     log,

@@ -37,6 +37,7 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     (await import('./broker-remove.ts')).addRemove(noun, environment);
     (await import('./broker-evict.ts')).addEviction(noun, environment);
     (await import('./broker-run.ts')).addBrokerRun(noun, environment);
+    (await import('./broker-undrop.ts')).addUndrop(noun, environment);
     (await import('./broker-data.ts')).addBrokerData(noun, environment);
   });
 }

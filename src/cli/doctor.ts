@@ -101,8 +101,12 @@ function diagnosisText({ kind, clusterId, id, problem, content }: Diagnosis): st
   ].join('\n');
 }
 
-function brokerLines({ shards, records }: BrokerContent): string[] {
-  return [`shards: ${shards}, records: ${records}`];
+function brokerLines({ shards, records, dropped }: BrokerContent): string[] {
+  const aside = dropped.reduce((sum, { end }) => sum + end, 0);
+  return [
+    `shards: ${shards}, records: ${records}`,
+    ...(dropped.length === 0 ? [] : [`dropped copies: ${dropped.length}, records: ${aside}`]),
+  ];
 }
 
 function memberLines({ starts, term, votedFor, snapshot, entries, lastIndex }: MemberContent): string[] {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Net } from '../platform/net.ts';
-import { joinFailures, RpcLink, type Notification } from './admin-link.ts';
+import { joinFailures, RpcLink, type AdminAnswer, type Notification } from './admin-link.ts';
 import { readTokenWithin, type TokenSource } from './token-source.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
@@ -17,6 +17,8 @@ export interface AdminWatchOptions {
   readonly token?: TokenSource | undefined;
   /** The last revision that the caller has seen. Without it the watch starts with the next change. */
   readonly fromRevision?: number;
+  /** The `stamp` that came with `fromRevision`. With it, a restored cluster is noticed even after it has passed that revision. */
+  readonly stamp?: string;
   /** Whether the changes include new events of the history. */
   readonly history?: boolean;
   /** Called with each notification, in order: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
@@ -30,6 +32,7 @@ export interface AdminWatchOptions {
 export class AdminWatch {
   readonly #options: AdminWatchOptions;
   #fromRevision: number | undefined;
+  #stamp: string | undefined;
   #link: RpcLink | null = null;
   #stopped = false;
   #begun = false;
@@ -37,13 +40,15 @@ export class AdminWatch {
   constructor(options: AdminWatchOptions) {
     this.#options = options;
     this.#fromRevision = options.fromRevision;
+    this.#stamp = options.stamp;
   }
 
   /**
    * Watches until `stop` is called.
    *
    * @throws {EvenkeelError} `unreachable` if no endpoint could be reached to begin with, and every error that another node
-   * would return too.
+   * would return too. Among them is `wrong_cluster`: the cluster went back in time or is another one, so the changes seen
+   * so far are not part of its history.
    */
   async run(): Promise<void> {
     const { endpoints, clock } = this.#options;
@@ -78,12 +83,9 @@ export class AdminWatch {
       link.onLost = resolve;
     });
     link.onNotification = (notification) => this.#take(notification);
-    const fromRevision = this.#fromRevision;
     try {
-      const { history } = this.#options;
-      const params = { ...(fromRevision !== undefined && { fromRevision }), ...(history && { history }) };
-      const answer = await link.request('watch', params, ANSWER_TIMEOUT_MS);
-      this.#fromRevision ??= answer.revision;
+      const answer = await this.#request(link);
+      if (this.#fromRevision === undefined) this.#reach(answer.revision, 'stamp' in answer && answer.stamp);
       this.#begun = true;
       await gone;
     } finally {
@@ -91,14 +93,36 @@ export class AdminWatch {
     }
   }
 
+  async #request(link: RpcLink): Promise<AdminAnswer> {
+    const { history } = this.#options;
+    const fromRevision = this.#fromRevision;
+    const stamp = this.#stamp;
+    const params = { ...(fromRevision !== undefined && { fromRevision }), ...(history && { history }) };
+    try {
+      return await link.request(
+        'watch',
+        { ...params, ...(stamp !== undefined && { stamp }) },
+        ANSWER_TIMEOUT_MS,
+      );
+    } catch (error) {
+      // A node of a release without stamps refuses the parameter.
+      const isUnknown = error instanceof EvenkeelError && error.code === 'invalid_argument';
+      if (stamp === undefined || !isUnknown) throw error;
+      return link.request('watch', params, ANSWER_TIMEOUT_MS);
+    }
+  }
+
+  #reach(revision: number, stamp: unknown): void {
+    this.#fromRevision = revision;
+    this.#stamp = typeof stamp === 'string' ? stamp : undefined;
+  }
+
   #take(notification: Notification): void {
     const { method, params } = notification;
-    const { revision, done, more } = params;
+    const { revision, stamp, done, more } = params;
     // A snapshot or long revision that arrives in part must be sent again from its start.
     const isWhole = method === 'watch.snapshot' ? done === true : more !== true;
-    if (typeof revision === 'number' && isWhole) {
-      this.#fromRevision = revision;
-    }
+    if (typeof revision === 'number' && isWhole) this.#reach(revision, stamp);
     this.#options.onNotification(notification);
   }
 }

@@ -36,7 +36,8 @@ export interface BrokerClientHandlers {
   onHeartbeat?: (answer: BrokerAnswers['heartbeat']) => void;
   /**
    * The cluster refused the registration for a reason that waiting does not change, or the handshake with a node
-   * failed, for example over a certificate (`unreachable`). The client still retries.
+   * failed, for example over a certificate (`unreachable`). The client still retries. `wrong_cluster` with
+   * `data.reason: 'went_back'` says that the cluster has lost history that this broker has seen: keep all records.
    */
   onRefused?: (error: EvenkeelError) => void;
   /** Another process has registered as this broker. The client has stopped for good. */

@@ -8,6 +8,7 @@ import {
   MSGPACK_SUBPROTOCOL,
   type BrokerAnswers,
   type BrokerPush,
+  type HistoryPosition,
   type ShardReportMessage,
 } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
@@ -40,6 +41,8 @@ export class BrokerClient {
   #connection: BrokerConnection | null = null;
   #incarnation: number | null = null;
   #lineage: number | null = null;
+  /** The newest position that a row came from, in this process or an earlier one with this store. */
+  #seen: HistoryPosition | null;
   readonly #unanswered: UnansweredRegistrations;
   #hasRegistered = false;
   #lifecycle: Lifecycle = 'live';
@@ -56,6 +59,7 @@ export class BrokerClient {
       throw new EvenkeelError('invalid_argument', 'no endpoints given: give the host:port of a node');
     this.#options = options;
     this.view = new BrokerView(options.registration.id);
+    this.#seen = options.store?.seen ?? null;
     this.#lease = new Lease(options.clock);
     this.#unanswered = new UnansweredRegistrations(options.clock);
     this.#endpoint = options.random.nextUint32() % options.endpoints.length;
@@ -283,7 +287,14 @@ export class BrokerClient {
     if (this.#connection !== connection) return;
     const broker = { ...registration, ...counted };
     const lineage = this.#lineage ?? store?.lineage ?? null;
-    const fields = { clusterId, lineage, broker, ...(resumes === null ? {} : { incarnation: resumes }) };
+    const fields = {
+      clusterId,
+      lineage,
+      broker,
+      ...(resumes !== null && { incarnation: resumes }),
+      ...(this.#seen !== null && { seen: this.#seen }),
+      ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
+    };
     const sentAtMs = resumes === null ? this.#unanswered.sent() : null;
     let answer: BrokerAnswers['register'];
     try {
@@ -311,6 +322,8 @@ export class BrokerClient {
       return this.#register(connection);
     }
     if (this.#connection !== connection) return;
+    if ((answer.lineage ?? lineage) !== lineage) this.#startOver();
+    else if (resumes === null) this.#checkNotBehind(answer.revision);
     if (sentAtMs !== null) {
       this.#lease.end();
       this.#unanswered.answered(sentAtMs);
@@ -324,6 +337,29 @@ export class BrokerClient {
     return answer;
   }
 
+  /** A recovery has taken the store over, and its revisions have nothing to do with those seen before. */
+  #startOver(): void {
+    this.#seen = null;
+    this.view.startOver();
+  }
+
+  /**
+   * Stops for good if a new registration has an older revision than one seen before. A node of a release that ignores
+   * `seen` has accepted it, and each further attempt would bring its revision closer to passing for current.
+   */
+  #checkNotBehind(revision: number): void {
+    if (this.#seen === null || revision >= this.#seen.revision) return;
+    const { registration, handlers } = this.#options;
+    const error = new EvenkeelError(
+      'wrong_cluster',
+      `broker ${registration.id} has seen revision ${this.#seen.revision}, but this cluster is at revision ${revision}: ` +
+        'the cluster went back in time, so the broker keeps its records and stops (docs/recovery.md)',
+    );
+    this.stop();
+    handlers.onRefused?.(error);
+    throw error;
+  }
+
   async #countStart(connection: BrokerConnection): Promise<{ storeId?: string; starts?: number }> {
     const { registration, store } = this.#options;
     if (store === undefined) return {};
@@ -334,7 +370,13 @@ export class BrokerClient {
 
   #take(push: BrokerPush): void {
     const update = this.view.take(push);
-    if (update !== null) this.#options.handlers.onView?.(update);
+    if (update === null) return;
+    if ('revision' in push && push.revision > (this.#seen?.revision ?? 0)) {
+      const { revision, stamp } = push;
+      this.#seen = { revision, ...(stamp !== undefined && { stamp }) };
+      this.#options.store?.see?.(this.#seen);
+    }
+    this.#options.handlers.onView?.(update);
   }
 
   #lost(code: number): void {

@@ -6,7 +6,7 @@ export type ViewUpdate =
   | { readonly kind: 'all' }
   | { readonly kind: 'some'; readonly shards: readonly string[]; readonly brokers: readonly string[] };
 
-/** The cluster as one broker knows it from its watch. It never goes back to an older revision. */
+/** The cluster as one broker knows it from its watch. Within a lineage it never goes back to an older revision. */
 export class BrokerView {
   /** Assignments that name this broker, by the id of the shard. */
   assignments: ReadonlyMap<string, WatchedAssignment> = new Map();
@@ -60,6 +60,11 @@ export class BrokerView {
   /** The connection ended: drops a snapshot that has arrived in part. */
   interrupt(): void {
     this.#gathering = null;
+  }
+
+  /** Forgets the revision, so that the next watch begins with a snapshot. For a cluster that counts from another origin. */
+  startOver(): void {
+    this.revision = 0;
   }
 
   #gather(push: Extract<BrokerPush, { type: 'watch.snapshot' }>): ViewUpdate | null {

@@ -12,6 +12,7 @@ export { withTls } from '../platform/tls.ts';
 export { createSystemRandom } from '../platform/random.ts';
 export { BrokerView, type ViewUpdate } from './broker-view.ts';
 export { Lease, type Moment } from './lease.ts';
+export type { HistoryPosition } from '../protocol/index.ts';
 export type { StoreCount } from './store-count.ts';
 export type { TokenSource } from './token-source.ts';
 export { appendRefusal } from './min-in-sync.ts';

@@ -1,3 +1,5 @@
+import type { HistoryPosition } from '../protocol/index.ts';
+
 /**
  * Proves that a broker that registers again still has its records: the store's id, and a count of its registrations. The broker
  * stores the count before it sends it. An older copy of the store can therefore only send a count that was used before.
@@ -18,4 +20,13 @@ export interface StoreCount {
   readonly lineage: number | null;
   /** Stores the lineage of the cluster, and resolves once it is synced. The broker gets no row before that. */
   join(lineage: number): Promise<void>;
+  /** What `see` last stored under this lineage. A cluster that has lost that part of its history refuses the broker. */
+  readonly seen?: HistoryPosition | null;
+  /**
+   * Called before the broker gets the rows of a position. Store it no later than the first record that you write or
+   * delete from then on: at best in the same write.
+   */
+  see?(position: HistoryPosition): void;
+  /** Whether the store has any record. Without a lineage, only a cluster that knows the store accepts one that has. */
+  readonly hasRecords?: boolean;
 }

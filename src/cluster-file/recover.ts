@@ -1,5 +1,6 @@
 import {
   compareStrings,
+  isServing,
   resourceId,
   shardKey,
   splitShard,
@@ -45,7 +46,8 @@ export function recoverCluster(
   const recovers = lineageOf(reports);
   const found = newestCopies(reports);
   checkCovered(file, found);
-  const rows = new Map(file.assignments.map((row) => [row.shard, row]));
+  const gone = new Set(lost);
+  const rows = new Map(file.assignments.map((row) => [row.shard, withoutLost(row, gone)]));
   const resources = file.resources.map((resource) => {
     const stored = found.get(resourceId(resource));
     if (stored === undefined) return resource;
@@ -55,7 +57,9 @@ export function recoverCluster(
     }
     return { ...resource, createdRevision: stored.createdRevision };
   });
-  const brokers = new Map<string, ImportedBroker>(file.brokers.map((row) => [row.id, row]));
+  const brokers = new Map<string, ImportedBroker>(
+    file.brokers.map((row) => [row.id, gone.has(row.id) ? down(row, file.timeMs) : row]),
+  );
   for (const { id, content } of reports) {
     const { storeId, starts } = content;
     const row = expected(brokers.get(id) ?? brokerSchema.parse({ id }));
@@ -91,6 +95,30 @@ function rowOf(copies: readonly Copy[], wanted: number, led: string | undefined)
   };
 }
 
+/**
+ * Takes the lost copies out of the row of a shard that no report has records of. If only lost brokers had it in sync,
+ * the row stays, and the shard waits for an operator.
+ */
+function withoutLost(row: Assignment, lost: ReadonlySet<string>): Assignment {
+  const inSync = row.inSync.filter((id) => !lost.has(id));
+  const [first] = inSync;
+  if (first === undefined || !row.replicas.some((id) => lost.has(id))) return row;
+  const { shard, generation, epoch } = row;
+  const leader = inSync.includes(row.leader) ? row.leader : first;
+  const replicas = row.replicas.filter((id) => !lost.has(id));
+  return {
+    shard,
+    leader,
+    replicas,
+    inSync,
+    generation,
+    epoch,
+    state: 'assigning',
+    failedMoves: 0,
+    move: null,
+  };
+}
+
 function furthestFirst(a: Copy, b: Copy): number {
   return b.lastEpoch - a.lastEpoch || b.end - a.end;
 }
@@ -116,6 +144,12 @@ function newestCopies(reports: readonly StoreReport[]): Map<string, Found> {
 function expected(broker: Broker): Broker {
   if (broker.evicted !== undefined) return broker;
   return { ...withoutCondition(broker), lifecycle: broker.drain ? 'draining' : 'live', downSinceMs: null };
+}
+
+/** A lost broker gets nothing until it registers. */
+function down(broker: Broker, timeMs: number | undefined): Broker {
+  if (!isServing(broker)) return broker;
+  return { ...withoutCondition(broker), lifecycle: 'down', downSinceMs: timeMs ?? broker.registeredAtMs };
 }
 
 function checkComplete(file: ClusterFile, reports: readonly StoreReport[], lost: readonly string[]): void {

@@ -12,6 +12,7 @@ import { ReportBook } from './brokers/reports.ts';
 import { RestartLoops } from './brokers/restart-loops.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
+import { RefusedBrokers } from './brokers/refused-brokers.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
 
 /** Pause before `proposalsResolved` tries again, ms. */
@@ -44,6 +45,7 @@ export class LeaderTerm {
   /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
   readonly leaving = new Map<string, number>();
   readonly pendingRegistrations = new PendingRegistrations();
+  readonly refusedBrokers = new RefusedBrokers(() => this.nowMs());
   readonly confirmations = new Confirmations();
   readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
@@ -128,6 +130,11 @@ export class LeaderTerm {
       ...(request === undefined ? {} : { request }),
       ...(by === undefined ? {} : { by }),
     });
+  }
+
+  /** Resolves once the state has every entry that was committed before the call. */
+  readBarrier(): Promise<void> {
+    return this.#options.node.readBarrier(this.#options.timings.leaseMs);
   }
 
   sleep(ms: number): Promise<void> {

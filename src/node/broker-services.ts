@@ -1,5 +1,5 @@
 import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/index.ts';
-import type { ShardResult } from '../protocol/index.ts';
+import type { HistoryPosition, ShardResult } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
 export interface SessionRef {
@@ -22,6 +22,17 @@ export interface RegisterParams {
   readonly incarnation: number | null;
   /** The lineage of the cluster that the broker last registered with. */
   readonly lineage?: number;
+  /** The newest position that the broker has seen in that lineage. */
+  readonly seen?: HistoryPosition;
+  /** Whether its store has records. Absent: it does not say. */
+  readonly hasRecords?: boolean;
+}
+
+/** A broker that was refused because the cluster does not know its records. */
+export interface RefusedBroker {
+  readonly broker: string;
+  /** Completes a sentence that begins with the broker. */
+  readonly why: string;
 }
 
 export interface RegisterAnswer {
@@ -90,5 +101,6 @@ export interface BrokerServices {
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;
   'broker.shutdown': (params: ShutdownParams) => Promise<{ readonly revision: number }>;
+  'broker.refused': (params: Record<string, never>) => Promise<readonly RefusedBroker[]>;
   'broker.disconnected': (params: SessionParams) => Promise<Record<string, never>>;
 }

@@ -54,11 +54,19 @@ export type WatchedChange =
   | { readonly kind: 'broker'; readonly broker: WatchedBroker }
   | { readonly kind: 'brokerRemoved'; readonly id: string };
 
+/** A point in the history of a cluster. */
+export interface HistoryPosition {
+  readonly revision: number;
+  /** Opaque. It tells this revision from one with the same number in a restored or another cluster. */
+  readonly stamp?: string;
+}
+
 export type BrokerPush =
   | {
       readonly type: 'watch.snapshot';
       readonly watchId: number;
       readonly revision: number;
+      readonly stamp?: string;
       readonly assignments: readonly WatchedAssignment[];
       readonly brokers: readonly WatchedBroker[];
       readonly done: boolean;
@@ -67,10 +75,16 @@ export type BrokerPush =
       readonly type: 'watch.changes';
       readonly watchId: number;
       readonly revision: number;
+      readonly stamp?: string;
       readonly changes: readonly WatchedChange[];
       readonly more?: true;
     }
-  | { readonly type: 'watch.progress'; readonly watchId: number; readonly revision: number }
+  | {
+      readonly type: 'watch.progress';
+      readonly watchId: number;
+      readonly revision: number;
+      readonly stamp?: string;
+    }
   | { readonly type: 'watch.resync'; readonly watchId: number };
 
 /** The fields of `register`, as a broker sends them. Fields with a default may be omitted. */

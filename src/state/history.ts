@@ -13,7 +13,7 @@ const MAJOR: ReadonlySet<string> = new Set(MAJOR_EVENTS);
 export const canonicalHistory = inOrder(historyFields);
 
 /** The history as readers see it. */
-export type HistoryView = Pick<History, 'list' | 'lastId' | 'size' | 'bytes'>;
+export type HistoryView = Pick<History, 'list' | 'lastId' | 'size' | 'bytes' | 'lastUpTo'>;
 
 interface Kept {
   readonly row: HistoryRow;
@@ -46,7 +46,12 @@ class BoundedQueue {
 /** The `LATEST` events without a gap, and the `EARLIER` major ones. */
 export class History {
   readonly #hash: StateHash;
-  readonly #earlier = new BoundedQueue(EARLIER, ({ hash }) => this.#hash.remove(hash));
+  /** The major events of both queues, the oldest first. */
+  readonly #major: Kept[] = [];
+  readonly #earlier = new BoundedQueue(EARLIER, ({ hash }) => {
+    this.#hash.remove(hash);
+    this.#major.shift();
+  });
   readonly #latest = new BoundedQueue(LATEST, (oldest) => {
     if (MAJOR.has(oldest.row.event)) this.#earlier.push(oldest);
     else this.#hash.remove(oldest.hash);
@@ -75,12 +80,33 @@ export class History {
     return this.#earlier.items.concat(this.#latest.items).map(({ row }) => row);
   }
 
+  /** Returns the last event up to a revision, and the last major one, if they are still kept. */
+  lastUpTo(revision: number): {
+    readonly any: HistoryRow | undefined;
+    readonly major: HistoryRow | undefined;
+  } {
+    return { any: searchLast(this.#latest.items, revision), major: searchLast(this.#major, revision) };
+  }
+
   /** @throws Error unless the event is newer than all others */
   add(row: HistoryRow): void {
     if (row.id <= this.lastId)
       throw new Error(`event ${row.id} (${row.event}) cannot follow event ${this.lastId} of the history`);
     const hash = hashRow('history', canonicalHistory(row));
     this.#hash.add(hash);
-    this.#latest.push({ row, hash });
+    const kept = { row, hash };
+    if (MAJOR.has(row.event)) this.#major.push(kept);
+    this.#latest.push(kept);
   }
+}
+
+function searchLast(items: readonly Kept[], revision: number): HistoryRow | undefined {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((items[middle] as Kept).row.revision <= revision) low = middle + 1;
+    else high = middle;
+  }
+  return items[low - 1]?.row;
 }

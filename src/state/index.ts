@@ -28,3 +28,4 @@ export {
 export { storeOf } from './store-of.ts';
 export { tokenFields, type TokenRow } from './tokens.ts';
 export * from './types.ts';
+export { discontinuity, positionAt, STAMP_PATTERN } from './stamp.ts';

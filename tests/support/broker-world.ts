@@ -78,10 +78,10 @@ export class BrokerWorld {
     return served;
   }
 
-  /** Every node loses its disk, and they form an empty cluster at the same addresses. */
-  async loseQuorum(): Promise<void> {
+  /** Every node loses its disk, and they form that quorum at the same addresses: an empty one by default. */
+  async loseQuorum(quorum = new LocalQuorum('test')): Promise<void> {
     for (const { process } of this.nodes.values()) process.kill();
-    this.quorum = new LocalQuorum('test');
+    this.quorum = quorum;
     for (const id of [...this.nodes.keys()]) await this.node(id);
     this.quorum.elect('n1');
   }

@@ -99,7 +99,8 @@ export class LoadedWorld extends BrokerWorld {
 
   /** Sends one request to the leader of a shard. */
   async request(type: string, shard: string, fields: object): Promise<Readonly<Record<string, unknown>>> {
-    const { leader } = this.state.assignments.get(shard)!;
+    const leader = this.state.assignments.get(shard)?.leader;
+    if (leader === undefined) return {};
     const host = this.#running.get(leader)!;
     return (host.client ??= new DataClient(this, `${leader}:1`))
       .request(type, { shard, ...fields })

@@ -39,6 +39,8 @@ export class LocalQuorum {
   held = false;
   /** While true, entries are not applied, so writes and linearizable reads wait. Quorum rounds continue. */
   writesHeld = false;
+  /** If set, entries carry its time, and so the state has a history. */
+  wallNow: (() => number) | undefined;
   term = 0;
   leaderId: string | null = null;
   /** The number of rounds so far, for tests of batching. */
@@ -75,6 +77,19 @@ export class LocalQuorum {
     before?.tell();
   }
 
+  /** Returns a function that makes a new quorum with the state of now, as from a snapshot of the nodes' disks. */
+  backup(): () => LocalQuorum {
+    const data = this.machine.snapshot();
+    const index = this.#index;
+    const { term, wallNow } = this;
+    return () => {
+      const restored = Object.assign(new LocalQuorum(this.clusterId), { term, wallNow });
+      restored.machine.restore(data, index);
+      restored.#index = index;
+      return restored;
+    };
+  }
+
   release(): void {
     this.held = false;
     this.writesHeld = false;
@@ -105,6 +120,7 @@ export class LocalQuorum {
     const data = encodeCommand({
       version: COMMAND_VERSION,
       timeMs,
+      ...(this.wallNow && { wallMs: this.wallNow() }),
       request: options.request ?? null,
       inTerm: options.inTerm ?? null,
       command,

@@ -8,6 +8,7 @@ import type {
   SessionParams,
 } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
+import { breakOf, refusalOf } from './continuity.ts';
 import type { BrokerTimings } from './timings.ts';
 import { evictionProblem } from '../../command/index.ts';
 
@@ -23,7 +24,8 @@ const ADOPT_MS = WRITE_DEADLINE_MS - 1_000;
 /**
  * Registers a broker, or resumes the registration that the broker names (`docs/protocol.md`).
  *
- * @throws EvenkeelError `broker_connected` if another process is connected under this id
+ * @throws EvenkeelError `broker_connected` if another process is connected under this id, `wrong_cluster` if the
+ *   cluster does not continue the broker's history
  */
 export async function register(
   leaderTerm: LeaderTerm,
@@ -32,7 +34,7 @@ export async function register(
   params: RegisterParams,
 ): Promise<RegisterAnswer> {
   const { broker } = params;
-  checkLineage(state, params);
+  if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
   if (params.incarnation !== null) {
     const row = currentRow(state, broker.id, params.incarnation);
     return openSession(leaderTerm, row, timings, state);
@@ -72,19 +74,18 @@ export async function register(
   return openSession(leaderTerm, row, timings, { revision, origin: state.origin });
 }
 
-/** A broker deletes the records that its rows do not name, so it must not get the rows of a cluster that never knew them. */
-function checkLineage(
-  { origin, brokers }: StateView,
-  { broker, lineage, incarnation }: RegisterParams,
-): void {
-  if (lineage === undefined || lineage === origin.lineage) return;
-  const isReported = broker.storeId !== null && brokers.get(broker.id)?.storeId === broker.storeId;
-  if (lineage === origin.recovers && isReported && incarnation === null) return;
-  throw new EvenkeelError(
-    'wrong_cluster',
-    `broker ${broker.id} last belonged to another cluster with this id, and this one does not know its records: ` +
-      'take them over with `evenkeel import --stores` (docs/recovery.md), or give the broker an empty data directory',
-  );
+/** Throws unless the cluster continues the broker's history. A leader may lag, so it first applies all that is committed. */
+async function refuseUnknown(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: RegisterParams,
+): Promise<void> {
+  await leaderTerm.readBarrier();
+  leaderTerm.assertLeading();
+  const found = breakOf(state, params);
+  if (found === null) return;
+  leaderTerm.refusedBrokers.add({ broker: params.broker.id, why: found.why });
+  throw refusalOf(params.broker.id, found);
 }
 
 /**
@@ -215,6 +216,7 @@ function openSession(
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
   const session = leaderTerm.nextSession();
+  leaderTerm.refusedBrokers.forget(row.id);
   leaderTerm.liveness.heard(row.id, row.incarnation, session);
   const { heartbeatMs, leaseMs, expiryMs, marginMs } = timings;
   return {

@@ -7,6 +7,8 @@ import {
 import type { ShardReportParams } from '../../node/index.ts';
 import { MAX_REPORT_SHARDS } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import type { HistoryPosition } from '../../protocol/index.ts';
+import { STAMP_PATTERN } from '../../state/index.ts';
 
 /** One request, with every field checked. */
 export type BrokerRequest =
@@ -15,11 +17,18 @@ export type BrokerRequest =
       readonly clusterId: string;
       readonly incarnation: number | null;
       readonly lineage?: number;
+      readonly seen?: HistoryPosition;
+      readonly hasRecords?: boolean;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
   | { readonly type: 'heartbeat'; readonly incarnation: number }
-  | { readonly type: 'watch'; readonly fromRevision: number | null; readonly broker: string | null }
+  | {
+      readonly type: 'watch';
+      readonly fromRevision: number | null;
+      readonly stamp?: string;
+      readonly broker: string | null;
+    }
   | { readonly type: 'unwatch'; readonly watchId: number }
   | {
       readonly type: 'report';
@@ -70,13 +79,7 @@ export function readEnvelope(message: unknown): { id: number; type: string; fiel
 export function readRequest(type: string, f: Fields): BrokerRequest {
   switch (type) {
     case 'register':
-      return {
-        type,
-        clusterId: string(f, 'clusterId'),
-        incarnation: optional(f, 'incarnation', integer),
-        ...(optional(f, 'lineage', integer) !== null && { lineage: integer(f, 'lineage') }),
-        broker: readBroker(map(f, 'broker')),
-      };
+      return readRegister(f);
     case 'lastStart':
       return { type, broker: string(f, 'broker'), storeId: string(f, 'storeId') };
     case 'heartbeat':
@@ -86,6 +89,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return {
         type,
         fromRevision: optional(f, 'fromRevision', integer),
+        ...readStamp(f),
         broker: filter === null ? null : optional(filter, 'broker', string),
       };
     }
@@ -118,6 +122,28 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         `the request type ${JSON.stringify(type.slice(0, 80))} is not known to this node`,
       );
   }
+}
+
+function readRegister(f: Fields): BrokerRequest {
+  const lineage = optional(f, 'lineage', integer);
+  const seen = optional(f, 'seen', map);
+  const hasRecords = optional(f, 'hasRecords', boolean);
+  return {
+    type: 'register',
+    clusterId: string(f, 'clusterId'),
+    incarnation: optional(f, 'incarnation', integer),
+    ...(lineage !== null && { lineage }),
+    ...(seen !== null && { seen: { revision: integer(seen, 'revision'), ...readStamp(seen) } }),
+    ...(hasRecords !== null && { hasRecords }),
+    broker: readBroker(map(f, 'broker')),
+  };
+}
+
+function readStamp(f: Fields): { stamp?: string } {
+  const stamp = optional(f, 'stamp', string);
+  if (stamp === null) return {};
+  if (!STAMP_PATTERN.test(stamp)) throw invalid('stamp', 'the stamp of a push, unchanged');
+  return { stamp };
 }
 
 const READERS = { boolean, id: string, text: string, integer, counter: integer, map: strings };

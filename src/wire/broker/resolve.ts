@@ -1,4 +1,3 @@
-import type { Clock } from '../../../raft/index.ts';
 import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
 import type { ControlNode } from '../../node/index.ts';
@@ -6,7 +5,7 @@ import { EvenkeelError, notFound } from '../../errors.ts';
 import { shardIdOf } from '../../state/index.ts';
 import type { BrokerRequest } from './requests.ts';
 
-/** How long a linearizable read may take, or a node that is behind may need to catch up, ms. */
+/** How long a linearizable read may take, ms. */
 const WAIT_MS = 5_000;
 
 /** Returns the leader of a shard, given by its number or by a key in it. */
@@ -41,32 +40,4 @@ export async function resolve(
     generation: row.generation,
     revision: state.revision,
   };
-}
-
-/** Resolves once this node has applied the revision; rejects with `unavailable` if that takes longer than 5 s. */
-export function waitForRevision(node: ControlNode, clock: Clock, revision: number): Promise<void> {
-  if (node.state.revision >= revision) return Promise.resolve();
-  return new Promise((done, reject) => {
-    const end = (): void => {
-      clock.clearTimeout(timer);
-      unsubscribe();
-    };
-    const late = (): void => {
-      end();
-      const here = node.state.revision;
-      reject(
-        new EvenkeelError(
-          'unavailable',
-          `this node has applied revision ${here}, not yet ${revision}; retry, or ask another node`,
-        ),
-      );
-    };
-    const look = (): void => {
-      if (node.state.revision < revision) return;
-      end();
-      done();
-    };
-    const timer = clock.setTimeout(late, WAIT_MS);
-    const unsubscribe = node.feed.subscribe(node.state.revision, look, look);
-  });
 }

@@ -22,10 +22,11 @@ import type { BrokerRow } from '../../state/index.ts';
 import { withoutSecrets } from '../../platform/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
+import { checkWatchStart } from '../watch-start.ts';
 import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { lastStart } from './last-start.ts';
-import { resolve, waitForRevision } from './resolve.ts';
+import { resolve } from './resolve.ts';
 import { BrokerWatch } from './watch.ts';
 
 /** The most requests of one connection without a response. Heartbeats have a limit of their own. */
@@ -36,6 +37,8 @@ export const MAX_WATCHES = 16;
 export const MAX_UNREAD_ANSWER_BYTES = 64 * 1024 * 1024;
 /** How long the Raft leader may take to respond, ms. */
 const LEADER_DEADLINE_MS = 10_000;
+/** How long this node may take to reach the revision from which a watch continues, ms. */
+const CATCH_UP_MS = 5_000;
 
 export interface SessionHost {
   readonly gate: Gate;
@@ -237,7 +240,8 @@ export class BrokerSession {
       },
     });
     try {
-      if (request.fromRevision !== null) await waitForRevision(node, clock, request.fromRevision);
+      const { fromRevision: revision, stamp } = request;
+      if (revision !== null) await checkWatchStart(node, { revision, stamp }, CATCH_UP_MS);
     } catch (error) {
       release();
       this.#watches.delete(watchId);

@@ -2,7 +2,13 @@ import type { Clock, Timer } from '../../../raft/index.ts';
 import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
-import type { AssignmentRow, BrokerRow, Change, ChangeSet } from '../../state/index.ts';
+import {
+  positionAt,
+  type AssignmentRow,
+  type BrokerRow,
+  type Change,
+  type ChangeSet,
+} from '../../state/index.ts';
 import { filterChanges, matchesFilter, Replay, type WatchFilter } from '../../watch/index.ts';
 import { watchedAssignment, watchedBroker, watchedChange } from './rows.ts';
 
@@ -263,6 +269,9 @@ export class BrokerWatch implements OpenWatch {
   }
 
   #push(message: BrokerPush): void {
-    this.#host.push(message);
+    const { node } = this.#host;
+    this.#host.push(
+      'revision' in message ? { ...message, ...positionAt(node.state, message.revision) } : message,
+    );
   }
 }

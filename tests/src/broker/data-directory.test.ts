@@ -80,6 +80,7 @@ describe('the data directory of a broker', () => {
     await directory.close();
     expect(await (await inspectBrokerDirectory(disk, 'data', random))?.check()).toEqual({
       ...{ shards: 3, records: 5, storeId: '0000000a'.repeat(4), starts: 1, lineage: 7 },
+      dropped: [],
       logs: [
         { shard: 's/0', resourceRevision: 3, lastEpoch: 4, end: 3 },
         { shard: 's/1', resourceRevision: 3, lastEpoch: 2, end: 2 },

@@ -50,13 +50,24 @@ describe('a record store that is opened again', () => {
 });
 
 describe('a record store', () => {
-  it('deletes truncated records from disk, 1,000 in a write, and all rows of a replaced shard', async () => {
+  it('deletes truncated records from disk, 1,000 in a write, and all rows of a replaced shard once it is purged', async () => {
     const { disk, store, log } = await stored(1_003);
     await log.truncate(2);
     // Each write also has the seal, which is a row like the description.
     expect([disk.writes.slice(1), disk.rows.size]).toEqual([[2, 1_001, 2], 4]);
     await store.openShard('s/0', 2);
+    expect(disk.rows.size).toBe(4);
+    await store.purge(0);
     expect(disk.rows.size).toBe(1);
+  });
+
+  it('sets a log aside that is cut to nothing, and keeps it apart from the records that follow', async () => {
+    const { disk, log } = await stored(3);
+    await log.truncate(0);
+    await log.append([{ epoch: 9, payload: Uint8Array.of(1) }]);
+    const reopened = await RecordStore.open(disk);
+    expect([reopened.get('s/0')?.end, reopened.dropped]).toMatchObject([1, [{ shard: 's/0', end: 3 }]]);
+    expect(await reopened.undrop('s/0')).toBe(false);
   });
 
   it('begins another write once 4,096 operations wait', async () => {

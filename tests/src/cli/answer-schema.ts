@@ -58,6 +58,9 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'resource alter': resourceChanges,
   'resource protect': resourceChanges,
   'resource unprotect': resourceChanges,
+  'broker undrop': [
+    z.object({ shards: z.array(z.string()).describe('the ids of the shards that got a copy back') }),
+  ],
   'resource delete': resourceChanges,
   'security init': [
     z.object({

@@ -134,3 +134,13 @@ it('a watch waits 10 s for its token function, and then gives up', async () => {
   expect(waiting).not.toBeInstanceOf(Error);
   expect(run.now).toMatchObject({ code: 'unreachable' });
 });
+
+it('a watch continues with the stamp of its last notification', async () => {
+  const { node, net, clock, run } = watching();
+  run();
+  await clock.settle();
+  node.notify('watch.changes', { revision: 9, stamp: '1-2-3' });
+  net.last.terminate();
+  await clock.advance(250);
+  expect(node.requests[1]).toMatchObject({ params: { fromRevision: 9, stamp: '1-2-3' } });
+});

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseStoreReport, readClusterFile, recoverCluster } from '../../../src/cluster-file/index.ts';
+import { assignment } from '../../support/rows.ts';
 
 const file = readClusterFile({
   version: 1,
@@ -42,6 +43,24 @@ describe('a recovery', () => {
   ])('refuses reports that do not fit: %s', (message, second) => {
     expect(() => recoverCluster(file, [report('b1'), second])).toThrow(message);
   });
+
+  it.each([
+    [['b1', 'b2'], { leader: 'b2', replicas: ['b2'], inSync: ['b2'] }],
+    [['b1'], { leader: 'b1', inSync: ['b1'] }],
+  ])(
+    'counts a lost broker as down, and lets another copy of %j lead if there is one',
+    (replicas, expected) => {
+      const empty = { id: 'b2', content: { ...report('b2').content, logs: [] } };
+      const before = { ...file, assignments: [assignment('stream:s/0', replicas)] };
+      expect(recoverCluster(before, [empty], ['b1'])).toMatchObject({
+        brokers: [
+          { id: 'b1', lifecycle: 'down' },
+          { id: 'b2', lifecycle: 'live' },
+        ],
+        assignments: [expected],
+      });
+    },
+  );
 
   it('refuses the report of a damaged directory, and any other file', () => {
     const damaged = JSON.stringify({ kind: 'broker', id: 'b1', content: null });

@@ -157,6 +157,7 @@ export class HandLeader {
         return () => this.listeners.delete(tell);
       },
       clusterTimeMs: () => this.clock.now() + CLUSTER_AHEAD_MS,
+      readBarrier: async () => {},
       confirmLeadership: () => this.onRound(),
       serve: (service, run) => void this.#services.set(service, run as never),
       propose: async (command, options) => {

@@ -6,6 +6,7 @@ import { countRules, durationText, findZoneBreaches } from '../../../views/index
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health-shards.ts';
 import { certificateChecks } from '../health-certificates.ts';
+import { historyChecks } from '../health-history.ts';
 import { rulesChecks } from '../health-rules.ts';
 import { tokenChecks } from '../health-tokens.ts';
 import { zoneChecks } from '../health-zones.ts';
@@ -45,10 +46,11 @@ const health = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
-    const [members, disks, certificates, concerns] = await Promise.all([
+    const [members, disks, certificates, history, concerns] = await Promise.all([
       askMembers(context),
       askDisks(context),
       certificateChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
+      historyChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
       askConcerns(context),
     ]);
     const { node } = context;
@@ -61,6 +63,7 @@ const health = defineRead({
       hashesCheck(members),
       sizeCheck(node),
       ...certificates,
+      ...history,
       ...tokenChecks(node.state, context.clock.wallNow()),
       ...(unknownChecks(node, noQuorum === null) ?? (await stateChecks(context, concerns))),
     ];

@@ -138,6 +138,8 @@ const commit = defineWrite({
     context,
     { importId: id, parts, timeMs, policy, stops, overwrite, discardRecords, recovers },
   ) {
+    // Discarding accounts for every store, like the recovery of a cluster whose lineage no broker knows.
+    const accounted = recovers ?? (discardRecords ? 0 : undefined);
     const command = {
       type: 'importCommit',
       importId: id,
@@ -147,7 +149,7 @@ const commit = defineWrite({
       overwrite,
       ...(stops && { stops }),
       keepsRecords: !discardRecords,
-      ...(recovers !== undefined && { recovers }),
+      ...(accounted !== undefined && { recovers: accounted }),
     } as const;
     const { revision } = await context.propose(command);
     return { revision };

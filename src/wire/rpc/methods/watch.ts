@@ -3,8 +3,15 @@ import type { Clock, Timer } from '../../../../raft/index.ts';
 import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/index.ts';
 import type { ControlNode, OpenWatch } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import type { AssignmentRow, Change, ChangeSet } from '../../../state/index.ts';
+import {
+  positionAt,
+  STAMP_PATTERN,
+  type AssignmentRow,
+  type Change,
+  type ChangeSet,
+} from '../../../state/index.ts';
 import { Replay } from '../../../watch/index.ts';
+import { checkWatchStart } from '../../watch-start.ts';
 import { counterSchema } from '../schemas.ts';
 import { worded } from '../../../views/index.ts';
 import { defineRead, type Subscriber } from '../method.ts';
@@ -15,6 +22,8 @@ export const ROWS_PER_NOTIFICATION = 1_000;
 const MAX_WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
 const DRAIN_POLL_MS = 50;
 const PROGRESS_MS = 10_000;
+/** How long this node may take to reach the revision from which a watch continues, ms. */
+const CATCH_UP_MS = 2_000;
 export const MAX_WATCHES_PER_CONNECTION = 16;
 
 const watch = defineRead({
@@ -25,29 +34,38 @@ const watch = defineRead({
     fromRevision: counterSchema
       .optional()
       .describe('continue after this revision; without it the watch begins now'),
+    stamp: z
+      .string()
+      .regex(STAMP_PATTERN, 'must be the stamp of a notification, unchanged')
+      .optional()
+      .describe(
+        'the `stamp` that came with `fromRevision`; a cluster with another history answers `wrong_cluster`',
+      ),
     history: z
       .boolean()
       .default(false)
       .describe('also send new events of the history, as changes of the kind `history`'),
   },
-  answer: { watchId: counterSchema.describe('each notification of this watch has it') },
+  answer: {
+    watchId: counterSchema.describe('each notification of this watch has it'),
+    stamp: z.string().optional().describe('the stamp of `revision`'),
+  },
   http: null,
-  handler({ node, clock, subscriber, pass }, { fromRevision, history }) {
+  async handler({ node, clock, subscriber, pass }, { fromRevision, stamp, history }) {
     if (subscriber === null) {
       throw new EvenkeelError(
         'refused',
         'watch needs a connection for its notifications: call it over the WebSocket at /rpc',
       );
     }
+    if (fromRevision !== undefined) {
+      await checkWatchStart(node, { revision: fromRevision, stamp }, CATCH_UP_MS);
+    }
     if (subscriber.watches.size >= MAX_WATCHES_PER_CONNECTION) {
       const message = `this connection already has ${MAX_WATCHES_PER_CONNECTION} watches: end one with unwatch`;
       throw new EvenkeelError('limit_exceeded', message);
     }
     const { revision } = node.state;
-    if (fromRevision !== undefined && fromRevision > revision) {
-      const message = `this node has applied revision ${revision}, not yet ${fromRevision}; retry, or ask another node`;
-      throw new EvenkeelError('unavailable', message);
-    }
     const watchId = subscriber.nextWatchId();
     const release = pass.quota.take('watches');
     pass.quota.throttle?.chargeReplay(revision - (fromRevision ?? revision));
@@ -57,7 +75,7 @@ const watch = defineRead({
       running.end();
     });
     running.start(fromRevision ?? revision);
-    return { watchId };
+    return { watchId, ...positionAt(node.state, revision) };
   },
 });
 
@@ -178,7 +196,7 @@ class Watch implements OpenWatch {
     const part = changes.slice(from, next).map(changeFields);
     if (this.#wantsHistory && next >= changes.length)
       part.push(...history.map((row) => ({ kind: 'history', history: worded(row) })));
-    if (part.length > 0) this.#notify('watch.changes', { revision, changes: part, ...more });
+    if (part.length > 0) this.#notify('watch.changes', { ...this.#at(revision), changes: part, ...more });
     if (next < changes.length) {
       this.#clock.defer(() => this.#pushPart(set, next));
       return;
@@ -230,7 +248,7 @@ class Watch implements OpenWatch {
     const part = rows.slice(Math.max(0, offset - head.length), Math.max(0, next - head.length));
     const changes = part.map((assignment) => ({ kind: 'assignment', assignment, previous: null }) as const);
     const chunk = [...head.slice(offset, next), ...changes].map(changeFields);
-    this.#notify('watch.snapshot', { revision, rows: chunk, done });
+    this.#notify('watch.snapshot', { ...this.#at(revision), rows: chunk, done });
     if (done) {
       this.#sent = revision;
       this.#isSending = false;
@@ -245,10 +263,14 @@ class Watch implements OpenWatch {
       // Changes up to the feed's revision were sent, or were not for this watcher.
       if (this.#unsubscribe !== null) {
         this.#sent = Math.max(this.#sent, this.#node.feed.revision);
-        this.#notify('watch.progress', { revision: this.#sent });
+        this.#notify('watch.progress', this.#at(this.#sent));
       }
       this.#scheduleProgress();
     }, PROGRESS_MS);
+  }
+
+  #at(revision: number): ReturnType<typeof positionAt> {
+    return positionAt(this.#node.state, revision);
   }
 
   #notify(method: string, params: Readonly<Record<string, unknown>>): void {

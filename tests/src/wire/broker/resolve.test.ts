@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { shardOfKey } from '../../../../src/protocol/index.ts';
-import { waitForRevision } from '../../../../src/wire/broker/resolve.ts';
 import { decided } from '../../../support/rows.ts';
-import { outcomeOf } from '../../../support/scripted-net.ts';
 import { surfaceRig } from './surface-rig.ts';
 
 function placed() {
@@ -42,44 +40,5 @@ describe('resolve', () => {
       ...{ shardId: 'stream:s/0', leader: 'b2', addresses: { client: 'b2:9000' } },
       ...{ epoch, generation },
     });
-  });
-});
-
-describe('the wait for a revision', () => {
-  it('ends with exactly that revision, and leaves no timer', async () => {
-    const { node, clock } = surfaceRig();
-    const waiting = outcomeOf(waitForRevision(node, clock, 2));
-    node.harness.register('b1');
-    await clock.settle();
-    expect(waiting.now).toBe('waiting');
-    node.harness.register('b2');
-    const reached = outcomeOf(waitForRevision(node, clock, 2));
-    await clock.settle();
-    expect([waiting.now, reached.now, clock.timers]).toEqual([undefined, undefined, 0]);
-  });
-
-  it('ends when a snapshot brings the revision', async () => {
-    const { node, clock } = surfaceRig();
-    const waiting = outcomeOf(waitForRevision(node, clock, 1));
-    node.feed.push = () => {};
-    node.harness.register('b1');
-    node.feed.reset(1);
-    await clock.settle();
-    expect(waiting.now).toBeUndefined();
-  });
-
-  it.each(['succeeds', 'fails'])('leaves no subscription when it %s', async (how) => {
-    const { node, clock } = surfaceRig();
-    let subscriptions = 0;
-    const subscribe = node.feed.subscribe.bind(node.feed);
-    node.feed.subscribe = (...values) => {
-      subscriptions++;
-      subscribe(...values);
-      return () => void subscriptions--;
-    };
-    outcomeOf(waitForRevision(node, clock, 1));
-    if (how === 'succeeds') node.harness.register('b1');
-    else await clock.advance(5_000);
-    expect(subscriptions).toBe(0);
   });
 });

@@ -123,13 +123,14 @@ describe('the watches of a session', () => {
     expect([usage.watches, clock.timers]).toEqual([0, 0]);
   });
 
-  it('count while they wait for a revision, and no longer after 5 s without it', async () => {
-    const { clock, usage, connect } = surfaceRig();
+  it('count while they wait for a revision, and no longer once they are refused', async () => {
+    const { clock, usage, barrier, connect } = surfaceRig();
+    barrier.block();
     const { ask } = connect();
     await Promise.all(Array.from({ length: 16 }, () => ask('watch', { fromRevision: 9 })));
-    await clock.advance(4_999);
     expect([await ask('watch'), usage.watches]).toMatchObject([failed('limit_exceeded'), 16]);
-    await clock.advance(1);
+    barrier.release();
+    await clock.settle();
     expect(usage.watches).toBe(0);
   });
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Activity, type ControlNode } from '../../../../src/node/index.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';
 import type { BrokerPush } from '../../../../src/protocol/index.ts';
-import type { AssignmentRow, Change } from '../../../../src/state/index.ts';
+import { ClusterState, type AssignmentRow, type Change } from '../../../../src/state/index.ts';
 import { ChangeRing } from '../../../../src/watch/index.ts';
 import { BrokerWatch } from '../../../../src/wire/broker/watch.ts';
 import { assignmentRow, broker } from '../../../support/rows.ts';
@@ -34,6 +34,7 @@ function watched(rows: readonly AssignmentRow[] = [], brokers = 0) {
     };
   };
   const state = {
+    history: new ClusterState().history,
     ...{ revision: 0, assignments: { list: () => rows }, resources: new Map(), keysById: new Map() },
     brokers: new Map(Array.from({ length: brokers }, (_, i) => [`b${i}`, broker(`b${i}`)])),
   };

@@ -127,16 +127,38 @@ describe('watching', () => {
     expect(types(b.pushes)).toEqual(['watch.snapshot']);
   });
 
-  it('a node that is behind the requested revision waits, then returns unavailable', async () => {
+  it('a revision that a node lacks is unavailable without a quorum, and of another history with one', async () => {
     const w = await world();
     const b = await RawBroker.open(w, 'n2');
-    const { revision } = w.quorum.machine.view;
-    const waiting = b.send('watch', { fromRevision: revision + 1 });
-    await w.run(100);
+    const fromRevision = w.quorum.machine.view.revision + 1;
+    expect(await b.answer(b.send('watch', { fromRevision }))).toMatchObject({
+      error: { code: 'wrong_cluster', retriable: false, data: { reason: 'went_back' } },
+    });
+    w.quorum.elect(null);
+    expect(await b.answer(b.send('watch', { fromRevision }))).toMatchObject({
+      error: { code: 'unavailable', retriable: true },
+    });
+  });
+
+  it('continues from the stamp of a push, unless the cluster has written that revision a second time', async () => {
+    const w = await world();
+    w.quorum.wallNow = () => 1 + Math.floor(w.world.nowMs);
+    await createStream(w, 'older', 1);
+    const restore = w.quorum.backup();
     await createStream(w, 'orders', 1);
-    expect(await b.answer(waiting)).toMatchObject({ type: 'watch.ok', revision: revision + 1 });
-    const late = b.send('watch', { fromRevision: revision + 50 });
-    expect(await b.answer(late)).toMatchObject({ error: { code: 'unavailable', retriable: true } });
+    const b = await RawBroker.open(w, 'n2');
+    await b.request('watch');
+    await w.run(20);
+    const { revision: fromRevision, stamp } = b.pushes[0]!;
+    expect(await b.answer(b.send('watch', { fromRevision, stamp }))).toMatchObject({ type: 'watch.ok' });
+    await w.loseQuorum(restore());
+    w.quorum.write({ type: 'noteGroup', event: 'leader_elected', member: 'n1', term: 2 }, { deadlineMs: 1 });
+    await createStream(w, 'other', 1);
+    const again = await RawBroker.open(w, 'n2');
+    expect(w.quorum.machine.view.revision).toBeGreaterThan(fromRevision);
+    expect(await again.answer(again.send('watch', { fromRevision, stamp }))).toMatchObject({
+      error: { code: 'wrong_cluster' },
+    });
   });
 
   it('a refused watch does not count towards the limit of the connection', async () => {
@@ -144,7 +166,7 @@ describe('watching', () => {
     const b = await RawBroker.open(w, 'n2');
     const fromRevision = w.quorum.machine.view.revision + 50;
     const late = Array.from({ length: MAX_WATCHES }, () => b.send('watch', { fromRevision }));
-    for (const id of late) expect(await b.answer(id)).toMatchObject({ error: { code: 'unavailable' } });
+    for (const id of late) expect(await b.answer(id)).toMatchObject({ error: { code: 'wrong_cluster' } });
     expect(await b.answer(b.send('watch'))).toMatchObject({ type: 'watch.ok' });
   });
 

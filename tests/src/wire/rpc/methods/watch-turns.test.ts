@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Timer } from '../../../../../raft/index.ts';
 import { Activity, type ControlNode } from '../../../../../src/node/index.ts';
-import { ShardMap, type Change } from '../../../../../src/state/index.ts';
+import { ClusterState, ShardMap, type Change } from '../../../../../src/state/index.ts';
 import { ChangeRing } from '../../../../../src/watch/index.ts';
 import { REPLAY_PER_TURN } from '../../../../../src/watch/replay.ts';
 import { noQuota } from '../../../../../src/access/quota.ts';
@@ -72,6 +72,7 @@ function nodeOf(ring: ChangeRing): ControlNode {
     assignments: new ShardMap(),
     keysById: new Map(),
     stops: [],
+    history: new ClusterState().history,
   };
   return { feed: ring, state, activity: new Activity() } as unknown as ControlNode;
 }

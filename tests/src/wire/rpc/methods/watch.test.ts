@@ -44,7 +44,10 @@ const snapshot = (): void => state.install(() => state.policy({}));
 describe('an admin watch', () => {
   it('may begin at the revision of the node, but not one later', async () => {
     await call('watch', { fromRevision: 1 });
-    await expect(call('watch', { fromRevision: 2 })).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(call('watch', { fromRevision: 2 })).rejects.toMatchObject({
+      code: 'wrong_cluster',
+      data: { reason: 'went_back' },
+    });
     expect([news(), subscriber.watches.size]).toEqual([[], 1]);
   });
 

@@ -1,0 +1,63 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { RegisterParams } from '../../node/index.ts';
+import { discontinuity, type StateView } from '../../state/index.ts';
+
+/** Why a broker must not get the rows of this cluster. */
+interface Break {
+  /**
+   * - `went_back`: the cluster has lost a part of the history that the broker has seen
+   * - `other_lineage`: the broker belongs to another cluster with this id
+   * - `unknown_store`: the broker names no lineage, and the cluster does not know its store
+   */
+  readonly reason: 'went_back' | 'other_lineage' | 'unknown_store';
+  /** Completes a sentence that begins with the broker. */
+  readonly why: string;
+}
+
+/**
+ * Returns why the cluster's history does not continue the broker's, or `null` if it does. A broker drops the records
+ * that its rows do not name, so it must not get the rows of a cluster that does not know them.
+ */
+export function breakOf(state: StateView, params: RegisterParams): Break | null {
+  const { broker, lineage, seen, incarnation } = params;
+  const { origin } = state;
+  if (lineage !== undefined && lineage === origin.lineage) {
+    const why = seen === undefined ? null : discontinuity(state, seen);
+    return why === null ? null : { reason: 'went_back', why };
+  }
+  const isKnown = broker.storeId !== null && state.brokers.get(broker.id)?.storeId === broker.storeId;
+  if (lineage === undefined) {
+    if (isKnown || incarnation !== null || !mayHaveRecords(state, params)) return null;
+    const has = params.hasRecords === true ? 'has' : 'may have';
+    return { reason: 'unknown_store', why: `${has} records, but names no lineage` };
+  }
+  if (lineage === origin.recovers && isKnown && incarnation === null) return null;
+  return { reason: 'other_lineage', why: 'last belonged to another cluster with this id' };
+}
+
+/**
+ * If the broker does not say, assumes that a used store has the copies that an import has given it. An import with
+ * `--stores` or `--discard-records` has accounted for all stores.
+ */
+function mayHaveRecords(state: StateView, { broker, hasRecords }: RegisterParams): boolean {
+  if (hasRecords !== undefined) return hasRecords;
+  if (broker.storeId === null || broker.starts === 1 || state.origin.recovers !== undefined) return false;
+  return state.brokers.get(broker.id)?.imported === true && state.copies.has(broker.id);
+}
+
+const ADVICE: Readonly<Record<Break['reason'], string>> = {
+  went_back:
+    ': the cluster went back in time, so the broker keeps its records and serves nothing. Give the nodes their newest ' +
+    'data directories, or recover from those of the brokers with `evenkeel import --stores` (docs/recovery.md)',
+  other_lineage:
+    ', and this one does not know its records: take them over with `evenkeel import --stores` (docs/recovery.md), ' +
+    'or give the broker an empty data directory',
+  unknown_store:
+    ', and this cluster does not know its store: take the records over with `evenkeel import --stores` ' +
+    '(docs/recovery.md). If it has none that you need, import with --overwrite --discard-records and give it an empty data directory',
+};
+
+/** Returns the error that refuses the broker. */
+export function refusalOf(broker: string, { reason, why }: Break): EvenkeelError {
+  return new EvenkeelError('wrong_cluster', `broker ${broker} ${why}${ADVICE[reason]}`, { reason });
+}
