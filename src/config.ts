@@ -17,8 +17,8 @@ export interface ServeConfig extends ListenerConfig {
   readonly nodeId: string;
   readonly clusterId: string;
   /**
-   * Peer address (`host:port`) by node id, including this node. Used on the first boot only; later the log
-   * defines the members.
+   * Peer address (`host:port`) by node id, including this node. After the first boot the log
+   * defines the members, and these addresses are tried if its own fail.
    */
   readonly members: ReadonlyMap<string, string>;
   /** The address for brokers, RPC and HTTP. */

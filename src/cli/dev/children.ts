@@ -31,7 +31,10 @@ export class Child {
       // Ctrl-C must reach only `dev`, which stops the brokers before the nodes.
       detached: true,
     });
-    child.stderr?.pipe(createWriteStream(this.logPath, { flags: 'a' }));
+    // On a full disk the rest of the log is dropped.
+    child.stderr
+      ?.pipe(createWriteStream(this.logPath, { flags: 'a' }))
+      .on('error', () => child.stderr?.resume());
     this.#process = child;
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
