@@ -45,7 +45,7 @@ function checkChange(core: CoreState, change: ConfigurationChange): void {
   const { configuration } = core.log;
   if (configuration.removed.includes(id))
     throw new ConfigurationRefusal(`${id} was removed, and a removed id never comes back: choose another id`);
-  const before = configuration.members[id];
+  const before = Object.hasOwn(configuration.members, id) ? configuration.members[id] : undefined;
   const joins = type === 'addLearner' && record !== undefined;
   if (before === undefined && type !== 'addVoter' && !joins)
     throw new ConfigurationRefusal(`${id} is not a member`);

@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import type { MoveRole } from '../../placement/index.ts';
 import type { AdminResult } from '../client/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import { ownValue } from '../platform/own-value.ts';
 import { durationText } from '../views/duration.ts';
 import type { MoveItem } from '../wire/index.ts';
 import { parseCount } from './arguments.ts';
@@ -109,7 +110,7 @@ async function moveProgress({ client }: Session, started: AdminResult<'move.star
   if (move?.to === to && move.role === role) {
     const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
     if (offsets === null) return { done: false, text: `${shard}: ${move.step}` };
-    const copied = Math.min(offsets.followers[to] ?? 0, offsets.leaderOffset);
+    const copied = Math.min(ownValue(offsets.followers, to) ?? 0, offsets.leaderOffset);
     const text = `${shard}: ${to} has ${copied} of ${offsets.leaderOffset} records`;
     return { done: false, text, left: offsets.leaderOffset - copied };
   }

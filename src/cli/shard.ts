@@ -3,6 +3,7 @@ import type { Assignment, ResourceKind, Step } from '../../placement/index.ts';
 import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
 import { notFound } from '../errors.ts';
+import { ownValue } from '../platform/own-value.ts';
 import { parseCount, resourceArgument } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { counted, table, type Column } from './output.ts';
@@ -160,7 +161,9 @@ function progressText({ assignment, offsets }: AdminResult<'shard.explain'>): st
   const behind = (assignment?.replicas ?? []).filter((id) => assignment?.inSync.includes(id) === false);
   if (behind.length === 0) return [];
   if (offsets === null) return ['the progress of its copies is not known yet to this Raft leader'];
-  return behind.map((id) => `${id} has ${offsets.followers[id] ?? 0} of ${offsets.leaderOffset} records`);
+  return behind.map(
+    (id) => `${id} has ${ownValue(offsets.followers, id) ?? 0} of ${offsets.leaderOffset} records`,
+  );
 }
 
 const MOVE_STATES = { ...WAITS, in_flight: 'it is in flight', starts: 'the next pass starts it' };

@@ -210,7 +210,7 @@ class Search {
 
   #whyWaiting({ voters, members }: KnownGroup['configuration']): string {
     const { memberId, applicants } = this.#options;
-    if (members[memberId] === undefined)
+    if (!Object.hasOwn(members, memberId))
       return `${memberId} is not a member yet: run \`evenkeel member add ${memberId}\``;
     const waiting = new Set([...this.#directories.keys(), ...applicants().map(({ id }) => id)]);
     const lost = voters.filter((id) => waiting.has(id));

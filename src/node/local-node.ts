@@ -179,7 +179,7 @@ export class LocalNode implements ControlNode {
         .sort((a, b) => (a.id < b.id ? -1 : 1)),
       applicants: peers.applicants.map(({ sinceMs, ...applicant }) => ({
         ...applicant,
-        isMember: members[applicant.id] !== undefined,
+        isMember: Object.hasOwn(members, applicant.id),
         waitingMs: Math.round(clock.now() - sinceMs),
       })),
       ready: status.caughtUp && status.leaderId !== null,

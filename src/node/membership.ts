@@ -8,6 +8,7 @@ import {
 } from '../../raft/index.ts';
 import { fromRaft } from '../command/index.ts';
 import { EvenkeelError, notFound } from '../errors.ts';
+import { ownValue } from '../platform/own-value.ts';
 import type { ControlNode } from './control-node.ts';
 import type { Logger } from '../platform/logger.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -110,7 +111,7 @@ export function rejoinLostMembers(parts: Parts, logger: Logger): () => void {
   const look = async (): Promise<void> => {
     const { members } = raft.status().configuration;
     const lost = applicants().find(
-      ({ id, sinceMs }) => members[id] !== undefined && clock.now() - sinceMs >= REJOIN_AFTER_MS,
+      ({ id, sinceMs }) => Object.hasOwn(members, id) && clock.now() - sinceMs >= REJOIN_AFTER_MS,
     );
     if (lost === undefined || node.state.policy.rejoinLost !== 'auto' || !raft.state.noopApplied) return;
     const { id } = lost;
@@ -170,7 +171,7 @@ function changeOf(
 ): ConfigurationChange | null {
   const { id } = change;
   const { members, voters, removed } = configuration;
-  const record = members[id];
+  const record = ownValue(members, id);
   const applicant = applicants().find((each) => each.id === id);
   if (change.action === 'add') return additionOf(change, configuration, applicant);
   if (record === undefined) {
@@ -210,7 +211,7 @@ function additionOf(
   applicant: Applicant | undefined,
 ): ConfigurationChange | null {
   const { members, learners } = configuration;
-  const record = members[id];
+  const record = ownValue(members, id);
   if (record !== undefined) {
     if (applicant === undefined) {
       const isLeft = promote && !record.promote && learners.includes(id);

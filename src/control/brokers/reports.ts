@@ -5,6 +5,7 @@ import {
   type Reports,
   type ShardReport,
 } from '../../../placement/index.ts';
+import { ownValue } from '../../platform/own-value.ts';
 import type { OffsetReport } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow } from '../../state/index.ts';
 
@@ -63,7 +64,7 @@ export class ReportBook {
       to === undefined
         ? null
         : `${to}#${options.destination?.incarnation ?? 0}@${row.move?.startedAtMs ?? 0}`;
-    const offset = to === undefined ? 0 : (report.followers[to] ?? 0);
+    const offset = to === undefined ? 0 : (ownValue(report.followers, to) ?? 0);
     const same = known !== undefined && known.destination === destination;
     const rose = !same || offset > known.destinationOffset;
     const destinationOffset = same ? Math.max(offset, known.destinationOffset) : offset;
@@ -126,7 +127,7 @@ export class ReportBook {
     const known = this.#shards.get(row.shard);
     const to = row.move?.to ?? '';
     const current = known !== undefined && known.generation === row.generation ? known : null;
-    const reported = current?.followers[to];
+    const reported = ownValue(current?.followers ?? {}, to);
     return {
       generation: row.generation,
       lagRecords:
@@ -151,7 +152,7 @@ function nextRate(rate: Rate, offset: number, nowMs: number): Rate {
 }
 
 function isNear({ leaderOffset, followers, rate }: ShardOffsets, to: string, policy: Policy): boolean {
-  const lagRecords = Math.max(0, leaderOffset - (followers[to] ?? 0));
+  const lagRecords = Math.max(0, leaderOffset - (ownValue(followers, to) ?? 0));
   return isNearEnough({ lagRecords, copiedPerSecond: rate.perSecond }, policy);
 }
 

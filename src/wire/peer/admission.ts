@@ -1,5 +1,6 @@
 import type { Clock, Configuration, MemberId, Message } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { ownValue } from '../../platform/own-value.ts';
 import type { Applicant } from '../../node/index.ts';
 import type { HelloFrame, PeerIdentity, Roster } from './codec.ts';
 
@@ -153,7 +154,7 @@ export class Admission {
     if (newest === null)
       return new EvenkeelError('not_member', `this node does not know ${memberId}, and has no group yet`);
     if (newest.removed.includes(memberId)) return removal(memberId);
-    const named = newest.members[memberId];
+    const named = ownValue(newest.members, memberId);
     const text =
       named === undefined
         ? `the group has no member ${memberId}: run \`evenkeel member add ${memberId}\``

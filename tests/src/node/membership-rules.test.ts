@@ -106,6 +106,7 @@ describe('a change of members', () => {
     [{ action: 'replace', id: 'a' }, 'refused', 'a runs and has its data'],
     [{ action: 'replace', id: 'c' }, 'not_found', 'c does not wait with a new data directory'],
     [{ action: 'remove', id: 'x' }, 'not_found', 'no member named x'],
+    [{ action: 'remove', id: 'constructor' }, 'not_found', 'no member named constructor'],
     [{ action: 'promote', id: 'gone' }, 'not_found', 'no member named gone'],
   ])('%j is refused with %s', async (wanted, code, text) => {
     await expect(leader('a', 'd').change(wanted)).rejects.toMatchObject({

@@ -149,3 +149,14 @@ describe('the offsets of a shard', () => {
     });
   });
 });
+
+it('a destination named like a method of every object has no offset until it is reported', () => {
+  const row = assignmentRow('stream:orders/0', ['b1', 'constructor'], {
+    inSync: ['b1'],
+    move: staged({ to: 'constructor', copied: true }),
+  });
+  const book = new ReportBook(1_000);
+  const report = { shard: row.shard, generation: row.generation, leaderOffset: 900, followers: {} };
+  book.note(report, row, { destination: undefined, nowMs: 2_000, policy: DEFAULT_POLICY });
+  expect(book.view([row], new Map(), NOBODY).shards.get(row.shard)?.lagRecords).toBeNull();
+});
