@@ -3,6 +3,7 @@ import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk.ts';
 import type { Logger } from '../platform/logger.ts';
+import { decodeLeniently } from '../platform/text-file.ts';
 
 /** A file of keys is read again after this time, so that keys change without a restart. */
 export const KEY_FILE_MAX_AGE_MS = 10_000;
@@ -86,7 +87,7 @@ export class IssuerKeys {
     const { clock, disk, logger } = this.#around;
     const bytes = this.#isUrl ? await download(this.#source) : await disk.readFile(this.#source);
     if (bytes === null) throw new Error('it does not exist');
-    this.#keys = this.#parse(new TextDecoder().decode(bytes));
+    this.#keys = this.#parse(decodeLeniently(bytes));
     this.#readAtMs = clock.now();
     if (this.#outage !== null) logger.info({}, 'the keys of the JWT issuer can be read again');
     this.#outage = null;

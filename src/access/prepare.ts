@@ -2,6 +2,7 @@ import type { Clock } from '../../raft/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk.ts';
 import type { Logger } from '../platform/logger.ts';
+import { decodeLeniently } from '../platform/text-file.ts';
 import { openAuditSink } from './audit-sink.ts';
 import type { GuardOptions } from './guard.ts';
 import { createJwtVerifier } from './jwt.ts';
@@ -29,9 +30,7 @@ export async function prepareAccess(
 
 async function readVerifier(path: string, disk: Disk): Promise<string> {
   const bytes = await disk.readFile(path).catch(() => null);
-  const verifier = Buffer.from(bytes ?? [])
-    .toString()
-    .trim();
+  const verifier = bytes === null ? '' : decodeLeniently(bytes).trim();
   if (idOfVerifier(verifier) !== null) return verifier;
   const problem = bytes === null ? 'cannot be read' : 'is not the hash of a token';
   throw new EvenkeelError(

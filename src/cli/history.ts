@@ -44,7 +44,7 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
       ),
     environment,
     async (session, { shard, broker, resource, event, by, since, before, limit, follow }: Options) => {
-      const filter = { shard, broker, resource, event, by };
+      const filter = { shard, broker, resource, event: event?.toLowerCase() as typeof event, by };
       const most = limit ?? (since === undefined ? DEFAULT_ROWS : Infinity);
       const data =
         since !== undefined && 'wallMs' in since

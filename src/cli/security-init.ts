@@ -111,10 +111,10 @@ function parseMembers(text: string, before?: ReadonlyMap<string, string>): Map<s
 }
 
 function parsePrincipal(text: string): string {
-  const [, role, name] = /^(broker|view|operate|admin)\/(.*)$/.exec(text) ?? [];
+  const [, role = '', name] = /^(broker|view|operate|admin)\/(.*)$/i.exec(text) ?? [];
   if (name === undefined)
     throw new InvalidArgumentError('Give broker/ID, view/NAME, operate/NAME or admin/NAME.');
-  return `${role}/${parseId(name)}`;
+  return `${role.toLowerCase()}/${parseId(name)}`;
 }
 
 function parseLife(text: string): number {

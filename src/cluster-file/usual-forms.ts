@@ -7,10 +7,18 @@ type Container = Record<PropertyKey, unknown>;
 /** Keys that a file may have for other programs, or to hold YAML anchors. */
 export const EXTENSION_KEY = /^(?:x-|\$schema$)/;
 
+/** Taking one of these for empty could lose records, so the file must say `[]`. */
+const NEVER_IMPLIED = new Set<unknown>(['brokers', 'resources', 'replicas', 'inSync']);
+
+const BOOLEANS = new Map([
+  ...['true', 'yes', 'on'].map((word) => [word, true] as const),
+  ...['false', 'no', 'off'].map((word) => [word, false] as const),
+]);
+
 /**
  * Rewrites what a schema has refused, if it is only another way to write a valid value: `"5m"` for milliseconds, a
- * choice in another letter case, an empty list or map as null, or an extension key. Working from the refusals costs a
- * large export nothing.
+ * number in quotes, `yes` for true, a choice in another letter case, an empty list or map as null, or an extension key.
+ * Working from the refusals costs a large export nothing.
  *
  * @returns a copy of the value, or undefined if there is nothing to rewrite
  */
@@ -42,17 +50,24 @@ export function inUsualForm(value: unknown, issues: readonly Issue[]): unknown {
 
 function usualValue(issue: Issue): unknown {
   const { input } = issue;
-  if (issue.code === 'invalid_value' && typeof input === 'string')
-    return issue.values.find(
-      (choice) => typeof choice === 'string' && choice.toLowerCase() === input.toLowerCase(),
-    );
+  if (typeof input === 'string') return meaningOf(input, issue);
   if (issue.code !== 'invalid_type') return undefined;
-  if (isDuration(issue)) return parseDurationMs(String(input)) ?? undefined;
   const key = issue.path.at(-1);
-  // A file that is cut off after `resources:` must not delete them all.
-  if (input !== null || key === 'resources' || typeof key === 'number') return undefined;
-  if (issue.expected === 'array') return [];
+  if (input !== null || typeof key === 'number') return undefined;
+  if (issue.expected === 'array') return NEVER_IMPLIED.has(key) ? undefined : [];
   return issue.expected === 'record' || issue.expected === 'object' ? {} : undefined;
+}
+
+/** Templates put every value in quotes, and YAML 1.1 has more words for true and false. */
+function meaningOf(text: string, issue: Issue): unknown {
+  const word = text.toLowerCase();
+  if (issue.code === 'invalid_value')
+    return issue.values.find((choice) => String(choice).toLowerCase() === word);
+  if (issue.code !== 'invalid_type') return undefined;
+  if (issue.expected === 'boolean') return BOOLEANS.get(word);
+  if (issue.expected !== 'number') return undefined;
+  if (/^\d+$/.test(text)) return Number(text);
+  return isDuration(issue) ? (parseDurationMs(text) ?? undefined) : undefined;
 }
 
 /** Whether text was given for a number of milliseconds. */

@@ -127,6 +127,7 @@ function usualMistake(json: string, at: number): string | null {
   if (char === undefined) return 'it ends too early';
   if ('}]'.includes(char) && json.slice(0, at).trimEnd().endsWith(','))
     return `remove the comma before "${char}"`;
+  if (char === '\u00A0') return 'replace the no-break space (U+00A0) with a space';
   if ('/#'.includes(char)) return 'JSON has no comments';
   return `'‘’“”„`.includes(char) ? 'write text in straight double quotes' : null;
 }

@@ -8,6 +8,7 @@ export const MAX_DEPTH = 64;
 /** The parser needs a hundred times the memory of its text, so these limit what it gets at once. */
 export const MAX_YAML_BYTES = 8 * 1024 * 1024;
 const MAX_TOKENS = 1_500_000;
+const MAX_ITEMS = 100_000;
 /** Enough for an alias in each resource of one `apply`. Aliases within aliases multiply. */
 const MAX_ALIASES = 10_000;
 
@@ -41,7 +42,7 @@ export function parseYaml(text: string, name: string, linesBefore = 0): YamlDocu
   const source = text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
   const documents: YamlDocument[] = [];
   for (const document of composer.compose(limitedTokens(source, lines, placeAt), true)) {
-    const value = valueOf(document, placeAt);
+    const value = valueOf(document, source, placeAt);
     if (value !== null) documents.push({ value, placeOf: (path) => placeAt(offsetOf(document, path)) });
   }
   return documents;
@@ -54,7 +55,7 @@ function* limitedTokens(
   lines: Yaml.LineCounter,
   placeAt: PlaceAt,
 ): Generator<Yaml.CST.Token> {
-  const { Lexer, Parser } = yamlPackage();
+  const { CST, Lexer, Parser } = yamlPackage();
   const parser = new Parser(lines.addNewLine);
   const over = (problem: string): Error =>
     new EvenkeelError('limit_exceeded', `${placeAt(parser.offset)}: ${problem}`);
@@ -69,18 +70,19 @@ function* limitedTokens(
     count += 1;
     if (count > MAX_TOKENS) throw over(tooLarge);
     if (parser.stack.length > MAX_DEPTH) throw over(`values are nested more than ${MAX_DEPTH} deep`);
+    const inner = parser.stack.at(-1);
+    if (CST.isCollection(inner) && inner.items.length > MAX_ITEMS)
+      throw over(`a list or map has more than ${MAX_ITEMS} items`);
   }
   yield* parser.end();
 }
 
-function valueOf(document: Yaml.Document, placeAt: PlaceAt): unknown {
+function valueOf(document: Yaml.Document, text: string, placeAt: PlaceAt): unknown {
   const { isScalar, visit } = yamlPackage();
   const invalid = (offset: number | undefined, problem: string): Error =>
     new EvenkeelError('invalid_argument', `${placeAt(offset)}: not valid YAML: ${problem}`);
   const problem = document.errors[0] ?? document.warnings[0];
-  if (problem?.code === 'NON_STRING_KEY')
-    throw invalid(problem.pos[0], 'a key must be text, not a list, map or {{ template }}');
-  if (problem !== undefined) throw invalid(problem.pos[0], problem.message);
+  if (problem !== undefined) throw invalid(problem.pos[0], problemText(problem, text));
   const anchors = new Set<string | undefined>();
   visit(document, {
     Alias(_key, { source, range }) {
@@ -103,6 +105,13 @@ function valueOf(document: Yaml.Document, placeAt: PlaceAt): unknown {
   } catch (error) {
     throw invalid(document.contents?.range?.[0], error instanceof Error ? error.message : String(error));
   }
+}
+
+function problemText({ code, message, pos }: Yaml.YAMLError, text: string): string {
+  if (code === 'NON_STRING_KEY') return 'a key must be text, not a list, map or {{ template }}';
+  // Text from a web page often has them, and nobody can see them.
+  const hasNoBreakSpace = text.slice(pos[0], pos[1] + 1).includes('\u00A0');
+  return hasNoBreakSpace ? `${message}; replace the no-break space (U+00A0) with a space` : message;
 }
 
 function offsetOf(document: Yaml.Document, path: readonly PropertyKey[]): number | undefined {

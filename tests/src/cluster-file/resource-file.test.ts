@@ -36,7 +36,7 @@ it.each([
   ['f:6: resources[1]: "shard" is not a known key', `${HEAD}  - name: b\n    shard: 1`],
   ['f:5: resources[1].shards: is missing', `${HEAD}  - name: b`],
   ['f:6: resources[0].labels.v: must be text: put it in quotes', `${HEAD}    labels:\n      v: 1.10`],
-  ['f:5: resources[0].protected:', `${HEAD}    protected: no`],
+  ['f:5: resources[0].protected:', `${HEAD}    protected: maybe`],
   ['f:6: resources[0].constraints: "disk" is not a known key', `${HEAD}    constraints:\n      disk: ssd`],
   ['f:5: not valid YAML: an object has the key "shards" twice', `${HEAD}    shards: 3`],
   ['f:5: not valid YAML: Tabs', `${HEAD}\tdurable: true`],

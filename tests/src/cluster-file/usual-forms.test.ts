@@ -19,13 +19,14 @@ test.each([
   [
     'YAML as people write it',
     `x-policy: &policy { restoreAfterMs: 1m30s, zonePolicy: Zone }
-version: 1
+version: '1'
 brokers:
-- { id: b1, zone: no, lifecycle: LIVE, x-note: old }
+- { id: b1, zone: no, lifecycle: LIVE, drain: off, x-note: old }
 resources:
 - kind: Cache
   name: '007'
-  shards: 2
+  shards: "2"
+  durable: Yes
   labels:
 assignments:
 policy: *policy`,
@@ -40,10 +41,10 @@ test("the caller's value is not changed", () => {
 });
 
 test.each([
-  [{ policy: { restoreAfterMs: '300' } }, 'policy.restoreAfterMs: must be a duration such as "5m"'],
+  [{ policy: { restoreAfterMs: 'soon' } }, 'policy.restoreAfterMs: must be a duration such as "5m"'],
   [{ policy: { restoreAfter: '5m' } }, 'did you mean restoreAfterMs?'],
   [{ brokers: [{ id: 1 }] }, 'brokers[0].id: must be text: put it in quotes'],
-  [{ brokers: [{ id: 'b1', weight: '2' }] }, 'brokers[0].weight: must be a number without quotes'],
+  [{ brokers: [{ id: 'b1', weight: '1,5' }] }, 'brokers[0].weight: must be a'],
   [{ resources: null }, 'resources: Invalid input'],
   [{ version: undefined, error: { code: 'unauthenticated' } }, 'has the error of a failed call'],
 ])('%j is refused', (change, message) => {
