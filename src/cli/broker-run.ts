@@ -74,6 +74,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   const { Broker } = await import('../broker/index.ts');
   const { createLevelDisk } = await import('../platform/disk-leveldb.ts');
   const { createLogger } = await import('../platform/logger.ts');
+  const { waitingForOwnName } = await import('../platform/own-name.ts');
   const { createSystemRandom } = await import('../platform/random.ts');
   const { onUncaughtError } = await import('../platform/uncaught-errors.ts');
   const { settingsOf } = await import('../../placement/model/broker.ts');
@@ -92,7 +93,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     dataDir,
     listen,
     ...connection,
-    net: environment.net,
+    net: waitingForOwnName(environment.net, environment.clock, (reason) => log.warn({}, reason)),
     controlNet: connection.net,
     ...settingsOf(options),
     ...(options.label !== undefined && { labels: options.label }),
@@ -104,7 +105,10 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     log,
     onStopped: (reason) => stoppedItself(reason),
   });
-  const started = await Promise.race([broker.start(), stopped]);
+  const started = await Promise.race([broker.start(), interrupted, stopped]);
+  // It has not registered yet, so it has nothing to hand over.
+  if (typeof started === 'string')
+    return log.info({ signal: started }, 'stopping before the broker is ready');
   const lease = logLease(broker, connection, log);
   const first = await Promise.race([lease.known, interrupted, stopped]);
   if (!(started instanceof Error) && !isRefusal(first))
