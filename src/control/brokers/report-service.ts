@@ -25,6 +25,7 @@ export async function report(
   const { broker, incarnation, disk = known } = params;
   if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
   if (disk !== known) await leaderTerm.propose({ type: 'setCondition', broker, incarnation, disk });
+  if (isAhead(state, params.shards)) await leaderTerm.readBarrier();
   const results = new Map<number, ShardResult>();
   const changes: { at: number; shard: ShardReportParams }[] = [];
   let affectsPlan = false;
@@ -74,6 +75,7 @@ export async function confirm(
   recordContact(leaderTerm, state, params);
   const { broker, incarnation } = params;
   if (params.shards.length > 0) leaderTerm.unresponsive.responded(broker, 'confirm');
+  if (isAhead(state, params.shards)) await leaderTerm.readBarrier();
   const results = new Map<number, ShardResult>();
   const waiting: { at: number; row: AssignmentRow }[] = [];
   params.shards.forEach((shard, at) => {
@@ -88,6 +90,16 @@ export async function confirm(
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));
   }
   return inOrder(params.shards, results);
+}
+
+/**
+ * Whether a broker may know rows that this leader has committed but not applied yet: it watches through any member, and
+ * a follower can be faster. Told `stale`, the broker would wait for a newer row that never comes.
+ */
+function isAhead(state: StateView, shards: ConfirmParams['shards']): boolean {
+  return shards.some(
+    ({ shard, generation }) => generation > (assignmentWithId(state, shard)?.generation ?? 0),
+  );
 }
 
 /** Refuses a shard early where the current state already shows the reason. Applying the entry checks again. */

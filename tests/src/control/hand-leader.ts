@@ -75,6 +75,7 @@ export class HandLeader {
   isSlow = false;
   readonly open: { apply(): void; fail(error: Error): void }[] = [];
   onRound = async (): Promise<void> => {};
+  onBarrier = async (): Promise<void> => {};
 
   /** The next plans, or the errors of their passes. After them comes `usualPlan`. */
   readonly plans: (HandPlan | Error)[] = [];
@@ -157,7 +158,7 @@ export class HandLeader {
         return () => this.listeners.delete(tell);
       },
       clusterTimeMs: () => this.clock.now() + CLUSTER_AHEAD_MS,
-      readBarrier: async () => {},
+      readBarrier: () => this.onBarrier(),
       confirmLeadership: () => this.onRound(),
       serve: (service, run) => void this.#services.set(service, run as never),
       propose: async (command, options) => {

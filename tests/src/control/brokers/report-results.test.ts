@@ -40,6 +40,17 @@ describe.each([
     expect(l.commands()).toMatchObject([{ type, broker: 'b1', incarnation: 1, shards }]);
   });
 
+  it.each([
+    ['a generation', S0],
+    ['a shard', 'stream:t/0'],
+  ])('is accepted for %s that a follower has applied before the leader', async (_, shard) => {
+    l.state.stream('t', 1);
+    l.onBarrier = async () => void l.state.shard(shard, ['b1', 'b2'], { generation: 7 });
+    expect(await sends([said(shard, { generation: 7 })])).toEqual({
+      results: [{ shard, result: 'accepted' }],
+    });
+  });
+
   it('of 501 shards takes two entries, and each shard gets its own result', async () => {
     const keys = l.state.shards(501, ['b1', 'b2'], { generation: 6 });
     const resultOf = (shard: string): string => (shard === keys[500] ? 'stale' : 'accepted');
