@@ -52,7 +52,9 @@ export default defineConfig(({ mode }) => ({
       reporter: ['text-summary', 'html'],
     },
     projects: PROJECTS.filter(({ name }) => name.startsWith('long-') === (mode === 'long')).map(
-      (test, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } }),
+      (test, groupOrder) => ({
+        test: { ...test, sequence: { groupOrder }, experimental: { fsModuleCache: true } },
+      }),
     ),
   },
 }));
