@@ -1,8 +1,11 @@
 import * as z from 'zod';
 import { checkLength, checkLengths, MAX_ITEMS } from '../platform/lengths.ts';
+import { ownValue } from '../platform/own-value.ts';
 
 /** More than a message shows. Rows after this many problems are not read. */
 const MAX_ISSUES = 20;
+/** In a list or map up to this length, every item may have its problem listed. */
+const SHORT = 32;
 
 type Parse = (schema: z.ZodType, value: unknown) => z.ZodSafeParseResult<unknown>;
 type Container = Record<PropertyKey, unknown>;
@@ -12,6 +15,8 @@ interface Rows {
   readonly path: readonly PropertyKey[];
   readonly schema: z.ZodType;
   readonly items: readonly unknown[];
+  /** Whether no row has a list or map that is longer than `SHORT`. */
+  readonly areShort: boolean;
 }
 
 /**
@@ -30,13 +35,13 @@ export function parseBounded<T extends z.ZodType>(
   parse: Parse,
 ): z.ZodSafeParseResult<z.output<T>> {
   const lists: Rows[] = [];
-  const head = parse(schema, withFirstRows(schema, value, [], { name, lists }));
+  const head = parse(schema, upToFault(schema, withFirstRows(schema, value, [], { name, lists }), parse));
   const issues = [...(head.error?.issues ?? [])];
   let { data } = head;
-  for (const { path, schema: rowSchema, items } of lists) {
+  for (const { path, schema: rowSchema, items, areShort } of lists) {
     const rest: unknown[] = [];
     for (let i = 1; i < items.length && issues.length < MAX_ISSUES; i++) {
-      const row = parse(rowSchema, items[i]);
+      const row = parse(rowSchema, areShort ? items[i] : upToFault(rowSchema, items[i], parse));
       if (row.success) rest.push(row.data);
       else for (const issue of row.error.issues) issues.push({ ...issue, path: [...path, i, ...issue.path] });
     }
@@ -63,8 +68,8 @@ function withFirstRows(
   const schema = unwrapped(given);
   if (schema instanceof z.ZodArray && Array.isArray(value) && isRow(schema.element)) {
     checkLength(value.length, maxLengthOf(schema), name, path);
-    value.forEach((item, i) => checkLengths(item, name, [...path, i]));
-    if (value.length > 1) lists.push({ path, schema: schema.element, items: value });
+    const areShort = value.map((item, i) => checkLengths(item, name, [...path, i])).every((n) => n <= SHORT);
+    if (value.length > 1) lists.push({ path, schema: schema.element, items: value, areShort });
     return value.slice(0, 1);
   }
   if (schema instanceof z.ZodObject && !Array.isArray(value)) {
@@ -73,7 +78,7 @@ function withFirstRows(
     const shape: z.core.$ZodShape = schema.shape;
     const copy: Container = { ...value };
     for (const [key, item] of fields) {
-      const field = Object.hasOwn(shape, key) ? shape[key] : undefined;
+      const field = ownValue(shape, key);
       if (field !== undefined) copy[key] = withFirstRows(field, item, [...path, key], found);
     }
     return copy;
@@ -81,6 +86,34 @@ function withFirstRows(
   // Nothing reads the items of an ignored value.
   if (!(schema instanceof z.ZodUnknown)) checkLengths(value, name, path);
   return value;
+}
+
+/** Returns the value with each long list and map cut after its first wrong item. A valid value keeps all of them. */
+function upToFault(given: z.core.$ZodType, value: unknown, parse: Parse): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const schema = unwrapped(given);
+  if (schema instanceof z.ZodPipe) return upToFault(schema.in, value, parse);
+  const keptOf = (item: z.core.$ZodType, items: readonly unknown[]): number => {
+    if (items.length <= SHORT) return items.length;
+    const wrong = items.findIndex((each) => !parse(item as z.ZodType, upToFault(item, each, parse)).success);
+    return wrong === -1 ? items.length : wrong + 1;
+  };
+  if (Array.isArray(value)) {
+    if (!(schema instanceof z.ZodArray)) return value;
+    const { element } = schema;
+    return value.slice(0, keptOf(element, value)).map((item) => upToFault(element, item, parse));
+  }
+  const fields = Object.entries(value);
+  if (schema instanceof z.ZodRecord)
+    return Object.fromEntries(fields.slice(0, keptOf(schema.valueType, Object.values(value))));
+  if (!(schema instanceof z.ZodObject)) return value;
+  const shape: z.core.$ZodShape = schema.shape;
+  return Object.fromEntries(
+    fields.map(([key, item]) => {
+      const field = ownValue(shape, key);
+      return [key, field === undefined ? item : upToFault(field, item, parse)];
+    }),
+  );
 }
 
 const WRAPPERS = [z.ZodOptional, z.ZodExactOptional, z.ZodNullable, z.ZodDefault, z.ZodReadonly];

@@ -93,6 +93,21 @@ describe('a list of rows', () => {
     expect(parses).toBeLessThan(30);
   });
 
+  it('has one problem for each long list or map in a row, and keeps these whole if they are right', () => {
+    const wide = z.array(z.object({ list: z.array(z.int()), map: z.record(z.string(), z.int()) }));
+    const rowOf = (list) => ({ list, map: { ...list } });
+    const right = rowOf(times(100, 1));
+    const wrong = rowOf([...times(50, 1), ...times(5_000, 'x')]);
+    expect(parseBounded(wide, [right, right], 'it', parse).data).toEqual([right, right]);
+    const { issues } = parseBounded(wide, [wrong, right, wrong], 'it', parse).error;
+    expect(issues.map(({ path }) => path.join('.'))).toEqual([
+      '0.list.50',
+      '0.map.50',
+      '2.list.50',
+      '2.map.50',
+    ]);
+  });
+
   it('may be longer where its schema says so', () => {
     const logs = times(MAX_ITEMS + 1, { shard: 'a/0', resourceRevision: 1, lastEpoch: 1, end: 1 });
     const report = { kind: 'broker', id: 'b1', content: { storeId: 's', starts: 1, lineage: null, logs } };
