@@ -133,7 +133,7 @@ function listUnavailable(cluster: Cluster, s: number): void {
   const parts = [
     `${named(inSync) || 'no copy'} ${inSync.length > 1 ? 'have' : 'has'} all records`,
     ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
-    'it waits for a complete copy, or for an operator to abandon the shard',
+    'it waits for a complete copy, or for an operator to adopt another (`evenkeel shard adopt`) or abandon the shard',
   ];
   cluster.list('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
 }

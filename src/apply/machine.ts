@@ -12,6 +12,7 @@ import {
   type CommandResult,
   type StateView,
 } from '../state/index.ts';
+import { adoptShard } from './adopt.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
 import { endModes, overrideBroker, setMode } from './broker-modes.ts';
 import { noteGroup, record } from './history/record.ts';
@@ -188,6 +189,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'setCondition':
     case 'readmitBroker':
     case 'abandonShard':
+    case 'adoptShard':
     case 'importPart':
     case 'abortImport':
     case 'openSession':
@@ -226,6 +228,7 @@ const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'placement',
   'report',
   'confirm',
+  'adoptShard',
   'renameResource',
   'importCommit',
 ]);
@@ -291,6 +294,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return setPolicy(state, command);
     case 'abandonShard':
       return abandonShard(state, command);
+    case 'adoptShard':
+      return adoptShard(state, command);
     case 'importPart':
       return importPart(state, command);
     case 'importCommit':

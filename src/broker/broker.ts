@@ -7,6 +7,7 @@ import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Listener, Net, Route } from '../platform/net.ts';
 import { Confirmer } from './confirmer.ts';
 import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy-protocol.ts';
+import { CopyReporter } from './copy-reporter.ts';
 import { CopySource } from './copy-source.ts';
 import { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES, serveData } from './data-api.ts';
 import { openBrokerDirectory, storeCountOf, type BrokerDirectory } from './data-directory.ts';
@@ -212,6 +213,7 @@ export class Broker {
         },
         onHeartbeat: ({ term }) => {
           reporter.beat(term !== this.#term);
+          copyReporter.beat(term !== this.#term);
           confirmer.beat();
           this.#term = term;
           this.#reportDisk(client);
@@ -246,6 +248,7 @@ export class Broker {
       onFailure: (error) => this.#fail(error instanceof Error ? error : new Error(String(error))),
     });
     const reporter = new Reporter(client, clock, keeper.led);
+    const copyReporter = new CopyReporter(client, directory.records);
     const confirmer = new Confirmer(client, clock, keeper.led);
     directory.records.wallNow = () => clock.wallNow();
     directory.records.onFailure = (error) => this.#fail(error);

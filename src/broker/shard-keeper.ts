@@ -131,6 +131,7 @@ export class ShardKeeper {
     const before = leads ? (open ?? this.#ledBefore.get(shard)) : undefined;
     this.#stopLeading(shard);
     if (row.leader === self) this.#unfollow(shard);
+    if (leads && row.adopted === true) await records.undrop(shard, row.resourceRevision);
     const log = await records.openShard(shard, row.resourceRevision);
     // An epoch begins at the end of the log, and a write of the last epoch may still move that end.
     if (leads) await log.idle();

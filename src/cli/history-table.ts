@@ -8,6 +8,7 @@ const WARNINGS: ReadonlySet<HistoryEvent['event']> = new Set([
   'move_abandoned',
   'out_of_sync',
   'shard_abandoned',
+  'shard_adopted',
 ]);
 /** A narrow table shows this many ranges of shards. */
 const MOST_RANGES = 4;

@@ -109,8 +109,9 @@ async function moveProgress({ client }: Session, started: AdminResult<'move.star
   const { move, leader, inSync, state } = assignment;
   if (move?.to === to && move.role === role) {
     const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
-    if (offsets === null) return { done: false, text: `${shard}: ${move.step}` };
-    const copied = Math.min(ownValue(offsets.followers, to) ?? 0, offsets.leaderOffset);
+    const end = offsets === null ? undefined : ownValue(offsets.followers, to);
+    if (offsets === null || end === undefined) return { done: false, text: `${shard}: ${move.step}` };
+    const copied = Math.min(end, offsets.leaderOffset);
     const text = `${shard}: ${to} has ${copied} of ${offsets.leaderOffset} records`;
     return { done: false, text, left: offsets.leaderOffset - copied };
   }

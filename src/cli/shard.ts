@@ -3,7 +3,6 @@ import type { Assignment, ResourceKind, Step } from '../../placement/index.ts';
 import { WAITS } from '../../placement/model/plan.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../client/index.ts';
 import { notFound } from '../errors.ts';
-import { ownValue } from '../platform/own-value.ts';
 import { parseCount, resourceArgument } from './arguments.ts';
 import type { CliEnvironment } from './environment.ts';
 import { counted, table, type Column } from './output.ts';
@@ -83,10 +82,51 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       show({ data: answer, text: () => explainedText(answer) });
     },
   );
+  addAdopt(noun, environment);
+  addAbandon(noun, environment);
+}
+
+interface AdoptOptions {
+  readonly from: string;
+  readonly expectedGeneration?: number;
+  readonly dryRun?: boolean;
+}
+
+function addAdopt(noun: CliCommand, environment: CliEnvironment): void {
+  clusterCommand(
+    noun
+      .command('adopt <shard>')
+      .description('let a copy that is behind lead, if no in-sync copy will come back')
+      .destructive()
+      .example('shard adopt orders/3 --from b2 --dry-run', 'shard adopt orders/3 --from b2')
+      .requiredOption('--from <broker>', 'the broker whose copy becomes the leader')
+      .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount)
+      .option('--dry-run', 'only say what would be lost'),
+    environment,
+    async (
+      { client, confirm, done, show },
+      { from, expectedGeneration, dryRun }: AdoptOptions,
+      [shard = ''],
+    ) => {
+      const preview = await client.call('shard.adopt', { shard, from, expectedGeneration, dryRun: true });
+      const what = `make ${from} the leader of ${preview.shard}: ${preview.loss}`;
+      if (dryRun === true) return show({ data: preview, text: () => `this would ${what}` });
+      await confirm(what);
+      const answer = await client.call('shard.adopt', {
+        shard,
+        from,
+        expectedGeneration: preview.generation,
+      });
+      done(`${from} leads ${answer.shard}: ${answer.loss}`, answer);
+    },
+  );
+}
+
+function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
     noun
       .command('abandon <shard>')
-      .description('give up the log of a shard for good, if no in-sync copy will come back')
+      .description('start a shard again empty; `shard adopt` keeps the records of a copy that is behind')
       .destructive()
       .example('shard abandon orders/3')
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
@@ -97,7 +137,12 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       [shard = ''],
     ) => {
       const { assignment } = await client.call('shard.show', { shard });
-      await confirm(`delete all records of ${assignment.shard}, also those on copies that are behind`);
+      const [behind] = assignment.replicas.filter((id) => !assignment.inSync.includes(id));
+      const instead =
+        behind === undefined ? '' : ` (\`evenkeel shard adopt ${shard} --from ${behind}\` keeps those)`;
+      await confirm(
+        `delete all records of ${assignment.shard}, also those on copies that are behind${instead}`,
+      );
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);
     },
@@ -157,13 +202,22 @@ function shownText({ assignment, decision }: Shown): string {
 }
 
 /** Returns how far each copy is that is not in sync yet. */
-function progressText({ assignment, offsets }: AdminResult<'shard.explain'>): string[] {
+function progressText({ assignment, offsets, copies }: AdminResult<'shard.explain'>): string[] {
   const behind = (assignment?.replicas ?? []).filter((id) => assignment?.inSync.includes(id) === false);
   if (behind.length === 0) return [];
-  if (offsets === null) return ['the progress of its copies is not known yet to this Raft leader'];
-  return behind.map(
-    (id) => `${id} has ${ownValue(offsets.followers, id) ?? 0} of ${offsets.leaderOffset} records`,
-  );
+  if (offsets === null && copies === undefined)
+    return ['the progress of its copies is not known yet to this Raft leader'];
+  const own = new Map(Object.entries(copies ?? {}));
+  // A broker that has registered since the leader's report may have other data.
+  const isCurrent = offsets !== null && offsets.generation === assignment?.generation;
+  const reported = new Map(Object.entries(isCurrent ? offsets.followers : {}));
+  const last = offsets === null ? '' : `; the leader last reported ${offsets.leaderOffset}`;
+  return behind.map((id) => {
+    const end = own.get(id);
+    if (end !== undefined) return `${id} has ${counted(end, 'record')}${last}`;
+    if (reported.has(id)) return `${id} has ${reported.get(id)} of ${offsets?.leaderOffset} records`;
+    return `${id} has an unknown number of records${last}`;
+  });
 }
 
 const MOVE_STATES = { ...WAITS, in_flight: 'it is in flight', starts: 'the next pass starts it' };

@@ -62,6 +62,7 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'security.token.revoke': true,
   'session.open': true,
   'shard.abandon': true,
+  'shard.adopt': true,
 };
 
 /** Whether a call changes something, and so needs a session. A dry run does not. */

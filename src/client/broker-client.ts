@@ -8,6 +8,7 @@ import {
   MSGPACK_SUBPROTOCOL,
   type BrokerAnswers,
   type BrokerPush,
+  type CopyReportMessage,
   type HistoryPosition,
   type ShardReportMessage,
 } from '../protocol/index.ts';
@@ -159,6 +160,17 @@ export class BrokerClient {
   async reportDisk(disk: DiskHealth): Promise<void> {
     if ((this.view.brokers.get(this.#options.registration.id)?.disk ?? 'ok') === disk) return;
     await this.#request('report', { incarnation: this.#incarnation, shards: [], disk });
+  }
+
+  /** Reports how many records this broker has of shards that no copy in sync serves, so that an operator can choose one. */
+  async reportCopies(copies: readonly CopyReportMessage[]): Promise<void> {
+    const incarnation = this.#incarnation;
+    for (let at = 0; at < copies.length; at += SHARDS_PER_REQUEST)
+      await this.#request('report', {
+        incarnation,
+        shards: [],
+        copies: copies.slice(at, at + SHARDS_PER_REQUEST),
+      });
   }
 
   /**

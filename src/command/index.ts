@@ -32,3 +32,4 @@ export { unlessSilent } from './silent-leader.ts';
 export { MAX_MODE_REASON_BYTES } from './limits.ts';
 export { evictionProblem } from './eviction.ts';
 export { pauseProblem, stopsProblem } from './stops.ts';
+export { ADOPTED, adoptionProblem } from './adoption.ts';

@@ -191,6 +191,15 @@ export const COMMANDS = {
   setPolicy: { expectedRevision, patch: { type: 'record', of: patchOf(policyFields) } },
   /** An operator gives up the log of a durable shard, by name. */
   abandonShard: { shard, expectedGeneration: { ...counter, nullable: true } },
+  /** An operator makes a broker's copy the leader of a shard, although it is not in sync. */
+  adoptShard: {
+    shard,
+    broker,
+    incarnation: counter,
+    expectedGeneration: counter,
+    /** What is lost, for people. */
+    loss: text,
+  },
   importPart: {
     importId: text,
     part: counter,

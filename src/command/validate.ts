@@ -68,6 +68,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'setPolicy':
       return policyProblem(command.patch);
     case 'abandonShard':
+    case 'adoptShard':
       return parseShard(command.shard) === null ? invalid(notAShard(command.shard)) : null;
     case 'importPart':
       return importPartProblem(command);

@@ -1,5 +1,5 @@
 import { assignmentRow, splitShard, type OperatorAnswer } from '../../placement/index.ts';
-import type { RowResult } from '../command/index.ts';
+import { COMMANDS, type RowResult } from '../command/index.ts';
 import type {
   BlockedPlacement,
   Concerns,
@@ -11,6 +11,7 @@ import type {
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
+import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
 import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
@@ -52,6 +53,12 @@ export function serveOperators(
     return { revision, ...(value as { loss: string | null }) };
   });
   node.serve('shard.abandon', async (params) => abandon(leaderTerm(), state, params));
+  node.serve('shard.adopt', async (params) => {
+    findShard(state, params.shard);
+    findBroker(state, params.from);
+    return adopt(leaderTerm(), node, params);
+  });
+  node.serve('node.commands', async () => Object.keys(COMMANDS));
 }
 
 function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimings): Concerns {
@@ -171,6 +178,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
   const answer = await leaderTerm.passes.ask('explain', shard);
   if (answer === null) throw notFound('shard', shard);
   const row = state.assignments.get(shard);
+  const copies = row === undefined ? [] : [...leaderTerm.reports.copies(row)];
   return {
     revision: state.revision,
     shard,
@@ -179,6 +187,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     place: answer.place,
     moves: answer.moves,
     offsets: leaderTerm.reports.offsets(shard),
+    ...(copies.length > 0 && { copies: Object.fromEntries(copies) }),
     next: answer.next.map(({ step, role, from, to, reason, why }) => ({ step, role, from, to, reason, why })),
     waiting: answer.waiting.map(({ reason, detail }) => ({ reason, detail })),
   };

@@ -1,5 +1,5 @@
 import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/index.ts';
-import type { HistoryPosition, ShardResult } from '../protocol/index.ts';
+import type { CopyReportMessage, HistoryPosition, ShardResult } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
 export interface SessionRef {
@@ -70,6 +70,7 @@ export interface ShardReportParams extends OffsetReport {
 export interface ReportParams extends SessionParams {
   readonly disk?: DiskHealth;
   readonly shards: readonly ShardReportParams[];
+  readonly copies?: readonly CopyReportMessage[];
 }
 
 export interface ConfirmParams extends SessionParams {

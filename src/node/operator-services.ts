@@ -32,6 +32,26 @@ export interface MoveParams extends ShardParams, MoveRequest {
   readonly dryRun: boolean;
 }
 
+export interface AdoptParams extends ShardParams {
+  readonly from: string;
+  readonly dryRun: boolean;
+}
+
+export interface AdoptAnswer {
+  readonly revision: number;
+  readonly shard: string;
+  readonly from: string;
+  /** The generation that the shard had before. */
+  readonly generation: number;
+  readonly written: boolean;
+  /** How many records the copy has; `null`: not known. */
+  readonly records: number | null;
+  /** How many the shard's leader last reported; `null`: not known. */
+  readonly leaderRecords: number | null;
+  /** What is lost, for people. */
+  readonly loss: string;
+}
+
 export interface EvictParams extends Pick<ShardParams, 'request' | 'by'> {
   readonly broker: string;
   readonly force: boolean;
@@ -79,6 +99,8 @@ export interface ExplainAnswer {
     readonly leaderOffset: number;
     readonly followers: object;
   } | null;
+  /** While no copy in sync serves: the records of the other copies, as their own brokers report them. */
+  readonly copies?: Readonly<Record<string, number>>;
   readonly next: readonly Pick<Step, 'step' | 'role' | 'from' | 'to' | 'reason' | 'why'>[];
   readonly waiting: readonly { readonly reason: string; readonly detail: string }[];
 }
@@ -182,5 +204,6 @@ export interface OperatorServices {
   'broker.evict': (
     params: EvictParams,
   ) => Promise<{ readonly revision: number; readonly loss: string | null }>;
+  'shard.adopt': (params: AdoptParams) => Promise<AdoptAnswer>;
   'shard.abandon': (params: ShardParams) => Promise<{ readonly revision: number; readonly shard: string }>;
 }

@@ -56,6 +56,8 @@ export interface MemberServices {
   }) => Promise<{ readonly lines: readonly string[] }>;
   /** What is wrong with the member's TLS files. Only a member with TLS serves it. */
   'node.keys': (params: NoParams) => Promise<{ readonly problems: readonly string[] }>;
+  /** The types of commands that the member can apply. The first releases do not serve this. */
+  'node.commands': (params: NoParams) => Promise<readonly string[]>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

@@ -46,6 +46,8 @@ export interface WatchedAssignment extends Assignment {
   readonly resourceRevision: number | null;
   /** With fewer copies in `inSync`, the leader refuses appends. Absent: 1. */
   readonly minInSync?: number;
+  /** An operator has adopted the leader's copy. If it has set that copy aside, it takes it back before it confirms. */
+  readonly adopted?: true;
 }
 
 export type WatchedChange =
@@ -98,6 +100,14 @@ export interface ShardReportMessage {
   readonly leaderOffset: number;
   readonly followers: Readonly<Record<string, number>>;
   readonly drained?: true;
+}
+
+/** A broker's own copy of a shard that no copy in sync serves, in a `report`. */
+export interface CopyReportMessage {
+  readonly shard: string;
+  readonly generation: number;
+  /** The offset after its last record. */
+  readonly end: number;
 }
 
 /** The result for one shard of a `report` or `confirm`. */

@@ -37,6 +37,7 @@ export const MAJOR_EVENTS = [
   'policy_changed',
   'imported',
   'shard_abandoned',
+  'shard_adopted',
   'layout_approved',
   'layout_discarded',
   'rebalance',

@@ -39,6 +39,9 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   rebalance: () => [{ event: 'rebalance' }],
   noteGroup: ({ command: { event, member, term } }) => [{ event, detail: ['member', member, term] }],
   abandonShard: ({ command: { shard } }) => [{ event: 'shard_abandoned', shard, detail: ['emptied'] }],
+  adoptShard: ({ command: { shard, broker, loss } }) => [
+    { event: 'shard_adopted', shard, brokers: [broker], detail: ['given', loss] },
+  ],
   importCommit: ({ state: { brokers, resources, assignments } }) => [
     {
       event: 'imported',

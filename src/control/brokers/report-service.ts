@@ -25,7 +25,13 @@ export async function report(
   const { broker, incarnation, disk = known } = params;
   if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
   if (disk !== known) await leaderTerm.propose({ type: 'setCondition', broker, incarnation, disk });
-  if (isAhead(state, params.shards)) await leaderTerm.readBarrier();
+  const { copies = [] } = params;
+  if (isAhead(state, params.shards) || isAhead(state, copies)) await leaderTerm.readBarrier();
+  for (const { shard, generation, end } of copies) {
+    const row = assignmentWithId(state, shard);
+    if (row?.generation === generation && row.replicas.includes(broker))
+      leaderTerm.reports.noteCopy(row, broker, end);
+  }
   const results = new Map<number, ShardResult>();
   const changes: { at: number; shard: ShardReportParams }[] = [];
   let affectsPlan = false;

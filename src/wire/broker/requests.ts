@@ -7,7 +7,7 @@ import {
 import type { ShardReportParams } from '../../node/index.ts';
 import { MAX_REPORT_SHARDS } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { HistoryPosition } from '../../protocol/index.ts';
+import type { CopyReportMessage, HistoryPosition } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
 /** One request, with every field checked. */
@@ -35,6 +35,7 @@ export type BrokerRequest =
       readonly incarnation: number;
       readonly shards: readonly ShardReportParams[];
       readonly disk?: DiskHealth;
+      readonly copies?: readonly CopyReportMessage[];
     }
   | {
       readonly type: 'confirm';
@@ -97,11 +98,13 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return { type, watchId: integer(f, 'watchId') };
     case 'report': {
       const disk = optional(f, 'disk', () => oneOf(f, 'disk', DISK_HEALTHS));
+      const copies = optional(f, 'copies', shards);
       return {
         type,
         incarnation: integer(f, 'incarnation'),
         shards: shards(f).map(readShardReport),
         ...(disk && { disk }),
+        ...(copies && { copies: copies.map((copy) => ({ ...readShard(copy), end: integer(copy, 'end') })) }),
       };
     }
     case 'confirm':
@@ -203,17 +206,17 @@ function readResolve(f: Fields): BrokerRequest {
   };
 }
 
-function shards(f: Fields): Fields[] {
-  const list = f['shards'];
-  if (!Array.isArray(list)) throw invalid('shards', 'a list');
+function shards(f: Fields, key = 'shards'): Fields[] {
+  const list = f[key];
+  if (!Array.isArray(list)) throw invalid(key, 'a list');
   if (list.length > MAX_REPORT_SHARDS) {
     throw new EvenkeelError(
       'limit_exceeded',
-      `shards has ${list.length} items: send at most ${MAX_REPORT_SHARDS} in one request`,
+      `${key} has ${list.length} items: send at most ${MAX_REPORT_SHARDS} in one request`,
     );
   }
   return list.map((item, i) => {
-    if (!isMap(item)) throw invalid(`shards[${i}]`, 'a map');
+    if (!isMap(item)) throw invalid(`${key}[${i}]`, 'a map');
     return item;
   });
 }

@@ -1,4 +1,5 @@
 import { assignmentRow, brokerRow, splitShard } from '../../../placement/index.ts';
+import { ADOPTED } from '../../command/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../protocol/index.ts';
 import {
   resourceWithId,
@@ -22,6 +23,7 @@ export function watchedAssignment(row: AssignmentRow, state: StateView): Watched
     ...(shard !== row.shard && { shard, name: row.shard }),
     resourceRevision: resource?.createdRevision ?? null,
     ...(resource?.minInSync !== undefined && { minInSync: resource.minInSync }),
+    ...(row.state === 'assigning' && row.decision?.rule === ADOPTED && { adopted: true }),
   };
 }
 

@@ -204,7 +204,7 @@ it('no write is open to view, and what destroys or grants needs admin', () => {
   const writes = RPC_METHODS.filter(({ kind }) => kind === 'write');
   expect(writes.filter(({ role }) => role === 'view')).toEqual([]);
   const grave = writes.filter(({ name }) =>
-    /delete|remove|abandon|import|member|policy|security|restore/.test(name),
+    /delete|remove|abandon|adopt|import|member|policy|security|restore/.test(name),
   );
   expect(new Set(grave.map(({ role }) => role))).toEqual(new Set(['admin']));
 });

@@ -37,6 +37,7 @@ export function otherCommands({ state }: Harness, n: number): (Command | Command
     },
     { type: 'evictBroker', broker, unresponsive: null, force: isOn, unheard: [] },
     { type: 'readmitBroker', broker },
+    adoption(state, broker),
     { type: 'setMode', broker, mode: pick(MODES, n >> 5), forMs, reason: 'a "test"' },
     { type: 'endModes' },
     {
@@ -68,5 +69,34 @@ export function otherCommands({ state }: Harness, n: number): (Command | Command
     { type: 'createToken', token: { ...token, createdAtMs: n, expiresAtMs: forMs } },
     { type: 'revokeToken', name: broker },
     { type: 'useTokens', ids: [broker], atMs: n },
+  ];
+}
+
+/** Returns commands that end the other brokers of a shard, and let this broker's copy lead it. */
+function adoption(state: Harness['state'], broker: string): Command[] {
+  const incarnationOf = (id: string): number => state.brokers.get(id)?.incarnation ?? 0;
+  const row = state.assignments.list().find(({ inSync }) => inSync.length <= 1 && !inSync.includes(broker));
+  const downs = (row?.inSync ?? []).map(
+    (id) =>
+      ({
+        type: 'setLifecycle',
+        broker: id,
+        incarnation: incarnationOf(id),
+        lifecycle: 'down',
+        silentSinceMs: 0,
+      }) as const,
+  );
+  const shard = row?.shard ?? 'stream:s/0';
+  const expectedGeneration = row?.generation ?? 0;
+  return [
+    ...downs,
+    {
+      type: 'adoptShard',
+      shard,
+      broker,
+      incarnation: incarnationOf(broker),
+      expectedGeneration,
+      loss: 'some',
+    },
   ];
 }

@@ -103,6 +103,14 @@ const COMMANDS: readonly Command[] = [
   { type: 'confirm', broker: 'b1', incarnation: 1, shards: [{ shard: 'stream:s/0', generation: 3 }] },
   { type: 'setPolicy', expectedRevision: null, patch: {} },
   { type: 'setPolicy', expectedRevision: 3, patch: { ...DEFAULT_POLICY, maxMovesPerBroker: 4 } },
+  {
+    type: 'adoptShard',
+    shard: 'stream:s/0',
+    broker: 'b1',
+    incarnation: 2,
+    expectedGeneration: 9,
+    loss: 'some',
+  },
   { type: 'abandonShard', shard: 'stream:s/0', expectedGeneration: 9 },
   {
     type: 'importPart',

@@ -207,6 +207,12 @@ const explain = defineRead({
     place: z.array(z.string()).describe('why it is there, for people'),
     moves: z.array(plannedMoveSchema).describe('the moves between its row and its aim'),
     offsets: offsets.nullable().describe('the last report of its leader to this Raft leader'),
+    copies: z
+      .record(z.string(), counterSchema)
+      .optional()
+      .describe(
+        'while no copy in sync serves: the records of the other copies, as their brokers report them',
+      ),
     next: z
       .array(stepSchema.pick({ step: true, role: true, from: true, to: true, reason: true, why: true }))
       .describe('the steps that the next pass would write for it'),
@@ -228,7 +234,8 @@ const explain = defineRead({
 const abandon = defineWrite({
   role: 'admin',
   name: 'shard.abandon',
-  summary: 'Gives up the log of a shard for good, if none of its in-sync copies will come back',
+  summary:
+    'Gives up the log of a shard for good, if none of its in-sync copies will come back and no other is worth `shard.adopt`',
   params: {
     shard: shardSchema,
     expectedGeneration: generationSchema
@@ -244,4 +251,36 @@ const abandon = defineWrite({
   },
 });
 
-export const SHARD_METHODS = [list, show, explain, abandon];
+const adopt = defineWrite({
+  role: 'admin',
+  name: 'shard.adopt',
+  summary: 'Makes a copy that is behind the leader of a shard, if none of its in-sync copies will come back',
+  params: {
+    shard: shardSchema,
+    from: idSchema.describe('the broker whose copy becomes the leader'),
+    expectedGeneration: generationSchema
+      .optional()
+      .describe('refuse with `stale` unless the shard has this generation'),
+    dryRun: z.boolean().default(false).describe('return the `loss`, or the refusal, and write nothing'),
+  },
+  answer: {
+    shard: shardSchema,
+    from: idSchema.describe('the new leader'),
+    generation: counterSchema.describe('the generation that the shard had before'),
+    written: z.boolean().describe('false for a dry run'),
+    records: counterSchema.nullable().describe('how many records the copy has; `null`: unknown'),
+    leaderRecords: counterSchema
+      .nullable()
+      .describe('how many the old leader last reported, and it may have taken more; `null`: unknown'),
+    loss: z.string().describe('what is lost, for people'),
+  },
+  http: { verb: 'POST', path: '/shard-assignments/{shard}/adopt' },
+  async handler(context, { shard, from, expectedGeneration, dryRun }) {
+    const { request, by } = context;
+    const expected = expectedGeneration ?? null;
+    const params = { shard, from, expectedGeneration: expected, dryRun, request, by };
+    return { ...(await context.askLeader('shard.adopt', params)) };
+  },
+});
+
+export const SHARD_METHODS = [list, show, explain, adopt, abandon];

@@ -52,6 +52,7 @@ it.each<[string, object]>([
     { shard: S0, role: 'follower', from: 'b1', to: 'b2', replace: true, dryRun: true, expectedGeneration: 6 },
   ],
   ['move.cancel', { shard: S0, expectedGeneration: 6 }],
+  ['shard.adopt', { shard: S0, from: 'b2', expectedGeneration: 6, dryRun: true }],
   ['shard.abandon', { shard: S0, expectedGeneration: 6 }],
   ['move.cancelAll', {}],
   ['broker.evict', { force: true }],

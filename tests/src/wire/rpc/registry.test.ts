@@ -67,6 +67,16 @@ beforeAll(async () => {
   };
   admin.node.serve('shard.explain', async (params) => ({ ...(params as object), ...explained }));
   admin.node.serve('broker.evict', async () => ({ revision: 80, loss: null }));
+  admin.node.serve('shard.adopt', async ({ shard, from }) => ({
+    shard,
+    from,
+    revision: 79,
+    generation: 4,
+    written: true,
+    records: 1,
+    leaderRecords: null,
+    loss: 'some',
+  }));
   admin.node.serve('shard.abandon', async (params) => ({ ...(params as object), revision: 79 }));
 });
 afterAll(() => admin.stop());
@@ -112,6 +122,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'shard.list': { resource: 'orders', leader: 'b1', limit: 1 },
   'shard.show': { shard: 'stream:orders/0' },
   'shard.explain': { shard: 'orders/0' },
+  'shard.adopt': { shard: 'cache:kv/0', from: 'b1' },
   'shard.abandon': { shard: 'cache:kv/0', expectedGeneration: 4 },
   'move.list': {},
   'move.start': { shard: 'orders/0', role: 'follower', from: 'b2', to: 'b3' },
