@@ -2,6 +2,7 @@ import type { AdminClient } from '../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../placement/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import type { StagedImportItem } from '../wire/index.ts';
+import { parseDocument } from '../platform/document.ts';
 import { sourceOf } from '../platform/text-file.ts';
 import { parseList } from './arguments.ts';
 import { serialize, table, type Column } from './output.ts';
@@ -128,8 +129,10 @@ export async function readClusterFile(
   path: string,
   options: { readonly fresh?: boolean } = {},
 ): Promise<ClusterFile> {
-  const { parseClusterFile } = await import('../cluster-file/index.ts');
-  return parseClusterFile(await environment.readText(path), sourceOf(path), options);
+  const files = await import('../cluster-file/index.ts');
+  // In a step of its own, so that the text of a large export is freed before its rows are checked.
+  const value = await environment.readText(path).then((text) => parseDocument(text, sourceOf(path)));
+  return files.readClusterFile(value, sourceOf(path), options);
 }
 
 export async function exportCluster(client: AdminClient): Promise<ClusterFile> {

@@ -68,6 +68,9 @@ export function safeRead<T extends z.ZodType>(
 }
 
 function parseUsualForms(schema: z.ZodType, value: unknown): z.ZodSafeParseResult<unknown> {
+  // Options slow every row down, and only a refusal needs them.
+  const plain = schema.safeParse(value);
+  if (plain.success) return plain;
   const options = { reportInput: true, error: unknownKeysText };
   const result = schema.safeParse(value, options);
   const usual = result.success ? undefined : inUsualForm(value, result.error.issues);
@@ -96,12 +99,13 @@ export function issueText(issue: z.core.$ZodIssue): string {
   if (issue.code !== 'invalid_type') return issue.message;
   const { expected, input } = issue;
   if (input === undefined) return `is missing (${expected})`;
-  if (isDuration(issue)) return 'must be a duration such as "5m", or milliseconds without quotes';
+  if (input === null) return `has no value (${expected})`;
+  if (isDuration(issue)) return 'must be a duration such as "5m", or a number of milliseconds';
   if (expected === 'string' && (typeof input === 'number' || typeof input === 'boolean'))
     return 'must be text: put it in quotes';
-  if (expected === 'boolean') return 'must be true or false, without quotes';
+  if (expected === 'boolean') return 'must be true or false';
   if (expected === 'number' && typeof input === 'string')
-    return `must be a number without quotes, not ${quote(input)}`;
+    return `must be a whole number, not ${quote(input)}`;
   return issue.message;
 }
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { newResourceFields, resourceKey, type Resource } from '../../placement/index.ts';
-import { MAX_RESOURCE_CHANGES, MAX_RESOURCES, resourceProblem } from '../command/index.ts';
+import { MAX_RESOURCE_CHANGES, resourceProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { parseYaml, type YamlDocument } from '../platform/yaml.ts';
 import { issueText, place, safeRead } from './parse.ts';
@@ -9,7 +9,7 @@ import { inputSchemas } from './table-schema.ts';
 
 const fileSchema = z.strictObject({
   version: z.literal(1).optional(),
-  resources: z.array(z.strictObject(inputSchemas(newResourceFields, FILE_VALUES))).max(MAX_RESOURCES),
+  resources: z.array(z.strictObject(inputSchemas(newResourceFields, FILE_VALUES))).max(MAX_RESOURCE_CHANGES),
 });
 
 /** What `resource list` and `resource show` print, and what the API answers them. */
@@ -64,11 +64,7 @@ function resourcesIn({ value, placeOf }: YamlDocument): ListedResource[] {
       'this is a cluster file, which `import` reads; `resource list -o yaml` prints one for `apply`',
     );
   const answered = answerSchema.safeParse(value).data;
-  const file: { resources?: unknown } = answered === undefined ? value : { resources: answered };
-  if (Array.isArray(file.resources) && file.resources.length > MAX_RESOURCE_CHANGES) {
-    const problem = `${file.resources.length} resources, at most ${MAX_RESOURCE_CHANGES} are allowed: apply them in parts`;
-    throw new EvenkeelError('limit_exceeded', `${placeOf([])}: ${problem}`);
-  }
+  const file = answered === undefined ? value : { resources: answered };
   const { data, error } = safeRead(fileSchema, file, placeOf([]));
   // A misspelled key also makes the right one missing.
   const issue = error?.issues.find(({ code }) => code === 'unrecognized_keys') ?? error?.issues[0];

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { OPEN_ACCESS } from '../../src/access/index.ts';
 import { SERVE_OPTIONS, readServeConfig } from '../../src/config.ts';
+import { runCli } from '../support/cli.ts';
 
 const MEMBERS = 'n1=127.0.0.1:7501,n2=127.0.0.1:7502,n3=[::1]:7503';
 const FLAGS = { nodeId: 'n1', clusterId: 'demo', members: MEMBERS, dataDir: '/data' };
@@ -125,4 +126,15 @@ test('variables may have another letter case, a line end, or no value', () => {
     broker: { leaseMs: 4_000 },
   });
   expect([...config.members.keys()]).toEqual(['n1', 'n2']);
+});
+
+test('serve joins a repeated list, and names a mistyped variable', async () => {
+  vi.stubEnv('EVENKEEL_TLSDIR', '/keys');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const line =
+    'serve --node-id n1 --cluster-id c --data-dir d --members n1=10.0.0.1:1 --members n2=10.0.0.2:1';
+  const { code, note } = await runCli(line.split(' '));
+  expect(code).toBe(2);
+  expect(note).toContain('--peer-listen 10.0.0.1:1 is open to other machines');
+  expect(note).toContain('EVENKEEL_TLSDIR is not a known variable; did you mean EVENKEEL_TLS_DIR?');
 });

@@ -44,8 +44,8 @@ test.each([
   [{ policy: { restoreAfterMs: 'soon' } }, 'policy.restoreAfterMs: must be a duration such as "5m"'],
   [{ policy: { restoreAfter: '5m' } }, 'did you mean restoreAfterMs?'],
   [{ brokers: [{ id: 1 }] }, 'brokers[0].id: must be text: put it in quotes'],
-  [{ brokers: [{ id: 'b1', weight: '1,5' }] }, 'brokers[0].weight: must be a'],
-  [{ resources: null }, 'resources: Invalid input'],
+  [{ brokers: [{ id: 'b1', weight: '1,5' }] }, 'brokers[0].weight: must be a whole number'],
+  [{ resources: null }, 'resources: has no value'],
   [{ version: undefined, error: { code: 'unauthenticated' } }, 'has the error of a failed call'],
 ])('%j is refused', (change, message) => {
   expect(() => parseClusterFile(JSON.stringify({ ...FILE, ...change }))).toThrow(message);
