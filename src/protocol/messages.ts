@@ -1,5 +1,6 @@
 import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/index.ts';
 import type { ErrorCode } from '../errors.ts';
+import { REQUEST_JSON } from '../platform/lengths.ts';
 import { decodeFrame, encodeFrame } from '../platform/msgpack.ts';
 import { parseStrictJson } from '../platform/strict-json.ts';
 
@@ -167,7 +168,7 @@ const jsonCodec: BrokerCodec = {
   encode: (message) => JSON.stringify(message),
   decode(frame) {
     if (typeof frame !== 'string') throw new Error('a binary frame arrived on a JSON connection');
-    return parseStrictJson(frame, 'the frame');
+    return parseStrictJson(frame, 'the frame', REQUEST_JSON);
   },
 };
 

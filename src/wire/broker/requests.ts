@@ -5,8 +5,8 @@ import {
   type DiskHealth,
 } from '../../../placement/index.ts';
 import type { ShardReportParams } from '../../node/index.ts';
-import { MAX_REPORT_SHARDS } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { checkLengths } from '../../platform/lengths.ts';
 import type { CopyReportMessage, HistoryPosition } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
@@ -75,9 +75,10 @@ export function readEnvelope(message: unknown): { id: number; type: string; fiel
 /**
  * Reads the fields of a request and ignores unknown ones.
  *
- * @throws `invalid_argument`, naming the field, or `unknown_method`.
+ * @throws `invalid_argument`, naming the field, `limit_exceeded` or `unknown_method`.
  */
 export function readRequest(type: string, f: Fields): BrokerRequest {
+  checkLengths(f, 'the request');
   switch (type) {
     case 'register':
       return readRegister(f);
@@ -209,12 +210,6 @@ function readResolve(f: Fields): BrokerRequest {
 function shards(f: Fields, key = 'shards'): Fields[] {
   const list = f[key];
   if (!Array.isArray(list)) throw invalid(key, 'a list');
-  if (list.length > MAX_REPORT_SHARDS) {
-    throw new EvenkeelError(
-      'limit_exceeded',
-      `${key} has ${list.length} items: send at most ${MAX_REPORT_SHARDS} in one request`,
-    );
-  }
   return list.map((item, i) => {
     if (!isMap(item)) throw invalid(`${key}[${i}]`, 'a map');
     return item;
