@@ -28,7 +28,7 @@ const PROCESSES = { testTimeout: 120_000, hookTimeout: 60_000, maxWorkers: 2 };
 /** Each seed file uses all cores itself. */
 const SEEDS = { include: SIM, testTimeout: 240_000, fileParallelism: false };
 /** All random runs (`tests/support/scale.ts`). */
-const FULL = { env: { EVENKEEL_RUNS: process.env['EVENKEEL_RUNS'] ?? '1' } };
+const FULL = { env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' } };
 
 /** `npm test` runs the first four, one after the other, and `npm run test:long` those named `long-…`. */
 const PROJECTS = [

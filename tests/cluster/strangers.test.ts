@@ -9,9 +9,9 @@ import { Dice } from '../support/dice.ts';
 import { adminOf, credentialsIn, initSecrets, securedEnv } from '../support/secured-cluster.ts';
 import { visit } from '../support/stranger.ts';
 
-/** The long run: `EVENKEEL_FUZZ_FRAMES=100000`. Each input has a connection of its own. */
-const INPUTS = Number(process.env.EVENKEEL_FUZZ_FRAMES ?? 600);
-const SEED = Number(process.env.EVENKEEL_FUZZ_SEED ?? 1);
+/** The long run: `TEST_FUZZ_FRAMES=100000`. Each input has a connection of its own. */
+const INPUTS = Number(process.env.TEST_FUZZ_FRAMES ?? 600);
+const SEED = Number(process.env.TEST_FUZZ_SEED ?? 1);
 const MAX_GROWTH_MIB = 150;
 
 const cluster: Cluster = new Cluster({

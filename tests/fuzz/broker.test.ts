@@ -13,10 +13,10 @@ import { scaled } from '../support/scale.ts';
 
 /**
  * Hazard 38 against `/broker` in both encodings. The long run is
- * `EVENKEEL_FUZZ_FRAMES=100000 EVENKEEL_FUZZ_SEED=7 npx vitest run --project unit tests/fuzz`.
+ * `TEST_FUZZ_FRAMES=100000 TEST_FUZZ_SEED=7 npx vitest run --project unit tests/fuzz`.
  */
-const FRAMES = Number(process.env.EVENKEEL_FUZZ_FRAMES ?? scaled(3_000));
-const SEED = Number(process.env.EVENKEEL_FUZZ_SEED ?? 1);
+const FRAMES = Number(process.env.TEST_FUZZ_FRAMES ?? scaled(3_000));
+const SEED = Number(process.env.TEST_FUZZ_SEED ?? 1);
 const SENDERS = 6;
 
 const shard = 'stream:s/0';

@@ -20,11 +20,11 @@ import { spoilBytes } from '../support/spoil.ts';
 import { scaled } from '../support/scale.ts';
 
 /**
- * Hazard 38 against live peer sockets. `EVENKEEL_FUZZ_FRAMES=100000 EVENKEEL_FUZZ_SEED=7 npx vitest run tests/fuzz`
+ * Hazard 38 against live peer sockets. `TEST_FUZZ_FRAMES=100000 TEST_FUZZ_SEED=7 npx vitest run tests/fuzz`
  * is the long run; each failure names its seed.
  */
-const FRAMES = Number(process.env.EVENKEEL_FUZZ_FRAMES ?? scaled(3_000));
-const SEED = Number(process.env.EVENKEEL_FUZZ_SEED ?? 1);
+const FRAMES = Number(process.env.TEST_FUZZ_FRAMES ?? scaled(3_000));
+const SEED = Number(process.env.TEST_FUZZ_SEED ?? 1);
 const SENDERS = 8;
 /** The run itself needs some memory. A single false length that is trusted would need far more. */
 const MAX_GROWTH_BYTES = 200 * 1024 * 1024;

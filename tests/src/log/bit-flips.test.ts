@@ -4,8 +4,8 @@ import { loadFlipped, placesOf } from '../../support/bit-flips.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
 import { contentsOf, wholeSnapshot, writeTo, type TestWrite } from '../../support/snapshot-data.ts';
 
-/** Enough to touch every kind of record in a few seconds. EVENKEEL_TEST_FLIPS=40000 flips every bit. */
-const FLIPS = Number(process.env.EVENKEEL_TEST_FLIPS ?? 250);
+/** Enough to touch every kind of record in a few seconds. TEST_FLIPS=40000 flips every bit. */
+const FLIPS = Number(process.env.TEST_FLIPS ?? 250);
 
 let directory: { path: string; remove: () => Promise<void> };
 let whole: unknown;
