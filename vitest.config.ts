@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 /** These replace a module or count garbage, so each needs a process of its own. */
-const ISOLATED = ['tests/src/platform/disk-{errors,leveldb}.test.ts', 'tests/src/sim/memory.test.ts'];
+const ISOLATED = ['tests/src/platform/disk/{errors,leveldb-disk}.test.ts', 'tests/sim/memory.test.ts'];
 /** These start real processes of the built binary. */
 const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
 /** The few of them that `npm test` runs. */
 const QUICK_CLUSTER = ['tests/cluster/{level,reference-brokers}.test.ts'];
-const SIM = ['tests/sim/**/*.test.ts'];
+const SIM = ['tests/sim/seeds.test.ts'];
 
 /** The files that make more random runs in the long suite. */
 const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
@@ -47,8 +47,6 @@ export default defineConfig(({ mode }) => ({
     coverage: {
       provider: 'v8',
       include: ['raft/**/*.ts', 'placement/**/*.ts', 'src/**/*.ts'],
-      // The simulator is a test itself.
-      exclude: ['src/sim/**'],
       reporter: ['text-summary', 'html'],
     },
     projects: PROJECTS.filter(({ name }) => name.startsWith('long-') === (mode === 'long')).map(

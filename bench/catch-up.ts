@@ -6,10 +6,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { createLevelDisk } from '../src/platform/disk-leveldb.ts';
-import { Cluster, until } from '../tests/support/cluster.ts';
-import { raftStatus } from '../tests/support/leaders.ts';
-import { Link, throughLinks } from '../tests/support/link.ts';
+import { createLevelDisk } from '../src/platform/disk/leveldb-disk.ts';
+import { Cluster, until } from '../tests/support/processes/cluster.ts';
+import { raftStatus } from '../tests/support/processes/leaders.ts';
+import { Link, throughLinks } from '../tests/support/processes/link.ts';
 import { percentile, RpcSocket } from './support.ts';
 
 const { values } = parseArgs({

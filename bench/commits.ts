@@ -4,7 +4,7 @@
  *   npm run bench:commits -- [--in-flight 1,16,64,256,1000] [--seconds 5] [--value-bytes 256]
  */
 import { parseArgs } from 'node:util';
-import { Cluster, rpc } from '../tests/support/cluster.ts';
+import { Cluster, rpc } from '../tests/support/processes/cluster.ts';
 import { measure, numbers, RpcSocket } from './support.ts';
 
 const { values } = parseArgs({

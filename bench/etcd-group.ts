@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts, until } from '../tests/support/cluster.ts';
+import { freePorts, until } from '../tests/support/processes/cluster.ts';
 
 interface EtcdStatus {
   readonly leader: string;

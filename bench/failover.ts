@@ -3,7 +3,7 @@
  *   npm run bench:failover -- [--rounds 10] [--signal SIGKILL|SIGSTOP]
  */
 import { parseArgs } from 'node:util';
-import { Cluster, rpc, until } from '../tests/support/cluster.ts';
+import { Cluster, rpc, until } from '../tests/support/processes/cluster.ts';
 import { median } from './support.ts';
 
 const { values } = parseArgs({

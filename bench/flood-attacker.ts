@@ -1,7 +1,7 @@
 /** The attacker of `bench/floods.ts`, in a process of its own. Arguments: flood, port on loopback, seconds. */
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { http, Line, registration, verdictOf, type Said } from '../tests/support/raw-clients.ts';
+import { http, Line, registration, verdictOf, type Said } from '../tests/support/clients/raw-clients.ts';
 
 const [flood = '', port, seconds] = process.argv.slice(2);
 const address = `127.0.0.1:${port}`;

@@ -9,8 +9,8 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster, rpc } from '../tests/support/cluster.ts';
-import { Line, verdictOf, type Login } from '../tests/support/raw-clients.ts';
+import { Cluster, rpc } from '../tests/support/processes/cluster.ts';
+import { Line, verdictOf, type Login } from '../tests/support/clients/raw-clients.ts';
 import { cpuSeconds, percentile } from './support.ts';
 
 const { values } = parseArgs({

@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import type * as Placement from '../placement/index.ts';
-import type * as Simulated from '../placement/simulate/index.ts';
+import type * as Simulated from '../placement/what-if/index.ts';
 import { built } from './built.ts';
 import { brokersOf, LAYOUTS, NO_REPORTS, placedBy, type Layout } from './planner-layouts.ts';
 import { emptyCluster } from './planner-scenes.ts';
@@ -14,7 +14,7 @@ const SLOTS = 1_000;
 
 const { values } = parseArgs({ options: { layouts: { type: 'string', default: '0,1' } } });
 const { plan, Planner } = await built<typeof Placement>('placement/index.js');
-const { SimCluster } = await built<typeof Simulated>('placement/simulate/index.js');
+const { SimCluster } = await built<typeof Simulated>('placement/what-if/index.js');
 
 console.log(
   '| shards on brokers | passes | total CPU | CPU of the longest pass | leaderships moved (fewest) | follower copies moved | copies per broker | CPU of the last pass |',

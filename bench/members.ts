@@ -8,9 +8,9 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster, rpc, until } from '../tests/support/cluster.ts';
-import { clusterFile, skewed } from '../tests/support/layouts.ts';
-import { raftStatus } from '../tests/support/leaders.ts';
+import { Cluster, rpc, until } from '../tests/support/processes/cluster.ts';
+import { clusterFile, skewed } from '../tests/support/plans/layouts.ts';
+import { raftStatus } from '../tests/support/processes/leaders.ts';
 import { etcdIsInstalled, EtcdGroup, put } from './etcd-group.ts';
 import { median } from './support.ts';
 

@@ -1,7 +1,7 @@
 /** Runs the passes of one layout in this process. Prints every row as a line of JSON for `planner.ts`. */
 import type * as Placement from '../placement/index.ts';
 import type { PassResult, Snapshot } from '../placement/index.ts';
-import type * as Simulated from '../placement/simulate/index.ts';
+import type * as Simulated from '../placement/what-if/index.ts';
 import { built } from './built.ts';
 import { comparePlacers } from './planner-compare.ts';
 import { NO_REPORTS, NOW_MS, placedBy, type Layout } from './planner-layouts.ts';
@@ -11,7 +11,7 @@ import { timed } from './planner-timing.ts';
 
 export async function measurePasses(layout: Layout, match: RegExp): Promise<void> {
   const { Planner } = await built<typeof Placement>('placement/index.js');
-  const { SimCluster } = await built<typeof Simulated>('placement/simulate/index.js');
+  const { SimCluster } = await built<typeof Simulated>('placement/what-if/index.js');
   const base = emptyCluster(layout);
   const least = new Map<string, number | null>();
   const measure = (name: string, run: () => PassResult): PassResult => {

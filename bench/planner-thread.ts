@@ -6,7 +6,7 @@ import { setImmediate as turn, setTimeout } from 'node:timers/promises';
 import type { Assignment, Broker, Policy, Resource, Snapshot, Step } from '../placement/index.ts';
 import type * as ClockModule from '../src/platform/clock.ts';
 import type * as Control from '../src/control/index.ts';
-import type * as Logger from '../src/platform/logger.ts';
+import type * as Logger from '../src/platform/logging/logger.ts';
 import type * as StateModule from '../src/state/index.ts';
 import type { Change, ShardMap, StateView } from '../src/state/index.ts';
 import type { ChangeFeed } from '../src/watch/index.ts';
@@ -26,7 +26,7 @@ export async function measureStops(layout: Layout, match: RegExp): Promise<void>
   const { WorkerPlanner } = await built<typeof Control>('src/control/index.js');
   const { createSystemClock } = await built<typeof ClockModule>('src/platform/clock.js');
   const { ShardMap } = await built<typeof StateModule>('src/state/index.js');
-  const { SILENT_LOGGER } = await built<typeof Logger>('src/platform/logger.js');
+  const { SILENT_LOGGER } = await built<typeof Logger>('src/platform/logging/logger.js');
   const base = emptyCluster(layout);
   const state = new FedState(base, new ShardMap());
   const planner = new WorkerPlanner(state.view, state.feed, {

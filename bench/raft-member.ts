@@ -5,21 +5,21 @@
  */
 import type * as Raft from '../raft/index.ts';
 import type * as ClockModule from '../src/platform/clock.ts';
-import type * as DiskModule from '../src/platform/disk-leveldb.ts';
+import type * as DiskModule from '../src/platform/disk/leveldb-disk.ts';
 import type * as Log from '../src/log/index.ts';
-import type * as LoggerModule from '../src/platform/logger.ts';
-import type * as NetModule from '../src/platform/net-ws.ts';
-import type { Connection } from '../src/platform/net.ts';
+import type * as LoggerModule from '../src/platform/logging/logger.ts';
+import type * as NetModule from '../src/platform/net/websocket-net.ts';
+import type { Connection } from '../src/platform/net/net.ts';
 import type * as RandomModule from '../src/platform/random.ts';
 import type * as Wire from '../src/wire/index.ts';
 import { built } from './built.ts';
 
 const { newGroup, RaftNode } = await built<typeof Raft>('raft/index.js');
 const { createSystemClock } = await built<typeof ClockModule>('src/platform/clock.js');
-const { createLevelDisk } = await built<typeof DiskModule>('src/platform/disk-leveldb.js');
+const { createLevelDisk } = await built<typeof DiskModule>('src/platform/disk/leveldb-disk.js');
 const { openDataDirectory } = await built<typeof Log>('src/log/index.js');
-const { createLogger } = await built<typeof LoggerModule>('src/platform/logger.js');
-const { createWebSocketNet } = await built<typeof NetModule>('src/platform/net-ws.js');
+const { createLogger } = await built<typeof LoggerModule>('src/platform/logging/logger.js');
+const { createWebSocketNet } = await built<typeof NetModule>('src/platform/net/websocket-net.js');
 const { createSystemRandom } = await built<typeof RandomModule>('src/platform/random.js');
 const { PeerTransport } = await built<typeof Wire>('src/wire/index.js');
 

@@ -11,9 +11,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import { WebSocket } from 'ws';
-import { createLevelDisk } from '../src/platform/disk-leveldb.ts';
+import { createLevelDisk } from '../src/platform/disk/leveldb-disk.ts';
 import { unawaited } from '../src/platform/unawaited.ts';
-import { freePorts, until } from '../tests/support/cluster.ts';
+import { freePorts, until } from '../tests/support/processes/cluster.ts';
 import { measure, numbers } from './support.ts';
 
 const { values } = parseArgs({

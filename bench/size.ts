@@ -4,7 +4,7 @@
  *   npm run bench:size -- [--brokers 100] [--streams 8000] [--caches 4000] [--election-timeout-ms 1000] [--join-s 400]
  */
 import { parseArgs } from 'node:util';
-import { Cluster, rpc, until } from '../tests/support/cluster.ts';
+import { Cluster, rpc, until } from '../tests/support/processes/cluster.ts';
 import {
   createAll,
   joinBrokers,
@@ -13,7 +13,7 @@ import {
   settled,
   shardsOf,
   type LightBroker,
-} from '../tests/support/sized-cluster.ts';
+} from '../tests/support/processes/sized-cluster.ts';
 
 const { values } = parseArgs({
   options: {

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { AdminNode } from '../tests/support/admin-node.ts';
+import { AdminNode } from '../tests/support/fakes/admin-node.ts';
 import { median } from './support.ts';
 
 const MAIN = process.argv[2] ?? join(import.meta.dirname, '..', 'dist', 'src', 'main.js');

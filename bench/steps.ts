@@ -13,11 +13,11 @@ import type { Command } from '../src/command/index.ts';
 import { Activity, type ControlNode } from '../src/node/index.ts';
 import type * as feederModule from '../src/control/planner/state-feeder.ts';
 import type * as figuresModule from '../src/metrics/index.ts';
-import type * as jsonModule from '../src/platform/json-in-slices.ts';
+import type * as jsonModule from '../src/platform/encoding/json-in-slices.ts';
 import { Semaphore } from '../src/platform/semaphore.ts';
-import type * as turnsModule from '../src/platform/one-per-turn.ts';
+import type * as turnsModule from '../src/platform/net/limits/one-per-turn.ts';
 import type * as wireModule from '../src/wire/index.ts';
-import { StepClock } from '../tests/support/step-clock.ts';
+import { StepClock } from '../tests/support/fakes/step-clock.ts';
 import { built } from './built.ts';
 import { threadCpuMs } from './loop-stops.ts';
 import {
@@ -47,8 +47,8 @@ const wanted = new RegExp(values.match);
 const { plan } = await built<typeof placementModule>('placement/index.js');
 const { StateFeeder } = await built<typeof feederModule>('src/control/planner/state-feeder.js');
 const { placementFigures } = await built<typeof figuresModule>('src/metrics/index.js');
-const { jsonInSlices } = await built<typeof jsonModule>('src/platform/json-in-slices.js');
-const { onePerTurn } = await built<typeof turnsModule>('src/platform/one-per-turn.js');
+const { jsonInSlices } = await built<typeof jsonModule>('src/platform/encoding/json-in-slices.js');
+const { onePerTurn } = await built<typeof turnsModule>('src/platform/net/limits/one-per-turn.js');
 const { BrokerWatch, MAX_SNAPSHOTS_AT_ONCE } = await built<typeof watchModule>('src/wire/broker/watch.js');
 const { RPC_METHODS } = await built<typeof wireModule>('src/wire/index.js');
 

@@ -3,7 +3,7 @@
  *   npm run bench:stopping -- [restart] [evict] [hang]
  * TEST_MAIN names the `dist/src/main.js` of another build.
  */
-import { BROKERS, StoppingRig } from '../tests/support/stopping-rig.ts';
+import { BROKERS, StoppingRig } from '../tests/support/processes/stopping-rig.ts';
 
 const SCENES: Readonly<Record<string, (rig: StoppingRig) => Promise<void>>> = {
   /** Each broker stays away until every shard takes appends without it. */

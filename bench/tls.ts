@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { RpcLink } from '../src/client/admin-link.ts';
 import { createSystemClock, createWebSocketNet, withTls, type AdminResult } from '../src/client/index.ts';
-import { Bell } from '../tests/support/bell.ts';
-import { Cluster, until } from '../tests/support/cluster.ts';
-import { credentialsIn, initSecrets, securedEnv } from '../tests/support/secured-cluster.ts';
+import { Bell } from '../tests/support/fakes/bell.ts';
+import { Cluster, until } from '../tests/support/processes/cluster.ts';
+import { credentialsIn, initSecrets, securedEnv } from '../tests/support/processes/secured-cluster.ts';
 import { cpuSeconds, load, median, warmUp } from './support.ts';
 
 const WATCHERS = 500;

@@ -229,4 +229,4 @@ export {
   type SimStep,
   type SimulateOptions,
   type Simulation,
-} from './simulate/index.ts';
+} from './what-if/index.ts';

@@ -5,14 +5,14 @@ export {
   newGroup,
   NO_MEMBERS,
   type ConfigurationChange,
-} from './configuration.ts';
+} from './core/configuration.ts';
 export { RaftError, RaftInvariantError, type RaftErrorCode } from './errors.ts';
 export { DEFAULT_LIMITS, checkedLimits, type RaftLimits } from './limits.ts';
 export { MemoryStorage } from './memory-storage.ts';
-export { RaftNode } from './node.ts';
-export { isQuorum } from './quorum.ts';
-export type { RaftNodeOptions } from './node-options.ts';
-export type { Applied } from './pending-proposals.ts';
+export { RaftNode } from './node/node.ts';
+export { isQuorum } from './core/quorum.ts';
+export type { RaftNodeOptions } from './node/options.ts';
+export type { Applied } from './node/proposals.ts';
 export type { RestoreSteps, StateMachine } from './state-machine.ts';
 export type { ProgressState, ProgressStatus, RaftState, RaftStatus } from './status.ts';
 export { isSameSnapshot } from './snapshot-data.ts';

@@ -10,7 +10,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   platform: 'errors raft',
   state: 'errors platform placement',
   watch: 'state',
-  views: 'state raft placement',
+  views: 'platform state raft placement',
   protocol: 'errors platform placement',
   log: 'errors platform raft',
   command: 'errors platform raft placement state',
@@ -55,18 +55,21 @@ const PACKAGE_FREE = ['raft', 'placement', 'watch', 'apply'];
 /** A room's public face is its `index.ts`. In these each file is its own, so that a program carries only what it uses. */
 const WITHOUT_FACE = ['platform'];
 
+/** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. */
+const FACE = /^(raft|sim|src\/[^/]+|placement(\/[^/]+)?)\/index\.ts$/;
+
 /** Small files that may be imported past their room's face, so that a short command does not load the whole room. */
 const LIGHT = [
-  'placement/model/broker.ts',
-  'placement/model/eligibility.ts',
-  'placement/model/modes.ts',
-  'placement/model/names.ts',
-  'placement/model/overrides.ts',
-  'placement/model/plan.ts',
+  'placement/model/broker/broker.ts',
+  'placement/model/broker/eligibility.ts',
+  'placement/model/broker/modes.ts',
+  'placement/model/fields/names.ts',
+  'placement/model/broker/overrides.ts',
+  'placement/model/layout/plan.ts',
   'placement/model/policy.ts',
-  'placement/model/resource.ts',
-  'placement/model/shutdown.ts',
-  'placement/model/stop.ts',
+  'placement/model/resource/resource.ts',
+  'placement/model/broker/shutdown.ts',
+  'placement/model/layout/stop.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',
   'src/protocol/admin.ts',
@@ -78,7 +81,7 @@ const LIGHT = [
 const IMPORT =
   /^\s*(?:import|export|\})[^'"]*?\bfrom\s*'([^']+)'|\bimport\(\s*'([^']+)'\s*\)|^\s*import\s+'([^']+)'/gm;
 
-/** `src/wire/rpc/json.ts` is in the room `wire`, `src/errors.ts` in `errors`, `raft/core.ts` in `raft`. */
+/** `src/wire/rpc/json.ts` is in the room `wire`, `src/errors.ts` in `errors`, `raft/core/core.ts` in `raft`. */
 function roomOf(path: string): string {
   const [top = '', name = ''] = path.split('/');
   return top === 'src' ? name.replace(/\.ts$/, '') : top;
@@ -111,7 +114,7 @@ function problemOf(path: string, specifier: string, isType: boolean): string | n
     return `${room} may not import ${other}: data flows one way (ARCHITECTURE.md)`;
   }
   const isFile = target === `src/${other}.ts`;
-  const isFace = isFile || WITHOUT_FACE.includes(other) || target.endsWith(`${other}/index.ts`);
+  const isFace = isFile || WITHOUT_FACE.includes(other) || FACE.test(target);
   return isFace || LIGHT.includes(target) ? null : `import ${other} by its index.ts, its public face`;
 }
 

@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
 import { ACCESS_FLAGS, accessConfigOf, accessFlags, type AccessConfig } from './access/index.ts';
-import { exactDuration, parseDurationMs } from './platform/durations.ts';
-import { isLoopback, parseAddress } from './platform/address.ts';
-import { parseBytes } from './platform/byte-sizes.ts';
+import { exactDuration, parseDurationMs } from './platform/text/durations.ts';
+import { isLoopback, parseAddress } from './platform/net/address.ts';
+import { parseBytes } from './platform/text/byte-sizes.ts';
 import { idProblem, quote } from './command/index.ts';
 import { DEFAULT_BROKER_TIMINGS, checkTimings, type BrokerTimings } from './control/index.ts';
 import { EvenkeelError } from './errors.ts';
 import { MAX_GROUP_MEMBERS } from './node/index.ts';
-import { LOG_LEVELS, type LogLevel } from './platform/log-levels.ts';
-import { DEFAULT_CONNECTIONS_PER_ADDRESS, MAX_CONNECTIONS } from './platform/socket-shares.ts';
+import { LOG_LEVELS, type LogLevel } from './platform/logging/levels.ts';
+import { DEFAULT_CONNECTIONS_PER_ADDRESS, MAX_CONNECTIONS } from './platform/net/limits/socket-shares.ts';
 import type { ListenerConfig, TlsConfig } from './wire/index.ts';
 
 /** The configuration of one node. Times are in ms. */

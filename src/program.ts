@@ -1,5 +1,5 @@
 import { buildProgram, processEnvironment, runProgram } from './cli/index.ts';
-import { hardenProcess } from './platform/harden-process.ts';
+import { hardenProcess } from './platform/process/harden.ts';
 
 /** Runs the command line of this process, and ends the process with its exit code. */
 export async function run(): Promise<never> {

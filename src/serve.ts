@@ -2,15 +2,15 @@ import { CLIENT_VARIABLES, CliExit, joinList, type CliCommand, type CliEnvironme
 import { createSystemClock } from './platform/clock.ts';
 import { readServeConfig, SERVE_OPTIONS, type ServeConfig } from './config.ts';
 import { WorkerPlanner } from './control/index.ts';
-import { createLevelDisk } from './platform/disk-leveldb.ts';
+import { createLevelDisk } from './platform/disk/leveldb-disk.ts';
 import { ERRORS, EvenkeelError } from './errors.ts';
-import { createLogger } from './platform/logger.ts';
+import { createLogger } from './platform/logging/logger.ts';
 import { createProcessMetrics } from './metrics/index.ts';
-import { createWebSocketNet } from './platform/net-ws.ts';
-import { onUncaughtError } from './platform/uncaught-errors.ts';
+import { createWebSocketNet } from './platform/net/websocket-net.ts';
+import { onUncaughtError } from './platform/process/uncaught-errors.ts';
 import { createSystemRandom } from './platform/random.ts';
-import { didYouMean } from './platform/similar.ts';
-import { unknownVariables } from './platform/variables.ts';
+import { didYouMean } from './platform/text/similar.ts';
+import { unknownVariables } from './platform/process/variables.ts';
 import { startNode, type RunningNode } from './server.ts';
 
 /** The node stopped itself because of a failed disk or a broken invariant. */

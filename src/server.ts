@@ -1,12 +1,12 @@
 import {
   RaftNode,
-  type Clock,
   type Configuration,
-  type Random,
   type RaftStorage,
   type StateMachine,
   type Transport,
 } from '../raft/index.ts';
+import type { Clock } from './platform/clock.ts';
+import type { Random } from './platform/random.ts';
 import { Guard, OPEN_ACCESS, prepareAccess, type PreparedAccess } from './access/index.ts';
 import { Machine } from './apply/index.ts';
 import {
@@ -28,14 +28,14 @@ import {
 import type { ServeConfig } from './config.ts';
 import { Control, InlinePlanner, type PlannerHost } from './control/index.ts';
 import type { EvenkeelError } from './errors.ts';
-import type { Disk } from './platform/disk.ts';
+import type { Disk } from './platform/disk/disk.ts';
 import { openDataDirectory, type DataDirectory } from './log/index.ts';
-import type { Logger } from './platform/logger.ts';
+import type { Logger } from './platform/logging/logger.ts';
 import { createMetrics, type ProcessMetrics, type StorageFigures } from './metrics/index.ts';
-import type { Net } from './platform/net.ts';
-import { SyncTimes } from './platform/sync-times.ts';
-import { onePerTurn } from './platform/one-per-turn.ts';
-import { waitingForOwnName } from './platform/own-name.ts';
+import type { Net } from './platform/net/net.ts';
+import { SyncTimes } from './platform/disk/sync-times.ts';
+import { onePerTurn } from './platform/net/limits/one-per-turn.ts';
+import { waitingForOwnName } from './platform/net/own-name.ts';
 import { unawaited } from './platform/unawaited.ts';
 import type { StateView } from './state/index.ts';
 import { VERSION } from './version.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { CONTAINER_DATA, localCommandLines, readCompose } from './support/compose.ts';
+import { CONTAINER_DATA, localCommandLines, readCompose } from './support/processes/compose.ts';
 
 const compose = readCompose();
 const services = Object.entries(compose.services);

@@ -14,8 +14,8 @@ import {
 } from '../placement/model/index.ts';
 import { parseClusterFile } from '../src/cluster-file/index.ts';
 import { layers } from '../scripts/import-rules.ts';
-import { FAULTS } from '../src/sim/index.ts';
-import { allCommands } from './support/cli.ts';
+import { FAULTS } from '../sim/index.ts';
+import { allCommands } from './support/worlds/cli.ts';
 import { tableOf } from './support/field-docs.ts';
 
 const ROOT = join(import.meta.dirname, '..');

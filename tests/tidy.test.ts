@@ -51,7 +51,7 @@ describe('the house rules bite', () => {
   it.each([
     ['raft/a.ts', `export const now = () => Date.now();`, "'Date'"],
     ['raft/a.ts', `export const dice = () => Math.random();`, 'Math.random'],
-    ['raft/core.ts', `export const later = () => setTimeout(() => 1, 1);`, "'setTimeout'"],
+    ['raft/core/core.ts', `export const later = () => setTimeout(() => 1, 1);`, "'setTimeout'"],
     ['placement/a.ts', `export const env = process.env;`, "'process'"],
     ['placement/a.ts', `export const c = (a: string, b: string) => a.localeCompare(b);`, 'localeCompare'],
     ['src/apply/a.ts', `export const now = () => performance.now();`, "'performance'"],
@@ -63,7 +63,7 @@ describe('the house rules bite', () => {
 
 /** A source file that stands in the room. */
 function fileIn(room: string): string {
-  if (room === 'raft' || room === 'placement') return `${room}/a.ts`;
+  if (['raft', 'placement', 'sim'].includes(room)) return `${room}/a.ts`;
   return readdirSync(join(ROOT, 'src')).includes(`${room}.ts`) ? `src/${room}.ts` : `src/${room}/a.ts`;
 }
 

@@ -1,14 +1,14 @@
-import { assignmentRow, type Assignment } from './assignment.ts';
-import { brokerRow, type Broker } from './broker.ts';
-import { isOutdated } from './event.ts';
-import { layoutRow, type LayoutHeader } from './layout.ts';
-import { resourceKey } from './names.ts';
-import { compareShards, compareStrings } from './order.ts';
+import { assignmentRow, type Assignment } from './shard/assignment.ts';
+import { brokerRow, type Broker } from './broker/broker.ts';
+import { isOutdated } from './layout/event.ts';
+import { layoutRow, type LayoutHeader } from './layout/layout.ts';
+import { resourceKey } from './fields/names.ts';
+import { compareShards, compareStrings } from './fields/order.ts';
 import { policyRow, type Policy } from './policy.ts';
-import { resourceRow, type Resource } from './resource.ts';
-import { withAim } from './route.ts';
+import { resourceRow, type Resource } from './resource/resource.ts';
+import { withAim } from './shard/route.ts';
 import type { Snapshot } from './snapshot.ts';
-import { stopRow, type Stop } from './stop.ts';
+import { stopRow, type Stop } from './layout/stop.ts';
 
 /**
  * A whole cluster as one JSON document, with every field present and in a fixed order (docs/cluster-file.md).

@@ -1,6 +1,6 @@
-import { zoneList } from './constraints.ts';
-import { defaultsOf, type FieldTable, type RowOf } from './field.ts';
-import { inOrder } from './ordered.ts';
+import { zoneList } from './resource/constraints.ts';
+import { defaultsOf, type FieldTable, type RowOf } from './fields/field.ts';
+import { inOrder } from './fields/ordered.ts';
 
 /**
  * - `broker`: balance brokers first, then zones

@@ -1,10 +1,10 @@
-import type { Assignment } from './assignment.ts';
-import type { Broker } from './broker.ts';
-import type { PendingEvent } from './event.ts';
-import type { LayoutHeader } from './layout.ts';
+import type { Assignment } from './shard/assignment.ts';
+import type { Broker } from './broker/broker.ts';
+import type { PendingEvent } from './layout/event.ts';
+import type { LayoutHeader } from './layout/layout.ts';
 import type { Policy } from './policy.ts';
-import type { Resource } from './resource.ts';
-import type { Stop } from './stop.ts';
+import type { Resource } from './resource/resource.ts';
+import type { Stop } from './layout/stop.ts';
 
 /** The state that the planner reads. The order of rows does not matter. All times are cluster time, ms. */
 export interface Snapshot {

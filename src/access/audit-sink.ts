@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../errors.ts';
-import { RotatingFile } from '../platform/rotating-file.ts';
+import { RotatingFile } from '../platform/disk/rotating-file.ts';
 import type { AuditSink } from './audit.ts';
 import type { AccessConfig } from './options.ts';
 

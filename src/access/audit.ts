@@ -1,6 +1,6 @@
-import type { Clock } from '../../raft/index.ts';
-import type { Logger } from '../platform/logger.ts';
-import { withoutSecrets } from '../platform/secrets.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import { withoutSecrets } from '../platform/text/secrets.ts';
 import { auditedParams } from './audit-params.ts';
 
 /** The lines that a node keeps in memory for `audit.tail`. */

@@ -1,5 +1,5 @@
 import { idProblem } from '../command/index.ts';
-import type { Certificate, Handshake } from '../platform/net.ts';
+import type { Certificate, Handshake } from '../platform/net/net.ts';
 import { BEARER_SUBPROTOCOL_PREFIX } from '../protocol/index.ts';
 import { isRole, type Principal } from './principal.ts';
 

@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 
 /** Failures are counted for this long, and then from 0 again. */
 export const FAILURE_WINDOW_MS = 60_000;

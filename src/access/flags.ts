@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { MAX_STATE_BYTES } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { parseBytes } from '../platform/byte-sizes.ts';
+import { parseBytes } from '../platform/text/byte-sizes.ts';
 import { parseRoleMap } from './jwt-roles.ts';
 import { AUTH_MODES, OPEN_ACCESS, type AccessConfig, type JwtConfig } from './options.ts';
 

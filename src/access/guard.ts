@@ -1,8 +1,9 @@
-import type { Clock, Random, Timer } from '../../raft/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
-import type { Logger } from '../platform/logger.ts';
-import type { Handshake } from '../platform/net.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import type { Handshake } from '../platform/net/net.ts';
 import { AuditLog, type AuditSink } from './audit.ts';
 import { credentialsOf, type Credentials } from './credentials.ts';
 import { FailedLogins } from './failed-logins.ts';

@@ -1,9 +1,9 @@
 import type { JWTVerifyGetKey } from 'jose';
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { Disk } from '../platform/disk.ts';
-import type { Logger } from '../platform/logger.ts';
-import { decodeLeniently } from '../platform/text-file.ts';
+import type { Disk } from '../platform/disk/disk.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import { decodeLeniently } from '../platform/encoding/text-file.ts';
 
 /** A file of keys is read again after this time, so that keys change without a restart. */
 export const KEY_FILE_MAX_AGE_MS = 10_000;

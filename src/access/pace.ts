@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 
 /** A leaky bucket that may go into debt: the generic cell rate algorithm (ITU-T I.371). */
 export class Pace {

@@ -1,7 +1,7 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
-import { withoutSecrets } from '../platform/secrets.ts';
+import { withoutSecrets } from '../platform/text/secrets.ts';
 import type { AuditedRequest, AuditLog } from './audit.ts';
 import type { Failure } from './failed-logins.ts';
 import { ANONYMOUS, grants, unauthenticated, type Need, type Principal } from './principal.ts';

@@ -1,8 +1,8 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { Disk } from '../platform/disk.ts';
-import type { Logger } from '../platform/logger.ts';
-import { decodeLeniently } from '../platform/text-file.ts';
+import type { Disk } from '../platform/disk/disk.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import { decodeLeniently } from '../platform/encoding/text-file.ts';
 import { openAuditSink } from './audit-sink.ts';
 import type { GuardOptions } from './guard.ts';
 import { createJwtVerifier } from './jwt.ts';

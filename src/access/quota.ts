@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import { Semaphore } from '../platform/semaphore.ts';
 import { Pace } from './pace.ts';

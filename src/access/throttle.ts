@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { Pace } from './pace.ts';
 
 /** Requests that pass without a wait after a quiet time. */

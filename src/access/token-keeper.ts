@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { MAX_TOKENS_PER_ENTRY } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';

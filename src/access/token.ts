@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { Random } from '../../raft/index.ts';
+import type { Random } from '../platform/random.ts';
 
 /** `evk_<id>_<secret>`. The prefix lets secret scanners find a token. The id is public. */
 const TOKEN = /^evk_([0-9a-f]{16})_[0-9a-f]{64}$/;

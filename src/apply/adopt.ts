@@ -1,4 +1,4 @@
-import { withAim, withHome } from '../../placement/index.ts';
+import { withAim, withHome } from '../../placement/model/index.ts';
 import { ADOPTED, adoptionProblem, MAX_DETAIL_CHARS, type Command } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut } from './cut.ts';

@@ -1,4 +1,10 @@
-import { afterEndedModes, modeRefusal, stopsAt, withMode, withOverride } from '../../placement/index.ts';
+import {
+  afterEndedModes,
+  modeRefusal,
+  stopsAt,
+  withMode,
+  withOverride,
+} from '../../placement/model/index.ts';
 import { labelsProblem, type Command } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { unknownBroker } from './broker.ts';

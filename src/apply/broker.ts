@@ -9,7 +9,7 @@ import {
   withDrain,
   withoutCondition,
   withoutCopy,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { evictionProblem, MAX_BROKERS, MAX_STORE_ID_BYTES, type Command } from '../command/index.ts';
 import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';

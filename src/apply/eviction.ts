@@ -1,4 +1,10 @@
-import { evicted, EvictionCost, evictionUnderWay, isServing, readmitted } from '../../placement/index.ts';
+import {
+  evicted,
+  EvictionCost,
+  evictionUnderWay,
+  isServing,
+  readmitted,
+} from '../../placement/model/index.ts';
 import type { Command } from '../command/index.ts';
 import type { BrokerRow, ClusterState } from '../state/index.ts';
 import { silenceCopies, unknownBroker } from './broker.ts';

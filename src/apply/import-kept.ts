@@ -1,4 +1,4 @@
-import { compareStrings, resourceKey, splitShard, type Resource } from '../../placement/index.ts';
+import { compareStrings, resourceKey, splitShard, type Resource } from '../../placement/model/index.ts';
 import { MAX_BROKERS, type ClusterRows } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { refuse, someOf, type Outcome, type Sliced } from './outcome.ts';

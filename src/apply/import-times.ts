@@ -1,4 +1,4 @@
-import { modeChangeFields } from '../../placement/index.ts';
+import { modeChangeFields } from '../../placement/model/index.ts';
 import type { ClusterRows } from '../command/index.ts';
 import type { Sliced } from './outcome.ts';
 

@@ -15,7 +15,7 @@ import {
   splitShard,
   withAim,
   type Assignment,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { ClusterState, ImportPart } from '../state/index.ts';
 import { keptProblem, resourcesWithRecords } from './import-kept.ts';
 import { fileTime, ImportedTimes } from './import-times.ts';

@@ -7,7 +7,7 @@ import {
   withoutOptional,
   type Aim,
   type LayoutHeader,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { Command } from '../command/index.ts';
 import { inShardOrder, ShardMap, type AssignmentRow, type ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';

@@ -1,4 +1,4 @@
-import { MAX_COUNTER, resourceKey } from '../../placement/index.ts';
+import { MAX_COUNTER, resourceKey } from '../../placement/model/index.ts';
 import type { Entry, RestoreSteps, StateMachine } from '../../raft/index.ts';
 import { commandProblem, decodeCommand, type Command, type Problem } from '../command/index.ts';
 import {

@@ -8,7 +8,7 @@ import {
   WITHOUT_LAYOUT,
   writeStep,
   type Assignment,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import {
   MAX_DETAIL_CHARS,
   MAX_PLACED_STATE_BYTES,

@@ -1,4 +1,4 @@
-import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/index.ts';
+import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
 import { namedResource, type Command } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';

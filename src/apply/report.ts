@@ -1,4 +1,4 @@
-import { confirmed, inSyncEvent, synced, withCondition } from '../../placement/index.ts';
+import { confirmed, inSyncEvent, synced, withCondition } from '../../placement/model/index.ts';
 import type { Command, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';

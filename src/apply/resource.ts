@@ -1,4 +1,4 @@
-import { resourceKey, resourceRow, shardKey, splitShard, withFreeId } from '../../placement/index.ts';
+import { resourceKey, resourceRow, shardKey, splitShard, withFreeId } from '../../placement/model/index.ts';
 import {
   countChanges,
   keyOfChange,

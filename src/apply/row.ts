@@ -1,4 +1,4 @@
-import { changed, isServing, type Assignment, type RowChange } from '../../placement/index.ts';
+import { changed, isServing, type Assignment, type RowChange } from '../../placement/model/index.ts';
 import { inShardOrder, type AssignmentRow, type ClusterState, type Served } from '../state/index.ts';
 import type { Sliced } from './outcome.ts';
 

@@ -1,4 +1,10 @@
-import { tooManyStops, withCancellation, withPause, type Scope, type Stop } from '../../placement/index.ts';
+import {
+  tooManyStops,
+  withCancellation,
+  withPause,
+  type Scope,
+  type Stop,
+} from '../../placement/model/index.ts';
 import type { Command } from '../command/index.ts';
 import { noneNamed, noResource } from '../errors.ts';
 import type { ClusterState } from '../state/index.ts';

@@ -1,21 +1,22 @@
-import type { Clock, Random } from '../../raft/index.ts';
-import { settingsOf, type BrokerSettings } from '../../placement/model/broker.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
+import { settingsOf, type BrokerSettings } from '../../placement/model/broker/broker.ts';
 import type { Registration } from '../protocol/index.ts';
 import { BrokerClient, type CloseOptions, type TokenSource } from '../client/index.ts';
-import type { Disk } from '../platform/disk.ts';
+import type { Disk } from '../platform/disk/disk.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
-import type { Listener, Net, Route } from '../platform/net.ts';
+import type { Listener, Net, Route } from '../platform/net/net.ts';
 import { Confirmer } from './confirmer.ts';
-import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy-protocol.ts';
+import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy/protocol.ts';
 import { CopyReporter } from './copy-reporter.ts';
-import { CopySource } from './copy-source.ts';
+import { CopySource } from './copy/source.ts';
 import { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES, serveData } from './data-api.ts';
-import { openBrokerDirectory, storeCountOf, type BrokerDirectory } from './data-directory.ts';
+import { openBrokerDirectory, storeCountOf, type BrokerDirectory } from './store/data-directory.ts';
 import type { LedShard } from './led-shard.ts';
 import { Reporter } from './reporter.ts';
 import { ShardKeeper } from './shard-keeper.ts';
-import { SyncTimes } from '../platform/sync-times.ts';
-import { DiskJudge } from './disk-health.ts';
+import { SyncTimes } from '../platform/disk/sync-times.ts';
+import { DiskJudge } from './store/disk-health.ts';
 
 /** How one reference broker runs: its registration, its addresses, its data directory and what it runs on. */
 export interface BrokerOptions extends Partial<BrokerSettings> {

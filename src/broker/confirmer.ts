@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { BrokerClient } from '../client/index.ts';
 import type { LedShard } from './led-shard.ts';
 import { Outbox } from './send-queue.ts';

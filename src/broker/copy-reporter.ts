@@ -1,7 +1,7 @@
-import { isServing } from '../../placement/model/broker.ts';
+import { isServing } from '../../placement/model/broker/broker.ts';
 import type { BrokerClient } from '../client/index.ts';
 import type { CopyReportMessage } from '../protocol/index.ts';
-import type { RecordStore } from './record-store.ts';
+import type { RecordStore } from './store/record-store.ts';
 
 /** Reports this broker's copies of shards that no copy in sync serves: no leader does, and an operator may adopt one. */
 export class CopyReporter {

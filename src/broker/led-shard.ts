@@ -1,7 +1,7 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { RECORDS_PER_MESSAGE, type LeadMessage } from './copy-protocol.ts';
+import { RECORDS_PER_MESSAGE, type LeadMessage } from './copy/protocol.ts';
 import {
   afterEvent,
   isWhole,
@@ -11,9 +11,9 @@ import {
   type InSyncEvent,
   type InSyncState,
 } from './in-sync.ts';
-import { isAhead, type LogPosition } from './log-position.ts';
-import type { StoredRecord } from './record-codec.ts';
-import type { ShardLog } from './record-store.ts';
+import { isAhead, type LogPosition } from './store/log-position.ts';
+import type { StoredRecord } from './store/record-codec.ts';
+import type { ShardLog } from './store/record-store.ts';
 import { appendRefusal } from '../client/index.ts';
 
 /** The most records in one append. */

@@ -1,12 +1,12 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { WatchedAssignment } from '../protocol/index.ts';
 import type { BrokerView, ViewUpdate } from '../client/index.ts';
-import type { Net } from '../platform/net.ts';
+import type { Net } from '../platform/net/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
-import { COPY_ADDRESS } from './copy-protocol.ts';
-import { CopySink } from './copy-sink.ts';
+import { COPY_ADDRESS } from './copy/protocol.ts';
+import { CopySink } from './copy/sink.ts';
 import { LedShard } from './led-shard.ts';
-import type { RecordStore, ShardLog } from './record-store.ts';
+import type { RecordStore, ShardLog } from './store/record-store.ts';
 
 const SEED_RECORDS_PER_APPEND = 256;
 

@@ -1,6 +1,6 @@
-export type { CliCommand } from './command.ts';
+export type { CliCommand } from './framework/command.ts';
 export { buildProgram } from './program.ts';
-export { processEnvironment, type CliEnvironment } from './environment.ts';
-export { CliExit, runProgram } from './run.ts';
-export { joinList } from './arguments.ts';
-export { CLIENT_VARIABLES } from './connection.ts';
+export { processEnvironment, type CliEnvironment } from './framework/environment.ts';
+export { CliExit, runProgram } from './framework/run.ts';
+export { joinList } from './framework/arguments.ts';
+export { CLIENT_VARIABLES } from './framework/connection.ts';

@@ -1,5 +1,5 @@
-import type { CliCommand } from './command.ts';
-import type { CliEnvironment } from './environment.ts';
+import type { CliCommand } from './framework/command.ts';
+import type { CliEnvironment } from './framework/environment.ts';
 
 /** A first word of the command line. Only the noun that runs is loaded, so that a short command starts fast. */
 export interface Noun {
@@ -15,107 +15,107 @@ export const NOUNS: readonly Noun[] = [
   {
     name: 'cluster',
     summary: 'show the state of the whole cluster',
-    load: async () => (await import('./cluster.ts')).defineCluster,
+    load: async () => (await import('./commands/cluster/command.ts')).defineCluster,
   },
   {
     name: 'raft',
     summary: 'show and manage the Raft group',
-    load: async () => (await import('./raft.ts')).defineRaft,
+    load: async () => (await import('./commands/cluster/raft.ts')).defineRaft,
   },
   {
     name: 'member',
     summary: 'show and change the members of the Raft group',
-    load: async () => (await import('./member.ts')).defineMember,
+    load: async () => (await import('./commands/cluster/member.ts')).defineMember,
   },
   {
     name: 'broker',
     summary: 'list, drain, remove and run brokers',
-    load: async () => (await import('./broker.ts')).defineBroker,
+    load: async () => (await import('./commands/broker/command.ts')).defineBroker,
   },
   {
     name: 'resource',
     summary: 'manage streams and caches',
-    load: async () => (await import('./resource/command.ts')).defineResource,
+    load: async () => (await import('./commands/resource/command.ts')).defineResource,
   },
   {
     name: 'stream',
     summary: 'manage streams',
-    load: async () => (await import('./resource/command.ts')).defineResource,
+    load: async () => (await import('./commands/resource/command.ts')).defineResource,
   },
   {
     name: 'cache',
     summary: 'manage caches',
-    load: async () => (await import('./resource/command.ts')).defineResource,
+    load: async () => (await import('./commands/resource/command.ts')).defineResource,
   },
   {
     name: 'apply',
     summary: 'create and alter streams and caches as a file describes them',
-    load: async () => (await import('./resource/apply.ts')).defineApply,
+    load: async () => (await import('./commands/resource/apply.ts')).defineApply,
   },
   {
     name: 'shard',
     summary: 'show where shards are, and why',
-    load: async () => (await import('./shard.ts')).defineShard,
+    load: async () => (await import('./commands/shard/command.ts')).defineShard,
   },
   {
     name: 'move',
     summary: 'list, start and cancel moves of shards',
-    load: async () => (await import('./move.ts')).defineMove,
+    load: async () => (await import('./commands/placement/move.ts')).defineMove,
   },
   {
     name: 'placement',
     summary: 'show balance and plans, pause, and set the policy',
-    load: async () => (await import('./placement.ts')).definePlacement,
+    load: async () => (await import('./commands/placement/command.ts')).definePlacement,
   },
   {
     name: 'history',
     summary: 'show what happened, why, and who asked',
-    load: async () => (await import('./history.ts')).defineHistory,
+    load: async () => (await import('./commands/history/command.ts')).defineHistory,
   },
   {
     name: 'watch',
     summary: 'print changes as JSON lines until interrupted',
-    load: async () => (await import('./watch.ts')).defineWatch,
+    load: async () => (await import('./commands/history/watch.ts')).defineWatch,
   },
   {
     name: 'export',
     summary: 'print the cluster as a cluster file',
-    load: async () => (await import('./import-export.ts')).defineExport,
+    load: async () => (await import('./commands/cluster/import-export.ts')).defineExport,
   },
   {
     name: 'import',
     summary: 'import a cluster file into an empty cluster',
-    load: async () => (await import('./import-export.ts')).defineImport,
+    load: async () => (await import('./commands/cluster/import-export.ts')).defineImport,
   },
   {
     name: 'security',
     summary: 'manage certificates and tokens',
-    load: async () => (await import('./security.ts')).defineSecurity,
+    load: async () => (await import('./commands/security/command.ts')).defineSecurity,
   },
   {
     name: 'audit',
     summary: 'show who did what',
-    load: async () => (await import('./audit.ts')).defineAudit,
+    load: async () => (await import('./commands/history/audit.ts')).defineAudit,
   },
   {
     name: 'plan',
     summary: 'show what the planner would do with a cluster file, and why',
-    load: async () => (await import('./offline.ts')).definePlan,
+    load: async () => (await import('./commands/placement/offline.ts')).definePlan,
   },
   {
     name: 'simulate',
     summary: 'run passes over a cluster file until there is nothing left to do',
-    load: async () => (await import('./offline.ts')).defineSimulate,
+    load: async () => (await import('./commands/placement/offline.ts')).defineSimulate,
   },
   {
     name: 'doctor',
     summary: 'check the data directory of a stopped node or broker, without changing it',
-    load: async () => (await import('./doctor.ts')).defineDoctor,
+    load: async () => (await import('./commands/cluster/doctor.ts')).defineDoctor,
   },
   {
     name: 'profile',
     summary: 'save and choose the endpoints and credentials of clusters',
-    load: async () => (await import('./profile.ts')).defineProfile,
+    load: async () => (await import('./commands/security/profile.ts')).defineProfile,
   },
   {
     name: 'dev',
@@ -125,12 +125,15 @@ export const NOUNS: readonly Noun[] = [
   {
     name: 'version',
     summary: 'print the version of this program and of every node',
-    load: async () => (await import('./version.ts')).defineVersion,
+    load: async () => (await import('./commands/version.ts')).defineVersion,
   },
   {
     name: 'completion',
     summary: 'print a script that completes commands, options and names',
-    load: async () => (await import('./completion.ts')).defineCompletion,
+    load: async () => (await import('./commands/completion/command.ts')).defineCompletion,
   },
-  { name: '__complete', load: async () => (await import('./candidates.ts')).defineCandidates },
+  {
+    name: '__complete',
+    load: async () => (await import('./commands/completion/candidates.ts')).defineCandidates,
+  },
 ];

@@ -1,9 +1,9 @@
-import { withoutSecrets } from '../platform/secrets.ts';
+import { withoutSecrets } from '../platform/text/secrets.ts';
 import { VERSION } from '../version.ts';
-import { CliCommand } from './command.ts';
-import type { CliEnvironment } from './environment.ts';
+import { CliCommand } from './framework/command.ts';
+import type { CliEnvironment } from './framework/environment.ts';
 import { NOUNS, type Noun } from './nouns.ts';
-import { shortened } from './output.ts';
+import { shortened } from './framework/output/output.ts';
 
 /** Returns the program with its nouns, none of them loaded yet. Usage errors are thrown and do not exit. */
 export function buildProgram(environment: CliEnvironment, more: readonly Noun[] = []): CliCommand {

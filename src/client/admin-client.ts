@@ -1,6 +1,6 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
-import type { Net } from '../platform/net.ts';
+import type { Net } from '../platform/net/net.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
 import { JointWork } from './joint-work.ts';

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../raft/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
-import type { Connection, Net } from '../platform/net.ts';
+import type { Connection, Net } from '../platform/net/net.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;

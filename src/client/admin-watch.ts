@@ -1,6 +1,6 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { Net } from '../platform/net.ts';
+import type { Net } from '../platform/net/net.ts';
 import { joinFailures, RpcLink, type AdminAnswer, type Notification } from './admin-link.ts';
 import { readTokenWithin, type TokenSource } from './token-source.ts';
 

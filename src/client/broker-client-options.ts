@@ -1,6 +1,7 @@
-import type { Clock, Random } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
 import type { EvenkeelError } from '../errors.ts';
-import type { Net } from '../platform/net.ts';
+import type { Net } from '../platform/net/net.ts';
 import type { BrokerAnswers, Registration } from '../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
 import type { StoreCount } from './store-count.ts';

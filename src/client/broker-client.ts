@@ -1,5 +1,5 @@
-import type { Timer } from '../../raft/index.ts';
-import type { DiskHealth, Lifecycle } from '../../placement/index.ts';
+import type { Timer } from '../platform/clock.ts';
+import type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
 import {
   BROKER_PATH,
   CLOSE,

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../raft/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
 import {
   brokerCodec,
   type BrokerAnswers,
@@ -7,7 +7,7 @@ import {
   type BrokerRequestType,
 } from '../protocol/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
-import type { Connection } from '../platform/net.ts';
+import type { Connection } from '../platform/net/net.ts';
 
 interface Pending {
   readonly resolve: (answer: unknown) => void;

@@ -1,5 +1,5 @@
 import type { BrokerPush, WatchedAssignment, WatchedBroker } from '../protocol/index.ts';
-import { hasDeparted } from '../../placement/model/shutdown.ts';
+import { hasDeparted } from '../../placement/model/broker/shutdown.ts';
 
 /** What one push changed. `all`: the push completed a snapshot. */
 export type ViewUpdate =

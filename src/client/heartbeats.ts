@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../raft/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import type { BrokerAnswers } from '../protocol/index.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 
 /** Rejects with `unreachable` and this message unless the promise settles within `ms`. */

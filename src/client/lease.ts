@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 
 /** One moment, read from both of the machine's clocks. */
 export interface Moment {

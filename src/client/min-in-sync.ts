@@ -1,4 +1,4 @@
-import { tooFewInSync } from '../../placement/model/resource.ts';
+import { tooFewInSync } from '../../placement/model/resource/resource.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { WatchedAssignment } from '../protocol/index.ts';
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../raft/index.ts';
-import { delaysShutdown, MAX_STOPPING_MS } from '../../placement/model/shutdown.ts';
+import type { Clock } from '../platform/clock.ts';
+import { delaysShutdown, MAX_STOPPING_MS } from '../../placement/model/broker/shutdown.ts';
 import { EvenkeelError } from '../errors.ts';
 import { firstOf, timedOut } from '../platform/give-up.ts';
 import type { BrokerView } from './broker-view.ts';

@@ -8,7 +8,7 @@ import {
   type Aim,
   type Assignment,
   type LayoutHeader,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { ClusterRows, Problem } from '../command/index.ts';
 
 /** Finds the first aim that contradicts the rows of its file. The rows themselves must be valid. */

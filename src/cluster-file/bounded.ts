@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { checkLength, checkLengths, MAX_ITEMS } from '../platform/lengths.ts';
-import { ownValue } from '../platform/own-value.ts';
+import { checkLength, checkLengths, MAX_ITEMS } from '../platform/encoding/lengths.ts';
+import { ownValue } from '../platform/encoding/own-value.ts';
 
 /** More than a message shows. Rows after this many problems are not read. */
 const MAX_ISSUES = 20;

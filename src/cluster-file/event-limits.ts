@@ -1,4 +1,5 @@
-import { resourceKey, type ClusterFile, type SimEvent } from '../../placement/index.ts';
+import { resourceKey, type ClusterFile } from '../../placement/model/index.ts';
+import type { SimEvent } from '../../placement/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 

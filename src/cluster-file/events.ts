@@ -17,8 +17,8 @@ import {
   type Mode,
   type PauseChange,
   type Resource,
-  type SimEvent,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
+import type { SimEvent } from '../../placement/index.ts';
 import {
   brokerProblem,
   clusterProblem,
@@ -34,8 +34,8 @@ import {
   resourceProblem,
   type Problem,
 } from '../command/index.ts';
-import { parseDocument } from '../platform/document.ts';
-import { didYouMean, similar } from '../platform/similar.ts';
+import { parseDocument } from '../platform/encoding/document.ts';
+import { didYouMean, similar } from '../platform/text/similar.ts';
 import { givenSettings, invalid, withoutProblem, type Reader } from './event-reader.ts';
 import { checked } from './parse.ts';
 import { checkAsLive, MANY_READERS, resourcePatchSchema } from './resource-events.ts';

@@ -7,7 +7,7 @@ import {
   withAim,
   type Assignment,
   type ClusterFile,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { inShardOrder, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
 
 /** Rows that one step copies: about a millisecond. */

@@ -1,9 +1,9 @@
 import type { z } from 'zod';
-import { clusterFile, type ClusterFile } from '../../placement/index.ts';
+import { clusterFile, type ClusterFile } from '../../placement/model/index.ts';
 import { clusterProblem, endedModeProblem, policyProblem, quote, stopsProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { parseDocument } from '../platform/document.ts';
-import { didYouMean, similar } from '../platform/similar.ts';
+import { parseDocument } from '../platform/encoding/document.ts';
+import { didYouMean, similar } from '../platform/text/similar.ts';
 import { aimsProblem } from './aims.ts';
 import { andMore, parseBounded } from './bounded.ts';
 import { clusterFileSchema, IGNORED_KEYS } from './schema.ts';

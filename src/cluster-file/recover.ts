@@ -8,7 +8,7 @@ import {
   type Assignment,
   type Broker,
   type ClusterFile,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ImportedBroker, ImportedResource } from '../state/index.ts';
 import { brokerSchema } from './schema.ts';

@@ -1,12 +1,6 @@
 import * as z from 'zod';
-import {
-  EventRefused,
-  KINDS,
-  newResourceFields,
-  type Resource,
-  type SimAction,
-  type SimRows,
-} from '../../placement/index.ts';
+import { EventRefused, type SimAction, type SimRows } from '../../placement/index.ts';
+import { KINDS, newResourceFields, type Resource } from '../../placement/model/index.ts';
 import {
   commandProblem,
   idlePolicyRefusal,

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { newResourceFields, resourceKey, type Resource } from '../../placement/index.ts';
+import { newResourceFields, resourceKey, type Resource } from '../../placement/model/index.ts';
 import { MAX_RESOURCE_CHANGES, resourceProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { parseYaml, type YamlDocument } from '../platform/yaml.ts';
+import { parseYaml, type YamlDocument } from '../platform/encoding/yaml.ts';
 import { issueText, place, safeRead } from './parse.ts';
 import { FILE_VALUES } from './schema.ts';
 import { inputSchemas } from './table-schema.ts';

@@ -15,7 +15,7 @@ import {
   type Policy,
   type Resource,
   type ValueOf,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from '../command/index.ts';
 import { fieldSchema, rowSchema, type ValueSchemas } from './table-schema.ts';
 

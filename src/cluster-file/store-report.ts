@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { MAX_SHARDS } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { parseDocument } from '../platform/document.ts';
+import { parseDocument } from '../platform/encoding/document.ts';
 import { checked } from './parse.ts';
 
 const count = z.int().min(0);

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Field, FieldTable, Shape, ValueOf } from '../../placement/index.ts';
+import type { Field, FieldTable, Shape, ValueOf } from '../../placement/model/index.ts';
 
 /** The schemas of single values. A cluster file and the RPC use different ones. */
 export interface ValueSchemas {

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { parseDurationMs } from '../platform/durations.ts';
+import { parseDurationMs } from '../platform/text/durations.ts';
 
 type Issue = z.core.$ZodIssue;
 type Container = Record<PropertyKey, unknown>;

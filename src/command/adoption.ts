@@ -1,4 +1,4 @@
-import { isServing, splitShard } from '../../placement/index.ts';
+import { isServing, splitShard } from '../../placement/model/index.ts';
 import { noneNamed } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
 

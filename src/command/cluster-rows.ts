@@ -7,7 +7,7 @@ import {
   type Assignment,
   type Broker,
   type Resource,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { ShardMap } from '../state/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from './limits.ts';
 import { parseResource, parseShard, quote } from './names.ts';

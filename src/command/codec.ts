@@ -1,4 +1,4 @@
-import { decodeStored, encodeStored } from '../platform/msgpack.ts';
+import { decodeStored, encodeStored } from '../platform/encoding/msgpack.ts';
 import { Fields, Malformed } from '../state/index.ts';
 import { MAX_ENTRY_BYTES, MAX_PLACEMENT_ENTRY_BYTES } from './limits.ts';
 import { readCommand, UnknownCommand } from './read-command.ts';

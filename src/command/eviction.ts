@@ -1,4 +1,4 @@
-import { admittedFromMs, type Broker } from '../../placement/index.ts';
+import { admittedFromMs, type Broker } from '../../placement/model/index.ts';
 
 /** Returns why an evicted broker may not register at this cluster time (ms), or null if it may. */
 export function evictionProblem(

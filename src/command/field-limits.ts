@@ -1,4 +1,4 @@
-import { MAX_COUNTER, type Field, type FieldTable, type Shape } from '../../placement/index.ts';
+import { MAX_COUNTER, type Field, type FieldTable, type Shape } from '../../placement/model/index.ts';
 import { over, type Problem } from './problem.ts';
 
 /**

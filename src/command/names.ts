@@ -1,5 +1,5 @@
-import type { ResourceKind } from '../../placement/index.ts';
-import { printable, UNPRINTABLE } from '../platform/printable.ts';
+import type { ResourceKind } from '../../placement/model/index.ts';
+import { printable, UNPRINTABLE } from '../platform/text/printable.ts';
 
 export { printable };
 

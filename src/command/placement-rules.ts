@@ -4,7 +4,7 @@ import {
   resourceSettings,
   type Broker,
   type Resource,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { idProblem } from './names.ts';
 
 /** Where the copies and the leaders of a resource may be. The policy has only `leaderZones`. */

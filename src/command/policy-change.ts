@@ -1,4 +1,4 @@
-import { patched, type Broker, type Policy } from '../../placement/index.ts';
+import { patched, type Broker, type Policy } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { invalid, type Refusal } from './problem.ts';

@@ -1,7 +1,8 @@
-import { RaftError, type Timer } from '../../raft/index.ts';
+import { RaftError } from '../../raft/index.ts';
+import type { Timer } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-import { decodeFrame, encodeStored } from '../platform/msgpack.ts';
-import { containsToken } from '../platform/secrets.ts';
+import { decodeFrame, encodeStored } from '../platform/encoding/msgpack.ts';
+import { containsToken } from '../platform/text/secrets.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
 import { decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
 import { MAX_STATE_BYTES } from './limits.ts';

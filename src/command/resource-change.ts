@@ -6,7 +6,7 @@ import {
   resourceSettings,
   type Broker,
   type Resource,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { canonicalValue, type ResourceRow } from '../state/index.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { invalid, type Refusal } from './problem.ts';

@@ -1,4 +1,4 @@
-import { compareStrings, resourceKey, type Broker } from '../../placement/index.ts';
+import { compareStrings, resourceKey, type Broker } from '../../placement/model/index.ts';
 import { noneNamed } from '../errors.ts';
 import type { ResourceRow, StateView } from '../state/index.ts';
 import { MAX_RESOURCE_CHANGES, MAX_RESOURCES, MAX_SHARDS } from './limits.ts';

@@ -1,4 +1,4 @@
-import type { Resource } from '../../placement/index.ts';
+import type { Resource } from '../../placement/model/index.ts';
 import { MAX_SELECTOR_CHARS } from './limits.ts';
 import { quote } from './names.ts';
 import type { Selection } from './types.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../raft/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 
 /** How long a leader may take to respond once another one is known. One that was only deposed responds at once. */

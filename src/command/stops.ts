@@ -5,7 +5,7 @@ import {
   tooManyStops,
   type PauseChange,
   type Stop,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { ClusterRows } from './cluster-rows.ts';
 import { fieldLimitProblem } from './field-limits.ts';
 import { parseShard, quote } from './names.ts';

@@ -16,7 +16,7 @@ import {
   stopFields,
   type FieldTable,
   type RowOf,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import {
   GROUP_EVENTS,
   layoutPartFields,

@@ -17,7 +17,7 @@ import {
   type Override,
   type Policy,
   type Resource,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { fieldLimitProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
 import { idProblem, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';

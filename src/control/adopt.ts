@@ -1,4 +1,4 @@
-import type { Assignment } from '../../placement/index.ts';
+import type { Assignment } from '../../placement/model/index.ts';
 import { adoptionProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';

@@ -1,4 +1,4 @@
-import { compareShards, withCancellation } from '../../placement/index.ts';
+import { compareShards, withCancellation } from '../../placement/model/index.ts';
 import type { PlacementRow, RowResult } from '../command/index.ts';
 import type { CancelAllAnswer, CancelAllParams } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';

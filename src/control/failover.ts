@@ -1,4 +1,5 @@
-import { failover, isServing, splitShard, type Step } from '../../placement/index.ts';
+import { failover } from '../../placement/index.ts';
+import { isServing, splitShard, type Step } from '../../placement/model/index.ts';
 import type { RowResult } from '../command/index.ts';
 import { ShardMap, type AssignmentRow } from '../state/index.ts';
 import { countRows, type PassesOptions } from './passes.ts';

@@ -1,4 +1,5 @@
-import { assignmentRow, splitShard, type OperatorAnswer } from '../../placement/index.ts';
+import { assignmentRow, splitShard } from '../../placement/model/index.ts';
+import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { COMMANDS, type RowResult } from '../command/index.ts';
 import type {
   BlockedPlacement,

@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { ControlNode } from '../node/index.ts';
 import type { ControlLog } from './control-log.ts';
 import type { PlannerHost } from './planner/host.ts';

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../raft/index.ts';
-import type { LayoutHeader, Plan, Reports } from '../../placement/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
+import type { LayoutHeader, Plan, Reports } from '../../placement/model/index.ts';
 import type { RowResult } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Concerns } from '../node/index.ts';

@@ -4,7 +4,7 @@ import {
   type AimRow,
   type DecidedLayout,
   type Step,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { MAX_PLACEMENT_ENTRY_BYTES, type Command, type PlacementRow } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { OpenPlan } from './planner/host.ts';

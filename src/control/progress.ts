@@ -1,4 +1,5 @@
-import { stopWait, WAITS } from '../../placement/index.ts';
+import { stopWait } from '../../placement/walk/index.ts';
+import { WAITS } from '../../placement/model/index.ts';
 import type { PlacementProgress, PlacementStatus } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { LeaderTerm } from './leader-term.ts';

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Snapshot, SnapshotWriter } from '../../raft/index.ts';
-import type { KeyValueStore, StoreOperation } from '../platform/disk.ts';
+import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { chunkKey, RECEIVED_KEY } from './keys.ts';
 import { encodeChunk, encodeSnapshotRecord, type SnapshotRecord } from './records.ts';
 

@@ -1,4 +1,4 @@
-import type { KeyValueStore, StoreOperation } from '../platform/disk.ts';
+import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { entryKey, readEntryIndex } from './keys.ts';
 
 /**

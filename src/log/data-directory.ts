@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
-import type { Random } from '../../raft/index.ts';
-import type { Disk, KeyValueStore } from '../platform/disk.ts';
+import type { Random } from '../platform/random.ts';
+import type { Disk, KeyValueStore } from '../platform/disk/disk.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { SyncTimes } from '../platform/sync-times.ts';
+import type { SyncTimes } from '../platform/disk/sync-times.ts';
 import { damaged } from './damage.ts';
 import { BOOT_KEY, END_KEY, ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
 import { LogStorage } from './log-storage.ts';

@@ -1,4 +1,4 @@
-import type { KeyValueStore, StoreOperation } from '../platform/disk.ts';
+import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 
 /**
  * A store that writes nothing after its first failure. LevelDB may confirm a write that follows a failed one and lose

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
-import type { Random, RaftStorage, Snapshot } from '../../raft/index.ts';
-import type { Disk } from '../platform/disk.ts';
+import type { Random } from '../platform/random.ts';
+import type { RaftStorage, Snapshot } from '../../raft/index.ts';
+import type { Disk } from '../platform/disk/disk.ts';
 import { damaged } from './damage.ts';
 import { loadIdentity, openDataDirectory, type Identity } from './data-directory.ts';
 

@@ -8,7 +8,7 @@ import type {
   StorageWrite,
   StoredState,
 } from '../../raft/index.ts';
-import type { KeyValueStore, StoreOperation } from '../platform/disk.ts';
+import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { CoveredEntries } from './covered-entries.ts';
 import { damaged } from './damage.ts';
 import { GuardedStore } from './guarded-store.ts';

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { HardState, MemberId } from '../../raft/index.ts';
-import type { Disk, FixedFile } from '../platform/disk.ts';
+import type { Disk, FixedFile } from '../platform/disk/disk.ts';
 import { readUint64, writeUint64 } from './keys.ts';
 
 /** The state a member had reached. Its store must never be found with less. */

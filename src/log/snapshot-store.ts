@@ -1,5 +1,5 @@
 import { isSameSnapshot, type Snapshot, type SnapshotMeta, type SnapshotWriter } from '../../raft/index.ts';
-import type { KeyValueStore, StoreOperation } from '../platform/disk.ts';
+import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { ChunkWriter, deletionsOf } from './chunk-writer.ts';
 import { chunkKey, RECEIVED_KEY, SNAPSHOT_KEY } from './keys.ts';
 import { decodeChunk, decodeSnapshotRecord, encodeSnapshotRecord, type SnapshotRecord } from './records.ts';

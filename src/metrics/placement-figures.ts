@@ -1,5 +1,5 @@
-import type { Clock } from '../../raft/index.ts';
-import type { Spreads } from '../../placement/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Spreads } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
 import {
   countBelowMinInSync,

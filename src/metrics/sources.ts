@@ -1,4 +1,5 @@
-import type { Clock, RaftStatus } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { RaftStatus } from '../../raft/index.ts';
 import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
 import type { ControlNode, DiskStatus, RaftStatusView } from '../node/index.ts';

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
-import type { Clock, StateMachine } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { StateMachine } from '../../raft/index.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 
 /** How a request ended. */

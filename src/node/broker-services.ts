@@ -1,4 +1,4 @@
-import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/index.ts';
+import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/model/index.ts';
 import type { CopyReportMessage, HistoryPosition, ShardResult } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */

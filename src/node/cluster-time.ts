@@ -1,4 +1,4 @@
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 
 /**
  * Cluster time on one member. On the leader it runs with the member's monotonic clock, starting from the last applied time.

@@ -6,8 +6,8 @@ import {
   MSGPACK_SUBPROTOCOL,
   RPC_SUBPROTOCOL,
 } from '../protocol/index.ts';
-import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net.ts';
-import { adviceFor } from '../platform/refusal.ts';
+import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net/net.ts';
+import { adviceFor } from '../platform/net/refusal.ts';
 
 /** The handlers of a node that serves. */
 export interface Surfaces {

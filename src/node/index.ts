@@ -1,10 +1,10 @@
 export type * from './broker-services.ts';
 export type * from './operator-services.ts';
 export type * from './services.ts';
-export { findGroup, readGroup } from './bootstrap.ts';
+export { findGroup, readGroup } from './members/bootstrap.ts';
 export { ClusterTime } from './cluster-time.ts';
 export type { ControlNode, GroupMember, Leadership, RaftStatusView, WaitingMember } from './control-node.ts';
-export { DiskWatch, LOOK_EVERY_MS, type DiskStatus } from './disk-watch.ts';
+export { DiskWatch, LOOK_EVERY_MS, type DiskStatus } from './disk/watch.ts';
 export { FrontDoor, type Surfaces } from './front-door.ts';
 export { LocalNode } from './local-node.ts';
 export {
@@ -15,9 +15,9 @@ export {
   type Applicant,
   type MemberChange,
   type MemberChanged,
-} from './membership.ts';
-export { serveSnapshot } from './member-snapshot.ts';
+} from './members/membership.ts';
+export { serveSnapshot } from './members/member-snapshot.ts';
 export { askPeer, MAX_CALL_BYTES, serveToPeers, type PeerCaller } from './peer-caller.ts';
-export { handOver, serveTransfer } from './transfer.ts';
+export { handOver, serveTransfer } from './members/transfer.ts';
 export { Activity, reported, timeApply, type OpenWatch } from './activity.ts';
-export { recordElections } from './group-history.ts';
+export { recordElections } from './members/group-history.ts';

@@ -1,4 +1,5 @@
-import { RaftError, type Clock, type RaftNode, type RaftState } from '../../raft/index.ts';
+import { RaftError, type RaftNode, type RaftState } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import {
   fromRaft,
   MAX_STATE_BYTES,
@@ -10,10 +11,10 @@ import {
 } from '../command/index.ts';
 import { Activity, reported } from './activity.ts';
 import { ClusterTime } from './cluster-time.ts';
-import { DiskGuard } from './disk-guard.ts';
+import { DiskGuard } from './disk/guard.ts';
 import type { ControlNode, Leadership, RaftStatusView } from './control-node.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { Logger } from '../platform/logger.ts';
+import type { Logger } from '../platform/logging/logger.ts';
 import type { StateView } from '../state/index.ts';
 import type { ChangeFeed } from '../watch/index.ts';
 import { askPeer, runService, serveToPeers, type PeerCaller } from './peer-caller.ts';

@@ -1,17 +1,16 @@
 import type {
   Assignment,
   Broker,
-  Cancellations,
   Cause,
   LayoutHeader,
-  MoveRequest,
   Plan,
   PlannedMove,
   Policy,
   Resource,
   Step,
   StoppedMoves,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
+import type { Cancellations, MoveRequest } from '../../placement/walk/index.ts';
 import type { RequestRef } from '../command/index.ts';
 import type { Decision } from '../state/index.ts';
 

@@ -1,8 +1,8 @@
-import type { BootstrapAnswer } from './bootstrap.ts';
+import type { BootstrapAnswer } from './members/bootstrap.ts';
 import type { BrokerServices } from './broker-services.ts';
-import type { DiskReport } from './disk-guard.ts';
-import type { DiskStatus } from './disk-watch.ts';
-import type { MemberChange, MemberChanged } from './membership.ts';
+import type { DiskReport } from './disk/guard.ts';
+import type { DiskStatus } from './disk/watch.ts';
+import type { MemberChange, MemberChanged } from './members/membership.ts';
 import type { NoParams, OperatorServices } from './operator-services.ts';
 
 export interface TransferParams {

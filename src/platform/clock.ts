@@ -1,6 +1,8 @@
 import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '../../raft/index.ts';
 
+export type { Clock, Timer };
+
 /** About 24 days. Node fires timers with a longer delay at once. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 

@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../errors.ts';
-import { exactDuration } from './durations.ts';
-import type { Logger } from './logger.ts';
+import { exactDuration } from './text/durations.ts';
+import type { Logger } from './logging/logger.ts';
 
 /** A wait that ends before its goal is reached. */
 export interface Unfinished {

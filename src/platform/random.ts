@@ -1,6 +1,8 @@
 import { randomFillSync } from 'node:crypto';
 import type { Random } from '../../raft/index.ts';
 
+export type { Random };
+
 const POOL_WORDS = 256;
 
 /** The system's randomness, drawn from the operating system in blocks. */

@@ -1,8 +1,8 @@
-import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/index.ts';
+import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/model/index.ts';
 import type { ErrorCode } from '../errors.ts';
-import { REQUEST_JSON } from '../platform/lengths.ts';
-import { decodeFrame, encodeFrame } from '../platform/msgpack.ts';
-import { parseStrictJson } from '../platform/strict-json.ts';
+import { REQUEST_JSON } from '../platform/encoding/lengths.ts';
+import { decodeFrame, encodeFrame } from '../platform/encoding/msgpack.ts';
+import { parseStrictJson } from '../platform/encoding/strict-json.ts';
 
 /** The path of the protocol on every node, and its two encodings (docs/protocol.md). */
 export const BROKER_PATH = '/broker';

@@ -12,25 +12,25 @@ import {
   type PendingEvent,
   type Policy,
   type Stop,
-} from '../../placement/index.ts';
-import { CopyIndex } from './copy-index.ts';
-import { hashRow, StateHash, type RowHash } from './hash.ts';
+} from '../../placement/model/index.ts';
+import { CopyIndex } from './tables/copy-index.ts';
+import { hashRow, StateHash, type RowHash } from './hash/hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
-import { History } from './history.ts';
+import { History } from './tables/history.ts';
 import {
   canonicalBroker,
   canonicalHeader,
   canonicalResource,
   canonicalValue,
   hashAssignment,
-} from './rows.ts';
-import { PreviousRows } from './previous-rows.ts';
-import { ResourceIds } from './resource-ids.ts';
-import { Sessions } from './sessions.ts';
-import { ShardMap, type ShardRows } from './shard-map.ts';
-import { StagedImports, type StagedImport } from './staged-imports.ts';
-import { ShardTable, Table } from './table.ts';
-import type { TokenRow } from './tokens.ts';
+} from './hash/rows.ts';
+import { PreviousRows } from './tables/previous-rows.ts';
+import { ResourceIds } from './tables/resource-ids.ts';
+import { Sessions } from './tables/sessions.ts';
+import { ShardMap, type ShardRows } from './tables/shard-map.ts';
+import { StagedImports, type StagedImport } from './tables/staged-imports.ts';
+import { ShardTable, Table } from './tables/table.ts';
+import type { TokenRow } from './tables/tokens.ts';
 import type {
   AssignmentRow,
   BrokerRow,

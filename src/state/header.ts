@@ -4,7 +4,7 @@ import {
   type PendingEvent,
   type Policy,
   type Stop,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { Origin } from './types.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */

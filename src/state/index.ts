@@ -1,7 +1,7 @@
 export { ClusterState } from './cluster-state.ts';
-export { asMap, asString, Fields, Malformed } from './fields.ts';
-export { readerOf } from './read-table.ts';
-export { hashRow } from './hash.ts';
+export { asMap, asString, Fields, Malformed } from './read/fields.ts';
+export { readerOf } from './read/table.ts';
+export { hashRow } from './hash/hash.ts';
 export {
   GROUP_EVENTS,
   HISTORY_EVENTS,
@@ -9,23 +9,23 @@ export {
   type HistoryEvent,
   type HistoryRow,
   type Phrase,
-} from './history-row.ts';
-export { atOnce } from './sequence-reader.ts';
-export { assignmentWithId, resourceWithId, shardIdOf } from './resource-ids.ts';
-export { errorOf, readResult } from './result.ts';
-export { canonicalValue } from './rows.ts';
-export { MAX_SESSION_BYTES, MAX_SESSIONS, SESSION_WINDOW } from './sessions.ts';
-export { decodeInSteps, decodeSnapshot, encodeSnapshot } from './snapshot.ts';
-export { ShardMap, type ShardRows } from './shard-map.ts';
-export { inShardOrder } from './shard-order.ts';
-export { snapshotParts } from './snapshot-parts.ts';
+} from './tables/history-row.ts';
+export { atOnce } from './snapshot/sequence-reader.ts';
+export { assignmentWithId, resourceWithId, shardIdOf } from './tables/resource-ids.ts';
+export { errorOf, readResult } from './read/result.ts';
+export { canonicalValue } from './hash/rows.ts';
+export { MAX_SESSION_BYTES, MAX_SESSIONS, SESSION_WINDOW } from './tables/sessions.ts';
+export { decodeInSteps, decodeSnapshot, encodeSnapshot } from './snapshot/snapshot.ts';
+export { ShardMap, type ShardRows } from './tables/shard-map.ts';
+export { inShardOrder } from './tables/shard-order.ts';
+export { snapshotParts } from './snapshot/parts.ts';
 export {
   IMPORT_EXPIRY_MS,
   MAX_STAGED_IMPORTS,
   type ImportPart,
   type StagedImport,
-} from './staged-imports.ts';
+} from './tables/staged-imports.ts';
 export { storeOf } from './store-of.ts';
-export { tokenFields, type TokenRow } from './tokens.ts';
+export { tokenFields, type TokenRow } from './tables/tokens.ts';
 export * from './types.ts';
 export { discontinuity, positionAt, STAMP_PATTERN } from './stamp.ts';

@@ -13,13 +13,13 @@ import {
   type Policy,
   type RowOf,
   type Stop,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { ErrorCode } from '../errors.ts';
-import type { HistoryView } from './history.ts';
-import type { HistoryRow } from './history-row.ts';
-import type { ShardRows } from './shard-map.ts';
-import type { StagedImport } from './staged-imports.ts';
-import type { TokenRow } from './tokens.ts';
+import type { HistoryView } from './tables/history.ts';
+import type { HistoryRow } from './tables/history-row.ts';
+import type { ShardRows } from './tables/shard-map.ts';
+import type { StagedImport } from './tables/staged-imports.ts';
+import type { TokenRow } from './tables/tokens.ts';
 
 const revision = { type: 'counter', meaning: 'log index of its last change' } as const;
 const { addresses, labels, storeId, starts } = registrationFields;

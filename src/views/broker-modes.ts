@@ -1,5 +1,5 @@
-import { MODES, type Broker } from '../../placement/model/broker.ts';
-import { MODE_WORDS } from '../../placement/model/modes.ts';
+import { MODES, type Broker } from '../../placement/model/broker/broker.ts';
+import { MODE_WORDS } from '../../placement/model/broker/modes.ts';
 import { durationText } from './duration.ts';
 import type { Load } from './loads.ts';
 

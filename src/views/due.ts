@@ -1,5 +1,5 @@
-import type { Clock } from '../../raft/index.ts';
-import { DueLater, type DueRow } from '../../placement/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { DueLater, type DueRow } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
 import { inSlices } from './per-revision.ts';
 

@@ -1,4 +1,4 @@
-import { splitShard } from '../../placement/index.ts';
+import { splitShard } from '../../placement/model/index.ts';
 import type { HistoryRow } from '../state/index.ts';
 
 /** Which events are wanted. An event must pass every filter that is given. */

@@ -1,5 +1,6 @@
-import type { Clock } from '../../raft/index.ts';
-import { Balance, compareStrings, resourceKey, type Levels, type Snapshot } from '../../placement/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { Balance } from '../../placement/layout/index.ts';
+import { compareStrings, resourceKey, type Levels, type Snapshot } from '../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 

@@ -1,4 +1,4 @@
-import { compareShards, splitShard } from '../../placement/index.ts';
+import { compareShards, splitShard } from '../../placement/model/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 
 /** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, and names the first. */

@@ -1,4 +1,4 @@
-import type { Assignment } from '../../placement/index.ts';
+import type { Assignment } from '../../placement/model/index.ts';
 
 /** `abandoned`: the move failed, an operator cancelled it, or a failover made it pointless. */
 export const MOVE_RESULTS = ['finished', 'abandoned'] as const;

@@ -1,4 +1,4 @@
-import type { PlannedMove } from '../../placement/index.ts';
+import type { PlannedMove } from '../../placement/model/index.ts';
 
 type Moved = Record<'leaderMoves' | 'copies' | 'drops', number>;
 type Flow = Record<'leadersIn' | 'leadersOut' | 'copiesIn' | 'copiesOut', number>;

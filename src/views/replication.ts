@@ -1,5 +1,5 @@
-import type { Clock } from '../../raft/index.ts';
-import { compareStrings, splitShard } from '../../placement/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { compareStrings, splitShard } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 import { PASSING, unservedReason } from './unserved.ts';

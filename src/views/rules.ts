@@ -5,7 +5,7 @@ import {
   resourceKey,
   splitShard,
   type Resource,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 
 /** How well a resource keeps its constraints and leader zones. */

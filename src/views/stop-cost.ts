@@ -1,5 +1,5 @@
-import type { Clock } from '../../raft/index.ts';
-import { compareShards, compareStrings, isServing, splitShard } from '../../placement/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { compareShards, compareStrings, isServing, splitShard } from '../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../state/index.ts';
 import { inSlices } from './per-revision.ts';
 

@@ -1,4 +1,4 @@
-import { splitShard } from '../../placement/index.ts';
+import { splitShard } from '../../placement/model/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
 
 /** Why a placed shard has no serving leader now. */

@@ -6,7 +6,7 @@ import {
   type Broker,
   type Resource,
   type ZonePolicy,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
 import type { AssignmentRow } from '../state/index.ts';
 import { inSlices, perRevisionInSlices } from './per-revision.ts';
 

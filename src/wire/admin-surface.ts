@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Clock } from '../../raft/index.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { Guard } from '../access/index.ts';
 import type { ControlNode } from '../node/index.ts';
-import type { Route } from '../platform/net.ts';
+import type { Route } from '../platform/net/net.ts';
 import type { NodeHealth } from './http/health.ts';
 import { createHttpHandler, type MetricsSource } from './http/server.ts';
 import { Caller } from './rpc/call.ts';

@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../raft/index.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
 import type { Credentials, Guard, Pass, Reader } from '../access/index.ts';
 import type { EvenkeelError } from '../errors.ts';
-import type { Connection } from '../platform/net.ts';
+import type { Connection } from '../platform/net/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { CLOSE } from '../protocol/index.ts';
 

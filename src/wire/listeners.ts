@@ -1,9 +1,9 @@
-import type { Clock } from '../../raft/index.ts';
-import { parseAddress } from '../platform/address.ts';
-import type { Logger } from '../platform/logger.ts';
-import type { ListenOptions } from '../platform/net.ts';
-import { RefusalLog } from '../platform/refusal-log.ts';
-import { WatchedKeys } from '../platform/watched-keys.ts';
+import type { Clock } from '../platform/clock.ts';
+import { parseAddress } from '../platform/net/address.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import type { ListenOptions } from '../platform/net/net.ts';
+import { RefusalLog } from '../platform/net/refusal-log.ts';
+import { WatchedKeys } from '../platform/tls/watched-keys.ts';
 import { MemberNames } from './peer/member-names.ts';
 import type { PeerTransportOptions } from './peer/transport.ts';
 

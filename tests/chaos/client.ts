@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { rpc, type Cluster } from '../support/cluster.ts';
+import { rpc, type Cluster } from '../support/processes/cluster.ts';
 import { DataLink, type Answer } from './data-link.ts';
 
 const ADMIN_MS = 2_000;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { rpc, until, type Cluster } from '../support/cluster.ts';
+import { rpc, until, type Cluster } from '../support/processes/cluster.ts';
 
 const POLL_MS = 100;
 const ANSWER_MS = 5_000;

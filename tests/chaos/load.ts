@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../support/cluster.ts';
-import { Dice } from '../support/dice.ts';
+import { until } from '../support/processes/cluster.ts';
+import { Dice } from '../support/fuzz/dice.ts';
 import type { ShardClient } from './client.ts';
 import type { Ledger, StoredRecord } from './ledger.ts';
 

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { Cluster, freePorts, rpc, until, type Process } from '../support/cluster.ts';
-import { Link } from '../support/link.ts';
+import { Cluster, freePorts, rpc, until, type Process } from '../support/processes/cluster.ts';
+import { Link } from '../support/processes/link.ts';
 
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'] as const;
-const REDIRECT = pathToFileURL(join(import.meta.dirname, '../support/redirect.mjs')).href;
+const REDIRECT = pathToFileURL(join(import.meta.dirname, '../support/processes/redirect.mjs')).href;
 /** Short, so that a silent broker is replaced soon, but long enough for the heartbeats of a busy machine. */
 const FLAGS = [
   ...['--heartbeat-ms', '500', '--lease-ms', '3500', '--expiry-ms', '4000', '--margin-ms', '300'],

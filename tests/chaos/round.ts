@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Dice } from '../support/dice.ts';
+import { Dice } from '../support/fuzz/dice.ts';
 import { ShardClient } from './client.ts';
 import { HealthLog } from './health-log.ts';
 import { Ledger } from './ledger.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { until } from '../support/cluster.ts';
-import { Stage } from '../support/stage.ts';
-import { leaderCounts } from '../support/watcher.ts';
+import { until } from '../support/processes/cluster.ts';
+import { Stage } from '../support/processes/stage.ts';
+import { leaderCounts } from '../support/clients/watcher.ts';
 
 describe('altering a resource in use', () => {
   const stage = new Stage();

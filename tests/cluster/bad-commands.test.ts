@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { allCommands, runCli } from '../support/cli.ts';
-import { Cluster, rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
+import { allCommands, runCli } from '../support/worlds/cli.ts';
+import { Cluster, rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
 
 const HUGE = '9'.repeat(40);
 const LONG = 'x'.repeat(5_000);

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { Cluster, freePorts, Process, rpc } from '../support/cluster.ts';
-import { HandBroker } from '../support/hand-broker.ts';
+import { Cluster, freePorts, Process, rpc } from '../support/processes/cluster.ts';
+import { HandBroker } from '../support/fakes/hand-broker.ts';
 
 /** Opens a socket, sends the frames, and returns the code it was closed with. */
 async function closedWith(

@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { ERRORS } from '../../src/errors.ts';
 import { RPC_METHODS, type RpcMethod } from '../../src/wire/index.ts';
-import { Cluster, rpc, RpcFailure, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
+import { Cluster, rpc, RpcFailure, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
 
 /** Larger than a request body may be. */
 const TOO_LONG = 'x'.repeat(2_000_000);

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { importOf } from '../src/apply/harness.ts';
-import { AdminNode } from '../support/admin-node.ts';
-import { needs } from '../support/installed.ts';
+import { AdminNode } from '../support/fakes/admin-node.ts';
+import { needs } from '../support/processes/installed.ts';
 import { assignment, HALF_WAY, importedBroker, replicated } from '../support/rows.ts';
-import { Tmux } from '../support/tmux.ts';
+import { Tmux } from '../support/processes/tmux.ts';
 
 let admin: AdminNode;
 let home: string;

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { freePorts, Process, until } from '../support/cluster.ts';
-import { localCommandLines, readCompose } from '../support/compose.ts';
-import { adminOf } from '../support/secured-cluster.ts';
+import { freePorts, Process, until } from '../support/processes/cluster.ts';
+import { localCommandLines, readCompose } from '../support/processes/compose.ts';
+import { adminOf } from '../support/processes/secured-cluster.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'evenkeel-compose-'));
 let running: Process[] = [];

@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { blocksOf, isAsShown } from '../docs/blocks.ts';
 import { readPage } from '../docs/pages.ts';
-import { needs } from '../support/installed.ts';
-import { Tmux } from '../support/tmux.ts';
+import { needs } from '../support/processes/installed.ts';
+import { Tmux } from '../support/processes/tmux.ts';
 
 it('a second evenkeel dev shows its levelling in terminals of three sizes', async (context) => {
   needs(context, 'tmux');

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Process, rpc, until } from '../support/cluster.ts';
+import { Process, rpc, until } from '../support/processes/cluster.ts';
 
 /** Returns the processes that the process `parent` started, and theirs. */
 function descendants(parent: number): number[] {

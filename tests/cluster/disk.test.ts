@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Cluster, Process, rpc, until } from '../support/cluster.ts';
-import { SmallDisk } from '../support/small-disk.ts';
+import { Cluster, Process, rpc, until } from '../support/processes/cluster.ts';
+import { SmallDisk } from '../support/processes/small-disk.ts';
 
 const DISK_MEBIBYTES = 128;
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { Cluster, MAIN, rpc, until } from '../support/cluster.ts';
+import { Cluster, MAIN, rpc, until } from '../support/processes/cluster.ts';
 
 const REJECTION = "process.once('SIGUSR2',()=>{void%20Promise.reject(new%20Error('planted'))})";
 const REJECTS_AT_SIGUSR2 = { NODE_OPTIONS: `--import=data:text/javascript,${REJECTION}` };

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Broker } from '../../placement/index.ts';
 import { bestPromotions, levelness } from '../placement/oracle.ts';
-import { rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
 import { importedBroker } from '../support/rows.ts';
 
 /** The test waits for silence, so this is long enough for a busy machine that sends four heartbeats a second. */

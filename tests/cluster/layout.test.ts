@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Plan } from '../../placement/index.ts';
 import type { PlacementProgress } from '../../src/node/index.ts';
-import { rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
 
 const POLICY = { approval: 'rebalance', fenceTimeoutMs: 3_600_000, moveStallMs: 3_600_000 };
 const HELD = { copy: true, drain: true, confirm: true };

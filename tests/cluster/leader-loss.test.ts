@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
-import { leaderCounts } from '../support/watcher.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
+import { leaderCounts } from '../support/clients/watcher.ts';
 
 /** Wall clocks hours apart must not matter. */
 const HOURS_APART = (node: number): Record<string, string> => ({
-  NODE_OPTIONS: `--import ${new URL('../support/wall-clock-offset.mjs', import.meta.url).href}`,
+  NODE_OPTIONS: `--import ${new URL('../support/processes/wall-clock-offset.mjs', import.meta.url).href}`,
   TEST_WALL_OFFSET_MS: String((node - 1) * 5 * 3_600_000),
 });
 

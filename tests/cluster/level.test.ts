@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
-import { leaderCounts } from '../support/watcher.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
+import { leaderCounts } from '../support/clients/watcher.ts';
 
 describe('balancing by a real quorum', () => {
   const stage = new Stage();

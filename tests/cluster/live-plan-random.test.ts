@@ -6,10 +6,10 @@ import { parseClusterFile } from '../../src/cluster-file/index.ts';
 import { SCALE, scaled } from '../support/scale.ts';
 import { dice, randomCluster } from '../placement/support/random-cluster.ts';
 import { SEED } from '../placement/support/seed.ts';
-import { comparable, improvesOn } from '../support/comparable-plan.ts';
-import { LivePlans } from '../support/live-plans.ts';
-import type { Moment } from '../support/plan-witness.ts';
-import { Stage } from '../support/stage.ts';
+import { comparable, improvesOn } from '../support/plans/comparable-plan.ts';
+import { LivePlans } from '../support/plans/live-plans.ts';
+import type { Moment } from '../support/plans/plan-witness.ts';
+import { Stage } from '../support/processes/stage.ts';
 
 const CLUSTERS = scaled(200);
 /** About 50 s of work on a fast machine, and more on a busy one. */

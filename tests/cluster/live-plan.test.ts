@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
 
 const FLAGS = ['--expiry-ms', '5000', '--lease-ms', '4000', '--margin-ms', '500'];
 /** Longer than a busy machine needs, so that no time limit interferes with what the test holds back. */

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import type { Assignment } from '../../placement/index.ts';
 import type { BrokerItem } from '../../src/wire/index.ts';
 import { playRound, type Round } from '../chaos/round.ts';
-import { until } from '../support/cluster.ts';
-import { Watcher } from '../support/watcher.ts';
+import { until } from '../support/processes/cluster.ts';
+import { Watcher } from '../support/clients/watcher.ts';
 
 async function cli({ rig }: Round, line: string): Promise<void> {
   const { code, stderr } = await rig.cluster.cli(...line.split(' '));

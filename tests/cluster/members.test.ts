@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { AdminClient } from '../../src/client/index.ts';
 import { createSystemClock } from '../../src/platform/clock.ts';
-import { createWebSocketNet } from '../../src/platform/net-ws.ts';
-import { Cluster, rpc, until, type Process } from '../support/cluster.ts';
+import { createWebSocketNet } from '../../src/platform/net/websocket-net.ts';
+import { Cluster, rpc, until, type Process } from '../support/processes/cluster.ts';
 
 const clusters: Cluster[] = [];
 afterEach(() => Promise.all(clusters.splice(0).map((cluster) => cluster.stop())));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { rpc, until } from '../support/cluster.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
 
 /**
  * The tests depend on broker silence. These times are long enough for the heartbeats of a busy machine, four

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Cluster, type Process, rpc, RpcFailure, until } from '../support/cluster.ts';
-import { skewed } from '../support/layouts.ts';
-import { Stage } from '../support/stage.ts';
-import { Watcher, type WatchedAssignment } from '../support/watcher.ts';
+import { Cluster, type Process, rpc, RpcFailure, until } from '../support/processes/cluster.ts';
+import { skewed } from '../support/plans/layouts.ts';
+import { Stage } from '../support/processes/stage.ts';
+import { Watcher, type WatchedAssignment } from '../support/clients/watcher.ts';
 
 const PATIENT = { fenceTimeoutMs: 3_600_000, moveStallMs: 3_600_000, moveTimeoutMs: 7_200_000 };
 

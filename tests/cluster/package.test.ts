@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../support/cluster.ts';
-import { dependencies, installed, pack, type Packed } from '../support/packed.ts';
+import { freePorts } from '../support/processes/cluster.ts';
+import { dependencies, installed, pack, type Packed } from '../support/processes/packed.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Cluster, type Process, rpc, until } from '../support/cluster.ts';
-import { Watcher } from '../support/watcher.ts';
+import { Cluster, type Process, rpc, until } from '../support/processes/cluster.ts';
+import { Watcher } from '../support/clients/watcher.ts';
 
 const SEEDED = 20;
 const SHARDS = 24;

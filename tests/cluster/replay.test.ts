@@ -2,9 +2,9 @@ import { applyAll } from '../support/apply-all.ts';
 import { describe, expect, it } from 'vitest';
 import { Machine } from '../../src/apply/index.ts';
 import { ChangeRing } from '../../src/watch/index.ts';
-import { clusterFile, skewed } from '../support/layouts.ts';
-import { memberLog } from '../support/member-log.ts';
-import { Stage } from '../support/stage.ts';
+import { clusterFile, skewed } from '../support/plans/layouts.ts';
+import { memberLog } from '../support/processes/member-log.ts';
+import { Stage } from '../support/processes/stage.ts';
 
 describe('the log alone', () => {
   const stage = new Stage();

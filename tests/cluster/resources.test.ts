@@ -3,8 +3,8 @@ import { ShardClient } from '../chaos/client.ts';
 import { Ledger } from '../chaos/ledger.ts';
 import { Load } from '../chaos/load.ts';
 import { Rig } from '../chaos/rig.ts';
-import { until } from '../support/cluster.ts';
-import { metricsOf } from '../support/sized-cluster.ts';
+import { until } from '../support/processes/cluster.ts';
+import { metricsOf } from '../support/processes/sized-cluster.ts';
 
 const flagsOf = (zone: string, disk: string): string[] => ['--zone', zone, '--label', `disk=${disk}`];
 

@@ -5,10 +5,10 @@ import { connect } from 'node:tls';
 import { afterAll, expect, it } from 'vitest';
 import { RpcLink } from '../../src/client/admin-link.ts';
 import { AdminClient, createSystemClock, createWebSocketNet, withTls } from '../../src/client/index.ts';
-import { readTlsFiles, tlsPathsIn } from '../../src/platform/tls-files.ts';
+import { readTlsFiles, tlsPathsIn } from '../../src/platform/tls/files.ts';
 import { TestAuthority, writeKeys, type Keys } from '../support/certificates.ts';
-import { Cluster, until } from '../support/cluster.ts';
-import { adminOf, credentialsIn, initSecrets, securedEnv } from '../support/secured-cluster.ts';
+import { Cluster, until } from '../support/processes/cluster.ts';
+import { adminOf, credentialsIn, initSecrets, securedEnv } from '../support/processes/secured-cluster.ts';
 
 const NODES = [0, 1, 2];
 const parts = { net: createWebSocketNet(), clock: createSystemClock() };

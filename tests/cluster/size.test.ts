@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster, rpc, until } from '../support/cluster.ts';
+import { Cluster, rpc, until } from '../support/processes/cluster.ts';
 import {
   createAll,
   joinBrokers,
@@ -7,7 +7,7 @@ import {
   settled,
   shardsOf,
   type LightBroker,
-} from '../support/sized-cluster.ts';
+} from '../support/processes/sized-cluster.ts';
 
 /** `npm run bench:size` does the same with 100,000 shards. */
 const LAYOUT = { brokers: 12, streams: 150, caches: 100 };

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster, rpc } from '../support/cluster.ts';
-import { memberDisk } from '../support/member-log.ts';
+import { Cluster, rpc } from '../support/processes/cluster.ts';
+import { memberDisk } from '../support/processes/member-log.ts';
 
 /** Together they take several chunks of a snapshot. */
 const RESOURCES = 300;

@@ -1,8 +1,8 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../support/cluster.ts';
-import { BROKERS, StoppingRig } from '../support/stopping-rig.ts';
+import { until } from '../support/processes/cluster.ts';
+import { BROKERS, StoppingRig } from '../support/processes/stopping-rig.ts';
 
 const FLAGS = ['--heartbeat-ms', '500', '--lease-ms', '3500', '--expiry-ms', '4000', '--margin-ms', '300'];
 

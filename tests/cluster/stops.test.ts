@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { AdminResult } from '../../src/client/index.ts';
 import { BROKERS } from '../chaos/rig.ts';
 import { playRound, type Round } from '../chaos/round.ts';
-import { rpc, until } from '../support/cluster.ts';
+import { rpc, until } from '../support/processes/cluster.ts';
 
 /** A drain is paused, cancelled and redirected while clients write. Moves stay in flight by cut links. */
 async function play({ rig, load }: Round): Promise<void> {

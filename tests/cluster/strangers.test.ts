@@ -4,10 +4,10 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, it } from 'vitest';
-import { Cluster, MAIN, until } from '../support/cluster.ts';
-import { Dice } from '../support/dice.ts';
-import { adminOf, credentialsIn, initSecrets, securedEnv } from '../support/secured-cluster.ts';
-import { visit } from '../support/stranger.ts';
+import { Cluster, MAIN, until } from '../support/processes/cluster.ts';
+import { Dice } from '../support/fuzz/dice.ts';
+import { adminOf, credentialsIn, initSecrets, securedEnv } from '../support/processes/secured-cluster.ts';
+import { visit } from '../support/fuzz/stranger.ts';
 
 /** The long run: `TEST_FUZZ_FRAMES=100000`. Each input has a connection of its own. */
 const INPUTS = Number(process.env.TEST_FUZZ_FRAMES ?? 600);

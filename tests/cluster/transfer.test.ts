@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cluster, rpc, until } from '../support/cluster.ts';
+import { Cluster, rpc, until } from '../support/processes/cluster.ts';
 
 const ELECTION_TIMEOUT_MS = 1_500;
 

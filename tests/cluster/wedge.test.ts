@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
-import { Cluster, Process, rpc, RpcFailure, until } from '../support/cluster.ts';
-import { leaderOf, raftStatus } from '../support/leaders.ts';
-import { RpcSocket } from '../support/rpc-socket.ts';
+import { Cluster, Process, rpc, RpcFailure, until } from '../support/processes/cluster.ts';
+import { leaderOf, raftStatus } from '../support/processes/leaders.ts';
+import { RpcSocket } from '../support/clients/rpc-socket.ts';
 
 const NODES = [0, 1, 2];
 const ELECTION_MS = 500;

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RPC_METHODS } from '../../src/wire/index.ts';
-import { needs } from '../support/installed.ts';
+import { needs } from '../support/processes/installed.ts';
 import { blocksOf, commandsOf, isAsShown, isProjectTask, type Block, type Command } from './blocks.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { PAGES, readPage } from './pages.ts';

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_POLICY } from '../../placement/index.ts';
 import type { AdminClient } from '../../src/client/index.ts';
-import { Process, until } from '../support/cluster.ts';
-import { adminOf, credentialsIn } from '../support/secured-cluster.ts';
+import { Process, until } from '../support/processes/cluster.ts';
+import { adminOf, credentialsIn } from '../support/processes/secured-cluster.ts';
 
 /** The pages need not wait for one move after the other. */
 const QUICK = { maxConcurrentMoves: 64, maxConcurrentHandovers: 64, settleMs: 0 };

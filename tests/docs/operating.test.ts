@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { freePorts } from '../support/cluster.ts';
+import { freePorts } from '../support/processes/cluster.ts';
 import { blocksOf, commandsOf } from './blocks.ts';
 import { readPage } from './pages.ts';
 import { Shell } from './shell.ts';

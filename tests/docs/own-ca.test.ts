@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runCli } from '../support/cli.ts';
-import { needs } from '../support/installed.ts';
-import { SecuredNodes } from '../support/secured-nodes.ts';
+import { runCli } from '../support/worlds/cli.ts';
+import { needs } from '../support/processes/installed.ts';
+import { SecuredNodes } from '../support/worlds/secured-nodes.ts';
 
 test('a node starts with the files that docs/own-ca.md makes with openssl, and its admin gets in', async (context) => {
   needs(context, 'openssl');

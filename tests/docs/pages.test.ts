@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { findCommand } from '../../src/cli/command-line.ts';
+import { findCommand } from '../../src/cli/framework/command-line.ts';
 import { buildProgram, type CliEnvironment } from '../../src/cli/index.ts';
 import { defineServe } from '../../src/serve.ts';
 import { blocksOf, commandsOf, isAsShown, proseOf } from './blocks.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { MAIN } from '../support/cluster.ts';
+import { MAIN } from '../support/processes/cluster.ts';
 import type { Command } from './blocks.ts';
 import { ROOT } from './pages.ts';
 

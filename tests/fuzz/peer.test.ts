@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { NO_MEMBERS, type Message } from '../../raft/index.ts';
 import { createSystemClock } from '../../src/platform/clock.ts';
 import { EvenkeelError } from '../../src/errors.ts';
-import { SILENT_LOGGER } from '../../src/platform/logger.ts';
-import { createWebSocketNet } from '../../src/platform/net-ws.ts';
+import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
+import { createWebSocketNet } from '../../src/platform/net/websocket-net.ts';
 import { createSystemRandom } from '../../src/platform/random.ts';
 import {
   LANES,
@@ -13,10 +13,10 @@ import {
   type Lane,
 } from '../../src/wire/peer/codec.ts';
 import { PeerTransport } from '../../src/wire/peer/transport.ts';
-import { Bell } from '../support/bell.ts';
-import { Dice } from '../support/dice.ts';
-import { bareLane, greetedLane, helloOf, identityOf } from '../support/peer-client.ts';
-import { spoilBytes } from '../support/spoil.ts';
+import { Bell } from '../support/fakes/bell.ts';
+import { Dice } from '../support/fuzz/dice.ts';
+import { bareLane, greetedLane, helloOf, identityOf } from '../support/clients/peer-client.ts';
+import { spoilBytes } from '../support/fuzz/spoil.ts';
 import { scaled } from '../support/scale.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { Dice } from '../support/dice.ts';
-import { FuzzNode } from '../support/fuzz-node.ts';
-import { FuzzSocket } from '../support/fuzz-socket.ts';
-import { spoilBytes, spoilJson } from '../support/spoil.ts';
+import { Dice } from '../support/fuzz/dice.ts';
+import { FuzzNode } from '../support/fuzz/fuzz-node.ts';
+import { FuzzSocket } from '../support/fuzz/fuzz-socket.ts';
+import { spoilBytes, spoilJson } from '../support/fuzz/spoil.ts';
 import { scaled } from '../support/scale.ts';
 
 /**

@@ -29,7 +29,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/election.ts',
+        file: 'raft/core/election.ts',
         find: 'const free = core.votedFor === from || (core.votedFor === null && core.leaderId === null);',
         replace: 'const free = core.leaderId === null || core.votedFor === from;',
       },
@@ -42,7 +42,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/election.ts',
+        file: 'raft/core/election.ts',
         find: "core.sendAfter(core.hardStateWriteId, from, { type: 'voteReply', granted: true });",
         replace: "core.send(from, { type: 'voteReply', granted: true });",
       },
@@ -55,7 +55,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 15,
     edits: [
       {
-        file: 'raft/log.ts',
+        file: 'raft/core/log.ts',
         find: 'return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);',
         replace: 'return lastTerm + lastIndex >= 0;',
       },
@@ -68,7 +68,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 20,
     edits: [
       {
-        file: 'raft/quorum.ts',
+        file: 'raft/core/quorum.ts',
         find: 'const needed = (voters.length >> 1) + 1;',
         replace: 'const needed = (voters.length + 1) >> 1;',
       },
@@ -82,7 +82,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'isolate',
     edits: [
       {
-        file: 'raft/election.ts',
+        file: 'raft/core/election.ts',
         find: 'if (mayCampaign(core)) startPreVote(core);',
         replace: 'if (mayCampaign(core)) campaign(core, true);',
       },
@@ -95,7 +95,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/follower.ts',
+        file: 'raft/core/follower.ts',
         find: 'const index = Math.min(core.matchedIndex, log.durableIndex);\n  const whole = core.matchedIndex <= log.durableIndex;',
         replace: 'const index = core.matchedIndex;\n  const whole = true;',
       },
@@ -108,7 +108,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/replication.ts',
+        file: 'raft/core/replication.ts',
         find: 'if (id === core.id) return core.log.durableIndex;',
         replace: 'if (id === core.id) return core.log.lastIndex;',
       },
@@ -121,7 +121,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/replication.ts',
+        file: 'raft/core/replication.ts',
         find: 'if (reached <= before || log.termAt(reached) !== core.term) return;',
         replace: 'if (reached <= before) return;',
       },
@@ -134,7 +134,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 55,
     edits: [
       {
-        file: 'raft/follower.ts',
+        file: 'raft/core/follower.ts',
         find: 'if (log.termAt(rest.prevIndex) !== rest.prevTerm) {',
         replace: 'if (log.termAt(rest.prevIndex) === null) {',
       },
@@ -147,7 +147,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/pending-proposals.ts',
+        file: 'raft/node/proposals.ts',
         find: 'this.#placed.set(index, proposal);',
         replace:
           "this.#placed.set(index, proposal);\n      proposal.resolve({ index, term, result: { type: 'written' } });",
@@ -161,7 +161,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'raft/replication.ts',
+        file: 'raft/core/replication.ts',
         find: 'id === core.id ? core.leaderReads.round : (core.progress.get(id)?.ackedRound ?? 0);',
         replace: 'core.progress.size >= 0 || id === core.id ? core.leaderReads.round : 0;',
       },
@@ -174,7 +174,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 15,
     edits: [
       {
-        file: 'raft/replication.ts',
+        file: 'raft/core/replication.ts',
         find: 'return core.log.commitIndex >= core.termStartIndex;',
         replace: 'return core.termStartIndex > 0;',
       },
@@ -200,7 +200,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 35,
     edits: [
       {
-        file: 'raft/snapshots.ts',
+        file: 'raft/node/snapshots.ts',
         find: 'const meta = core.snapshotAt(applier.appliedIndex);',
         replace: 'const meta = core.snapshotAt(Math.min(applier.appliedIndex + 1, core.log.commitIndex));',
       },
@@ -228,7 +228,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'membersChange,kill,isolate,transfer,slowLink,strand',
     edits: [
       {
-        file: 'raft/configuration.ts',
+        file: 'raft/core/configuration.ts',
         find: 'return moved.length > 1 ? enterJoint(configuration, changes) : simpleChange(configuration, changes);',
         replace: 'return moved.length > 1 ? target : simpleChange(configuration, changes);',
       },
@@ -242,7 +242,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'membersChange,kill,isolate,transfer,slowLink,strand',
     edits: [
       {
-        file: 'raft/replication.ts',
+        file: 'raft/core/replication.ts',
         find: 'const reached = committedIndex(log.configuration, (id) => matchOf(core, id));',
         replace:
           'const voters = [...log.configuration.voters, ...log.configuration.learners];\n  const reached = committedIndex({ ...log.configuration, voters }, (id) => matchOf(core, id));',
@@ -284,7 +284,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'placement/model/write.ts',
+        file: 'placement/model/shard/write.ts',
         find: 'if (step.expect !== generation) {',
         replace: 'if (step.expect < 0) {',
       },
@@ -298,7 +298,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'leaderDiskHangs',
     edits: [
       {
-        file: 'src/node/disk-guard.ts',
+        file: 'src/node/disk/guard.ts',
         find: 'if (member === self && nowMs - firstMs >= PATIENCE_MS) this.#handOver(nowMs);',
         replace: 'if (member === self && firstMs > nowMs) this.#handOver(nowMs);',
       },
@@ -344,7 +344,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/broker/copy-sink.ts',
+        file: 'src/broker/copy/sink.ts',
         find: 'const end = await log.appendAt(message.from, records);',
         replace:
           'const end = message.from === log.end ? log.end + records.length : null;\n        void log.appendAt(message.from, records);',

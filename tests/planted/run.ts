@@ -8,7 +8,7 @@ import { PLANTED_FAULTS, type Edit, type PlantedFault } from './faults.ts';
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 const SETTINGS = ['package.json', 'tsconfig.json', 'scripts/bundle-sim.mjs'];
-const PARTS = ['raft', 'placement', 'src', 'tests/sim', 'tests/support', ...SETTINGS];
+const PARTS = ['raft', 'placement', 'src', 'sim', 'tests/sim', 'tests/support', ...SETTINGS];
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
 const USAGE = `npm run sim:planted -- [--only PATTERN] [--jobs N]

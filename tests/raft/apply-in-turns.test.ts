@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Applier } from '../../raft/applier.ts';
-import type { RaftCore } from '../../raft/core.ts';
+import { Applier } from '../../raft/node/applier.ts';
+import type { RaftCore } from '../../raft/core/core.ts';
 import { checkedLimits } from '../../raft/limits.ts';
 import {
   NO_MEMBERS,

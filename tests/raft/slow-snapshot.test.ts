@@ -9,10 +9,10 @@ import {
   type StateMachine,
   type Transport,
 } from '../../raft/index.ts';
-import { SILENT_LOGGER } from '../../src/platform/logger.ts';
-import { SimNetwork, SimProcess, SimWorld } from '../../src/sim/index.ts';
+import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
+import { SimNetwork, SimProcess, SimWorld } from '../../sim/index.ts';
 import { PeerTransport } from '../../src/wire/peer/transport.ts';
-import { identityOf } from '../support/peer-client.ts';
+import { identityOf } from '../support/clients/peer-client.ts';
 
 const MIB = 1024 * 1024;
 /** The transfer takes 40 s and has some 800 chunks, as that of 200 MiB does at 5 MiB/s. */

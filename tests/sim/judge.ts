@@ -4,7 +4,7 @@ import {
   type SimOperationRecord,
   type SimPlan,
   type SimResult,
-} from '../../src/sim/index.ts';
+} from '../../sim/index.ts';
 import { checkLinearizable } from '../support/linearizability.ts';
 import { registerModel } from '../support/register.ts';
 

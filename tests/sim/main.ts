@@ -11,7 +11,7 @@ import {
   shrinkPlan,
   type SimPlan,
   type SimResult,
-} from '../../src/sim/index.ts';
+} from '../../sim/index.ts';
 import { play } from './judge.ts';
 import { playInWorkers, type PlayedSeed, type SeedTask } from './workers.ts';
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { drawPlan, RAFT_KIT, SERVER_KIT } from '../../src/sim/index.ts';
+import { drawPlan, RAFT_KIT, SERVER_KIT } from '../../sim/index.ts';
 import { play } from './judge.ts';
 import { playInWorkers, type SeedTask } from './workers.ts';
 import { scaled } from '../support/scale.ts';

@@ -1,4 +1,4 @@
-import { drawPlan, RAFT_KIT, SERVER_KIT } from '../../src/sim/index.ts';
+import { drawPlan, RAFT_KIT, SERVER_KIT } from '../../sim/index.ts';
 import { play } from './judge.ts';
 import type { PlayedSeed, SeedTask } from './workers.ts';
 

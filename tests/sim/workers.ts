@@ -1,5 +1,5 @@
 import { fork, type ChildProcess } from 'node:child_process';
-import type { SimResult } from '../../src/sim/index.ts';
+import type { SimResult } from '../../sim/index.ts';
 
 /** A seed makes much garbage, little of it lives long, and other seeds need the other cores. */
 const WORKER_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'];

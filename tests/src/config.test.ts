@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { OPEN_ACCESS } from '../../src/access/index.ts';
 import { SERVE_OPTIONS, readServeConfig } from '../../src/config.ts';
-import { runCli } from '../support/cli.ts';
+import { runCli } from '../support/worlds/cli.ts';
 
 const MEMBERS = 'n1=127.0.0.1:7501,n2=127.0.0.1:7502,n3=[::1]:7503';
 const FLAGS = { nodeId: 'n1', clusterId: 'demo', members: MEMBERS, dataDir: '/data' };

@@ -29,23 +29,29 @@ const roomsOf = (entry: string): string[] =>
 
 /** Lists the files of src/cli that one of them imports when they are needed. */
 function deferredBy(file: string): string[] {
-  const source = readFileSync(join(ROOT, 'src/cli', file), 'utf8');
-  return [...source.matchAll(/import\('\.\/(.+?)'\)/g)].map(([, name]) => `src/cli/${name}`);
+  const source = readFileSync(join(ROOT, file), 'utf8');
+  return [...source.matchAll(/import\('(\..+?)'\)/g)].map(([, name]) => join(dirname(file), name));
 }
 
 const LIGHT = ['commander', 'ws'];
-const NOUN_FILES = ['nouns.ts', 'broker.ts', 'cluster.ts'].flatMap(deferredBy);
+const NOUN_FILES = [
+  'src/cli/nouns.ts',
+  'src/cli/commands/broker/command.ts',
+  'src/cli/commands/cluster/command.ts',
+].flatMap(deferredBy);
 
 test('the binary starts without loading any noun', () => {
-  expect(NOUN_FILES).toContain('src/cli/broker.ts');
+  expect(NOUN_FILES).toContain('src/cli/commands/broker/command.ts');
   expect(NOUN_FILES.filter((file) => loadedBy('src/program.ts').has(file))).toEqual([]);
 });
 
 // `plan` and `simulate` need the planner.
-test.each(['src/program.ts', ...new Set(NOUN_FILES)].filter((file) => file !== 'src/cli/offline.ts'))(
-  '%s loads no whole room, and no package but commander and ws',
-  (file) =>
-    expect([...packagesOf(file), ...roomsOf(file)].filter((name) => !LIGHT.includes(name))).toEqual([]),
+test.each(
+  ['src/program.ts', ...new Set(NOUN_FILES)].filter(
+    (file) => file !== 'src/cli/commands/placement/offline.ts',
+  ),
+)('%s loads no whole room, and no package but commander and ws', (file) =>
+  expect([...packagesOf(file), ...roomsOf(file)].filter((name) => !LIGHT.includes(name))).toEqual([]),
 );
 
 test('a node loads what a client command does not', () => {

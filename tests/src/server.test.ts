@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ServerWorld, type ServerLife } from '../support/server-world.ts';
+import { ServerWorld, type ServerLife } from '../support/worlds/server-world.ts';
 
 describe('startNode', () => {
   it('closes everything if it cannot start', async () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { VERSION } from '../../src/version.ts';
-import { runCli } from '../support/cli.ts';
+import { runCli } from '../support/worlds/cli.ts';
 
 it('the version matches package.json', () => {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');

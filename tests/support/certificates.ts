@@ -3,11 +3,11 @@ import {
   issueCertificate,
   type KeyPair,
   type Subject,
-} from '../../src/platform/certificate-authority.ts';
-import { SILENT_LOGGER, type Logger } from '../../src/platform/logger.ts';
-import type { RotatingKeys, TlsKeys } from '../../src/platform/net.ts';
-import { writePrivateFile } from '../../src/platform/private-file.ts';
-import { tlsPathsIn } from '../../src/platform/tls-files.ts';
+} from '../../src/platform/tls/certificate-authority.ts';
+import { SILENT_LOGGER, type Logger } from '../../src/platform/logging/logger.ts';
+import type { RotatingKeys, TlsKeys } from '../../src/platform/net/net.ts';
+import { writePrivateFile } from '../../src/platform/disk/private-file.ts';
+import { tlsPathsIn } from '../../src/platform/tls/files.ts';
 
 export type Keys = KeyPair & { readonly ca: string };
 

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openDataDirectory, type DataDirectory } from '../../src/log/index.ts';
-import type { Disk } from '../../src/platform/disk.ts';
-import { createLevelDisk } from '../../src/platform/disk-leveldb.ts';
+import type { Disk } from '../../src/platform/disk/disk.ts';
+import { createLevelDisk } from '../../src/platform/disk/leveldb-disk.ts';
 import { createSystemRandom } from '../../src/platform/random.ts';
 
 const TEST_CLUSTER = 'test';

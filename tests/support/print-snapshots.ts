@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { Machine } from '../../src/apply/index.ts';
 import { ChangeRing } from '../../src/watch/index.ts';
-import { Dice } from './dice.ts';
+import { Dice } from './fuzz/dice.ts';
 import { Harness } from '../src/apply/harness.ts';
 import { prepare, runScript, scriptArbitrary } from '../src/apply/script.ts';
 

@@ -1,4 +1,4 @@
-import { isServing, MODES, overridableFields, type Broker } from '../../../placement/index.ts';
+import { isServing, MODES, overridableFields, type Broker } from '../../../placement/model/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { departureFact } from './departures.ts';
 import { differences } from './differences.ts';

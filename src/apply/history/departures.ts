@@ -1,4 +1,4 @@
-import { isServing, type Broker } from '../../../placement/index.ts';
+import { isServing, type Broker } from '../../../placement/model/index.ts';
 import type { Fact } from './fact.ts';
 
 /** Returns the shutdown, eviction or report of a disk in a change of one incarnation, or `null`. */

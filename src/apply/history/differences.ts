@@ -1,4 +1,4 @@
-import { compareStrings, type Field, type FieldTable } from '../../../placement/index.ts';
+import { compareStrings, type Field, type FieldTable } from '../../../placement/model/index.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,5 @@
-import type { Cause, SimChange } from '../../../placement/index.ts';
+import type { Cause } from '../../../placement/model/index.ts';
+import type { SimChange } from '../../../placement/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
 

@@ -1,4 +1,4 @@
-import { splitShard } from '../../../placement/index.ts';
+import { splitShard } from '../../../placement/model/index.ts';
 import type { Command, CommandEnvelope } from '../../command/index.ts';
 import type { ClusterState, HistoryRow, Phrase } from '../../state/index.ts';
 import { cut } from '../cut.ts';

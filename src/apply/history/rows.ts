@@ -4,7 +4,7 @@ import {
   resourceFields,
   resourceKey,
   type Resource,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import { brokerFacts } from './brokers.ts';
 import { differences } from './differences.ts';
 import type { Fact, Written } from './fact.ts';

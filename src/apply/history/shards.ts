@@ -1,4 +1,4 @@
-import { BY_HAND, type Assignment, type LayoutHeader } from '../../../placement/index.ts';
+import { BY_HAND, type Assignment, type LayoutHeader } from '../../../placement/model/index.ts';
 import type { PlacementRow, RowResult } from '../../command/index.ts';
 import type { Phrase } from '../../state/index.ts';
 import { causesPhrase, type Applied, type Fact } from './fact.ts';

@@ -1,4 +1,5 @@
-import { splitShard, type ClusterFile, type SimChange, type SimObserver } from '../../../placement/index.ts';
+import { splitShard, type ClusterFile } from '../../../placement/model/index.ts';
+import type { SimChange, SimObserver } from '../../../placement/index.ts';
 import type { HistoryRow } from '../../state/index.ts';
 import type { Fact } from './fact.ts';
 import { stored } from './record.ts';

@@ -1,4 +1,4 @@
-import type { Stop } from '../../../placement/index.ts';
+import type { Stop } from '../../../placement/model/index.ts';
 import { causesPhrase, type Fact, type Written } from './fact.ts';
 import { ending, lasting } from './times.ts';
 

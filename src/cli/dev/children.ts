@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { EvenkeelError } from '../../errors.ts';
 import { timedOut } from '../../platform/give-up.ts';
-import { CREDENTIAL_VARIABLES } from '../connection.ts';
+import { CREDENTIAL_VARIABLES } from '../framework/connection.ts';
 
 const STOP_TIMEOUT_MS = 5_000;
 /** How many lines of a child's log an error shows. */

@@ -1,9 +1,9 @@
 import { Option } from 'commander';
-import { parseCount, parseDuration, parsePositive } from '../arguments.ts';
-import type { CliEnvironment } from '../environment.ts';
-import { CliExit } from '../run.ts';
+import { parseCount, parseDuration, parsePositive } from '../framework/arguments.ts';
+import type { CliEnvironment } from '../framework/environment.ts';
+import { CliExit } from '../framework/run.ts';
 import type { DevOptions } from './run.ts';
-import type { CliCommand } from '../command.ts';
+import type { CliCommand } from '../framework/command.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 

@@ -1,6 +1,6 @@
-import { painted } from '../colour.ts';
-import { printableLines } from '../output.ts';
-import { levelsText } from '../placement.ts';
+import { painted } from '../framework/output/colour.ts';
+import { printableLines } from '../framework/output/output.ts';
+import { levelsText } from '../commands/placement/command.ts';
 import { countText, type Display, type Frame, type Setting } from './frame.ts';
 import { suggestions } from './suggestions.ts';
 

@@ -1,9 +1,9 @@
-import type { Levels } from '../../../placement/index.ts';
+import type { Levels } from '../../../placement/model/index.ts';
 import { AdminWatch } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { PlacementStatus } from '../../node/index.ts';
 import type { BrokerItem, MemberRow } from '../../wire/index.ts';
-import { listShards } from '../shard.ts';
+import { listShards } from '../commands/shard/command.ts';
 import type { Frame } from './frame.ts';
 import type { Group } from './group.ts';
 import { MoveCounter } from './moves.ts';

@@ -1,4 +1,4 @@
-import { splitShard, type Levels } from '../../../placement/index.ts';
+import { splitShard, type Levels } from '../../../placement/model/index.ts';
 import type { BrokerItem } from '../../wire/index.ts';
 import type { FinishedMove } from './moves.ts';
 

@@ -1,8 +1,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
-import { tlsPathsIn } from '../../platform/tls-files.ts';
-import type { SecurityDirectory } from '../security-directory.ts';
+import { tlsPathsIn } from '../../platform/tls/files.ts';
+import type { SecurityDirectory } from '../commands/security/directory.ts';
 import { Child } from './children.ts';
 import type { DevBroker } from './layout.ts';
 import type { NodePorts } from './ports.ts';

@@ -8,11 +8,11 @@ import {
   inOrder,
   type Broker,
   type RowOf,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import { FILE_VALUES, rowSchema } from '../../cluster-file/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { CliEnvironment } from '../environment.ts';
-import { readClusterFile } from '../import-export.ts';
+import type { CliEnvironment } from '../framework/environment.ts';
+import { readClusterFile } from '../commands/cluster/import-export.ts';
 import { checkFree, choosePorts, type NodePorts } from './ports.ts';
 
 const DEFAULT_NODES = 3;

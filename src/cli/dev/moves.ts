@@ -1,4 +1,4 @@
-import { splitShard, type Assignment, type Levels, type Reason } from '../../../placement/index.ts';
+import { splitShard, type Assignment, type Levels, type Reason } from '../../../placement/model/index.ts';
 import type { Notification } from '../../client/index.ts';
 import { moveResult } from '../../views/index.ts';
 

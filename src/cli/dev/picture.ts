@@ -1,5 +1,5 @@
-import { paint, painted, type Tone } from '../colour.ts';
-import { counted, resourceText } from '../output.ts';
+import { paint, painted, type Tone } from '../framework/output/colour.ts';
+import { counted, resourceText } from '../framework/output/output.ts';
 import { countText, type Frame, type Setting } from './frame.ts';
 import { clipped, leaderTable } from './leader-table.ts';
 import type { FinishedMove } from './moves.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { CREDENTIAL_VARIABLES } from '../connection.ts';
-import type { CliEnvironment } from '../environment.ts';
-import { shellWord } from '../output.ts';
-import type { SecurityDirectory } from '../security-directory.ts';
+import { CREDENTIAL_VARIABLES } from '../framework/connection.ts';
+import type { CliEnvironment } from '../framework/environment.ts';
+import { shellWord } from '../framework/output/output.ts';
+import type { SecurityDirectory } from '../commands/security/directory.ts';
 import { DEV_CLUSTER_ID } from './group.ts';
 import type { Layout } from './layout.ts';
 
@@ -18,7 +18,7 @@ export async function prepareSecrets(
 ): Promise<SecurityDirectory | null> {
   const path = resolve(dataDirectory, 'secrets');
   if (!isAsked && !existsSync(path)) return null;
-  const secrets = new (await import('../security-directory.ts')).SecurityDirectory(path);
+  const secrets = new (await import('../commands/security/directory.ts')).SecurityDirectory(path);
   await secrets.prepare(DEV_CLUSTER_ID);
   for (const i of ports.keys()) await secrets.issueMember(`n${i + 1}`);
   for (const { id } of brokers) await secrets.issueClient(`broker/${id}`);

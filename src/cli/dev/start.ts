@@ -1,9 +1,9 @@
 import { basename } from 'node:path';
 import type { AdminClient } from '../../client/index.ts';
-import type { Connection } from '../connection.ts';
-import type { CliEnvironment } from '../environment.ts';
-import { importCluster, readClusterFile } from '../import-export.ts';
-import { listShards } from '../shard.ts';
+import type { Connection } from '../framework/connection.ts';
+import type { CliEnvironment } from '../framework/environment.ts';
+import { importCluster, readClusterFile } from '../commands/cluster/import-export.ts';
+import { listShards } from '../commands/shard/command.ts';
 import type { Child } from './children.ts';
 import type { Display } from './frame.ts';
 import type { Group } from './group.ts';

@@ -1,6 +1,6 @@
 import { basename, relative } from 'node:path';
-import type { CliEnvironment } from '../environment.ts';
-import { resourceText } from '../output.ts';
+import type { CliEnvironment } from '../framework/environment.ts';
+import { resourceText } from '../framework/output/output.ts';
 import type { Frame, Setting } from './frame.ts';
 
 /** Returns the words that start this program from the current folder. */

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { StuckShards } from '../../node/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
 

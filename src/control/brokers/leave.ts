@@ -1,4 +1,4 @@
-import { delaysShutdown } from '../../../placement/index.ts';
+import { delaysShutdown } from '../../../placement/model/index.ts';
 import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';

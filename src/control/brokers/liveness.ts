@@ -1,4 +1,4 @@
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { SessionRef } from '../../node/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { BrokerRegistration } from '../../../placement/index.ts';
+import type { BrokerRegistration } from '../../../placement/model/index.ts';
 import { storeOf } from '../../state/index.ts';
 
 /** A registration whose entry may or may not be applied. */

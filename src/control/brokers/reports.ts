@@ -1,11 +1,6 @@
-import {
-  isNearEnough,
-  type Assignment,
-  type Policy,
-  type Reports,
-  type ShardReport,
-} from '../../../placement/index.ts';
-import { ownValue } from '../../platform/own-value.ts';
+import { isNearEnough } from '../../../placement/walk/index.ts';
+import type { Assignment, Policy, Reports, ShardReport } from '../../../placement/model/index.ts';
+import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { OffsetReport } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow } from '../../state/index.ts';
 

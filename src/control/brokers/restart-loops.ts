@@ -1,4 +1,4 @@
-import { isServing } from '../../../placement/index.ts';
+import { isServing } from '../../../placement/model/index.ts';
 import type { AssignmentRow, BrokerRow, Change, StateView } from '../../state/index.ts';
 import { leaseEndMs } from './liveness.ts';
 import type { BrokerTimings } from './timings.ts';

@@ -1,4 +1,4 @@
-import { isServing, policyInForce, type Assignment } from '../../../placement/index.ts';
+import { isServing, policyInForce, type Assignment } from '../../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { Liveness } from './liveness.ts';
 import type { ReportBook } from './reports.ts';

@@ -1,11 +1,11 @@
-import { nextModeEndMs, nextPauseEndMs } from '../../../placement/index.ts';
-import type { Timer } from '../../../raft/index.ts';
+import { nextModeEndMs, nextPauseEndMs } from '../../../placement/model/index.ts';
+import type { Timer } from '../../platform/clock.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';
-import { MAX_STOPPING_MS } from '../../../placement/index.ts';
+import { MAX_STOPPING_MS } from '../../../placement/model/index.ts';
 import type { Suspect } from './unresponsive.ts';
 
 /**

@@ -1,24 +1,16 @@
 import {
   abandonRefusal,
   Cluster,
-  explainShard,
   operatorCancel,
   operatorCancelAll,
   operatorMove,
-  plan,
-  Planner,
-  type AimRow,
   type Cancellations,
-  type Explanation,
   type Facts,
   type MoveRequest,
   type OperatorAnswer,
-  type Plan,
-  type Reports,
-  type Scope,
-  type Snapshot,
-  type Step,
-} from '../../../placement/index.ts';
+} from '../../../placement/walk/index.ts';
+import { explainShard, plan, Planner, type Explanation } from '../../../placement/index.ts';
+import type { AimRow, Plan, Reports, Scope, Snapshot, Step } from '../../../placement/model/index.ts';
 import type { Intent, Price } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summaryOf, type PlanSummary } from './plan-summary.ts';

@@ -1,4 +1,5 @@
-import type { AimRow, Assignment, Broker, Facts, Plan, Resource } from '../../../placement/index.ts';
+import type { AimRow, Assignment, Broker, Plan, Resource } from '../../../placement/model/index.ts';
+import type { Facts } from '../../../placement/walk/index.ts';
 import type { PlanInput, PlannerQuestion } from './host.ts';
 import type { PlanSummary } from './plan-summary.ts';
 

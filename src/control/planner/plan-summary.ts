@@ -1,4 +1,4 @@
-import type { DecidedLayout, PassResult, WaitingRow } from '../../../placement/index.ts';
+import type { DecidedLayout, PassResult, WaitingRow } from '../../../placement/model/index.ts';
 
 /** The rows of a list, grouped by reason code in order of first occurrence. */
 export type RowsByReason = ReadonlyMap<string, { readonly count: number; readonly first: WaitingRow }>;

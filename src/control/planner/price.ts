@@ -1,11 +1,11 @@
+import { plan } from '../../../placement/index.ts';
 import {
-  plan,
   resourceKey,
   splitShard,
   withAim,
   type Reports,
   type Snapshot,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import type { Intent, Price } from '../../node/index.ts';
 
 /** Lays the cluster out as it would be after changes that are not written. */

@@ -1,4 +1,4 @@
-import { assignmentRow } from '../../../placement/index.ts';
+import { assignmentRow } from '../../../placement/model/index.ts';
 import type { AssignmentRow, Change, StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { ROWS_PER_MESSAGE, type StatePart } from './messages.ts';

@@ -1,6 +1,6 @@
 import type { Worker } from 'node:worker_threads';
-import type { Clock } from '../../../raft/index.ts';
-import type { Plan } from '../../../placement/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Plan } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';

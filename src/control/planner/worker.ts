@@ -1,12 +1,7 @@
 import { parentPort } from 'node:worker_threads';
-import {
-  Cluster,
-  plan,
-  Planner,
-  resourceKey,
-  type Assignment,
-  type Snapshot,
-} from '../../../placement/index.ts';
+import { Cluster } from '../../../placement/walk/index.ts';
+import { plan, Planner } from '../../../placement/index.ts';
+import { resourceKey, type Assignment, type Snapshot } from '../../../placement/model/index.ts';
 import { answerQuestion } from './host.ts';
 import {
   COUNTS_PER_MESSAGE,

@@ -1,4 +1,4 @@
-import { DISK_HEALTHS, isServing, LIFECYCLES, MODES } from '../../../placement/index.ts';
+import { DISK_HEALTHS, isServing, LIFECYCLES, MODES } from '../../../placement/model/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { counter, gauge, type Metric } from '../metric.ts';
 import type { Scrape } from '../sources.ts';

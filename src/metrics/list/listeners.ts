@@ -1,4 +1,4 @@
-import { REFUSAL_KINDS } from '../../platform/net.ts';
+import { REFUSAL_KINDS } from '../../platform/net/net.ts';
 import { gauge, total } from '../metric.ts';
 
 const PORTS = ['client', 'peer'] as const;

@@ -1,4 +1,4 @@
-import { MOVE_ROLES, moveFields, REASONS, type Move } from '../../../placement/index.ts';
+import { MOVE_ROLES, moveFields, REASONS, type Move } from '../../../placement/model/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { MOVE_RESULTS, moveResult, type MoveResult } from '../../views/index.ts';
 import { counter, gauge, histogram } from '../metric.ts';

@@ -1,4 +1,4 @@
-import { causeFields, REASONS, STEPS } from '../../../placement/index.ts';
+import { causeFields, REASONS, STEPS } from '../../../placement/model/index.ts';
 import type { LastPlan } from '../../control/index.ts';
 import { gauge, MS_PER_SECOND, total, type Metric } from '../metric.ts';
 

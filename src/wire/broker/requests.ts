@@ -3,10 +3,10 @@ import {
   registrationFields,
   type BrokerRegistration,
   type DiskHealth,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
 import type { ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { checkLengths } from '../../platform/lengths.ts';
+import { checkLengths } from '../../platform/encoding/lengths.ts';
 import type { CopyReportMessage, HistoryPosition } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Guard } from '../../access/index.ts';
 import {
   CLOSE,
@@ -7,7 +7,7 @@ import {
   MSGPACK_SUBPROTOCOL,
 } from '../../protocol/index.ts';
 import type { ControlNode } from '../../node/index.ts';
-import type { Connection, Route } from '../../platform/net.ts';
+import type { Connection, Route } from '../../platform/net/net.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 import type { Change } from '../../state/index.ts';
 import { BrokerSession } from './session.ts';

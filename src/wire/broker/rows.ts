@@ -1,4 +1,4 @@
-import { assignmentRow, brokerRow, splitShard } from '../../../placement/index.ts';
+import { assignmentRow, brokerRow, splitShard } from '../../../placement/model/index.ts';
 import { ADOPTED } from '../../command/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../protocol/index.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Guard, Pass, Quota } from '../../access/index.ts';
 import {
   brokerCodec,
@@ -17,9 +17,9 @@ import {
 } from '../../node/index.ts';
 import { quote } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Connection } from '../../platform/net.ts';
+import type { Connection } from '../../platform/net/net.ts';
 import type { BrokerRow } from '../../state/index.ts';
-import { withoutSecrets } from '../../platform/secrets.ts';
+import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { checkWatchStart } from '../watch-start.ts';

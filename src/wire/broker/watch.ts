@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../raft/index.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';

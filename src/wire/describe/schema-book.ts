@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { ERRORS } from '../../errors.ts';
 import { VERSION } from '../../version.ts';
 import type { RpcMethod } from '../rpc/method.ts';
-import { counterSchema } from '../rpc/schemas.ts';
+import { counterSchema } from '../rpc/schemas/common.ts';
 
 export type JsonSchema = z.core.JSONSchema.JSONSchema;
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Guard, Pass } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { handshakeOf } from '../../platform/handshake.ts';
+import { handshakeOf } from '../../platform/net/handshake.ts';
 import { keepPace } from './respond.ts';
 
 /** The paths that run no method, and the role that each needs. `null`: open to everybody. */

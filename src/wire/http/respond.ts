@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Clock, Timer } from '../../../raft/index.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import { BYTES_PER_REQUEST, type Quota } from '../../access/index.ts';
 import { ERRORS, EvenkeelError } from '../../errors.ts';
-import { adviceFor } from '../../platform/refusal.ts';
-import type { Reply } from '../rpc/answer-memory.ts';
-import { READ_WINDOW_MS, ReadPace } from '../rpc/read-pace.ts';
+import { adviceFor } from '../../platform/net/refusal.ts';
+import type { Reply } from '../rpc/limits/answer-memory.ts';
+import { READ_WINDOW_MS, ReadPace } from '../rpc/limits/read-pace.ts';
 import type { Caller } from '../rpc/call.ts';
 import { MAX_RPC_MESSAGE_BYTES } from '../../protocol/index.ts';
 

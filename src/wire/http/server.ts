@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Pass } from '../../access/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';

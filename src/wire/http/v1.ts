@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as z from 'zod';
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Pass } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { REQUEST_JSON } from '../../platform/lengths.ts';
-import { parseStrictJson } from '../../platform/strict-json.ts';
+import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
+import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
 import { readJsonBody, sendError, sendReply, sendWrongVerb, verbOf } from './respond.ts';
 import type { Caller } from '../rpc/call.ts';
 import { RPC_METHODS } from '../rpc/registry.ts';

@@ -1,8 +1,9 @@
 import { MAX_CALL_BYTES } from '../../node/index.ts';
-import type { Clock, MemberId, Message } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { MemberId, Message } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Logger } from '../../platform/logger.ts';
-import type { Connection, Route } from '../../platform/net.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import type { Connection, Route } from '../../platform/net/net.ts';
 import { failureOf } from './calls.ts';
 import {
   LANES,

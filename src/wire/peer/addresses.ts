@@ -1,4 +1,4 @@
-import { parseAddress } from '../../platform/address.ts';
+import { parseAddress } from '../../platform/net/address.ts';
 
 /**
  * The addresses at which one peer may be, and the one to dial next. Changing the group's record takes a quorum, which

@@ -1,6 +1,7 @@
-import type { Clock, Configuration, MemberId, Message } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Configuration, MemberId, Message } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { ownValue } from '../../platform/own-value.ts';
+import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { Applicant } from '../../node/index.ts';
 import type { HelloFrame, PeerIdentity, Roster } from './codec.ts';
 

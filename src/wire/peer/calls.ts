@@ -1,5 +1,5 @@
 import { MAX_CALL_BYTES } from '../../node/index.ts';
-import type { Clock, Timer } from '../../../raft/index.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { type AnswerFrame, type FailureFrame, type RequestFrame } from './codec.ts';
 

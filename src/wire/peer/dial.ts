@@ -1,6 +1,7 @@
-import type { Clock, MemberId } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { MemberId } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Connection, Net } from '../../platform/net.ts';
+import type { Connection, Net } from '../../platform/net/net.ts';
 import {
   PEER_PROTOCOL,
   PERMANENT_LANES,

@@ -1,7 +1,9 @@
-import type { Clock, MemberId, Message, Random, Snapshot, Timer } from '../../../raft/index.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+import type { MemberId, Message, Snapshot } from '../../../raft/index.ts';
+import type { Random } from '../../platform/random.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Logger } from '../../platform/logger.ts';
-import type { Connection, Net } from '../../platform/net.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import type { Connection, Net } from '../../platform/net/net.ts';
 import { PeerAddresses } from './addresses.ts';
 import { OutgoingCalls } from './calls.ts';
 import {

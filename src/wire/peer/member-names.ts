@@ -1,5 +1,5 @@
 import type { MemberId } from '../../../raft/index.ts';
-import type { Certificate } from '../../platform/net.ts';
+import type { Certificate } from '../../platform/net/net.ts';
 
 /** Reads from a certificate which member of this cluster owns it. */
 export class MemberNames {

@@ -1,6 +1,6 @@
 import type { Snapshot } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Connection } from '../../platform/net.ts';
+import type { Connection } from '../../platform/net/net.ts';
 import { OutgoingCalls } from './calls.ts';
 import { CHUNK_METHOD, decodeChunk, encodeChunkRequest } from './chunks.ts';
 import { decodePeerFrame, encodePeerFrame } from './codec.ts';

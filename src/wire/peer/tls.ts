@@ -1,6 +1,6 @@
 import type { MemberId } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Certificate, ListenTls, Net, RotatingKeys } from '../../platform/net.ts';
+import type { Certificate, ListenTls, Net, RotatingKeys } from '../../platform/net/net.ts';
 import type { MemberNames } from './member-names.ts';
 
 /** Mutual TLS between members. */

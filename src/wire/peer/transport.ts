@@ -1,16 +1,16 @@
+import type { Clock } from '../../platform/clock.ts';
 import type {
-  Clock,
   Configuration,
   MemberId,
   Message,
-  Random,
   Snapshot,
   Transport,
   TransportHandler,
 } from '../../../raft/index.ts';
+import type { Random } from '../../platform/random.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { Logger } from '../../platform/logger.ts';
-import type { Listener, Net, Refused } from '../../platform/net.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import type { Listener, Net, Refused } from '../../platform/net/net.ts';
 import type { Applicant } from '../../node/index.ts';
 import { PeerAcceptor } from './acceptor.ts';
 import { Admission } from './admission.ts';

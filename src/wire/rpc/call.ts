@@ -1,13 +1,13 @@
-import type { Clock, Timer } from '../../../raft/index.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import { ANONYMOUS, type Guard } from '../../access/index.ts';
 import { reported, type ControlNode } from '../../node/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
-import { withoutSecrets } from '../../platform/secrets.ts';
+import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { inSeries } from '../../platform/semaphore.ts';
-import { CallSlots, type Client } from './call-slots.ts';
-import { AnswerMemory, type Reply } from './answer-memory.ts';
+import { CallSlots, type Client } from './limits/call-slots.ts';
+import { AnswerMemory, type Reply } from './limits/answer-memory.ts';
 import type { Answer, CommonParams, RpcContext, RpcMethod } from './method.ts';
-import { Ticket } from './ticket.ts';
+import { Ticket } from './limits/ticket.ts';
 
 /**
  * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive

@@ -1,13 +1,13 @@
 import { quote } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { REQUEST_JSON } from '../../platform/lengths.ts';
-import { withoutSecrets } from '../../platform/secrets.ts';
-import { parseStrictJson } from '../../platform/strict-json.ts';
-import { joined, MAX_BATCH_BYTES, textOf, type Reply } from './answer-memory.ts';
+import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
+import { withoutSecrets } from '../../platform/text/secrets.ts';
+import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
+import { joined, MAX_BATCH_BYTES, textOf, type Reply } from './limits/answer-memory.ts';
 import type { Caller, WireError } from './call.ts';
 import { writtenIds } from './ids.ts';
 import { findMethod } from './registry.ts';
-import type { Client } from './call-slots.ts';
+import type { Client } from './limits/call-slots.ts';
 
 /** The most requests in one batch. A longer one is refused as a whole. */
 export const MAX_BATCH = 100;

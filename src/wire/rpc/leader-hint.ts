@@ -1,4 +1,4 @@
-import type { DueRow } from '../../../placement/index.ts';
+import type { DueRow } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { AnswerOf } from '../../node/index.ts';
 import { listDue } from '../../views/index.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Clock } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Guard, Pass } from '../../access/index.ts';
 import { andMore, parseBounded } from '../../cluster-file/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';

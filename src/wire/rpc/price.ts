@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { EvenkeelError } from '../../errors.ts';
 import type { Intent, Price } from '../../node/index.ts';
 import type { RpcContext } from './method.ts';
-import { conflictRowSchema, waitingRowSchema } from './plan-schemas.ts';
-import { counterSchema, layoutSchema } from './schemas.ts';
+import { conflictRowSchema, waitingRowSchema } from './schemas/plan.ts';
+import { counterSchema, layoutSchema } from './schemas/common.ts';
 
 /** The parameters of a write that can be tried first. */
 export const trialParams = {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { resourceEvent, resourceRow } from '../../../placement/index.ts';
+import { resourceEvent, resourceRow } from '../../../placement/model/index.ts';
 import {
   commandProblem,
   countChanges,
@@ -13,7 +13,7 @@ import { errorOf } from '../../state/index.ts';
 import { inTurns } from '../../views/index.ts';
 import type { Answer, RpcContext } from './method.ts';
 import { isDryRun, priceIfAsked, type Trial } from './price.ts';
-import { resourcePatchParams, resourceRowSchema } from './schemas.ts';
+import { resourcePatchParams, resourceRowSchema } from './schemas/common.ts';
 
 const RESOURCES_PER_TURN = 200;
 

@@ -1,10 +1,10 @@
 import { EvenkeelError } from '../../errors.ts';
-import type { Connection, Route } from '../../platform/net.ts';
+import type { Connection, Route } from '../../platform/net/net.ts';
 import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
-import type { Client } from './call-slots.ts';
-import { textOf, type AnswerMemory } from './answer-memory.ts';
-import { Outbox } from './outbox.ts';
+import type { Client } from './limits/call-slots.ts';
+import { textOf, type AnswerMemory } from './limits/answer-memory.ts';
+import { Outbox } from './limits/outbox.ts';
 import type { Caller } from './call.ts';
 import { answerJsonRpc, type Calls } from './json.ts';
 import type { Subscriber } from './method.ts';

@@ -1,7 +1,7 @@
 import { cp } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, type Process } from '../../support/cluster.ts';
-import { Dice } from '../../support/dice.ts';
+import { freePorts, type Process } from '../../support/processes/cluster.ts';
+import { Dice } from '../../support/fuzz/dice.ts';
 import { BROKERS, type Rig } from '../rig.ts';
 import type { Fault } from '../round.ts';
 

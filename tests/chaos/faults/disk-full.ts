@@ -3,7 +3,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { until } from '../../support/cluster.ts';
+import { until } from '../../support/processes/cluster.ts';
 import { BROKERS } from '../rig.ts';
 import type { Fault } from '../round.ts';
 import { comesBack, endsItself } from './crash.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../support/cluster.ts';
-import { HandBroker } from '../../support/hand-broker.ts';
+import { until } from '../../support/processes/cluster.ts';
+import { HandBroker } from '../../support/fakes/hand-broker.ts';
 import { BROKERS } from '../rig.ts';
 import type { Fault, Round } from '../round.ts';
 import { brokerNamed } from './crash.ts';

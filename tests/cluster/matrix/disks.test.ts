@@ -1,8 +1,8 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Process } from '../../support/cluster.ts';
-import { SmallDisk } from '../../support/small-disk.ts';
+import { Process } from '../../support/processes/cluster.ts';
+import { SmallDisk } from '../../support/processes/small-disk.ts';
 import { LoadedGroup } from './loaded-group.ts';
 
 const DISK_MEBIBYTES = 256;

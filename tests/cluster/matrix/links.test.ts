@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, test } from 'vitest';
-import type { Link } from '../../support/link.ts';
+import type { Link } from '../../support/processes/link.ts';
 import { LoadedGroup } from './loaded-group.ts';
 
 /** Long enough that a new leader is elected if the fault calls for one. */

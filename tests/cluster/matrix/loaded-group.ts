@@ -1,14 +1,14 @@
 import { expect } from 'vitest';
 import { AdminClient } from '../../../src/client/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
-import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
-import { Cluster, until } from '../../support/cluster.ts';
-import { leaderOf } from '../../support/leaders.ts';
+import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
+import { Cluster, until } from '../../support/processes/cluster.ts';
+import { leaderOf } from '../../support/processes/leaders.ts';
 import { checkLinearizable } from '../../support/linearizability.ts';
-import { Link, throughLinks } from '../../support/link.ts';
-import { memberLog } from '../../support/member-log.ts';
-import { AdminRegisters } from '../../support/register-client.ts';
-import { RegisterLoad } from '../../support/register-load.ts';
+import { Link, throughLinks } from '../../support/processes/link.ts';
+import { memberLog } from '../../support/processes/member-log.ts';
+import { AdminRegisters } from '../../support/clients/register-client.ts';
+import { RegisterLoad } from '../../support/clients/register-load.ts';
 import { registerModel } from '../../support/register.ts';
 import { valueOf } from './register-log.ts';
 

@@ -13,8 +13,8 @@ import { Cluster } from '../../../placement/layout/cluster.ts';
 import { objectiveOf } from '../../../placement/layout/objective.ts';
 import { targetsOf } from '../../../placement/layout/targets.ts';
 import type { Objective } from '../../../placement/layout/types.ts';
-import { applyAction } from '../../../placement/simulate/events.ts';
-import { SimCluster } from '../../../placement/simulate/index.ts';
+import { applyAction } from '../../../placement/what-if/events.ts';
+import { SimCluster } from '../../../placement/what-if/index.ts';
 import { dice, randomCluster } from './random-cluster.ts';
 import { randomEvents } from './random-events.ts';
 

@@ -7,7 +7,7 @@ import {
   type PassResult,
 } from '../../../placement/index.ts';
 import { withFailure } from '../../../placement/model/index.ts';
-import { SimCluster } from '../../../placement/simulate/index.ts';
+import { SimCluster } from '../../../placement/what-if/index.ts';
 import { assignment, broker, clusterOf, resource } from '../support/rows.ts';
 
 const BAD = 'b2';

@@ -1,4 +1,4 @@
-import { RaftCore, type Work } from '../../../raft/core.ts';
+import { RaftCore, type Work } from '../../../raft/core/core.ts';
 import {
   checkedLimits,
   newGroup,

@@ -1,5 +1,5 @@
-import type { RaftCore } from '../../../raft/core.ts';
-import { committedIndex } from '../../../raft/quorum.ts';
+import type { RaftCore } from '../../../raft/core/core.ts';
+import { committedIndex } from '../../../raft/core/quorum.ts';
 import type { Entry, MemberId, Message, StoredState } from '../../../raft/index.ts';
 
 export interface Watched {

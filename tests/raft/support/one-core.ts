@@ -1,5 +1,5 @@
-import { RaftCore, type Work } from '../../../raft/core.ts';
-import type { MessageBody } from '../../../raft/core-state.ts';
+import { RaftCore, type Work } from '../../../raft/core/core.ts';
+import type { MessageBody } from '../../../raft/core/state.ts';
 import {
   checkedLimits,
   type Configuration,

@@ -1,4 +1,4 @@
-import { RaftCore } from '../../../raft/core.ts';
+import { RaftCore } from '../../../raft/core/core.ts';
 import { checkedLimits, type MemberId, newGroup, type StoredState } from '../../../raft/index.ts';
 import { afterWrite, EMPTY_DISK } from './disk.ts';
 import { SeededRandom } from './random.ts';

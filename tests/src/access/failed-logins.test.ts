@@ -8,7 +8,7 @@ import {
 } from '../../../src/access/failed-logins.ts';
 import { Guard, OPEN_ACCESS } from '../../../src/access/index.ts';
 import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
-import { HarnessNode } from '../../support/admin-node.ts';
+import { HarnessNode } from '../../support/fakes/admin-node.ts';
 
 /** A clock that stands still, notes each delay and ends it at once. */
 function hurried() {

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { readServeConfig } from '../../../src/config.ts';
-import { http, verdictOf } from '../../support/raw-clients.ts';
-import { SecuredNodes } from '../../support/secured-nodes.ts';
+import { http, verdictOf } from '../../support/clients/raw-clients.ts';
+import { SecuredNodes } from '../../support/worlds/secured-nodes.ts';
 
 const BASE = { nodeId: 'n1', clusterId: 'c', members: 'n1=127.0.0.1:7501', dataDir: 'd' };
 const JWT = { jwtIssuer: 'i', jwtAudience: 'a', jwtKeys: 'https://id.example/keys' };

@@ -8,7 +8,7 @@ import { parseRoleMap } from '../../../src/access/jwt-roles.ts';
 import { createJwtVerifier, JWT_CLOCK_SKEW_MS } from '../../../src/access/jwt.ts';
 import { createSystemClock } from '../../../src/index.ts';
 import { loggerInto } from '../../support/certificates.ts';
-import { createIssuer, ISSUED } from '../../support/issuer.ts';
+import { createIssuer, ISSUED } from '../../support/fakes/issuer.ts';
 
 const issuer = await createIssuer();
 const NOW = 1_000_000;

@@ -2,9 +2,16 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { QUOTAS } from '../../../src/access/index.ts';
-import { until } from '../../support/cluster.ts';
-import { http, Line, registration, verdictOf, type Login, type Said } from '../../support/raw-clients.ts';
-import { SecuredNodes } from '../../support/secured-nodes.ts';
+import { until } from '../../support/processes/cluster.ts';
+import {
+  http,
+  Line,
+  registration,
+  verdictOf,
+  type Login,
+  type Said,
+} from '../../support/clients/raw-clients.ts';
+import { SecuredNodes } from '../../support/worlds/secured-nodes.ts';
 
 const cluster = new SecuredNodes();
 const flags = {

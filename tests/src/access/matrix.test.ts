@@ -3,10 +3,17 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RPC_METHODS } from '../../../src/wire/index.ts';
 import { TestAuthority, writeKeys } from '../../support/certificates.ts';
-import { allCommands, runCli } from '../../support/cli.ts';
-import { createIssuer, ISSUED } from '../../support/issuer.ts';
-import { http, Line, registration, verdictOf, type Login, type Said } from '../../support/raw-clients.ts';
-import { SecuredNodes } from '../../support/secured-nodes.ts';
+import { allCommands, runCli } from '../../support/worlds/cli.ts';
+import { createIssuer, ISSUED } from '../../support/fakes/issuer.ts';
+import {
+  http,
+  Line,
+  registration,
+  verdictOf,
+  type Login,
+  type Said,
+} from '../../support/clients/raw-clients.ts';
+import { SecuredNodes } from '../../support/worlds/secured-nodes.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
 import { importOf } from '../apply/harness.ts';
 

@@ -8,22 +8,22 @@ import {
   Throttle,
 } from '../../../src/access/throttle.ts';
 import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
-import type { Connection } from '../../../src/platform/net.ts';
+import type { Connection } from '../../../src/platform/net/net.ts';
 import { inSeries } from '../../../src/platform/semaphore.ts';
-import { Ticket } from '../../../src/wire/rpc/ticket.ts';
-import { AnswerMemory } from '../../../src/wire/rpc/answer-memory.ts';
+import { Ticket } from '../../../src/wire/rpc/limits/ticket.ts';
+import { AnswerMemory } from '../../../src/wire/rpc/limits/answer-memory.ts';
 import {
   CallSlots,
   MAX_CALLS,
   MAX_CALLS_PER_CLIENT,
   RESERVE_FOR_QUIET,
   type Client,
-} from '../../../src/wire/rpc/call-slots.ts';
+} from '../../../src/wire/rpc/limits/call-slots.ts';
 import { findMethod } from '../../../src/wire/index.ts';
 import { GuardedConnection } from '../../../src/wire/guarded-connection.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
-import { HarnessNode } from '../../support/admin-node.ts';
-import { until } from '../../support/cluster.ts';
+import { HarnessNode } from '../../support/fakes/admin-node.ts';
+import { until } from '../../support/processes/cluster.ts';
 
 const clock = { ...createSystemClock(), now: () => 0 };
 const quotaOf = (): PrincipalQuota => new PrincipalQuota('ann', { clock, perSecond: 1_000, onLimit() {} });

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AdminWatch, BrokerClient } from '../../../src/client/index.ts';
 import { createSystemClock, createSystemRandom, createWebSocketNet } from '../../../src/index.ts';
-import { until } from '../../support/cluster.ts';
-import { http, Line, registration, verdictOf } from '../../support/raw-clients.ts';
-import { SecuredNodes } from '../../support/secured-nodes.ts';
+import { until } from '../../support/processes/cluster.ts';
+import { http, Line, registration, verdictOf } from '../../support/clients/raw-clients.ts';
+import { SecuredNodes } from '../../support/worlds/secured-nodes.ts';
 
 const cluster = new SecuredNodes();
 const system = { net: createWebSocketNet(), clock: createSystemClock(), random: createSystemRandom() };

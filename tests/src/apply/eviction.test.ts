@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { brokersToForget } from '../../../src/control/brokers/forget.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
-import { LoadedWorld } from '../../support/loaded-world.ts';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 import { decided } from '../../support/rows.ts';
 import { serving } from './harness.ts';
 

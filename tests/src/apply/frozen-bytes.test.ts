@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../placement/index.ts';
 import { exportCluster } from '../../../src/cluster-file/index.ts';
 import { encodeCommand, type Command } from '../../../src/command/index.ts';
-import { decodeSnapshot } from '../../../src/state/snapshot.ts';
+import { decodeSnapshot } from '../../../src/state/snapshot/snapshot.ts';
 import { Harness, importOf } from './harness.ts';
 import { assignment, decided, importedBroker, layoutHeader, replicated, staged } from '../../support/rows.ts';
 

@@ -20,7 +20,7 @@ import {
   MAX_SESSION_BYTES,
 } from '../../../src/state/index.ts';
 import { HEADER_BYTES } from '../../../src/state/header.ts';
-import { MAX_ANSWER_BYTES } from '../../../src/wire/rpc/answer-memory.ts';
+import { MAX_ANSWER_BYTES } from '../../../src/wire/rpc/limits/answer-memory.ts';
 import { Harness, importOf } from './harness.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
 import { assignment, decided, importedBroker, replicated } from '../../support/rows.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { MAX_STOPS } from '../../../placement/model/stop.ts';
+import { MAX_STOPS } from '../../../placement/model/layout/stop.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
 import { decided, importedBroker, layoutHeader, staged } from '../../support/rows.ts';
 import { Harness, importOf } from './harness.ts';

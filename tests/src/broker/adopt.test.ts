@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { worded } from '../../../src/views/index.ts';
-import { LoadedWorld } from '../../support/loaded-world.ts';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
 const shard = 'stream:s/0';
 

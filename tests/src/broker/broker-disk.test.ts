@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
-import { DataClient } from '../../support/data-client.ts';
+import { BrokerWorld, type WorldBroker } from '../../support/worlds/broker-world.ts';
+import { DataClient } from '../../support/worlds/data-client.ts';
 
 const SHARD = 'stream:orders/0';
 

@@ -1,9 +1,9 @@
 import { Broker, DATA_PATH, type BrokerOptions } from '../../../src/broker/index.ts';
-import { COPY_PATH } from '../../../src/broker/copy-protocol.ts';
+import { COPY_PATH } from '../../../src/broker/copy/protocol.ts';
 import type { WatchedAssignment } from '../../../src/protocol/index.ts';
-import { ManualDisk } from '../../support/manual-disk.ts';
-import { ScriptedNet } from '../../support/scripted-net.ts';
-import { NodeForBrokers, shownBroker } from '../../support/scripted-node.ts';
+import { ManualDisk } from '../../support/fakes/manual-disk.ts';
+import { ScriptedNet } from '../../support/fakes/scripted-net.ts';
+import { NodeForBrokers, shownBroker } from '../../support/fakes/scripted-node.ts';
 
 export const SHARD = 'stream:orders/0';
 

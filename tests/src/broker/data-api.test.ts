@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { serveData } from '../../../src/broker/data-api.ts';
 import type { LedShard } from '../../../src/broker/led-shard.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
-import type { Connection } from '../../../src/platform/net.ts';
-import { someRecords } from '../../support/manual-disk.ts';
-import { ScriptedConnection } from '../../support/scripted-net.ts';
+import type { Connection } from '../../../src/platform/net/net.ts';
+import { someRecords } from '../../support/fakes/manual-disk.ts';
+import { ScriptedConnection } from '../../support/fakes/scripted-net.ts';
 
 const SHARD = 'stream:orders/0';
 

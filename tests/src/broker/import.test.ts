@@ -3,7 +3,7 @@ import type { ClusterFile } from '../../../placement/index.ts';
 import { inspectBrokerDirectory } from '../../../src/broker/index.ts';
 import { exportCluster, recoverCluster } from '../../../src/cluster-file/index.ts';
 import { drained } from '../../support/drained.ts';
-import { LoadedWorld } from '../../support/loaded-world.ts';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 import { importOf } from '../apply/harness.ts';
 
 const BROKERS = ['b1', 'b2', 'b3', 'b4'];

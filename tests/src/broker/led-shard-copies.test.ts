@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { LeadMessage } from '../../../src/broker/copy-protocol.ts';
+import type { LeadMessage } from '../../../src/broker/copy/protocol.ts';
 import { LedShard } from '../../../src/broker/led-shard.ts';
-import { RecordStore } from '../../../src/broker/record-store.ts';
+import { RecordStore } from '../../../src/broker/store/record-store.ts';
 import type { WatchedAssignment } from '../../../src/protocol/index.ts';
-import { ManualStore, someRecords } from '../../support/manual-disk.ts';
+import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
 import { staged } from '../../support/rows.ts';
-import { outcomeOf, TimerClock } from '../../support/scripted-net.ts';
-import { shownRow } from '../../support/scripted-node.ts';
+import { outcomeOf, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { shownRow } from '../../support/fakes/scripted-node.ts';
 
 const ROW = shownRow('s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'] });
 const FENCE = { state: 'draining', generation: 6, epoch: 6, move: staged({ step: 'fenced' }) } as const;

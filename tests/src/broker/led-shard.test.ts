@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Clock } from '../../../raft/index.ts';
 import type { WatchedAssignment } from '../../../src/protocol/messages.ts';
-import type { LeadMessage } from '../../../src/broker/copy-protocol.ts';
+import type { LeadMessage } from '../../../src/broker/copy/protocol.ts';
 import { LedShard } from '../../../src/broker/led-shard.ts';
-import { RecordStore, type ShardLog } from '../../../src/broker/record-store.ts';
-import { BrokerWorld } from '../../support/broker-world.ts';
+import { RecordStore, type ShardLog } from '../../../src/broker/store/record-store.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { assignment } from '../../support/rows.ts';
 
 const ROW: WatchedAssignment = {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { SimClock } from '../../../src/sim/clock.ts';
-import { BrokerWorld } from '../../support/broker-world.ts';
-import { DataClient } from '../../support/data-client.ts';
+import type { SimClock } from '../../../sim/clock.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
+import { DataClient } from '../../support/worlds/data-client.ts';
 import { replicated } from '../../support/rows.ts';
 
 /** Sets both clocks of a machine back by the given time, from now on. */

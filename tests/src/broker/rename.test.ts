@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { BrokerWorld } from '../../support/broker-world.ts';
-import { DataClient } from '../../support/data-client.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
+import { DataClient } from '../../support/worlds/data-client.ts';
 import { replicated } from '../../support/rows.ts';
 
 async function start(seedRecords = 0) {

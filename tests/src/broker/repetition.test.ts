@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
+import { BrokerWorld, type WorldBroker } from '../../support/worlds/broker-world.ts';
 import { replicated } from '../../support/rows.ts';
 
 const TIMES = 5;

@@ -2,10 +2,10 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { BrokerAnswers, ShardReportMessage, WatchedAssignment } from '../../../src/protocol/messages.ts';
 import { Confirmer } from '../../../src/broker/confirmer.ts';
 import { LedShard } from '../../../src/broker/led-shard.ts';
-import { RecordStore } from '../../../src/broker/record-store.ts';
+import { RecordStore } from '../../../src/broker/store/record-store.ts';
 import { Reporter } from '../../../src/broker/reporter.ts';
 import type { BrokerClient } from '../../../src/client/index.ts';
-import { BrokerWorld } from '../../support/broker-world.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { assignment } from '../../support/rows.ts';
 
 type Results = BrokerAnswers['report']['results'];

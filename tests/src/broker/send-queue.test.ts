@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Outbox } from '../../../src/broker/send-queue.ts';
 import type { BrokerClient } from '../../../src/client/index.ts';
-import { TimerClock } from '../../support/scripted-net.ts';
+import { TimerClock } from '../../support/fakes/scripted-net.ts';
 
 function queue(reply: (shards: readonly string[]) => Promise<void> | null) {
   const [clock, client] = [new TimerClock(), { isReady: true }];

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { RecordStore } from '../../../src/broker/record-store.ts';
+import { RecordStore } from '../../../src/broker/store/record-store.ts';
 import { ShardKeeper } from '../../../src/broker/shard-keeper.ts';
 import { BrokerView, type ViewUpdate } from '../../../src/client/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../../src/protocol/index.ts';
-import { ManualStore, someRecords } from '../../support/manual-disk.ts';
-import { outcomeOf, ScriptedNet, TimerClock } from '../../support/scripted-net.ts';
-import { shownBroker, shownRow } from '../../support/scripted-node.ts';
+import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
+import { outcomeOf, ScriptedNet, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 const LED = shownRow('s/0', ['b1', 'b2']);
 const FOLLOWED = shownRow('s/0', ['b2', 'b1']);

@@ -5,12 +5,12 @@ import {
   type WatchedAssignment,
   type WatchedBroker,
 } from '../../../src/protocol/messages.ts';
-import { COPY_PATH, COPY_SUBPROTOCOL, type FollowMessage } from '../../../src/broker/copy-protocol.ts';
-import { RecordStore } from '../../../src/broker/record-store.ts';
+import { COPY_PATH, COPY_SUBPROTOCOL, type FollowMessage } from '../../../src/broker/copy/protocol.ts';
+import { RecordStore } from '../../../src/broker/store/record-store.ts';
 import { ShardKeeper } from '../../../src/broker/shard-keeper.ts';
 import { BrokerView } from '../../../src/client/index.ts';
-import type { Connection } from '../../../src/platform/net.ts';
-import { BrokerWorld } from '../../support/broker-world.ts';
+import type { Connection } from '../../../src/platform/net/net.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { assignment, broker } from '../../support/rows.ts';
 
 const ROW: WatchedAssignment = {

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../../../placement/index.ts';
 import { MoveCounter } from '../../../src/cli/dev/moves.ts';
 import { choosePorts } from '../../../src/cli/dev/ports.ts';
-import { runCli } from '../../support/cli.ts';
+import { runCli } from '../../support/worlds/cli.ts';
 import { assignment } from '../../support/rows.ts';
 
 const shard = 'stream:s/0';

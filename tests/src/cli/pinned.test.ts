@@ -5,10 +5,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, it } from 'vitest';
-import { parseDuration } from '../../../src/cli/arguments.ts';
+import { parseDuration } from '../../../src/cli/framework/arguments.ts';
 import { VERSION } from '../../../src/version.ts';
-import { allCommands, type CliRun } from '../../support/cli.ts';
-import { CliWorld } from '../../support/cli-world.ts';
+import { allCommands, type CliRun } from '../../support/worlds/cli.ts';
+import { CliWorld } from '../../support/worlds/cli-world.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
 import { answerSchema, ENVELOPE, fieldsOf, withoutAlias } from './answer-schema.ts';
 

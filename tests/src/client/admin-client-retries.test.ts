@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { AdminClient, type AdminClientOptions } from '../../../src/client/index.ts';
 import type { EvenkeelError } from '../../../src/errors.ts';
-import { gapsOf, outcomeOf } from '../../support/scripted-net.ts';
-import { NodeForAdmins } from '../../support/scripted-node.ts';
+import { gapsOf, outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { NodeForAdmins } from '../../support/fakes/scripted-node.ts';
 
 const [READ, WRITE] = ['resource.list', 'broker.drain'] as const;
 

@@ -9,9 +9,9 @@ import {
 } from '../../../src/client/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
-import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
-import type { Connection, Net } from '../../../src/platform/net.ts';
-import { AdminNode, HarnessNode } from '../../support/admin-node.ts';
+import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
+import type { Connection, Net } from '../../../src/platform/net/net.ts';
+import { AdminNode, HarnessNode } from '../../support/fakes/admin-node.ts';
 
 const net = createWebSocketNet();
 const clock = createSystemClock();

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { RpcLink } from '../../../src/client/admin-link.ts';
-import type { Connection, Net } from '../../../src/platform/net.ts';
+import type { Connection, Net } from '../../../src/platform/net/net.ts';
 import { VirtualClock } from '../../raft/support/virtual-clock.ts';
-import { outcomeOf } from '../../support/scripted-net.ts';
-import { NodeForAdmins } from '../../support/scripted-node.ts';
+import { outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { NodeForAdmins } from '../../support/fakes/scripted-node.ts';
 
 /** A link to a node that answers each request when the test says so. */
 async function linked() {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { AdminWatch } from '../../../src/client/index.ts';
-import type { Connection, Net } from '../../../src/platform/net.ts';
+import type { Connection, Net } from '../../../src/platform/net/net.ts';
 import { VirtualClock } from '../../raft/support/virtual-clock.ts';
-import { gapsOf, outcomeOf } from '../../support/scripted-net.ts';
-import { NodeForAdmins } from '../../support/scripted-node.ts';
+import { gapsOf, outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { NodeForAdmins } from '../../support/fakes/scripted-node.ts';
 
 it('a watch whose connection breaks before the first change continues from where it began', async () => {
   const clock = new VirtualClock();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CLOSE } from '../../../src/protocol/index.ts';
-import { outcomeOf } from '../../support/scripted-net.ts';
+import { outcomeOf } from '../../support/fakes/scripted-net.ts';
 import { clientRig, CountedStore } from './client-rig.ts';
 
 function withStore() {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL } from '../../../src/protocol/index.ts';
-import { gapsOf, outcomeOf } from '../../support/scripted-net.ts';
-import { shownBroker } from '../../support/scripted-node.ts';
+import { gapsOf, outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { shownBroker } from '../../support/fakes/scripted-node.ts';
 import { clientRig } from './client-rig.ts';
 
 describe('a broker that looks for a node', () => {

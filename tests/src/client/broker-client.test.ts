@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { JSON_SUBPROTOCOL } from '../../../src/protocol/messages.ts';
 import { BrokerClient } from '../../../src/client/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
-import type { Connection, Net } from '../../../src/platform/net.ts';
+import type { Connection, Net } from '../../../src/platform/net/net.ts';
 import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 interface Request {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
-import { outcomeOf, ScriptedConnection, TimerClock } from '../../support/scripted-net.ts';
+import { outcomeOf, ScriptedConnection, TimerClock } from '../../support/fakes/scripted-net.ts';
 
 function connected() {
   const [clock, socket] = [new TimerClock(), new ScriptedConnection()];

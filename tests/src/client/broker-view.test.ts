@@ -7,7 +7,7 @@ import type {
 } from '../../../src/protocol/messages.ts';
 import { BrokerView } from '../../../src/client/broker-view.ts';
 import { assignment, staged } from '../../support/rows.ts';
-import { shownBroker, shownRow } from '../../support/scripted-node.ts';
+import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 const row = (shard: string): WatchedAssignment => ({
   ...assignment(shard, ['b1'], { generation: 5, epoch: 5 }),

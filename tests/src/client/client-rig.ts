@@ -1,6 +1,6 @@
 import { BrokerClient, type BrokerClientOptions } from '../../../src/client/index.ts';
-import { Latch } from '../../support/scripted-net.ts';
-import { NodeForBrokers } from '../../support/scripted-node.ts';
+import { Latch } from '../../support/fakes/scripted-net.ts';
+import { NodeForBrokers } from '../../support/fakes/scripted-node.ts';
 
 /** The identity of a store, in memory. */
 export class CountedStore {

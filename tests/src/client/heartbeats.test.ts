@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { gapsOf } from '../../support/scripted-net.ts';
+import { gapsOf } from '../../support/fakes/scripted-net.ts';
 import { clientRig } from './client-rig.ts';
 
 describe('the heartbeats of a broker', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LoadedWorld } from '../../support/loaded-world.ts';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
 const shard = 'stream:s/0';
 const append = (w: LoadedWorld) => w.settled(w.request('append', shard, { records: ['r'] }));

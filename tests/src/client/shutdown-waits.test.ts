@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { BrokerView } from '../../../src/client/index.ts';
 import { Shutdown } from '../../../src/client/shutdown.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../../src/protocol/index.ts';
-import { gapsOf, Latch, outcomeOf, TimerClock } from '../../support/scripted-net.ts';
-import { shownBroker, shownRow } from '../../support/scripted-node.ts';
+import { gapsOf, Latch, outcomeOf, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 function stopping() {
   const clock = new TimerClock();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MAX_STOPPING_MS } from '../../../placement/index.ts';
-import { LoadedWorld } from '../../support/loaded-world.ts';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
 const TWO_COPIES = { shards: 6, replicationFactor: 2 };
 

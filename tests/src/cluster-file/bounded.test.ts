@@ -7,7 +7,7 @@ import {
   readClusterFile,
 } from '../../../src/cluster-file/index.ts';
 import { clusterFileSchema } from '../../../src/cluster-file/schema.ts';
-import { checkLengths, MAX_ITEMS } from '../../../src/platform/lengths.ts';
+import { checkLengths, MAX_ITEMS } from '../../../src/platform/encoding/lengths.ts';
 import { RPC_METHODS } from '../../../src/wire/rpc/registry.ts';
 
 const times = (length, item) => new Array(length).fill(item);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toYaml } from '../../../src/cli/yaml.ts';
+import { toYaml } from '../../../src/cli/framework/output/yaml.ts';
 import { parseClusterFile, parseEvents, readClusterFile } from '../../../src/cluster-file/index.ts';
 
 const FILE = readClusterFile({

@@ -4,7 +4,7 @@ import type { Entry, StateMachine } from '../../../raft/index.ts';
 import { COMMAND_VERSION, type Command } from '../../../src/command/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { SESSION_WINDOW } from '../../../src/state/index.ts';
-import { NodeWorld } from '../../support/node-world.ts';
+import { NodeWorld } from '../../support/worlds/node-world.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
 const DEADLINE_MS = 8_000;

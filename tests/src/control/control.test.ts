@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Control, DEFAULT_BROKER_TIMINGS, InlinePlanner } from '../../../src/control/index.ts';
-import { BrokerWorld, QUIET } from '../../support/broker-world.ts';
+import { BrokerWorld, QUIET } from '../../support/worlds/broker-world.ts';
 import { HandLeader, sessionOf } from './hand-leader.ts';
 
 it('a node has one planner while it leads, and none while it does not', () => {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { shardKeys } from '../../support/hand-state.ts';
+import { shardKeys } from '../../support/fakes/hand-state.ts';
 import { HandLeader, throwing } from './hand-leader.ts';
 
 const S0 = 'stream:s/0';

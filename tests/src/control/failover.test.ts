@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { LAYOUT_PATIENCE_MS } from '../../../src/control/failover.ts';
 import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
-import { shardChecks } from '../../../src/wire/rpc/health-shards.ts';
-import { BrokerWorld } from '../../support/broker-world.ts';
-import { RawBroker } from '../../support/raw-broker.ts';
+import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
+import { RawBroker } from '../../support/clients/raw-broker.ts';
 import { resource } from '../../support/rows.ts';
 
 const SHARDS = 24;

@@ -12,9 +12,9 @@ import { LeaderTerm } from '../../../src/control/leader-term.ts';
 import { newPassStats } from '../../../src/control/passes.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../../src/node/index.ts';
-import { HandState } from '../../support/hand-state.ts';
+import { HandState } from '../../support/fakes/hand-state.ts';
 import { decided } from '../../support/rows.ts';
-import { ThoroughClock } from '../../support/thorough-clock.ts';
+import { ThoroughClock } from '../../support/fakes/thorough-clock.ts';
 
 export const TERM = 3;
 export const NOTHING_LEFT = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };

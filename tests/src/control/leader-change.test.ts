@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { Broker } from '../../../src/broker/index.ts';
-import { SILENT_LOGGER } from '../../../src/platform/logger.ts';
+import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
-import { ServerWorld, type ServerLife } from '../../support/server-world.ts';
+import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
 import { importOf } from '../apply/harness.ts';
 
 const BROKERS = ['b1', 'b2', 'b3'];

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../src/errors.ts';
 import type { AssignmentRow } from '../../../src/state/index.ts';
-import { HandState } from '../../support/hand-state.ts';
+import { HandState } from '../../support/fakes/hand-state.ts';
 import { staged } from '../../support/rows.ts';
-import { outcomeOf } from '../../support/thorough-clock.ts';
+import { outcomeOf } from '../../support/fakes/thorough-clock.ts';
 import { HandLeader, sessionOf, TERM, throwing, UNKNOWN_OUTCOME } from './hand-leader.ts';
 
 const [S0, S1] = ['stream:s/0', 'stream:s/1'];

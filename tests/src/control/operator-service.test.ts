@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/command/index.ts';
-import { BrokerWorld, type WorldBroker } from '../../support/broker-world.ts';
-import type { LocalMember } from '../../support/local-control-plane.ts';
+import { BrokerWorld, type WorldBroker } from '../../support/worlds/broker-world.ts';
+import type { LocalMember } from '../../support/fakes/local-control-plane.ts';
 import { registration, replicated, resource } from '../../support/rows.ts';
 
 describe("operators' requests to the leader", () => {

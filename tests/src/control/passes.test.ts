@@ -4,8 +4,8 @@ import type { PlacementRow, RowResult } from '../../../src/command/index.ts';
 import { InlinePlanner, type OpenPlan, type PlanSummary } from '../../../src/control/index.ts';
 import { newPassStats, Passes, type PassStats } from '../../../src/control/passes.ts';
 import type { PlacementCommand } from '../../../src/control/placement-rows.ts';
-import { SimProcess, SimWorld } from '../../../src/sim/index.ts';
-import { QUIET } from '../../support/broker-world.ts';
+import { SimProcess, SimWorld } from '../../../sim/index.ts';
+import { QUIET } from '../../support/worlds/broker-world.ts';
 import { brokersOf, Fixture, input, wholePlan } from './planner/fixture.ts';
 import { replicated } from '../../support/rows.ts';
 

@@ -13,7 +13,7 @@ import {
   RowBatcher,
   type PlacementCommand,
 } from '../../../src/control/placement-rows.ts';
-import { HandState, shardKeys } from '../../support/hand-state.ts';
+import { HandState, shardKeys } from '../../support/fakes/hand-state.ts';
 import { layoutHeader } from '../../support/rows.ts';
 import { openPlan, stepOf, type HandPlan } from './hand-leader.ts';
 import { scaled } from '../../support/scale.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Entry } from '../../../raft/index.ts';
-import { loadFlipped, placesOf } from '../../support/bit-flips.ts';
+import { loadFlipped, placesOf } from '../../support/fuzz/bit-flips.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
 import { contentsOf, wholeSnapshot, writeTo, type TestWrite } from '../../support/snapshot-data.ts';
 

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { join } from 'node:path';
 import type { Entry } from '../../../raft/index.ts';
-import { createLevelDisk } from '../../../src/platform/disk-leveldb.ts';
+import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
 import { CoveredEntries } from '../../../src/log/covered-entries.ts';
 import { ENTRIES_END, entryKey, readEntryIndex } from '../../../src/log/keys.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 import { wholeSnapshot, writeTo, type TestWrite } from '../../support/snapshot-data.ts';
 
 let directory: { path: string; remove: () => Promise<void> };

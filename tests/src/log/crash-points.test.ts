@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MemoryStorage, type Entry } from '../../../raft/index.ts';
-import { createLevelDisk } from '../../../src/platform/disk-leveldb.ts';
-import { Crash, CrashingDisk } from '../../support/crashing-disk.ts';
+import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
+import { Crash, CrashingDisk } from '../../support/fakes/crashing-disk.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
 import {
   contentsOf,

@@ -1,14 +1,14 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { createLevelDisk } from '../../../src/platform/disk-leveldb.ts';
-import type { KeyValueStore } from '../../../src/platform/disk.ts';
+import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
+import type { KeyValueStore } from '../../../src/platform/disk/disk.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { BOOT_KEY } from '../../../src/log/keys.ts';
 import { openDataDirectory } from '../../../src/log/index.ts';
 import { createSystemRandom } from '../../../src/platform/random.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 
 let directory: { path: string; remove: () => Promise<void> };
 beforeEach(async () => {

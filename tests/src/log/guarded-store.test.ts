@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { GuardedStore } from '../../../src/log/guarded-store.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 
 test('after a failure no write reaches the store, and each reports the first error', async () => {
   const disk = new MemoryDisk();

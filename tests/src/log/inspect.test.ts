@@ -5,7 +5,7 @@ import { encodeChunk } from '../../../src/log/records.ts';
 import { diskOf } from '../../raft/support/core-cluster.ts';
 import { SeededRandom } from '../../raft/support/random.ts';
 import { openTestDirectory } from '../../support/data-directories.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 import { wholeSnapshot, writeTo } from '../../support/snapshot-data.ts';
 
 const inspect = (disk: MemoryDisk) => inspectDataDirectory(disk, 'data', new SeededRandom(1));

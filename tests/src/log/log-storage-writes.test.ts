@@ -3,7 +3,7 @@ import { entryKey } from '../../../src/log/keys.ts';
 import { diskOf } from '../../raft/support/core-cluster.ts';
 import { flush, Gate, outcomeOf } from '../../raft/support/outcome.ts';
 import { openTestDirectory } from '../../support/data-directories.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 import { storeData, wholeSnapshot, writeTo, type TestWrite } from '../../support/snapshot-data.ts';
 
 const entriesOf = (from: number, ...terms: number[]) =>

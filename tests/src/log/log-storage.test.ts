@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Entry, type StorageWrite } from '../../../raft/index.ts';
-import { createLevelDisk } from '../../../src/platform/disk-leveldb.ts';
-import type { Disk } from '../../../src/platform/disk.ts';
+import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
+import type { Disk } from '../../../src/platform/disk/disk.ts';
 import { describeStorage } from '../../raft/storage-conformance.ts';
 import { chunkKey } from '../../../src/log/keys.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Disk, FixedFile } from '../../../src/platform/disk.ts';
+import type { Disk, FixedFile } from '../../../src/platform/disk/disk.ts';
 import { Mark, missingFrom, type MarkValue } from '../../../src/log/mark.ts';
 import { flush, Gate } from '../../raft/support/outcome.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 
 /** A file that records which of its writes were synced. */
 function fakeFile(): { disk: Disk; writes: boolean[] } {

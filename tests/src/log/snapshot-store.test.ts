@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../raft/index.ts';
 import { SnapshotStore } from '../../../src/log/snapshot-store.ts';
 import { Gate } from '../../raft/support/outcome.ts';
-import { MemoryDisk } from '../../support/memory-disk.ts';
+import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 import { wholeSnapshot, type WholeSnapshot } from '../../support/snapshot-data.ts';
 
 /** Three chunks, of which the last is shorter. */

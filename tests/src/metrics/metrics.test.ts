@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { METRICS } from '../../../src/metrics/index.ts';
-import { AdminNode } from '../../support/admin-node.ts';
-import { needs } from '../../support/installed.ts';
-import { RpcSocket } from '../../support/rpc-socket.ts';
+import { AdminNode } from '../../support/fakes/admin-node.ts';
+import { needs } from '../../support/processes/installed.ts';
+import { RpcSocket } from '../../support/clients/rpc-socket.ts';
 
 const DEPLOY = join(import.meta.dirname, '../../../deploy/prometheus');
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { FrontDoor } from '../../../src/node/front-door.ts';
-import { createWebSocketNet } from '../../../src/platform/net-ws.ts';
+import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
 
 const doors: FrontDoor[] = [];
 afterEach(async () => {

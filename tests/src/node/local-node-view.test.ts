@@ -3,7 +3,7 @@ import { RaftError, type RaftNode, type RaftState } from '../../../raft/index.ts
 import { EvenkeelError } from '../../../src/errors.ts';
 import { LocalNode, serveSnapshot, type Applicant, type PeerCaller } from '../../../src/node/index.ts';
 import type { LocalNodeOptions } from '../../../src/node/local-node.ts';
-import { SILENT_LOGGER } from '../../../src/platform/logger.ts';
+import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import { groupOf } from '../../raft/support/core-cluster.ts';
 import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/command/index.ts';
-import { ServerWorld, type ServerLife } from '../../support/server-world.ts';
+import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
 
 const session = (): Command => ({ type: 'openSession' });
 const others = (lives: readonly ServerLife[], one: ServerLife | undefined): ServerLife[] =>

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { BrokerWorld } from '../../support/broker-world.ts';
-import { decode } from '../../support/frames.ts';
-import { RawBroker } from '../../support/raw-broker.ts';
+import { BrokerWorld } from '../../support/worlds/broker-world.ts';
+import { decode } from '../../support/clients/frames.ts';
+import { RawBroker } from '../../support/clients/raw-broker.ts';
 
 const VECTORS = JSON.parse(
   readFileSync(new URL('../../../docs/protocol-vectors.json', import.meta.url), 'utf8'),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EARLIER, LATEST } from '../../../src/state/history.ts';
+import { EARLIER, LATEST } from '../../../src/state/tables/history.ts';
 import { ClusterState, discontinuity, positionAt, STAMP_PATTERN } from '../../../src/state/index.ts';
 
 /** A cluster with one event in each revision, at these wall times. Negative: an election. */

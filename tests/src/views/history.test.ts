@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { completeFrom, filterHistory } from '../../../src/views/index.ts';
-import { historyRow } from '../../support/hand-state.ts';
+import { historyRow } from '../../support/fakes/hand-state.ts';
 
 /** `a` is renamed to `b`, a new `a` is made, and `b` is renamed to `c`. */
 const ROWS = [

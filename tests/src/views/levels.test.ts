@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { countLevels, countSpreads } from '../../../src/views/levels.ts';
 import { Harness } from '../apply/harness.ts';
-import { HandState } from '../../support/hand-state.ts';
+import { HandState } from '../../support/fakes/hand-state.ts';
 import { decided } from '../../support/rows.ts';
 
 /** Returns the figure for one resource of which each broker leads the given number of shards. */

@@ -3,13 +3,13 @@ import type { Clock } from '../../../raft/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { findMethod } from '../../../src/wire/index.ts';
-import { MAX_LARGE_CALLS } from '../../../src/wire/rpc/answer-memory.ts';
-import { Ticket } from '../../../src/wire/rpc/ticket.ts';
+import { MAX_LARGE_CALLS } from '../../../src/wire/rpc/limits/answer-memory.ts';
+import { Ticket } from '../../../src/wire/rpc/limits/ticket.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
 import { countSpreads } from '../../../src/views/levels.ts';
 import { inSlices, perRevisionInSlices } from '../../../src/views/per-revision.ts';
-import { HarnessNode } from '../../support/admin-node.ts';
-import { openGuard } from '../../support/open-guard.ts';
+import { HarnessNode } from '../../support/fakes/admin-node.ts';
+import { openGuard } from '../../support/fakes/open-guard.ts';
 import { Harness, importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../support/rows.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countRules } from '../../../src/views/index.ts';
-import { HandState } from '../../support/hand-state.ts';
-import { StepClock } from '../../support/step-clock.ts';
+import { HandState } from '../../support/fakes/hand-state.ts';
+import { StepClock } from '../../support/fakes/step-clock.ts';
 
 function cluster(): HandState {
   const state = new HandState();

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { AUDIT_TAIL_LINES } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { counterSchema } from '../schemas.ts';
+import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 import { MEMBER_TIMEOUT_MS } from './cluster.ts';
 

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { EvenkeelError, noneNamed } from '../../../errors.ts';
 import { countLoads, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
-import { counterSchema, idSchema } from '../schemas.ts';
+import { counterSchema, idSchema } from '../schemas/common.ts';
 
 const obstacle = z.object({
   reason: z

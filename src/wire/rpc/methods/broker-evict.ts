@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { EvictionCost, splitShard } from '../../../../placement/index.ts';
+import { EvictionCost, splitShard } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import { inShardOrder } from '../../../state/index.ts';
 import { inSlices, inTurns } from '../../../views/index.ts';
 import { defineWrite } from '../method.ts';
-import { idSchema } from '../schemas.ts';
+import { idSchema } from '../schemas/common.ts';
 
 const id = idSchema.describe('the id of the broker');
 

@@ -7,12 +7,12 @@ import {
   overrideFields,
   withOverride,
   type Mode,
-} from '../../../../placement/index.ts';
+} from '../../../../placement/model/index.ts';
 import { commandProblem, labelsProblem, MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import { defineWrite, type Answer, type RpcContext } from '../method.ts';
 import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
-import { labelPatchSchema, overrideSchema } from '../schemas.ts';
+import { labelPatchSchema, overrideSchema } from '../schemas/common.ts';
 import { byId } from './broker.ts';
 
 type OperatorMode = keyof typeof DEFAULT_MODE_MS;

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { brokerRow, compareStrings, isServing, replacedAtMs } from '../../../../placement/index.ts';
+import { brokerRow, compareStrings, isServing, replacedAtMs } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
 import type { BrokerRow } from '../../../state/index.ts';
 import { countLoads, emptyLoad } from '../../../views/index.ts';
-import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas.ts';
+import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
 import { canStop } from './broker-can-stop.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { counterSchema } from '../schemas.ts';
+import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 import { applicantSchema } from './member.ts';
 import { VERSION } from '../../../version.ts';

@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import type { Concerns, ControlNode, DiskStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { bytesText } from '../../../platform/byte-sizes.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { countRules, durationText, findZoneBreaches } from '../../../views/index.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
-import { concernsSchema, shardChecks } from '../health-shards.ts';
-import { certificateChecks } from '../health-certificates.ts';
-import { historyChecks } from '../health-history.ts';
-import { rulesChecks } from '../health-rules.ts';
-import { tokenChecks } from '../health-tokens.ts';
-import { zoneChecks } from '../health-zones.ts';
+import { concernsSchema, shardChecks } from '../health/shards.ts';
+import { certificateChecks } from '../health/certificates.ts';
+import { historyChecks } from '../health/history.ts';
+import { rulesChecks } from '../health/rules.ts';
+import { tokenChecks } from '../health/tokens.ts';
+import { zoneChecks } from '../health/zones.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
 /** The check of the state's size fails above this, %. */

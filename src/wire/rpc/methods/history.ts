@@ -1,10 +1,16 @@
 import * as z from 'zod';
-import { splitShard } from '../../../../placement/index.ts';
+import { splitShard } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound, noResource } from '../../../errors.ts';
 import { HISTORY_EVENTS, type HistoryRow, type StateView } from '../../../state/index.ts';
 import { completeFrom, filterHistory, worded, type HistoryFilter } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
-import { counterSchema, historyRowSchema, idSchema, resourceKeySchema, shardSchema } from '../schemas.ts';
+import {
+  counterSchema,
+  historyRowSchema,
+  idSchema,
+  resourceKeySchema,
+  shardSchema,
+} from '../schemas/common.ts';
 
 const MAX_PAGE_ROWS = 1_000;
 

@@ -14,7 +14,7 @@ import {
   policySchema,
   resourceRowSchema,
   stopSchema,
-} from '../schemas.ts';
+} from '../schemas/common.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
 

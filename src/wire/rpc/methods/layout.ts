@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { laterSchema, waitSchema } from '../plan-schemas.ts';
-import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas.ts';
+import { laterSchema, waitSchema } from '../schemas/plan.ts';
+import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
 const progress = z.object({
   done: counterSchema.describe('how many have finished'),

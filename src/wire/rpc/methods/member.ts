@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { askForChange, type MemberChange } from '../../../node/index.ts';
-import { parseAddress } from '../../../platform/address.ts';
+import { parseAddress } from '../../../platform/net/address.ts';
 import { defineRead, defineWrite, type Answer, type RpcContext } from '../method.ts';
-import { counterSchema, idSchema } from '../schemas.ts';
+import { counterSchema, idSchema } from '../schemas/common.ts';
 
 export const configuredSchema = z
   .object({

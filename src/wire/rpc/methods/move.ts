@@ -11,7 +11,7 @@ import {
   nameSchema,
   nowSchema,
   shardSchema,
-} from '../schemas.ts';
+} from '../schemas/common.ts';
 import { resourceFilter } from './shard.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';

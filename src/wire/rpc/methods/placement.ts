@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Policy } from '../../../../placement/index.ts';
+import type { Policy } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
@@ -10,7 +10,7 @@ import {
   inSlices,
   MoveCount,
 } from '../../../views/index.ts';
-import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas.ts';
+import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas/common.ts';
 import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import {
@@ -21,7 +21,7 @@ import {
   totalsSchema,
   unspreadRowSchema,
   waitingRowSchema,
-} from '../plan-schemas.ts';
+} from '../schemas/plan.ts';
 import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { STOP_METHODS } from './stop.ts';

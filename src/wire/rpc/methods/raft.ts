@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { notFound } from '../../../errors.ts';
-import { counterSchema, idSchema } from '../schemas.ts';
+import { counterSchema, idSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { configuredSchema } from './member.ts';
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { compareStrings, resourceKey, resourceRow } from '../../../../placement/index.ts';
+import { compareStrings, resourceKey, resourceRow } from '../../../../placement/model/index.ts';
 import { selects } from '../../../command/index.ts';
 import { notFound } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
@@ -14,7 +14,7 @@ import {
   resourcePatchParams,
   resourceRowSchema,
   selectorSchema,
-} from '../schemas.ts';
+} from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { MANY_RESOURCE_METHODS } from './resources.ts';
 

@@ -10,7 +10,7 @@ import {
   newResourceParams,
   resourcePatchParams,
   selectorSchema,
-} from '../schemas.ts';
+} from '../schemas/common.ts';
 
 const manyParams = {
   kind: kindSchema.optional().describe('only resources of this kind'),

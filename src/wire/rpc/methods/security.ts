@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { compareStrings } from '../../../../placement/index.ts';
+import { compareStrings } from '../../../../placement/model/index.ts';
 import { ANONYMOUS, isRole } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { counterSchema, idSchema } from '../schemas.ts';
+import { counterSchema, idSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
 
 const DAY_MS = 24 * 3_600_000;

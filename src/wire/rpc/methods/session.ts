@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { generationSchema } from '../schemas.ts';
+import { generationSchema } from '../schemas/common.ts';
 import { defineWrite, type RpcContext } from '../method.ts';
 
 const opened = z.object({ session: generationSchema });

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Clock } from '../../../../raft/index.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import {
   assignmentRow,
   compareShards,
@@ -8,7 +8,7 @@ import {
   splitShard,
   type Assignment,
   type ResourceKind,
-} from '../../../../placement/index.ts';
+} from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
@@ -31,9 +31,9 @@ import {
   kindSchema,
   nameSchema,
   shardSchema,
-} from '../schemas.ts';
+} from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { plannedMoveSchema, stepSchema, waitSchema } from '../plan-schemas.ts';
+import { plannedMoveSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
 import { leaderHint } from '../leader-hint.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */

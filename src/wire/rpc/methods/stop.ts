@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { DEFAULT_PAUSE_MS, pauseFields, type PauseChange } from '../../../../placement/index.ts';
+import { DEFAULT_PAUSE_MS, pauseFields, type PauseChange } from '../../../../placement/model/index.ts';
 import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { defineWrite, type Answer, type RpcContext } from '../method.ts';
-import { idSchema, resourceKeySchema, shardSchema } from '../schemas.ts';
+import { idSchema, resourceKeySchema, shardSchema } from '../schemas/common.ts';
 
 const scopeParams = {
   broker: idSchema.optional().describe('only the moves from and to this broker'),

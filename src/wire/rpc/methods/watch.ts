@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { Clock, Timer } from '../../../../raft/index.ts';
-import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/index.ts';
+import type { Clock, Timer } from '../../../platform/clock.ts';
+import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/model/index.ts';
 import type { ControlNode, OpenWatch } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
@@ -12,7 +12,7 @@ import {
 } from '../../../state/index.ts';
 import { Replay } from '../../../watch/index.ts';
 import { checkWatchStart } from '../../watch-start.ts';
-import { counterSchema } from '../schemas.ts';
+import { counterSchema } from '../schemas/common.ts';
 import { worded } from '../../../views/index.ts';
 import { defineRead, type Subscriber } from '../method.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { HistoryEvent } from '../../../../src/state/index.ts';
-import { CliWorld } from '../../../support/cli-world.ts';
+import { CliWorld } from '../../../support/worlds/cli-world.ts';
 
 const told = (rows: HistoryEvent[]): unknown[] =>
   rows.map(({ event, brokers, resource, shards, detail, because }) =>

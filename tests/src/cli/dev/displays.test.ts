@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { painted } from '../../../../src/cli/colour.ts';
+import { painted } from '../../../../src/cli/framework/output/colour.ts';
 import { EventLog } from '../../../../src/cli/dev/event-log.ts';
 import type { Frame, Setting } from '../../../../src/cli/dev/frame.ts';
 import { picture } from '../../../../src/cli/dev/picture.ts';

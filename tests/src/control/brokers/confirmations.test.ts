@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Confirmations } from '../../../../src/control/brokers/confirmations.ts';
 import { Harness } from '../../apply/harness.ts';
 import { decided } from '../../../support/rows.ts';
-import { HandState } from '../../../support/hand-state.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
 
 let h: Harness;
 let awaited: Confirmations;

@@ -7,10 +7,10 @@ import {
 } from '../../../../src/control/brokers/forget.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
 import { silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
-import { BrokerWorld } from '../../../support/broker-world.ts';
-import { RawBroker } from '../../../support/raw-broker.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { RawBroker } from '../../../support/clients/raw-broker.ts';
 import { Harness } from '../../apply/harness.ts';
-import { brokerRow } from '../../../support/hand-state.ts';
+import { brokerRow } from '../../../support/fakes/hand-state.ts';
 
 const SINCE_MS = 5_000;
 

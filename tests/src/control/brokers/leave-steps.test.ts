@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { leave } from '../../../../src/control/brokers/leave.ts';
 import type { LeaveParams } from '../../../../src/node/index.ts';
 import { staged } from '../../../support/rows.ts';
-import { outcomeOf } from '../../../support/thorough-clock.ts';
+import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
 import { HandLeader, sessionOf } from '../hand-leader.ts';
 
 const S0 = 'stream:s/0';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LoadedWorld } from '../../../support/loaded-world.ts';
+import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';
 
 /** Starts a load, and a `leave` on b1's session, as a broker without the SDK sends it. */
 async function leaving(swallowed: string[] = []): Promise<[LoadedWorld, Promise<unknown>]> {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { BrokerWorld } from '../../../support/broker-world.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { replicated } from '../../../support/rows.ts';
-import { RawBroker } from '../../../support/raw-broker.ts';
+import { RawBroker } from '../../../support/clients/raw-broker.ts';
 
 it('the copy of a broker that left is restored on another once its lease is over, though no entry wakes the planner', async () => {
   const w = new BrokerWorld({ plans: true });

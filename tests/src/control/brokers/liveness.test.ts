@@ -4,7 +4,7 @@ import { leasedUntil, Liveness } from '../../../../src/control/brokers/liveness.
 import type { BrokerRow } from '../../../../src/state/index.ts';
 import { checkTimings, DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';
 import { importedBroker } from '../../../support/rows.ts';
-import { brokerRow } from '../../../support/hand-state.ts';
+import { brokerRow } from '../../../support/fakes/hand-state.ts';
 
 describe('checkTimings', () => {
   it('accepts the defaults', () => expect(() => checkTimings(DEFAULT_BROKER_TIMINGS)).not.toThrow());

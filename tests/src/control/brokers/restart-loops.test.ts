@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { RestartLoops } from '../../../../src/control/brokers/restart-loops.ts';
 import { DEFAULT_BROKER_TIMINGS, silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
-import { BrokerWorld } from '../../../support/broker-world.ts';
-import { brokerRow } from '../../../support/hand-state.ts';
-import { RawBroker } from '../../../support/raw-broker.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { brokerRow } from '../../../support/fakes/hand-state.ts';
+import { RawBroker } from '../../../support/clients/raw-broker.ts';
 import { replicated } from '../../../support/rows.ts';
 
 const SHARD = 'stream:s/0';

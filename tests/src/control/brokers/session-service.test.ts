@@ -3,9 +3,9 @@ import { heartbeat, register, shutdown } from '../../../../src/control/brokers/s
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
 import type { RegisterParams } from '../../../../src/node/index.ts';
 import type { BrokerRow } from '../../../../src/state/index.ts';
-import { HandState } from '../../../support/hand-state.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
 import { registration } from '../../../support/rows.ts';
-import { outcomeOf } from '../../../support/thorough-clock.ts';
+import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
 import { HandLeader, sessionOf, TERM, UNKNOWN_OUTCOME } from '../hand-leader.ts';
 
 const STORE = { storeId: 's1', starts: 2 };

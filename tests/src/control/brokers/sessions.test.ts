@@ -3,10 +3,10 @@ import { MSGPACK_SUBPROTOCOL } from '../../../../src/protocol/messages.ts';
 import { BrokerClient, type BrokerClientOptions } from '../../../../src/client/index.ts';
 import type { ControlNode } from '../../../../src/node/control-node.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import type { Route } from '../../../../src/platform/net.ts';
-import { BrokerWorld } from '../../../support/broker-world.ts';
-import { assign, createStream } from '../../../support/placed.ts';
-import { RawBroker } from '../../../support/raw-broker.ts';
+import type { Route } from '../../../../src/platform/net/net.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { assign, createStream } from '../../../support/plans/placed.ts';
+import { RawBroker } from '../../../support/clients/raw-broker.ts';
 import { importOf } from '../../apply/harness.ts';
 import { assignment, importedBroker, replicated } from '../../../support/rows.ts';
 

@@ -6,7 +6,7 @@ import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/brokers/timings.
 import { Unresponsive } from '../../../../src/control/brokers/unresponsive.ts';
 import type { StateView } from '../../../../src/state/index.ts';
 import { assignmentRow, staged } from '../../../support/rows.ts';
-import { LoadedWorld } from '../../../support/loaded-world.ts';
+import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';
 
 const STREAM = { shards: 8, replicationFactor: 3 };
 

@@ -3,7 +3,7 @@ import { MAX_STOPPING_MS } from '../../../../placement/index.ts';
 import { FORGET_BROKER_AFTER_MS } from '../../../../src/control/brokers/forget.ts';
 import { BrokerUpkeep } from '../../../../src/control/brokers/upkeep.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import { HandState } from '../../../support/hand-state.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
 import { HandLeader, sessionOf, throwing } from '../hand-leader.ts';
 
 const S0 = 'stream:s/0';

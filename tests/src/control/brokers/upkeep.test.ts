@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { BrokerClient } from '../../../../src/client/index.ts';
-import { BrokerWorld } from '../../../support/broker-world.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { resource } from '../../../support/rows.ts';
 
 it('a shard is placed again each time its broker dies before it has served the shard', async () => {

@@ -9,7 +9,7 @@ import {
   type PlanSummary,
   type WorkerPlannerOptions,
 } from '../../../../src/control/index.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { ChangeRing } from '../../../../src/watch/index.ts';
 import { applyAll } from '../../../support/apply-all.ts';
 import { assignment, broker, replicated } from '../../../support/rows.ts';

@@ -5,7 +5,7 @@ import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
 import { SCALE, scaled } from '../../../support/scale.ts';
 import { randomCluster } from '../../../placement/support/random-cluster.ts';
 import { SEED } from '../../../placement/support/seed.ts';
-import { comparable, improvesOn } from '../../../support/comparable-plan.ts';
+import { comparable, improvesOn } from '../../../support/plans/comparable-plan.ts';
 import { Live } from './live.ts';
 
 const CLUSTERS = scaled(200);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { snapshotOf } from '../../../../src/control/planner/host.ts';
 import { priceOf } from '../../../../src/control/planner/price.ts';
 import type { Intent } from '../../../../src/node/index.ts';
-import { HandState } from '../../../support/hand-state.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
 import { broker, replicated } from '../../../support/rows.ts';
 import { input } from './fixture.ts';
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { StateFeeder } from '../../../../src/control/planner/state-feeder.ts';
-import { brokerRow, HandState } from '../../../support/hand-state.ts';
+import { brokerRow, HandState } from '../../../support/fakes/hand-state.ts';
 
 let state: HandState;
 let feeder: StateFeeder;

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { WorkerPlanner } from '../../../../src/control/index.ts';
-import { QUIET } from '../../../support/broker-world.ts';
-import { HandState } from '../../../support/hand-state.ts';
-import { outcomeOf, ThoroughClock } from '../../../support/thorough-clock.ts';
+import { QUIET } from '../../../support/worlds/broker-world.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
+import { outcomeOf, ThoroughClock } from '../../../support/fakes/thorough-clock.ts';
 import { input } from './fixture.ts';
 import { HandThread } from './hand-thread.ts';
 

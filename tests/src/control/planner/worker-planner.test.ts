@@ -5,7 +5,7 @@ import type { Command } from '../../../../src/command/index.ts';
 import { InlinePlanner, type WorkerPlanner } from '../../../../src/control/index.ts';
 import { StateFeeder } from '../../../../src/control/planner/state-feeder.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { brokersOf, Fixture, input, plain, wholePlan, workerFor, type Whole } from './fixture.ts';
 import { registration, resource } from '../../../support/rows.ts';
 

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { BrokerWorld } from '../../../support/broker-world.ts';
-import { assign, createStream } from '../../../support/placed.ts';
-import { RawBroker } from '../../../support/raw-broker.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { assign, createStream } from '../../../support/plans/placed.ts';
+import { RawBroker } from '../../../support/clients/raw-broker.ts';
 import { JSON_SUBPROTOCOL } from '../../../../src/protocol/messages.ts';
-import type { Connection } from '../../../../src/platform/net.ts';
+import type { Connection } from '../../../../src/platform/net/net.ts';
 import { MAX_HEARTBEATS_IN_FLIGHT, MAX_UNREAD_ANSWER_BYTES } from '../../../../src/wire/broker/session.ts';
 
 const HEARTBEAT_OK = { type: 'heartbeat.ok', lifecycle: 'live', leaseMs: 4_000 };

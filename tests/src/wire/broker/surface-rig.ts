@@ -2,9 +2,9 @@ import type { Pass } from '../../../../src/access/index.ts';
 import { noQuota, type Quota } from '../../../../src/access/quota.ts';
 import { JSON_SUBPROTOCOL } from '../../../../src/protocol/index.ts';
 import { createBrokerSurface } from '../../../../src/wire/index.ts';
-import { HarnessNode } from '../../../support/admin-node.ts';
-import { openGuard } from '../../../support/open-guard.ts';
-import { Latch, ScriptedConnection, TimerClock, type Message } from '../../../support/scripted-net.ts';
+import { HarnessNode } from '../../../support/fakes/admin-node.ts';
+import { openGuard } from '../../../support/fakes/open-guard.ts';
+import { Latch, ScriptedConnection, TimerClock, type Message } from '../../../support/fakes/scripted-net.ts';
 
 /** The surface for brokers of one node, with a leader that accepts everything and a principal that may do all. */
 export function surfaceRig() {

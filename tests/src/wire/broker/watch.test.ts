@@ -6,10 +6,10 @@ import { MAX_WATCHES } from '../../../../src/wire/broker/session.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';
 import { BrokerWatch, PROGRESS_MS } from '../../../../src/wire/broker/watch.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
-import { HarnessNode } from '../../../support/admin-node.ts';
-import { BrokerWorld } from '../../../support/broker-world.ts';
-import { assign, createStream } from '../../../support/placed.ts';
-import { RawBroker, type Frame } from '../../../support/raw-broker.ts';
+import { HarnessNode } from '../../../support/fakes/admin-node.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { assign, createStream } from '../../../support/plans/placed.ts';
+import { RawBroker, type Frame } from '../../../support/clients/raw-broker.ts';
 import { scaled } from '../../../support/scale.ts';
 
 async function world(ring?: { maxSets: number; maxRows: number }): Promise<BrokerWorld> {

@@ -3,7 +3,7 @@ import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { RPC_METHODS } from '../../../../src/wire/index.ts';
-import { AdminNode } from '../../../support/admin-node.ts';
+import { AdminNode } from '../../../support/fakes/admin-node.ts';
 
 // Not imported: its types come as sources that do not pass this project's compiler options.
 const { dereferenceDocument, validateOpenRPCDocument } = createRequire(import.meta.url)(

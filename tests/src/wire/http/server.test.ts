@@ -4,8 +4,8 @@ import { connect, type Socket } from 'node:net';
 import { WebSocket } from 'ws';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { BODY_TIMEOUT_MS, dropUnlessRead } from '../../../../src/wire/http/respond.ts';
-import { READ_WINDOW_MS } from '../../../../src/wire/rpc/read-pace.ts';
-import { AdminNode } from '../../../support/admin-node.ts';
+import { READ_WINDOW_MS } from '../../../../src/wire/rpc/limits/read-pace.ts';
+import { AdminNode } from '../../../support/fakes/admin-node.ts';
 import { decided } from '../../../support/rows.ts';
 
 let admin: AdminNode;

@@ -15,9 +15,9 @@ import { LANE_RULES } from '../../../../src/wire/peer/lanes.ts';
 import { THREE } from '../../../raft/support/one-core.ts';
 import { flush } from '../../../raft/support/outcome.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
-import { HandConnection, welcomeOf, type SingleFrame } from '../../../support/hand-net.ts';
-import { helloOf, identityOf } from '../../../support/peer-client.ts';
-import { levelsInto } from '../../../support/scripted-raft.ts';
+import { HandConnection, welcomeOf, type SingleFrame } from '../../../support/fakes/hand-net.ts';
+import { helloOf, identityOf } from '../../../support/clients/peer-client.ts';
+import { levelsInto } from '../../../support/fakes/scripted-raft.ts';
 
 const ROSTER = { group: 'g', index: 4, configuration: THREE };
 const REQUEST: SingleFrame = {

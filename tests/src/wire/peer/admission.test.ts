@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { newGroup, type Configuration, type Message } from '../../../../raft/index.ts';
 import { Admission } from '../../../../src/wire/peer/admission.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
-import { helloOf, identityOf } from '../../../support/peer-client.ts';
+import { helloOf, identityOf } from '../../../support/clients/peer-client.ts';
 
 /** A group in which each member has the directory that `identityOf` gives it, or another one. */
 function group(ids: readonly string[], directories: Record<string, string> = {}): Configuration {

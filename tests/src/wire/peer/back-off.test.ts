@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
-import { SimNetwork, SimProcess, SimWorld } from '../../../../src/sim/index.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
+import { SimNetwork, SimProcess, SimWorld } from '../../../../sim/index.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
-import { identityOf } from '../../../support/peer-client.ts';
+import { identityOf } from '../../../support/clients/peer-client.ts';
 
 test('a member that was away for long is looked for as often as any, once it has been back', async () => {
   const world = new SimWorld(1);

@@ -1,12 +1,12 @@
 import { afterEach, expect, test } from 'vitest';
 import { type Message } from '../../../../raft/index.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
-import { createWebSocketNet } from '../../../../src/platform/net-ws.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
+import { createWebSocketNet } from '../../../../src/platform/net/websocket-net.ts';
 import { createSystemRandom } from '../../../../src/platform/random.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
-import { Bell } from '../../../support/bell.ts';
-import { bareMember, frameOf, identityOf } from '../../../support/peer-client.ts';
+import { Bell } from '../../../support/fakes/bell.ts';
+import { bareMember, frameOf, identityOf } from '../../../support/clients/peer-client.ts';
 
 const MIB = 1024 * 1024;
 const cleanUps: (() => Promise<void>)[] = [];

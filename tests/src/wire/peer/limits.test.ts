@@ -2,8 +2,8 @@ import { MAX_CALL_BYTES } from '../../../../src/node/index.ts';
 import { afterEach, expect, test } from 'vitest';
 import { encodeConfiguration, type Message, NO_MEMBERS } from '../../../../raft/index.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
-import { createWebSocketNet } from '../../../../src/platform/net-ws.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
+import { createWebSocketNet } from '../../../../src/platform/net/websocket-net.ts';
 import { createSystemRandom } from '../../../../src/platform/random.ts';
 import { HELLO_TIMEOUT_MS, MAX_RUNNING_REQUESTS, MAX_UNGREETED } from '../../../../src/wire/peer/acceptor.ts';
 import { decodePeerFrame, encodeMessages, encodePeerFrame } from '../../../../src/wire/peer/codec.ts';
@@ -13,8 +13,8 @@ import {
   MAX_CONFIGURATION_BYTES,
 } from '../../../../src/wire/peer/messages.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
-import { Bell } from '../../../support/bell.ts';
-import { bareLane, frameOf, greetedLane, identityOf } from '../../../support/peer-client.ts';
+import { Bell } from '../../../support/fakes/bell.ts';
+import { bareLane, frameOf, greetedLane, identityOf } from '../../../support/clients/peer-client.ts';
 
 const clock = createSystemClock();
 let transport: PeerTransport | null = null;

@@ -6,9 +6,14 @@ import { PeerLink, type PeerLinkOptions } from '../../../../src/wire/peer/link.t
 import { snapshotAt, THREE } from '../../../raft/support/one-core.ts';
 import { flush, outcomeOf } from '../../../raft/support/outcome.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
-import { HandNet, welcomeOf, type HandConnection, type SingleFrame } from '../../../support/hand-net.ts';
-import { identityOf } from '../../../support/peer-client.ts';
-import { levelsInto } from '../../../support/scripted-raft.ts';
+import {
+  HandNet,
+  welcomeOf,
+  type HandConnection,
+  type SingleFrame,
+} from '../../../support/fakes/hand-net.ts';
+import { identityOf } from '../../../support/clients/peer-client.ts';
+import { levelsInto } from '../../../support/fakes/scripted-raft.ts';
 
 const MIB = 1024 * 1024;
 const WELCOME = welcomeOf(identityOf('b'));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { NO_MEMBERS, type Snapshot } from '../../../../raft/index.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
-import { SimNetwork, SimProcess, SimWorld } from '../../../../src/sim/index.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
+import { SimNetwork, SimProcess, SimWorld } from '../../../../sim/index.ts';
 import {
   decodeChunk,
   decodeChunkRequest,
@@ -9,7 +9,7 @@ import {
   encodeChunkRequest,
 } from '../../../../src/wire/peer/chunks.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
-import { identityOf } from '../../../support/peer-client.ts';
+import { identityOf } from '../../../support/clients/peer-client.ts';
 
 const PATH = '/peer/snapshots';
 const CONFIGURATION = { ...NO_MEMBERS, voters: ['a', 'b'] };

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { newGroup, type Configuration, type Message } from '../../../../raft/index.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { encodeMessages, type HelloFrame } from '../../../../src/wire/peer/codec.ts';
 import { MemberNames } from '../../../../src/wire/peer/member-names.ts';
 import { PeerTransport, type PeerTransportOptions } from '../../../../src/wire/peer/transport.ts';
 import { flush } from '../../../raft/support/outcome.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 import { loggerInto } from '../../../support/certificates.ts';
-import { HandNet, welcomeOf, type HandConnection } from '../../../support/hand-net.ts';
-import { helloOf, identityOf } from '../../../support/peer-client.ts';
+import { HandNet, welcomeOf, type HandConnection } from '../../../support/fakes/hand-net.ts';
+import { helloOf, identityOf } from '../../../support/clients/peer-client.ts';
 
 const WELCOME = welcomeOf(identityOf('b'));
 const TLS = {

@@ -2,13 +2,13 @@ import { afterEach, expect, test } from 'vitest';
 import { newGroup, type Message } from '../../../../raft/index.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import { SILENT_LOGGER, type Logger } from '../../../../src/platform/logger.ts';
-import { createWebSocketNet } from '../../../../src/platform/net-ws.ts';
+import { SILENT_LOGGER, type Logger } from '../../../../src/platform/logging/logger.ts';
+import { createWebSocketNet } from '../../../../src/platform/net/websocket-net.ts';
 import { createSystemRandom } from '../../../../src/platform/random.ts';
 import { MAX_PENDING_CALLS } from '../../../../src/wire/peer/calls.ts';
 import { PeerTransport } from '../../../../src/wire/peer/transport.ts';
-import { Bell } from '../../../support/bell.ts';
-import { bareMember, greetedLane, identityOf } from '../../../support/peer-client.ts';
+import { Bell } from '../../../support/fakes/bell.ts';
+import { bareMember, greetedLane, identityOf } from '../../../support/clients/peer-client.ts';
 
 /** A promise that never resolves. */
 const NEVER = new Promise<never>(() => {});

@@ -1,15 +1,15 @@
 import type { Pass } from '../../../../src/access/index.ts';
 import { PrincipalQuota } from '../../../../src/access/quota.ts';
 import type { EvenkeelError } from '../../../../src/errors.ts';
-import type { Reply } from '../../../../src/wire/rpc/answer-memory.ts';
+import type { Reply } from '../../../../src/wire/rpc/limits/answer-memory.ts';
 import { Caller, type CallOptions } from '../../../../src/wire/rpc/call.ts';
-import type { Client } from '../../../../src/wire/rpc/call-slots.ts';
+import type { Client } from '../../../../src/wire/rpc/limits/call-slots.ts';
 import type { RpcMethod } from '../../../../src/wire/rpc/method.ts';
 import { findMethod } from '../../../../src/wire/rpc/registry.ts';
-import { HarnessNode } from '../../../support/admin-node.ts';
-import type { HandState } from '../../../support/hand-state.ts';
-import { openGuard } from '../../../support/open-guard.ts';
-import { ThoroughClock } from '../../../support/thorough-clock.ts';
+import { HarnessNode } from '../../../support/fakes/admin-node.ts';
+import type { HandState } from '../../../support/fakes/hand-state.ts';
+import { openGuard } from '../../../support/fakes/open-guard.ts';
+import { ThoroughClock } from '../../../support/fakes/thorough-clock.ts';
 
 export function parsed<T = Record<string, unknown>>({ pieces }: Reply): T {
   return JSON.parse(pieces.join('')) as T;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_BATCH_BYTES } from '../../../../src/wire/rpc/answer-memory.ts';
+import { MAX_BATCH_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
 import { answerJsonRpc } from '../../../../src/wire/rpc/json.ts';
 import { Callers, parsed } from './callers.ts';
 

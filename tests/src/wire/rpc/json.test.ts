@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import { MAX_BATCH_BYTES } from '../../../../src/wire/rpc/answer-memory.ts';
-import { AdminNode } from '../../../support/admin-node.ts';
+import { MAX_BATCH_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
+import { AdminNode } from '../../../support/fakes/admin-node.ts';
 
 let admin: AdminNode;
 beforeEach(async () => {

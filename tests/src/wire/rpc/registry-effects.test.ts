@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../../placement/index.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import { HandState } from '../../../support/hand-state.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
 import { Callers } from './callers.ts';
 
 const S0 = 'stream:s/0';

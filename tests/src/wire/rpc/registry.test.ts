@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_POLICY, planFile } from '../../../../placement/index.ts';
 import { RPC_METHODS, findMethod } from '../../../../src/wire/index.ts';
-import { NO_CONCERNS } from '../../../support/hand-state.ts';
-import { AdminNode } from '../../../support/admin-node.ts';
+import { NO_CONCERNS } from '../../../support/fakes/hand-state.ts';
+import { AdminNode } from '../../../support/fakes/admin-node.ts';
 import { importOf } from '../../apply/harness.ts';
 import { assignment, HALF_WAY, importedBroker, replicated } from '../../../support/rows.ts';
 

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { noQuota } from '../../../../src/access/quota.ts';
-import type { Connection } from '../../../../src/platform/net.ts';
-import { MAX_OUTBOUND_BYTES } from '../../../../src/wire/rpc/answer-memory.ts';
-import { READ_WINDOW_MS } from '../../../../src/wire/rpc/read-pace.ts';
+import type { Connection } from '../../../../src/platform/net/net.ts';
+import { MAX_OUTBOUND_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
+import { READ_WINDOW_MS } from '../../../../src/wire/rpc/limits/read-pace.ts';
 import { MAX_MESSAGES_IN_FLIGHT, MAX_UNREAD_BYTES, RpcSockets } from '../../../../src/wire/rpc/socket.ts';
 import { Callers } from './callers.ts';
 

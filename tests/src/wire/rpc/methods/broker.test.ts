@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { BrokerRow } from '../../../../../src/state/index.ts';
-import { HandState, NO_CONCERNS } from '../../../../support/hand-state.ts';
+import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { Callers } from '../callers.ts';
 
 let state: HandState;

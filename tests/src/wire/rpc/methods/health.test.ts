@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { HealthCheck } from '../../../../../src/wire/rpc/methods/health.ts';
-import { HandState, NO_CONCERNS } from '../../../../support/hand-state.ts';
+import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { Callers } from '../callers.ts';
 
 const DISK = { freeBytes: 1_024, reserveBytes: 2_048, nearlyFull: false, syncMs: 3_000, slow: false };

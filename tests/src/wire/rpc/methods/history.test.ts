@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { HistoryRow } from '../../../../../src/state/index.ts';
-import { HandState, historyRow } from '../../../../support/hand-state.ts';
+import { HandState, historyRow } from '../../../../support/fakes/hand-state.ts';
 import { Callers } from '../callers.ts';
 
 /** Lists a history of these events, in a cluster with the broker b1 and the stream `s` of two shards. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { HandState } from '../../../../support/hand-state.ts';
+import { HandState } from '../../../../support/fakes/hand-state.ts';
 import { Callers } from '../callers.ts';
 
 /** A cache and a stream of one name, and a stream whose second shard is not placed. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { listShards } from '../../../../../src/cli/shard.ts';
+import { listShards } from '../../../../../src/cli/commands/shard/command.ts';
 import type { AdminClient, AdminParams } from '../../../../../src/client/index.ts';
-import { AdminNode } from '../../../../support/admin-node.ts';
+import { AdminNode } from '../../../../support/fakes/admin-node.ts';
 import { importOf } from '../../../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../../../support/rows.ts';
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { QUOTAS } from '../../../../../src/access/quota.ts';
 import type { Subscriber } from '../../../../../src/wire/rpc/method.ts';
-import { HandState, historyRow } from '../../../../support/hand-state.ts';
+import { HandState, historyRow } from '../../../../support/fakes/hand-state.ts';
 import { assignment, broker, layoutHeader, replicated } from '../../../../support/rows.ts';
 import { Callers } from '../callers.ts';
 

@@ -1,0 +1,104 @@
+import type { Assignment } from '../shard/assignment.ts';
+import { isServing, type Broker } from './broker.ts';
+import { compareStrings } from '../fields/order.ts';
+import type { Resource } from '../resource/resource.ts';
+import { withoutCondition } from './shutdown.ts';
+
+/** How long a broker that was evicted as unresponsive may not register, ms. */
+export const UNRESPONSIVE_EVICTION_MS = 600_000;
+/** The most shards that the cost of an eviction names, of each kind. */
+const MOST_NAMED = 10;
+
+/** Returns the row of an evicted broker. Its last lease began before `nowMs`, cluster time. */
+export function evicted<Row extends Broker>(
+  broker: Row,
+  why: NonNullable<Broker['evicted']>,
+  nowMs: number,
+): Row {
+  const ended = broker.shutdown === 'stopped' ? broker : withoutCondition(broker);
+  return { ...ended, lifecycle: 'left', downSinceMs: broker.downSinceMs ?? nowMs, evicted: why };
+}
+
+/** Returns the row of a broker that may register again. */
+export function readmitted<Row extends Broker>({ evicted: _why, ...broker }: Row): Row {
+  return broker as Row;
+}
+
+/** The cluster time (ms) from which the broker may register. Only an operator ends an operator's eviction. */
+export function admittedFromMs({ evicted: why, downSinceMs }: Broker): number {
+  if (why === undefined) return 0;
+  return why === 'operator' ? Infinity : (downSinceMs ?? 0) + UNRESPONSIVE_EVICTION_MS;
+}
+
+/** Why the cluster evicts no broker by itself now, or `null`. It takes one at a time, so that a shared fault cannot take all. */
+export function evictionUnderWay(
+  brokers: Iterable<Broker>,
+  hasCopies: (id: string) => boolean,
+): string | null {
+  const [other] = [...brokers]
+    .filter(({ id, evicted: why }) => why === 'unresponsive' || (why === 'operator' && hasCopies(id)))
+    .map(({ id }) => id)
+    .sort(compareStrings);
+  return other === undefined ? null : `${other} is evicted already`;
+}
+
+/** Collects the shards that depend on a broker which is to be evicted. */
+export class EvictionCost {
+  readonly #broker: string;
+  readonly #isUp: (broker: string) => boolean;
+  readonly #lastCopies: string[] = [];
+  readonly #belowMinimum: string[] = [];
+
+  /** @param unheard Brokers that missed their lease. Nobody relies on them, nor on one that stops or whose disk failed. */
+  constructor(
+    broker: string,
+    brokers: ReadonlyMap<string, Broker>,
+    unheard: ReadonlySet<string> = new Set(),
+  ) {
+    this.#broker = broker;
+    this.#isUp = (id) => {
+      const other = brokers.get(id);
+      return (
+        isServing(other) && !unheard.has(id) && other?.disk !== 'failed' && other?.shutdown === undefined
+      );
+    };
+  }
+
+  /** Counts one shard of the broker. */
+  add({ shard, inSync }: Assignment, { durable, minInSync = 1 }: Resource): void {
+    if (!inSync.includes(this.#broker)) return;
+    const others = inSync.filter((id) => id !== this.#broker && this.#isUp(id)).length;
+    if (others === 0 && durable) this.#lastCopies.push(shard);
+    else if (minInSync > 1 && others < minInSync) this.#belowMinimum.push(shard);
+  }
+
+  /** Why the eviction is refused unless it is forced; `null` if it costs nothing. */
+  get refusal(): string | null {
+    return this.text && `${this.text}. Drain it instead, or evict it and give "force"`;
+  }
+
+  /** What the cluster loses with the broker, for people; `null` if nothing. */
+  get text(): string | null {
+    const lines = [
+      [
+        this.#lastCopies,
+        `${this.#broker} has the last copy in sync of`,
+        'no broker serves those records without it',
+      ],
+      [
+        this.#belowMinimum,
+        `${this.#broker} is needed for the minInSync of`,
+        'appends fail until another copy is in sync',
+      ],
+    ] as const;
+    const found = lines.filter(([shards]) => shards.length > 0);
+    return found.length === 0
+      ? null
+      : found.map(([shards, what, effect]) => `${what} ${named(shards)}: ${effect}`).join('; ');
+  }
+}
+
+function named(shards: readonly string[]): string {
+  const more = shards.length > MOST_NAMED ? ` and ${shards.length - MOST_NAMED} more` : '';
+  return shards.slice(0, MOST_NAMED).join(', ') + more;
+}

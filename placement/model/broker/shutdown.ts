@@ -1,0 +1,61 @@
+import type { Assignment } from '../shard/assignment.ts';
+import { isLive, isServing, type Broker, type DiskHealth } from './broker.ts';
+import { whyLeadsNothing } from './eligibility.ts';
+import type { Resource } from '../resource/resource.ts';
+
+type Brokers = ReadonlyMap<string, Broker>;
+
+/** The longest time for which a broker may be `stopping`, ms. After that it gets leaderships again. */
+export const MAX_STOPPING_MS = 300_000;
+
+/** Returns the broker with what its process says about itself. A key that is absent changes nothing. */
+export function withCondition<Row extends Broker>(
+  broker: Row,
+  {
+    stopping = broker.shutdown === 'stopping',
+    disk = broker.disk ?? 'ok',
+  }: { stopping?: boolean; disk?: DiskHealth },
+): Row {
+  const { shutdown: _shutdown, disk: _disk, ...rest } = broker;
+  return { ...rest, ...(stopping && { shutdown: 'stopping' }), ...(disk !== 'ok' && { disk }) } as Row;
+}
+
+/** Returns the broker without what its last process said about itself. */
+export function withoutCondition<Row extends Broker>(broker: Row): Row {
+  return withCondition(broker, { stopping: false, disk: 'ok' });
+}
+
+/** Whether the broker has stopped, left or was evicted. Its process may still copy records, but no leader counts them. */
+export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
+  return lifecycle === 'left' || shutdown === 'stopped';
+}
+
+/**
+ * The brokers to which a stopping leader can hand a shard. A shard has one move at a time, so there is none while a copy
+ * is being made: such a shard fails over when the lease ends.
+ */
+export function successorsOf({ leader, inSync, move }: Assignment, brokers: Brokers): string[] {
+  if (move !== null || !inSync.includes(leader)) return [];
+  return inSync.filter(
+    (id) => id !== leader && isLive(brokers.get(id)) && whyLeadsNothing(brokers.get(id)) === null,
+  );
+}
+
+/**
+ * Whether a stopping broker should stay for this shard: its leadership is still to be handed over, or it would take no
+ * appends without this copy while another one is catching up.
+ */
+export function delaysShutdown(
+  row: Assignment & Pick<Resource, 'minInSync'>,
+  id: string,
+  brokers: Brokers,
+): boolean {
+  const { leader, replicas, inSync, move, minInSync = 1 } = row;
+  if (!inSync.includes(id) || !isServing(brokers.get(leader))) return false;
+  const isHandingOver = move?.role === 'leader' && inSync.includes(move.to);
+  if (isHandingOver && (id === leader || id === move.to)) return true;
+  if (id === leader && successorsOf(row, brokers).length > 0) return true;
+  const stays = (other: string): boolean =>
+    isServing(brokers.get(other)) && brokers.get(other)?.shutdown === undefined;
+  return inSync.filter(stays).length < minInSync && replicas.filter(stays).length >= minInSync;
+}

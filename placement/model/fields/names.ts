@@ -1,0 +1,17 @@
+import type { ResourceKind } from '../resource/resource.ts';
+
+/** The key of a resource, such as `stream:orders`. */
+export function resourceKey(resource: { kind: ResourceKind; name: string }): string {
+  return `${resource.kind}:${resource.name}`;
+}
+
+/** The key of a shard, such as `stream:orders/3`. */
+export function shardKey(resource: { kind: ResourceKind; name: string }, number: number): string {
+  return `${resource.kind}:${resource.name}/${number}`;
+}
+
+/** Splits `stream:a/b/3` into the resource's key `stream:a/b` and the number 3. */
+export function splitShard(shard: string): { resource: string; number: number } {
+  const slash = shard.lastIndexOf('/');
+  return { resource: shard.slice(0, slash), number: Number(shard.slice(slash + 1)) };
+}

@@ -1,0 +1,90 @@
+import { causeFields, isOutdated, type PendingEvent } from './event.ts';
+import type { Aim, Assignment } from '../shard/assignment.ts';
+import type { FieldTable, RowOf } from '../fields/field.ts';
+import { inOrder } from '../fields/ordered.ts';
+
+const count = { type: 'counter', default: 0 } as const;
+const unknown = { type: 'counter', nullable: true, default: null } as const;
+const objective = { type: 'list', of: { type: 'counter' }, min: 7, max: 7 } as const;
+
+/** What the state keeps about the layout that stands. The rest of it is in the rows, as `aim`. */
+export const layoutFields = {
+  id: { type: 'counter', meaning: 'counts the layouts of the cluster' },
+  revision: { ...count, meaning: 'the revision at which it became visible; 0 outside a running cluster' },
+  madeAtMs: { ...count, meaning: 'when it was made' },
+  expiresAtMs: {
+    ...unknown,
+    meaning: 'when time alone asks for a new one, for example because a restore is due; `null`: never',
+  },
+  because: {
+    type: 'list',
+    of: { type: 'record', of: causeFields },
+    default: [],
+    meaning:
+      'the events that it answers, at most three of a kind: `event`, and `broker`, `resource` or `shard`',
+  },
+  approved: {
+    type: 'boolean',
+    default: false,
+    meaning: 'whether its optional moves may start under `approval: rebalance`',
+  },
+  discarded: {
+    type: 'boolean',
+    default: false,
+    meaning: 'whether an operator has given up its optional moves',
+  },
+  leaderMoves: { ...count, meaning: 'leaderships that it moves, including those in flight when it was made' },
+  copies: { ...count, meaning: 'copies that it makes, including those in flight when it was made' },
+  minimumLeaderMoves: { ...unknown, meaning: 'the proven minimum of `leaderMoves`; `null`: not proven' },
+  copiesLowerBound: { ...count, meaning: 'no layout that is as balanced needs fewer copies' },
+  minimumCopies: { ...unknown, meaning: 'the proven minimum of `copies`; `null`: not proven' },
+  objective: {
+    type: 'record',
+    of: {
+      before: { ...objective, meaning: 'parts 1 to 7 of the objective when the layout was made' },
+      after: { ...objective, meaning: 'the same once every shard has arrived' },
+    },
+    meaning: 'parts 1 to 7 of the objective, `before` and `after`; lower is better',
+  },
+  sparesCopies: {
+    type: 'oneOf',
+    of: ['resting', 'returning'],
+    optional: true,
+    meaning:
+      "set if it makes no copy to balance leaders, because a broker's leaderships are away for a while or on their way home",
+  },
+} as const satisfies FieldTable;
+
+export interface LayoutHeader extends RowOf<typeof layoutFields> {}
+
+/** Returns the header with its fields in the order of the cluster file. */
+export const layoutRow: (layout: LayoutHeader) => LayoutHeader = inOrder(layoutFields);
+
+/** The aim of one shard, and its home if it is to have one. */
+export interface AimRow extends Aim, Pick<Assignment, 'home'> {
+  readonly shard: string;
+}
+
+/** The planner's answer to events. It is written before the steps of its pass. */
+export interface DecidedLayout {
+  /** If it has the id of the layout that stands, that one stays, and only takes this `expiresAtMs`. */
+  readonly header: LayoutHeader;
+  readonly aims: readonly AimRow[];
+  /** The `serial` of the last event that the planner had seen. */
+  readonly answers: number;
+}
+
+/** Returns why an operator cannot approve or discard the layout with this id, or `null`. */
+export function verdictRefusal(
+  { layout, events }: { readonly layout: LayoutHeader | null; readonly events: readonly PendingEvent[] },
+  id: number | null,
+): string | null {
+  const look = 'see `evenkeel placement plan`';
+  if (layout === null) return 'the cluster has no layout yet';
+  if (id !== null && id < layout.id) return `layout ${layout.id} has replaced layout ${id}: ${look}`;
+  if (id !== null && id > layout.id)
+    return `there is no layout ${id} yet, layout ${layout.id} stands: ${look}`;
+  if (isOutdated(events)) return `an event is about to replace layout ${layout.id}: ${look}`;
+  if (!layout.discarded) return null;
+  return `layout ${layout.id} was discarded: \`evenkeel placement rebalance\` makes a new one`;
+}

@@ -1,0 +1,145 @@
+import type { Cause } from './event.ts';
+import type { DecidedLayout, LayoutHeader } from './layout.ts';
+import type { Step } from '../shard/step.ts';
+import type { StoppedMoves } from './stop.ts';
+
+/** What a move of the layout may wait for. The codes are stable. */
+export const WAITS = {
+  paused:
+    'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
+  broker_paused: 'an operator has paused the moves of a broker that takes part',
+  resource_paused: 'an operator has paused the moves of its resource',
+  cancelled:
+    'an operator has cancelled it: it waits for a change of the cluster, or for `evenkeel placement rebalance`',
+  settling: 'a new layout follows once no event has come for settleMs',
+  awaits_approval: 'moves that only improve balance wait for `evenkeel placement approve <layout>`',
+  slot: 'the slots are in use (maxConcurrentMoves, maxConcurrentHandovers, maxMovesPerBroker)',
+  earlier_move: 'another move of the shard comes first',
+  leader: 'the leader does not serve the shard yet',
+  leased: 'the broker that left may still serve on its lease',
+  unheard: 'a broker that the move needs was not heard within its lease',
+  no_room: 'the destination is at maxShards',
+  out_of_sync: 'a copy that is to lead or to stay is not in sync',
+} as const;
+/** What one move waits for. */
+export type Wait = keyof typeof WAITS;
+/** What all optional moves wait for. */
+export type Hold = 'paused' | 'settling' | 'awaits_approval';
+
+/** A move between a row and its aim. `drops` names the copy that leaves when it finishes. */
+export interface PlannedMove extends Pick<
+  Step,
+  'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies' | 'why'
+> {
+  /** `starts`: the next pass starts it. */
+  readonly state: 'in_flight' | 'starts' | Wait;
+}
+
+/** A shard that waits, and for what. */
+export interface WaitingRow {
+  readonly shard: string;
+  readonly reason: string;
+  readonly detail: string;
+}
+
+/** A shard whose copies span fewer zones than its policy requires. */
+export interface UnspreadRow extends WaitingRow {
+  readonly zones: number;
+  readonly possible: number;
+}
+
+/** Two goals that exclude each other, and the price. */
+export type ConflictRow = ZoneConflict | RuleConflict;
+
+/** The rules that can cost balance or copies. The codes are stable. */
+export const CONFLICT_RULES = ['constraints', 'leader_zones', 'max_shards', 'resting'] as const;
+
+/** What a rule of one resource or broker costs. */
+export interface RuleConflict {
+  readonly rule: (typeof CONFLICT_RULES)[number];
+  readonly resource?: string;
+  readonly broker?: string;
+  readonly detail: string;
+}
+
+/** A zone whose brokers should have more copies than the zone policy allows. */
+export interface ZoneConflict {
+  readonly zone: string;
+  readonly brokersShare: string;
+  readonly limit: string;
+  readonly policy: string;
+  readonly shardsDoubled: number;
+  readonly detail: string;
+}
+
+/** Most minus fewest, among some brokers. */
+export interface Spreads {
+  readonly maxLeaderSpreadPerResource: number;
+  readonly leaderSpreadTotal: number;
+  readonly copySpreadTotal: number;
+  readonly maxCopySpreadPerResource: number;
+}
+
+/** A broker that should have no share of some resources. */
+export interface LeftOut {
+  readonly broker: string;
+  /** Its lifecycle, `drained`, its mode or condition, `constraints` or `leader_zones`. */
+  readonly reason: string;
+  /** For how many resources. */
+  readonly resources: number;
+}
+
+/**
+ * Leaders and copies by broker, and the differences between brokers. Resources are named by key,
+ * `stream:orders`. Its own spreads compare the brokers that should have a share of the same resources.
+ */
+export interface Levels extends Spreads {
+  readonly leaders: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  readonly leadersTotal: Readonly<Record<string, number>>;
+  readonly copiesTotal: Readonly<Record<string, number>>;
+  /** The spreads among all brokers that are not `down`, `left` or `drained`. */
+  readonly actual: Spreads;
+  readonly leftOut: readonly LeftOut[];
+  readonly minZonesPerShard: number;
+}
+
+/** What the layout cannot reach. */
+export interface Findings {
+  readonly waiting: readonly WaitingRow[];
+  readonly unplaceable: readonly WaitingRow[];
+  readonly unspread: readonly UnspreadRow[];
+  readonly conflicts: readonly ConflictRow[];
+}
+
+/** The result of one pass. */
+export interface PassResult {
+  /** The layout to write before the steps; `null` if nothing has asked for one. */
+  readonly decided: DecidedLayout | null;
+  /** In the order in which to write them. Empty: the cluster has converged, or waits. */
+  readonly steps: readonly Step[];
+  /** Shards that wait on their way, for example for a lease. */
+  readonly waiting: readonly WaitingRow[];
+  /** The same object until a layout is computed again. */
+  readonly findings: Findings;
+  /** Leaderships and copies include those in flight. `optional` and `needed` count moves that have not started. */
+  readonly left: Readonly<Record<'leaderMoves' | 'copies' | 'optional' | 'needed', number>>;
+  readonly hold: Hold | null;
+  /** Each pause and cancellation with the moves that wait for it. Absent if there is none. */
+  readonly stops?: readonly StoppedMoves[];
+  /** The events that wait for a layout, and the cluster time (ms) at which they get it; `null` if none does. */
+  readonly pending: { readonly because: readonly Cause[]; readonly atMs: number } | null;
+  /** The proven minimum of the leadership moves that are left; `null` if it cannot be proven. */
+  readonly minimumLeaderMoves: number | null;
+  /** The cluster time (ms) at which a pass may want something although nothing else changes; `null`: never. */
+  readonly nextDeadlineMs: number | null;
+}
+
+/** Everything that placement intends, for people. */
+export interface Plan
+  extends Findings, Pick<PassResult, 'steps' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
+  /** While events are `pending`, this and `moves` show the layout that would answer them now. */
+  readonly layout: LayoutHeader | null;
+  /** The moves in flight, then all those to come, in the order of the walk. */
+  readonly moves: readonly PlannedMove[];
+  readonly levels: Levels;
+}

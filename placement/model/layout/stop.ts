@@ -1,0 +1,170 @@
+import type { Cause } from './event.ts';
+import type { FieldTable, RowOf } from '../fields/field.ts';
+import { splitShard } from '../fields/names.ts';
+import { inOrder } from '../fields/ordered.ts';
+
+/** The most pauses and cancellations at once. Cancelling everything always fits. */
+export const MAX_STOPS = 1_000;
+/** How long a pause lasts if the operator gives no time, ms. */
+export const DEFAULT_PAUSE_MS = 24 * 3_600_000;
+
+/** The moves that an operator means. */
+export const scopeFields = {
+  scope: {
+    type: 'oneOf',
+    of: ['all', 'broker', 'resource', 'shard'],
+    meaning:
+      'which moves it stops; for a broker, those from it and to it. A pause is of a broker or a resource',
+  },
+  name: { type: 'text', default: '', meaning: '`b2`, `stream:orders` or `stream:orders/3`; empty for `all`' },
+} as const satisfies FieldTable;
+
+/** All moves, or those of a broker, resource or shard. */
+export interface Scope extends RowOf<typeof scopeFields> {}
+
+/** A pause or a cancellation. The layout does not know of it: its moves only do not start. */
+export const stopFields = {
+  kind: {
+    type: 'oneOf',
+    of: ['paused', 'cancelled'],
+    meaning: 'a pause lasts for a time, a cancellation until a broker, a resource or the policy changes',
+  },
+  ...scopeFields,
+  untilMs: {
+    type: 'counter',
+    nullable: true,
+    default: null,
+    meaning: 'when a pause ends; `null` for a cancellation',
+  },
+  reason: { type: 'text', default: '', meaning: "the operator's words, at most 256 bytes" },
+} as const satisfies FieldTable;
+
+/** A pause or a cancellation of some moves. */
+export interface Stop extends RowOf<typeof stopFields> {}
+
+/** Returns the stop with its fields in the order of the cluster file. */
+export const stopRow: (stop: Stop) => Stop = inOrder(stopFields);
+
+/** A stop, and how many moves wait for its end. Drains and restores are `needed`. */
+export interface StoppedMoves extends Stop {
+  readonly needed: number;
+  readonly optional: number;
+}
+
+/** An operator's request to begin, prolong or end a pause. */
+export const pauseFields = {
+  scope: { type: 'oneOf', of: ['broker', 'resource'] },
+  name: scopeFields.name,
+  /** Counts from now; `null` ends the pause. */
+  forMs: { type: 'integer', min: 1, max: 365 * DEFAULT_PAUSE_MS, nullable: true },
+  /** An empty one keeps the reason of a pause that is prolonged. */
+  reason: stopFields.reason,
+} as const satisfies FieldTable;
+
+/** A request to begin, prolong or end a pause. */
+export interface PauseChange extends RowOf<typeof pauseFields> {}
+
+type Stops = readonly Stop[];
+
+/** Returns the stops after a request at `nowMs` (cluster time). Like those below, it returns the same list if nothing changes. */
+export function withPause(stops: Stops, { scope, name, forMs, reason }: PauseChange, nowMs: number): Stops {
+  const old = stops.find((stop) => stop.kind === 'paused' && stop.scope === scope && stop.name === name);
+  const others = without(stops, (stop) => stop === old);
+  if (forMs === null) return others;
+  return [
+    ...others,
+    { kind: 'paused', scope, name, untilMs: nowMs + forMs, reason: reason || (old?.reason ?? '') },
+  ];
+}
+
+/** Returns the stops with one more cancellation. That of all moves stands for all others. */
+export function withCancellation(stops: Stops, { scope, name }: Scope): Stops {
+  const covers = (stop: Stop): boolean =>
+    stop.scope === 'all' || (stop.scope === scope && stop.name === name);
+  if (stops.some((stop) => stop.kind === 'cancelled' && covers(stop))) return stops;
+  const others = without(stops, ({ kind }) => kind === 'cancelled' && scope === 'all');
+  return [...others, { kind: 'cancelled', scope, name, untilMs: null, reason: '' }];
+}
+
+/** Returns why a cluster cannot have all these stops, or `null`. */
+export function tooManyStops(stops: Stops): string | null {
+  if (stops.filter(({ scope }) => scope !== 'all').length <= MAX_STOPS) return null;
+  return `a cluster has at most ${MAX_STOPS} pauses and cancellations: end some, or use \`evenkeel placement pause\` or \`evenkeel move cancel --all\``;
+}
+
+/** Events that end no cancellation. Most come with moving shards: a cancellation would end itself by them. */
+const ROUTINE: ReadonlySet<Cause['event']> = new Set([
+  'move_requested',
+  'move_cancelled',
+  'move_failed',
+  'aim_missed',
+  'in_sync_changed',
+  'row_refused',
+  'time_passed',
+  'leader_needed',
+  'resource_renamed',
+]);
+
+/** Returns the stops that outlast an event. A pause goes with its broker or resource. */
+export function stopsAfter(stops: Stops, { event, broker, resource }: Cause): Stops {
+  if (ROUTINE.has(event)) return stops;
+  const gone = event === 'broker_removed' || event === 'resource_deleted' ? (broker ?? resource) : undefined;
+  return without(stops, ({ kind, name }) => kind === 'cancelled' || name === gone);
+}
+
+/** Returns the stops that outlast a new layout. Only a layout tells that a broker is lost, and its restores must start. */
+export function stopsAfterLayout(stops: Stops, because: readonly Cause[]): Stops {
+  return because.filter(({ event }) => event === 'broker_lost').reduce(stopsAfter, stops);
+}
+
+/** Returns the stops after a resource has got another key. */
+export function stopsRenamed(stops: Stops, { from, to }: { from: string; to: string }): Stops {
+  const isOwn = ({ scope, name }: Stop): boolean =>
+    (scope === 'shard' ? splitShard(name).resource : name) === from;
+  if (!stops.some(isOwn)) return stops;
+  return stops.map((stop) => (isOwn(stop) ? { ...stop, name: to + stop.name.slice(from.length) } : stop));
+}
+
+/** Returns the stops that are not over at `nowMs` (cluster time). */
+export function stopsAt(stops: Stops, nowMs: number): Stops {
+  return without(stops, ({ untilMs }) => untilMs !== null && untilMs <= nowMs);
+}
+
+/** When the first pause ends, cluster time in ms; `Infinity` if there is none. */
+export function nextPauseEndMs(stops: Stops): number {
+  return Math.min(...stops.map(({ untilMs }) => untilMs ?? Infinity));
+}
+
+function without(stops: Stops, ends: (stop: Stop) => boolean): Stops {
+  return stops.some(ends) ? stops.filter((stop) => !ends(stop)) : stops;
+}
+
+/** The brokers that take part in a move. */
+type Ends = Readonly<Record<'from' | 'to' | 'drops', string | null>>;
+
+/** Returns a function that finds one of these scopes that covers a move. Its cost does not grow with their number. */
+export function scopeFinder<S extends Scope>(
+  scopes: readonly S[],
+): (shard: string, move: Ends) => S | undefined {
+  if (scopes.length === 0) return () => undefined;
+  const byName = (wanted: Scope['scope']): Map<string | null, S> =>
+    new Map(scopes.filter(({ scope }) => scope === wanted).map((one) => [one.name, one]));
+  const [brokers, resources, shards] = [byName('broker'), byName('resource'), byName('shard')];
+  const all = scopes.find(({ scope }) => scope === 'all');
+  return (shard, { from, to, drops }) =>
+    all ??
+    brokers.get(to) ??
+    brokers.get(from) ??
+    brokers.get(drops) ??
+    shards.get(shard) ??
+    resources.get(splitShard(shard).resource);
+}
+
+/** Says what a stop holds back and how an operator ends it. */
+export function stopText({ kind, scope, name, reason }: Stop): string {
+  const moves = scope === 'all' ? 'all moves' : `moves ${scope === 'broker' ? 'from and to' : 'of'} ${name}`;
+  if (kind === 'cancelled')
+    return `${moves} are cancelled until the cluster changes or you run \`evenkeel placement rebalance\``;
+  const why = reason === '' ? '' : ` (${reason})`;
+  return `${moves} are paused${why}: \`evenkeel placement resume --${scope} ${name}\` lets them start`;
+}

@@ -1,0 +1,53 @@
+import type { FieldTable, RowOf } from '../fields/field.ts';
+import { compareStrings } from '../fields/order.ts';
+import { inOrder } from '../fields/ordered.ts';
+
+/** A list of zones in a resource or in the policy. */
+export const zoneList = { type: 'list', of: { type: 'id' }, max: 16, optional: true } as const;
+
+/** The brokers that may have copies of a resource. A broker must meet every part. */
+export const constraintFields = {
+  brokers: { type: 'map', optional: true, meaning: 'labels of which a broker must have all' },
+  notBrokers: { type: 'map', optional: true, meaning: 'labels of which a broker must have none' },
+  zones: { ...zoneList, min: 1, meaning: 'a broker must be in one of these zones' },
+  notZones: { ...zoneList, min: 1, meaning: 'a broker must be in none of these zones' },
+} as const satisfies FieldTable;
+
+export interface Constraints extends RowOf<typeof constraintFields> {}
+
+/** Returns the constraints with their keys in one order. */
+export const constraintsRow: (row: Constraints) => Constraints = inOrder(constraintFields);
+
+interface Labelled {
+  readonly zone: string | null;
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+/** What a resource says about its brokers. */
+export interface Ruled {
+  readonly constraints?: Constraints | null;
+  readonly leaderZones?: readonly string[] | null;
+}
+
+/** The constraint of a resource that a broker breaks, such as `lacks the label disk=ssd`; `null` if it meets all. */
+export function brokenConstraint({ zone, labels }: Labelled, { constraints }: Ruled): string | null {
+  if (!constraints) return null;
+  const { brokers = {}, notBrokers = {}, zones, notZones } = constraints;
+  for (const key of Object.keys(brokers).sort(compareStrings))
+    if (labels?.[key] !== brokers[key]) return `lacks the label ${key}=${brokers[key]}`;
+  for (const key of Object.keys(notBrokers).sort(compareStrings))
+    if (labels?.[key] === notBrokers[key]) return `has the label ${key}=${notBrokers[key]}`;
+  if (zones?.includes(zone ?? '') === false) return `is not in zone ${zones.join(' or ')}`;
+  return notZones?.includes(zone ?? '') === true ? `is in zone ${zone}` : null;
+}
+
+/** Whether a broker's labels and zone allow it to have copies of a resource. Its lifecycle does not count. */
+export function mayHold(broker: Labelled, resource: Ruled): boolean {
+  return brokenConstraint(broker, resource) === null;
+}
+
+/** Changes a resource or the policy. `null` removes `constraints` or `leaderZones`; any other value replaces them. */
+export function patched<Row extends Ruled>(row: Row, patch: Partial<Row>): Row {
+  const { constraints, leaderZones, ...rest } = { ...row, ...patch };
+  return { ...rest, ...(constraints && { constraints }), ...(leaderZones && { leaderZones }) } as Row;
+}

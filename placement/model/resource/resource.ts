@@ -1,0 +1,103 @@
+import { constraintFields, zoneList } from './constraints.ts';
+import type { FieldTable, RowOf } from '../fields/field.ts';
+import { inOrder } from '../fields/ordered.ts';
+import { ZONE_POLICIES } from '../policy.ts';
+
+/** What a resource may be. */
+export const KINDS = ['stream', 'cache'] as const;
+/** The kind of a resource. It is part of the key: `cache:kv`. */
+export type ResourceKind = (typeof KINDS)[number];
+
+/** The settings of a resource that can change after its creation. */
+export const resourceSettings = {
+  shards: { type: 'integer', min: 1, max: 100_000, meaning: 'how many; the number can only grow' },
+  replicationFactor: {
+    type: 'integer',
+    min: 1,
+    max: 16,
+    default: 1,
+    meaning: 'copies of each shard, including the leader',
+  },
+  minInSync: {
+    type: 'integer',
+    min: 1,
+    max: 16,
+    optional: true,
+    meaning:
+      'with fewer copies in sync, the leader refuses appends; at most `replicationFactor`, and 1 if absent',
+  },
+  zonePolicy: {
+    type: 'oneOf',
+    of: ZONE_POLICIES,
+    nullable: true,
+    default: null,
+    meaning: "how its copies spread over zones; `null`: as the cluster's policy says",
+  },
+  labels: { type: 'map', default: {}, meaning: 'a string map, at most 4 KiB' },
+  constraints: {
+    type: 'record',
+    of: constraintFields,
+    nullable: true,
+    optional: true,
+    meaning:
+      'the brokers that may have its copies: `brokers` and `notBrokers` by label, `zones` and `notZones`',
+  },
+  leaderZones: {
+    ...zoneList,
+    nullable: true,
+    meaning:
+      "the zones for its leaders, the first choice first; `[]`: any; `null`: as the cluster's policy says",
+  },
+  protected: { type: 'boolean', optional: true, meaning: '`true`: it cannot be deleted' },
+} as const satisfies FieldTable;
+
+/** A stream or a cache, as the cluster file describes it and the planner reads it. */
+export const resourceFields = {
+  kind: { type: 'oneOf', of: KINDS, default: 'stream', meaning: 'part of its key, `stream:orders`' },
+  name: { type: 'resourceName', meaning: '1 to 3 segments joined by `/`' },
+  id: {
+    type: 'text',
+    optional: true,
+    meaning:
+      'the key by which brokers know it, if a rename has made that differ from its own. It never changes',
+  },
+  shards: resourceSettings.shards,
+  replicationFactor: resourceSettings.replicationFactor,
+  minInSync: resourceSettings.minInSync,
+  durable: {
+    type: 'boolean',
+    default: true,
+    meaning: '`false`: ephemeral, without a log to hand over',
+  },
+  zonePolicy: resourceSettings.zonePolicy,
+  labels: resourceSettings.labels,
+  constraints: resourceSettings.constraints,
+  leaderZones: resourceSettings.leaderZones,
+  protected: resourceSettings.protected,
+} as const satisfies FieldTable;
+
+const { id: _id, ...chosen } = resourceFields;
+/** The fields that a caller chooses for a new resource. */
+export const newResourceFields = chosen;
+
+export interface ResourceSettings extends RowOf<typeof resourceSettings> {}
+
+export interface Resource extends RowOf<typeof resourceFields> {}
+
+/** Returns the resource's fields for the cluster file, without other properties of the row. */
+export const resourceRow: (row: Resource) => Resource = inOrder(resourceFields);
+
+/** Why a shard with these copies in sync takes no appends, or `null` if it has enough. */
+export function tooFewInSync(
+  inSync: readonly string[],
+  { minInSync = 1 }: Pick<Resource, 'minInSync'>,
+): string | null {
+  if (inSync.length >= minInSync) return null;
+  return `it has ${inSync.length} of the ${minInSync} copies in sync that an append needs (minInSync)`;
+}
+
+/** What is wrong with the `minInSync` of a resource, or `null`. */
+export function minInSyncProblem({ name, minInSync = 1, replicationFactor }: Resource): string | null {
+  if (minInSync >= 1 && minInSync <= replicationFactor) return null;
+  return `resource ${name}: minInSync ${minInSync} must be 1 to its replicationFactor ${replicationFactor}`;
+}

@@ -1,0 +1,169 @@
+import type { FieldTable, RowOf } from '../fields/field.ts';
+import { inOrder } from '../fields/ordered.ts';
+
+/**
+ * The leader of an `assigning` shard has not confirmed yet. The leader of a `draining` shard is fenced and
+ * accepts no writes.
+ */
+export const ASSIGNMENT_STATES = ['assigning', 'active', 'draining'] as const;
+/** Whether the leader opens the shard, serves it, or is fenced. */
+export type AssignmentState = (typeof ASSIGNMENT_STATES)[number];
+/** What may move: the leadership, or the copy of a follower. */
+export const MOVE_ROLES = ['leader', 'follower'] as const;
+/** What a move hands over. */
+export type MoveRole = (typeof MOVE_ROLES)[number];
+/** A leader move is `staged`, then `fenced`. A follower move is `joining`. */
+export const MOVE_STEPS = ['staged', 'fenced', 'joining'] as const;
+/** How far a move has come. */
+export type MoveStep = (typeof MOVE_STEPS)[number];
+
+/** Why a step was decided. The codes are stable. */
+export const REASONS = [
+  'new',
+  'failover',
+  'drain',
+  'restore',
+  'surplus',
+  'balance',
+  'zone',
+  'level',
+  'operator',
+  'constraint',
+  'shutdown',
+] as const;
+/** Why a write was made. */
+export type Reason = (typeof REASONS)[number];
+
+const id = { type: 'id' } as const;
+
+/** A move in flight. */
+export const moveFields = {
+  role: { type: 'oneOf', of: MOVE_ROLES, meaning: 'what moves: the leadership or a copy' },
+  from: {
+    ...id,
+    nullable: true,
+    derived: 'the leader for a leader move, else `null`',
+    meaning: 'the broker that hands over, or whose copy leaves; `null` if no copy leaves',
+  },
+  to: { ...id, meaning: 'the destination, which is also in `replicas`' },
+  step: {
+    type: 'oneOf',
+    of: MOVE_STEPS,
+    meaning: 'a leader move is `staged`, then `fenced`; a follower move is `joining`',
+  },
+  reason: { type: 'oneOf', of: REASONS, meaning: 'why the move started' },
+  copied: {
+    type: 'boolean',
+    derived: 'true if `to` is out of sync',
+    meaning: 'whether the move made a new copy on `to`',
+  },
+  drops: {
+    ...id,
+    nullable: true,
+    default: null,
+    meaning: 'the broker whose copy leaves when the move finishes; `null` if none does',
+  },
+  startedAtMs: { type: 'counter', default: 0, meaning: 'when the move started' },
+  progressAtMs: { type: 'counter', default: 0, meaning: 'when the move last made progress' },
+} as const satisfies FieldTable;
+
+export interface Move extends RowOf<typeof moveFields> {}
+
+/** The most destinations with failures that a row keeps. A new one replaces the oldest. */
+export const MAX_FAILURES = 4;
+
+/** Failed moves of a shard to one destination since the last success there. */
+export const failureFields = {
+  to: { ...id, meaning: 'the destination' },
+  times: { type: 'counter', meaning: 'how many moves of the shard to it failed' },
+  atMs: { type: 'counter', meaning: 'when the last of them failed' },
+} as const satisfies FieldTable;
+
+export interface Failure extends RowOf<typeof failureFields> {}
+
+/** Where the layout wants a shard. */
+export const aimFields = {
+  leader: { ...id, meaning: 'the broker that is to lead the shard' },
+  replicas: {
+    type: 'list',
+    of: id,
+    min: 1,
+    meaning: 'the brokers that are to have a copy, including the leader',
+  },
+  reason: { type: 'oneOf', of: REASONS, meaning: 'the most urgent reason among the moves that lead there' },
+  forTotals: {
+    type: 'boolean',
+    optional: true,
+    meaning: 'the leadership moves only for the totals, so it goes after those that balance a resource',
+  },
+} as const satisfies FieldTable;
+
+export interface Aim extends RowOf<typeof aimFields> {}
+
+/** Who leads a shard, where its copies are, and its move in flight. */
+export const assignmentFields = {
+  shard: { type: 'shard', meaning: '`stream:orders/3`' },
+  leader: { ...id, meaning: 'the broker that leads the shard' },
+  replicas: {
+    type: 'list',
+    of: id,
+    min: 1,
+    meaning: 'every broker with a copy, including the leader and the destination of a move',
+  },
+  inSync: {
+    type: 'list',
+    of: id,
+    derived: 'all `replicas`',
+    meaning: 'brokers that have every acknowledged record on disk',
+  },
+  generation: { type: 'counter', default: 1, meaning: 'increases with every write to the assignment' },
+  epoch: {
+    type: 'counter',
+    derived: '`generation`',
+    meaning: 'the generation at which the leader, or its right to serve, last changed',
+  },
+  state: {
+    type: 'oneOf',
+    of: ASSIGNMENT_STATES,
+    derived: '`draining` if fenced, else `active`',
+    meaning: '`assigning`: the leader has not confirmed yet; `draining`: the leader is fenced',
+  },
+  failedMoves: {
+    type: 'counter',
+    default: 0,
+    meaning: 'moves abandoned since the last one that finished; shards with fewer come first',
+  },
+  failures: {
+    type: 'list',
+    of: { type: 'record', of: failureFields },
+    min: 1,
+    max: MAX_FAILURES,
+    optional: true,
+    meaning:
+      'destinations where moves of the shard failed, at most four, latest last. A failure counts for an hour, until that broker registers again, or until a move of the shard to it finishes. After two failures the shard is not sent there while they count. `import` drops them',
+  },
+  move: {
+    type: 'record',
+    of: moveFields,
+    nullable: true,
+    default: null,
+    meaning: 'the move in flight, see below',
+  },
+  aim: {
+    type: 'record',
+    of: aimFields,
+    optional: true,
+    meaning: 'where the layout wants the shard, until it is there. It changes without a new `generation`',
+  },
+  home: {
+    ...id,
+    optional: true,
+    meaning:
+      'the broker among `replicas` that gave the leadership away for maintenance, damping or its disk, and is to get it back. Layouts set it',
+  },
+} as const satisfies FieldTable;
+
+export interface Assignment extends RowOf<typeof assignmentFields> {}
+
+/** Returns the assignment's fields for the cluster file, without other properties of the row. */
+export const assignmentRow: (row: Assignment) => Assignment = inOrder(assignmentFields);

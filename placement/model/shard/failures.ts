@@ -1,0 +1,52 @@
+import { MAX_FAILURES, type Failure } from './assignment.ts';
+import type { Broker } from '../broker/broker.ts';
+
+/** After this many failed moves to one destination, the shard is not sent there while they count. */
+export const MOST_TRIES = 2;
+/** A broker at which moves of this many shards failed is given no copies. */
+const SHUNNED_AFTER = 3;
+/** How long a failure counts, ms. */
+export const COUNTS_FOR_MS = 3_600_000;
+
+/** Returns the failures of a shard with `count` more, latest last. */
+export function withFailure(
+  failures: readonly Failure[],
+  to: string,
+  atMs: number,
+  count = 1,
+): readonly Failure[] {
+  const times = (failures.find((failure) => failure.to === to)?.times ?? 0) + count;
+  const others = failures.filter((failure) => failure.to !== to);
+  return [...others, { to, times, atMs }].slice(-MAX_FAILURES);
+}
+
+/** Whether a failed move to a broker still counts at a given cluster time, ms. */
+export function failureCounts(
+  atMs: number,
+  broker: Pick<Broker, 'registeredAtMs'> | undefined,
+  nowMs: number,
+): boolean {
+  return broker !== undefined && broker.registeredAtMs <= atMs && nowMs < atMs + COUNTS_FOR_MS;
+}
+
+/** A shard whose move failed: its leader, which sends the records, and the destination. */
+export type FailedMove = Readonly<Record<'from' | 'to', string>>;
+
+/**
+ * Tells which end of failed moves is at fault: the one that failed with more different brokers, else the destination.
+ *
+ * @returns The leaders at fault, and the destinations that get no copies for now.
+ */
+export function blame(failed: readonly FailedMove[]): Record<'sources' | 'shunned', Set<string>> {
+  const [takers, givers] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  for (const { from, to } of failed) {
+    takers.set(from, (takers.get(from) ?? new Set<string>()).add(to));
+    givers.set(to, (givers.get(to) ?? new Set<string>()).add(from));
+  }
+  const [sources, shards] = [new Set<string>(), new Map<string, number>()];
+  for (const { from, to } of failed) {
+    if ((takers.get(from)?.size ?? 0) > (givers.get(to)?.size ?? 0)) sources.add(from);
+    else shards.set(to, (shards.get(to) ?? 0) + 1);
+  }
+  return { sources, shunned: new Set([...shards].flatMap(([id, n]) => (n < SHUNNED_AFTER ? [] : id))) };
+}

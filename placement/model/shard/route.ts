@@ -1,0 +1,131 @@
+import type { Aim, Assignment, MoveRole, Reason } from './assignment.ts';
+import { isLive, isServing, zoneOf, type Broker } from '../broker/broker.ts';
+import { mayHold, type Ruled } from '../resource/constraints.ts';
+import { whyLeadsNothing } from '../broker/eligibility.ts';
+
+/** One of the moves that lie between a row and its aim. */
+export interface Leg {
+  readonly role: MoveRole;
+  /** `null`: a copy is added. */
+  readonly from: string | null;
+  /** `null`: a surplus copy is removed. */
+  readonly to: string | null;
+  /** The copy that leaves when the move finishes. */
+  readonly drops: string | null;
+  readonly reason: Reason;
+  /** Whether `to` gets a copy of the shard by this move. */
+  readonly adds: boolean;
+}
+
+type Brokers = ReadonlyMap<string, Broker>;
+
+/** Whether moves with this reason only improve balance. They may wait for approval, and can be discarded. */
+export function isOptional(reason: Reason): boolean {
+  return reason === 'balance' || reason === 'zone' || reason === 'level';
+}
+
+/** Returns the row with this aim, or without any if there is none or the row has arrived. */
+export function withAim<Row extends Assignment>(row: Row, aim: Aim | undefined): Row {
+  if (aim !== undefined && (row.move !== null || !isAt(row, aim))) return { ...row, aim };
+  if (row.aim === undefined) return row;
+  const { aim: _aim, ...arrived } = row;
+  return arrived as Row;
+}
+
+function isAt({ leader, replicas }: Assignment, aim: Aim): boolean {
+  const hasCopies =
+    replicas.length === aim.replicas.length && replicas.every((id) => aim.replicas.includes(id));
+  return leader === aim.leader && hasCopies;
+}
+
+/** The leader and the copies once the move in flight has finished. */
+export function afterMove({ leader, replicas, move }: Assignment): Omit<Aim, 'reason'> {
+  return {
+    leader: move?.role === 'leader' ? move.to : leader,
+    replicas: replicas.filter((id) => id !== move?.drops),
+  };
+}
+
+/** The order in which a shard gives up copies: 0 lost, 1 on a broker that it must leave, 2 out of sync, 3 fit. */
+export function conditionOf(row: Assignment, id: string, brokers: Brokers, rules: Ruled): number {
+  if (whyLeaves(brokers.get(id), rules) !== null) return isServing(brokers.get(id)) ? 1 : 0;
+  return row.inSync.includes(id) ? 3 : 2;
+}
+
+/** Returns the moves that take a row to its aim after the move in flight. Each new copy is made once. */
+export function routeOf(row: Assignment, brokers: Brokers, rules: Ruled): Leg[] {
+  const { aim } = row;
+  if (aim === undefined) return [];
+  const { leader } = afterMove(row);
+  const legs = exchanges(row, aim, brokers, rules).map(([from, to]): Leg => {
+    const reason =
+      to === null ? 'surplus' : copyReason(aim, from === null ? undefined : brokers.get(from), rules);
+    return { role: 'follower', from, to, drops: from, reason, adds: to !== null };
+  });
+  if (leader === aim.leader) return legs;
+  const mayStay = isLive(brokers.get(leader)) && whyLeadsNothing(brokers.get(leader)) === null;
+  const reason = mayStay ? (whyLeaves(brokers.get(leader), rules) ?? 'balance') : 'drain';
+  const handOver: Leg = { role: 'leader', from: leader, to: aim.leader, drops: null, reason, adds: false };
+  const copy = legs.find(({ to }) => to === aim.leader);
+  // A copy that is needed anyway must not wait for the approval of the hand-over.
+  if (copy !== undefined && isOptional(reason) && !isOptional(copy.reason)) return [...legs, handOver];
+  // The extra copy of a failed attempt replaces another only at the cut-over.
+  const joined = copy ?? legs.find(({ from, to }) => to === null && (from === leader || row.failedMoves > 0));
+  const first = { ...handOver, drops: joined?.drops ?? null, adds: copy !== undefined };
+  return [first, ...legs.filter((leg) => leg !== joined)];
+}
+
+function copyReason(aim: Aim, from: Broker | undefined, rules: Ruled): Reason {
+  return (
+    (isOptional(aim.reason) ? null : whyLeaves(from, rules)) ?? (aim.reason === 'zone' ? 'zone' : 'level')
+  );
+}
+
+/** Why a copy cannot stay on a broker, or `null`. */
+function whyLeaves(broker: Broker | undefined, rules: Ruled): Reason | null {
+  if (broker === undefined || !isServing(broker)) return 'restore';
+  if (!isLive(broker)) return 'drain';
+  return mayHold(broker, rules) ? null : 'constraint';
+}
+
+type Exchange = readonly [from: string | null, to: string | null];
+
+/** Pairs leaving copies with new ones, first within a zone, so that the shard keeps its zones on the way. */
+function exchanges(row: Assignment, aim: Aim, brokers: Brokers, rules: Ruled): Exchange[] {
+  const { leader, replicas } = afterMove(row);
+  // The fittest come first: those left over are dropped without a successor.
+  const leaving = replicas
+    .filter((id) => !aim.replicas.includes(id))
+    .sort((a, b) => conditionOf(row, b, brokers, rules) - conditionOf(row, a, brokers, rules));
+  const joining = aim.replicas.filter((id) => !replicas.includes(id));
+  const pairs: Exchange[] = [];
+  const pair = (fits: (from: string, to: string) => boolean): void => {
+    for (const from of leaving.splice(0)) {
+      const at = joining.findIndex((to) => fits(from, to));
+      if (at < 0) leaving.push(from);
+      else pairs.push([from, joining.splice(at, 1)[0] ?? null]);
+    }
+  };
+  const shareZone = (from: string, to: string): boolean => zoneOf(from, brokers) === zoneOf(to, brokers);
+  const lead = (from: string, to: string): boolean => from === leader && to === aim.leader;
+  pair((from, to) => lead(from, to) && shareZone(from, to));
+  pair(shareZone);
+  pair(lead);
+  pair(() => true);
+  const surplus = leaving.reverse().map((from): Exchange => [from, null]);
+  return [...joining.map((to): Exchange => [null, to]), ...pairs, ...surplus];
+}
+
+/** Returns the row without the optional moves of its aim. A move in flight still finishes. */
+export function withoutOptional<Row extends Assignment>(row: Row, brokers: Brokers, rules: Ruled): Row {
+  const route = routeOf(row, brokers, rules);
+  let { leader, replicas } = afterMove(row);
+  const needed = route.filter(({ reason }) => !isOptional(reason));
+  if (needed.length === route.length) return row;
+  for (const { role, to, drops, adds } of needed) {
+    if (role === 'leader') leader = to ?? leader;
+    if (drops !== leader) replicas = replicas.filter((id) => id !== drops);
+    if (adds && to !== null) replicas = [...replicas, to];
+  }
+  return withAim(row, needed[0] && { leader, replicas, reason: needed[0].reason });
+}

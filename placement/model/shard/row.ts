@@ -1,0 +1,102 @@
+import type { Assignment } from './assignment.ts';
+import { withHome } from './home.ts';
+import { withAim } from './route.ts';
+import type { DecidedStep } from './step.ts';
+
+/**
+ * The states of an assignment and every change between them. A live cluster makes these changes as it applies
+ * the log (`src/apply/`), a simulated one at once (`placement/what-if/`).
+ *
+ *     place, promote, cut over ──▶ assigning ──confirm──▶ active ──fence──▶ draining ──cut over──▶ assigning
+ *
+ * If the leader registers again, the shard is `assigning` at a new epoch, whatever its state was. Each change
+ * is one write and raises the generation. It also opens a new epoch if the leader or its right to serve
+ * changes.
+ */
+export type RowChange = Partial<Pick<Assignment, 'inSync' | 'state' | 'move'>>;
+
+/** Returns the row after a change, with its other properties. */
+export function changed<Row extends Assignment>(
+  row: Row,
+  change: Partial<Row>,
+  { opensEpoch }: { readonly opensEpoch: boolean },
+): Row {
+  const generation = row.generation + 1;
+  return { ...row, ...change, generation, epoch: opensEpoch ? generation : row.epoch };
+}
+
+/** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim, or home. */
+export function writeStep(
+  current: Assignment | undefined,
+  step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next' | 'aim'>,
+  {
+    maxGeneration,
+  }: {
+    /**
+     * The highest generation that any shard ever had. A new shard starts above it, so that a resource deleted and
+     * created again under its name cannot be confused with the old one.
+     */
+    readonly maxGeneration: number;
+  },
+): Assignment {
+  const generation = (current?.generation ?? maxGeneration) + 1;
+  const { leader, replicas, inSync, state, failedMoves, failures, move } = step.next;
+  const row: Assignment = {
+    shard: step.shard,
+    leader,
+    replicas,
+    inSync,
+    generation,
+    epoch: current === undefined || step.opensEpoch ? generation : current.epoch,
+    state,
+    failedMoves,
+    ...(failures === undefined ? {} : { failures }),
+    move,
+  };
+  const isBack = leader === current?.home && leader !== current.leader;
+  const isByHand = move?.reason === 'operator' && move.role === 'leader';
+  return withHome(withAim(row, (current ?? step).aim), isBack || isByHand ? undefined : current?.home);
+}
+
+/**
+ * The leader has confirmed and serves. Copies on brokers that do not serve leave the in-sync set, because the
+ * leader does not wait for them.
+ */
+export function confirmed({ inSync }: Assignment, serves: (broker: string) => boolean): RowChange {
+  return { state: 'active', inSync: inSync.filter(serves) };
+}
+
+/**
+ * The leader has reported exactly these copies as in sync. Returns `null` if nothing changes. A move makes
+ * progress when its destination first comes into sync.
+ */
+export function synced(row: Assignment, copies: ReadonlySet<string>, nowMs: number): RowChange | null {
+  const inSync = row.replicas.filter((id) => copies.has(id));
+  if (inSync.length === row.inSync.length && inSync.every((id) => row.inSync.includes(id))) return null;
+  const { move } = row;
+  const arrived = move !== null && inSync.includes(move.to) && !row.inSync.includes(move.to);
+  return { inSync, move: arrived ? { ...move, progressAtMs: nowMs } : move };
+}
+
+/**
+ * A broker has fallen silent or left. Its copy leaves the in-sync set once another in-sync copy can
+ * acknowledge records without it. Returns `null` if none can: the copy is still complete.
+ */
+export function silenced(
+  row: Assignment,
+  broker: string,
+  acknowledges: (copy: string) => boolean,
+): RowChange | null {
+  if (!row.inSync.includes(broker)) return null;
+  return row.inSync.some((id) => id !== broker && acknowledges(id)) ? withoutCopy(row, broker) : null;
+}
+
+/** Removes the broker from the in-sync set. */
+export function withoutCopy({ inSync }: Assignment, broker: string): RowChange {
+  return { inSync: inSync.filter((id) => id !== broker) };
+}
+
+/** The leader has registered again with its store. It opens the shard at a new epoch, which ends any fence. */
+export function reopened({ move }: Assignment): RowChange {
+  return { state: 'assigning', move: move?.step === 'fenced' ? { ...move, step: 'staged' } : move };
+}

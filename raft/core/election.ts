@@ -1,0 +1,167 @@
+import { votesWith } from './configuration.ts';
+import type { CoreState } from './state.ts';
+import { voteResult } from './quorum.ts';
+import {
+  becomeCandidate,
+  becomeFollower,
+  becomeLeader,
+  becomePreCandidate,
+  resetElectionTimer,
+} from './roles.ts';
+import type { Configuration, MemberId, Message } from '../types.ts';
+
+type Of<T extends Message['type']> = Extract<Message, { type: T }>;
+
+export function tickElection(core: CoreState, elapsedMs: number): void {
+  core.electionElapsedMs += elapsedMs;
+  if (core.electionElapsedMs < core.electionDeadlineMs) return;
+  if (mayCampaign(core)) startPreVote(core);
+  else resetElectionTimer(core);
+}
+
+/**
+ * Whether this member may campaign: it is a voter and holds every entry it acknowledged. A member whose
+ * removal is in its log but not known to be committed may still campaign: it may be the only one that can
+ * commit the removal (thesis, section 4.2.2). Its own vote does not count then.
+ */
+export function mayCampaign(core: CoreState): boolean {
+  const { log, id, directory, lostThrough } = core;
+  const votesIn = (configuration: Configuration): boolean => votesWith(configuration, id, directory);
+  return (votesIn(log.configuration) || votesIn(log.configurationAt(log.commitIndex))) && lostThrough === 0;
+}
+
+function peersToAsk(core: CoreState): MemberId[] {
+  const { voters, outgoing } = core.log.configuration;
+  return [...new Set([...voters, ...outgoing])]
+    .filter((id) => id !== core.id)
+    .sort((a, b) => (a < b ? -1 : 1));
+}
+
+function startPreVote(core: CoreState): void {
+  becomePreCandidate(core);
+  core.votes.set(core.id, true);
+  const { lastIndex, lastTerm } = core.log;
+  for (const peer of peersToAsk(core))
+    core.send(peer, { type: 'preVote', lastIndex, lastTerm }, core.term + 1);
+  decide(core);
+}
+
+/** Starts a real election. The vote requests leave once the term, the vote and the log are on disk. */
+export function campaign(core: CoreState, transfer: boolean): void {
+  becomeCandidate(core);
+  const { lastIndex, lastTerm } = core.log;
+  for (const peer of peersToAsk(core)) {
+    core.sendAfter(core.candidacyWriteId, peer, { type: 'vote', lastIndex, lastTerm, transfer });
+  }
+}
+
+/** Counts this candidate's own vote once it is on disk. */
+export function ownVoteWritten(core: CoreState): void {
+  if (core.role !== 'candidate' || core.candidacyWriteId === 0 || core.candidacyWriteId > core.writtenId)
+    return;
+  core.candidacyWriteId = 0;
+  core.votes.set(core.id, true);
+  decide(core);
+}
+
+function decide(core: CoreState): void {
+  const result = voteResult(core.log.configuration, core.votes);
+  if (result === 'lost') becomeFollower(core, core.term, null);
+  if (result !== 'won') return;
+  if (core.role === 'preCandidate') campaign(core, false);
+  else becomeLeader(core);
+}
+
+/**
+ * Whether this member still hears from a leader and so refuses to help replace it (thesis, section 4.2.3).
+ * The leader itself may always ask (hazard 8).
+ */
+function isSticky(core: CoreState, candidate: MemberId): boolean {
+  if (core.role === 'leader') return true;
+  if (core.leaderId === null || core.leaderId === candidate) return false;
+  return core.electionElapsedMs < core.limits.electionTimeoutMs;
+}
+
+export function handlePreVote(core: CoreState, message: Of<'preVote'>): void {
+  const { from, lastIndex, lastTerm } = message;
+  const refused =
+    message.term <= core.term ||
+    core.lostThrough > 0 ||
+    isSticky(core, from) ||
+    !core.log.isUpToDate(lastIndex, lastTerm);
+  if (refused) {
+    core.send(from, { type: 'preVoteReply', granted: false });
+    return;
+  }
+  core.send(from, { type: 'preVoteReply', granted: true }, message.term);
+  yieldTo(core, message);
+}
+
+/**
+ * If two members ask for pre-votes at once, the one with the weaker claim waits, so that they do not split
+ * the vote. It yields once per term: the other may be unable to reach a quorum and ask for ever.
+ */
+function yieldTo(core: CoreState, { from, lastIndex, lastTerm }: Of<'preVote'>): void {
+  if (core.role !== 'preCandidate' || core.yieldedInTerm === core.term) return;
+  const same = lastIndex === core.log.lastIndex && lastTerm === core.log.lastTerm;
+  if (same && from > core.id) return;
+  core.yieldedInTerm = core.term;
+  becomeFollower(core, core.term, null);
+}
+
+/** Refuses a vote without adopting the candidate's term (thesis, section 4.2.3). */
+export function ignoresVoteRequest(core: CoreState, message: Of<'vote'>): boolean {
+  if (message.transfer || !isSticky(core, message.from)) return false;
+  core.send(message.from, { type: 'voteReply', granted: false });
+  return true;
+}
+
+/**
+ * Grants one vote per term, and only once it is on disk. A repeated request gets the same reply (paper,
+ * figure 2).
+ */
+export function handleVote(core: CoreState, message: Of<'vote'>): void {
+  const { from, lastIndex, lastTerm } = message;
+  const free = core.votedFor === from || (core.votedFor === null && core.leaderId === null);
+  if (!free || core.lostThrough > 0 || !core.log.isUpToDate(lastIndex, lastTerm)) {
+    core.send(from, { type: 'voteReply', granted: false });
+    return;
+  }
+  core.setHardState(core.term, from);
+  resetElectionTimer(core);
+  core.sendAfter(core.hardStateWriteId, from, { type: 'voteReply', granted: true });
+}
+
+export function handlePreVoteReply(core: CoreState, message: Of<'preVoteReply'>): void {
+  if (!message.granted && message.term > core.term) {
+    becomeFollower(core, message.term, null);
+    return;
+  }
+  if (core.role !== 'preCandidate' || (message.granted && message.term !== core.term + 1)) return;
+  if (!core.votes.has(message.from)) core.votes.set(message.from, message.granted);
+  decide(core);
+}
+
+export function handleVoteReply(core: CoreState, message: Of<'voteReply'>): void {
+  if (core.role !== 'candidate') return;
+  if (!core.votes.has(message.from)) core.votes.set(message.from, message.granted);
+  decide(core);
+}
+
+/**
+ * Campaigns at once, without a pre-vote, because the leader hands over (thesis, section 3.10). Ignores a late
+ * request: the leader has appended or sent heartbeats since, so it may have given up the transfer.
+ */
+export function handleTimeoutNow(core: CoreState, message: Of<'timeoutNow'>): void {
+  const { lastIndex, round } = message;
+  const isLate = core.log.lastIndex !== lastIndex || core.heardRound > round;
+  const follows = core.role === 'follower' && core.leaderId === message.from;
+  if (follows && !isLate && mayCampaign(core)) campaign(core, true);
+}
+
+/** The leader's process is gone: its socket closed and did not reopen, or a new process answered. */
+export function leaderIsGone(core: CoreState): void {
+  core.leaderGone = true;
+  core.leaderId = null;
+  core.electionDeadlineMs = core.electionElapsedMs + core.draw(1, core.limits.failoverJitterMs);
+}

@@ -1,0 +1,76 @@
+import { isVoter } from './configuration.ts';
+import type { CoreState } from './state.ts';
+import { isQuorum } from './quorum.ts';
+import { offerSnapshot, sendHeartbeats } from './replication.ts';
+import { becomeFollower } from './roles.ts';
+import type { MemberId } from '../types.ts';
+
+export function tickLeader(core: CoreState, elapsedMs: number): void {
+  const { limits } = core;
+  core.heartbeatElapsedMs += elapsedMs;
+  for (const progress of core.progress.values()) progress.silentMs += elapsedMs;
+  core.cutOffMs = hasQuorumOfSockets(core) ? 0 : core.cutOffMs + elapsedMs;
+  if (core.cutOffMs >= limits.electionTimeoutMs / 2) {
+    // The others may still follow this member: it campaigns as soon as it can reach them.
+    core.leaderGone = true;
+    becomeFollower(core, core.term, null);
+    return;
+  }
+  if (!hearsQuorum(core)) {
+    becomeFollower(core, core.term, null);
+    return;
+  }
+  tickTransfer(core, elapsedMs);
+  for (const [peer, progress] of core.progress) {
+    progress.sinceAppendMs += elapsedMs;
+    progress.tickSnapshot(elapsedMs, limits);
+    if (progress.state === 'snapshot' && progress.sinceOfferMs >= limits.snapshotRetryMs)
+      offerSnapshot(core, peer, progress);
+  }
+  if (core.heartbeatElapsedMs >= limits.heartbeatMs) sendHeartbeats(core);
+}
+
+/**
+ * Whether a quorum replied within an election timeout. If not, the leader steps down (thesis, section 6.2).
+ */
+function hearsQuorum(core: CoreState): boolean {
+  return isQuorum(
+    core.log.configuration,
+    (id) => id === core.id || core.progress.get(id)?.isActive(core.limits) === true,
+  );
+}
+
+/** A socket counts as open until one reconnect has failed. */
+export function hasQuorumOfSockets(core: CoreState): boolean {
+  return isQuorum(core.log.configuration, (id) => id === core.id || !core.downPeers.has(id));
+}
+
+/**
+ * Starts a leadership transfer (thesis, section 3.10).
+ * @returns the reason for a refusal, or null if it started
+ */
+export function startTransfer(core: CoreState, to: MemberId): string | null {
+  if (to === core.id) return `${to} is already the leader`;
+  if (!isVoter(core.log.configuration, to)) return `${to} is not a voter`;
+  if (core.transfer !== null) return `a transfer to ${core.transfer.to} is under way`;
+  if (core.downPeers.has(to)) return `${to} is not connected`;
+  core.transfer = { to, elapsedMs: 0, asked: false };
+  return null;
+}
+
+/** Tells the target to campaign once it has the whole log. */
+export function advanceTransfer(core: CoreState): void {
+  const { transfer } = core;
+  if (transfer === null || transfer.asked) return;
+  if (core.progress.get(transfer.to)?.match !== core.log.lastIndex) return;
+  transfer.asked = true;
+  const { lastIndex } = core.log;
+  core.send(transfer.to, { type: 'timeoutNow', lastIndex, round: core.leaderReads.round });
+}
+
+/** Gives up a transfer after one election timeout, so that writes resume (hazard 28). */
+function tickTransfer(core: CoreState, elapsedMs: number): void {
+  if (core.transfer === null) return;
+  core.transfer.elapsedMs += elapsedMs;
+  if (core.transfer.elapsedMs >= core.limits.electionTimeoutMs) core.transfer = null;
+}

@@ -1,0 +1,208 @@
+import type { RaftLimits } from '../limits.ts';
+import type { ProgressState, ProgressStatus } from '../status.ts';
+import type { Snapshot } from '../types.ts';
+
+/** Append messages that wait for a reply, oldest first. */
+class Inflight {
+  #lastIndexes: number[] = [];
+  #bytes: number[] = [];
+  #head = 0;
+  totalBytes = 0;
+
+  get count(): number {
+    return this.#lastIndexes.length - this.#head;
+  }
+
+  add(lastIndex: number, bytes: number): void {
+    this.#lastIndexes.push(lastIndex);
+    this.#bytes.push(bytes);
+    this.totalBytes += bytes;
+  }
+
+  freeUpTo(index: number): void {
+    while (this.#head < this.#lastIndexes.length && (this.#lastIndexes[this.#head] ?? 0) <= index) {
+      this.totalBytes -= this.#bytes[this.#head] ?? 0;
+      this.#head += 1;
+    }
+    if (this.#head === this.#lastIndexes.length || this.#head > 1024) {
+      this.#lastIndexes = this.#lastIndexes.slice(this.#head);
+      this.#bytes = this.#bytes.slice(this.#head);
+      this.#head = 0;
+    }
+  }
+
+  reset(): void {
+    this.#lastIndexes = [];
+    this.#bytes = [];
+    this.#head = 0;
+    this.totalBytes = 0;
+  }
+}
+
+/**
+ * What a leader knows of one peer. Invariant: 0 ≤ match < next.
+ *
+ * - `probe`: sends one append at a time until the logs are known to match.
+ * - `replicate`: sends a window of appends.
+ * - `snapshot`: sends nothing but offers of a snapshot until the peer has confirmed one.
+ */
+export class Progress {
+  /** The peer's data directory. A new one starts a new progress. */
+  readonly directory: string;
+  state: ProgressState = 'probe';
+  match = 0;
+  next: number;
+  /** The single append of a probe is under way. */
+  probeSent = false;
+  /** Time since the last append to this peer. */
+  sinceAppendMs = 0;
+  /** Lost peer only: the probe was repeated without entries, so its reply allows entries again. */
+  #repeated = false;
+  /** The snapshot last offered. Its data stay in the storage, and the log behind it, while the peer fetches it. */
+  pinned: Snapshot | null = null;
+  /** Time since the snapshot was offered or the peer asked for a chunk. */
+  sinceOfferMs = 0;
+  /** Time since the peer last asked for a chunk of the pinned snapshot. */
+  idleMs = 0;
+  /** Time since this peer last replied to this leader. */
+  silentMs = Infinity;
+  lost = false;
+  /** The newest heartbeat round this peer replied to. At most `LeaderReads.round`. */
+  ackedRound = 0;
+  /** The commit index last sent to this peer. */
+  sentCommit = 0;
+  readonly inflight = new Inflight();
+
+  constructor(next: number, directory = '') {
+    this.next = next;
+    this.directory = directory;
+  }
+
+  becomeProbe(): void {
+    // The follower has the snapshot only once it says so: try right behind it first.
+    if (this.state === 'snapshot') this.next = Math.max(this.match, this.pinned?.meta.index ?? 0) + 1;
+    // A probe that starts again keeps its `next`, because `match` says nothing until the logs are known to
+    // match.
+    else if (this.state === 'replicate') this.next = this.match + 1;
+    this.#enter('probe');
+  }
+
+  becomeReplicate(): void {
+    this.next = this.match + 1;
+    this.#enter('replicate');
+  }
+
+  becomeSnapshot(snapshot: Snapshot): void {
+    this.#enter('snapshot');
+    this.sinceOfferMs = 0;
+    if (this.pinned === snapshot) return;
+    this.pinned = snapshot;
+    this.idleMs = 0;
+  }
+
+  /** The peer asked for a chunk of a snapshot, and got it. */
+  chunkSent(): void {
+    this.sinceOfferMs = 0;
+    this.idleMs = 0;
+  }
+
+  /** Releases a snapshot that the peer has not asked for in `snapshotIdleMs`. */
+  tickSnapshot(elapsedMs: number, { snapshotIdleMs }: RaftLimits): void {
+    this.sinceOfferMs += elapsedMs;
+    this.idleMs += elapsedMs;
+    if (this.idleMs >= snapshotIdleMs) this.pinned = null;
+  }
+
+  /**
+   * The peer has the log up to `index`.
+   * @returns whether this is news
+   */
+  acknowledge(index: number): boolean {
+    this.inflight.freeUpTo(index);
+    this.next = Math.max(this.next, index + 1);
+    if (this.pinned !== null && index >= this.pinned.meta.index) this.pinned = null;
+    if (index <= this.match) return false;
+    this.match = index;
+    return true;
+  }
+
+  /**
+   * The peer refused an append. Lowers `next` (hazard 17).
+   * @param rejected the index before the refused entries
+   * @param agreeing the last index at which the logs may match
+   * @returns false if the refusal may be an old one
+   */
+  backOff(rejected: number, agreeing: number): boolean {
+    if (this.state === 'snapshot') return false;
+    if (this.state === 'replicate') {
+      if (rejected <= this.match && !this.probeSent) return false;
+      this.becomeProbe();
+      return true;
+    }
+    if (this.next - 1 !== rejected || !this.probeSent) return false;
+    // The peer refuses an index it once acknowledged: its disk lost the entries. If the refusal is just old,
+    // this costs one more probe.
+    if (rejected === this.match) this.match = 0;
+    this.next = Math.max(this.match + 1, Math.min(rejected, agreeing + 1));
+    this.probeSent = false;
+    return true;
+  }
+
+  /**
+   * The peer lost entries it had acknowledged, so earlier entries are in doubt too (hazard 18). A snapshot
+   * that is under way continues, because it contains them.
+   */
+  startOver(agreeing: number): void {
+    this.match = 0;
+    this.lost = true;
+    if (this.state === 'snapshot') return;
+    this.#enter('probe');
+    this.next = agreeing + 1;
+  }
+
+  /**
+   * A lost peer has the log up to `index`. It gets the next entries, although it counts towards no quorum.
+   */
+  resumeAfter(index: number): void {
+    if (this.state === 'snapshot' && index < (this.pinned?.meta.index ?? 0)) return;
+    const answersProbe = index >= this.next || (this.#repeated && index + 1 === this.next);
+    if (this.state !== 'snapshot' && !answersProbe) return;
+    this.#enter('probe');
+    this.next = index + 1;
+  }
+
+  /** The probe was sent again without its entries. */
+  markProbeRepeated(): void {
+    this.#repeated = true;
+  }
+
+  isPaused(maxMessages: number, maxBytes: number): boolean {
+    if (this.state === 'probe') return this.probeSent;
+    if (this.state === 'snapshot') return true;
+    return this.inflight.count >= maxMessages || this.inflight.totalBytes >= maxBytes;
+  }
+
+  /** Whether this peer replied within the last election timeout. */
+  isActive({ electionTimeoutMs }: RaftLimits): boolean {
+    return this.silentMs < electionTimeoutMs;
+  }
+
+  status(limits: RaftLimits): ProgressStatus {
+    return {
+      state: this.state,
+      match: this.match,
+      next: this.next,
+      inflightMessages: this.inflight.count,
+      inflightBytes: this.inflight.totalBytes,
+      active: this.isActive(limits),
+      lost: this.lost,
+    };
+  }
+
+  #enter(state: ProgressState): void {
+    this.state = state;
+    this.probeSent = false;
+    this.#repeated = false;
+    this.inflight.reset();
+  }
+}

@@ -1,0 +1,112 @@
+import type { Random } from '../../platform/random.ts';
+import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { StoreCount } from '../../client/index.ts';
+import { RecordStore } from './record-store.ts';
+import { StoreIdentity } from './identity.ts';
+import { StoreMark } from './mark.ts';
+import type { SyncTimes } from '../../platform/disk/sync-times.ts';
+
+/** A broker's data directory, opened and locked; its identity matches the broker. */
+export interface BrokerDirectory {
+  readonly identity: StoreIdentity;
+  readonly records: RecordStore;
+  close(): Promise<void>;
+}
+
+/**
+ * Opens a broker's data directory, and makes it if it does not exist.
+ *
+ * @throws `directory_in_use`, `wrong_directory` (it belongs to another broker or cluster) or `corrupt`.
+ */
+export async function openBrokerDirectory(
+  disk: Disk,
+  path: string,
+  options: { readonly random: Random; readonly clusterId: string; readonly id: string },
+  syncs?: SyncTimes,
+): Promise<BrokerDirectory> {
+  await disk.makeDirectory(path);
+  const unlock = await disk.lock(`${path}/lock`);
+  try {
+    const identity = await StoreIdentity.open(disk, `${path}/broker.json`, options);
+    const store = await disk.openStore(`${path}/records`, { createIfMissing: true });
+    const { records, mark } = await openRecords(disk, path, syncs?.measured(store) ?? store).catch(
+      async (error: unknown) => {
+        await store.close();
+        throw error;
+      },
+    );
+    return {
+      identity,
+      records,
+      async close() {
+        await records.close();
+        await mark.close();
+        await unlock();
+      },
+    };
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
+}
+
+/** Returns what the cluster needs to know about a directory. A position counts only in the lineage that it came from. */
+export function storeCountOf({ identity, records }: BrokerDirectory): StoreCount {
+  return {
+    get storeId() {
+      return identity.storeId;
+    },
+    get lineage() {
+      return identity.lineage;
+    },
+    get seen() {
+      return records.seen?.lineage === identity.lineage ? records.seen.position : null;
+    },
+    get hasRecords() {
+      return records.hasRecords;
+    },
+    count: (registered) => identity.count(registered),
+    takeBack: () => identity.takeBack(),
+    join: (lineage) => identity.join(lineage),
+    see(position) {
+      if (identity.lineage !== null) records.see({ lineage: identity.lineage, position });
+    },
+  };
+}
+
+/** Checks every record, and that the store has not lost writes that the mark beside it counts. */
+async function openRecords(
+  disk: Disk,
+  path: string,
+  store: KeyValueStore,
+): Promise<{ readonly records: RecordStore; readonly mark: StoreMark }> {
+  let records: RecordStore;
+  try {
+    records = await RecordStore.open(store);
+  } catch (error) {
+    if (error instanceof EvenkeelError && error.code === 'corrupt') throw damaged(path, error.message);
+    throw error;
+  }
+  const { mark, value } = await StoreMark.open(disk, `${path}/mark`, (error) => records.fail(error));
+  records.onWritten = (writes) => mark.raise(writes);
+  if (value !== null && records.writes >= value) return { records, mark };
+  await mark.close();
+  const what =
+    value === null
+      ? 'its mark file cannot be read'
+      : `its store has ${records.writes} writes, and its mark file counts ${value}`;
+  throw damaged(path, what);
+}
+
+/**
+ * A damaged directory may lack acknowledged records, so the broker must not use it; it may also hold the last copy, so
+ * nothing deletes it.
+ */
+function damaged(path: string, what: string): EvenkeelError {
+  return new EvenkeelError(
+    'corrupt',
+    `the data directory ${path} is damaged: ${what}. Move it aside and start the broker with an empty one: it copies ` +
+      'its shards again from the other brokers',
+  );
+}

@@ -1,0 +1,64 @@
+import type { Random } from '../../platform/random.ts';
+import type { Disk } from '../../platform/disk/disk.ts';
+import { openBrokerDirectory } from './data-directory.ts';
+import type { LogPosition } from './log-position.ts';
+import type { DroppedLog } from './record-store.ts';
+import { parseIdentity, type Identity } from './identity.ts';
+
+/** What a sound data directory of a broker has. */
+export interface BrokerContent {
+  readonly shards: number;
+  readonly records: number;
+  readonly storeId: string;
+  readonly starts: number;
+  readonly lineage: number | null;
+  /** Where each log with records ends. A recovery compares them. */
+  readonly logs: readonly (LogPosition & { readonly shard: string; readonly resourceRevision: number })[];
+  /** The copies that the cluster has taken away, and that the broker has not deleted yet. */
+  readonly dropped: readonly DroppedLog[];
+}
+
+/** A broker's data directory whose identity was read, and a function that checks all the rest. */
+export interface BrokerInspection {
+  readonly identity: Identity;
+  /** @throws EvenkeelError like a start of the broker on this directory */
+  check(): Promise<BrokerContent>;
+}
+
+/**
+ * Prepares to read everything in a broker's data directory, as the broker does when it starts.
+ *
+ * @param disk - a disk that drops the changes of a start.
+ * @returns null if the directory is not a broker's.
+ * @throws `corrupt` or `wrong_directory` if its identity cannot be read.
+ */
+export async function inspectBrokerDirectory(
+  disk: Disk,
+  path: string,
+  random: Random,
+): Promise<BrokerInspection | null> {
+  const file = `${path}/broker.json`;
+  const bytes = await disk.readFile(file);
+  if (bytes === null) return null;
+  const identity = parseIdentity(file, bytes);
+  return {
+    identity,
+    async check() {
+      const { clusterId, broker: id, storeId, starts, lineage = null } = identity;
+      const directory = await openBrokerDirectory(disk, path, { random, clusterId, id });
+      try {
+        const { shards, dropped } = directory.records;
+        const logs = shards.flatMap((shard) => {
+          const log = directory.records.get(shard);
+          if (log === undefined || log.end === 0) return [];
+          const { resourceRevision, end } = log;
+          return [{ shard, resourceRevision, lastEpoch: log.epochBefore(end), end }];
+        });
+        const records = logs.reduce((sum, { end }) => sum + end, 0);
+        return { shards: shards.length, records, storeId, starts, lineage, logs, dropped };
+      } finally {
+        await directory.close();
+      }
+    },
+  };
+}

@@ -1,0 +1,43 @@
+import { brokerTable, brokerText } from './table.ts';
+import { viewCommand } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+
+export function defineBroker(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('list')
+      .description('list brokers with their leaderships and copies')
+      .printsNames()
+      .example('broker list', 'broker list --watch'),
+    environment,
+    async ({ client }) => {
+      const data = await client.call('broker.list');
+      return {
+        data,
+        names: data.items.map(({ id }) => id),
+        text: (wide) => brokerTable(data.items, data.nowMs, wide),
+      };
+    },
+  );
+  viewCommand(
+    noun.command('show <broker>').description('show one broker').printsNames().example('broker show b2'),
+    environment,
+    async ({ client }, _options, [id = '']) => {
+      const data = await client.call('broker.show', { id });
+      return { data, names: [id], text: () => brokerText(data.broker, data.nowMs) };
+    },
+  );
+  noun.lazily(async () => {
+    (await import('./set.ts')).addSet(noun, environment);
+    (await import('./modes.ts')).addModes(noun, environment);
+    (await import('./can-stop.ts')).addCanStop(noun, environment);
+    (await import('./drain.ts')).addDrain(noun, environment);
+    (await import('./undrain.ts')).addUndrain(noun, environment);
+    (await import('./remove.ts')).addRemove(noun, environment);
+    (await import('./evict.ts')).addEviction(noun, environment);
+    (await import('./run.ts')).addBrokerRun(noun, environment);
+    (await import('./undrop.ts')).addUndrop(noun, environment);
+    (await import('./data.ts')).addBrokerData(noun, environment);
+  });
+}

@@ -1,0 +1,52 @@
+import type { AdminClient } from '../../../client/index.ts';
+import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { progressText } from '../../framework/wait/placed.ts';
+import { counted } from '../../framework/output/output.ts';
+import { warnOfPauses } from '../placement/paused.ts';
+import { listShards } from '../shard/command.ts';
+import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitingReasons } from '../../framework/wait/reasons.ts';
+
+/** Adds `broker drain`. */
+export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
+  const command = withWait(noun.command('drain <broker>'), 'it has no copies')
+    .description('move everything off a broker and give it nothing new')
+    .printsNames()
+    .example('broker drain b2 --wait', 'broker drain b2 --wait-timeout 10m');
+  clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
+    session.done(`draining ${id}`, await session.client.call('broker.drain', { id }), [id]);
+    if (wait === true) await waitUntilEmpty(session, id, 'the drain continues');
+    else await warnOfPauses(session);
+  });
+}
+
+/** @param afterwards - what an error says about the broker if the wait ends before it is empty. */
+export function waitUntilEmpty(session: Session, id: string, afterwards: string): Promise<void> {
+  const { client } = session;
+  let isLive = false;
+  return waitUntil(session, {
+    until: `${id} has no copies`,
+    async check() {
+      const { leaders, copies, lifecycle } = (await client.call('broker.show', { id })).broker;
+      isLive = lifecycle === 'live';
+      const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
+      if (copies === 0) return { done: true, text, left: 0 };
+      const status = await client.call('placement.status');
+      const progress = status.pending === null ? progressText(status) : 'waiting for the next layout';
+      return { done: false, text: `${text}; ${progress}`, left: leaders + copies };
+    },
+    reasons: async () => [
+      ...(isLive ? [`${id} is not draining: run \`evenkeel broker drain ${id}\``] : []),
+      ...(await drainReasons(client, id)),
+    ],
+    afterwards,
+  });
+}
+
+/** Returns why the planner cannot move the broker's shards. */
+async function drainReasons(client: AdminClient, id: string): Promise<string[]> {
+  const onBroker = new Set((await listShards(client, { broker: id })).items.map(({ shard }) => shard));
+  return waitingReasons(client, (shard) => onBroker.has(shard));
+}

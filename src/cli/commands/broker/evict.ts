@@ -1,0 +1,81 @@
+import { firstOf } from '../../../platform/give-up.ts';
+import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { counted } from '../../framework/output/output.ts';
+import { listShards } from '../shard/command.ts';
+import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitingReasons } from '../../framework/wait/reasons.ts';
+
+/** Adds `broker evict` and `broker readmit`. */
+export function addEviction(noun: CliCommand, environment: CliEnvironment): void {
+  const evict = withWait(noun.command('evict <broker>'), 'other brokers lead its shards')
+    .description('refuse a broker its lease, and treat it as lost')
+    .option('--force', 'even if it has the last copy in sync, or one that minInSync needs')
+    .destructive()
+    .printsNames()
+    .example('broker evict b2 --wait');
+  clusterCommand(
+    evict,
+    environment,
+    async (session, { wait, force }: WaitOptions & { force?: boolean }, [id = '']) => {
+      const { client } = session;
+      const { copies } = (await client.call('broker.show', { id })).broker;
+      const { loss } = await client.call('broker.evict', { id, force, dryRun: true });
+      const although = loss === null ? '' : ` (${loss})`;
+      await session.confirm(`evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}`);
+      const answer = await client.call('broker.evict', { id, force });
+      session.done(`evicted ${id}; undo it with: evenkeel broker readmit ${id}`, answer, [id]);
+      if (answer.loss !== null) environment.note(`warning: ${answer.loss}\n`);
+      if (wait === true) await waitUntilReplaced(session, id);
+    },
+  );
+
+  const readmit = withWait(noun.command('readmit <broker>'), 'it has registered again')
+    .description('end an eviction, so that the broker may register again')
+    .printsNames()
+    .example('broker readmit b2 --wait');
+  clusterCommand(readmit, environment, async (session, { wait }: WaitOptions, [id = '']) => {
+    const { client } = session;
+    session.done(`${id} may register again`, await client.call('broker.readmit', { id }), [id]);
+    if (wait !== true) return;
+    await waitUntil(session, {
+      until: `${id} has registered again`,
+      async check() {
+        const { lifecycle } = (await client.call('broker.show', { id })).broker;
+        const done = lifecycle === 'live' || lifecycle === 'draining';
+        return { done, text: done ? `${id} is ${lifecycle}` : `${id} has not registered yet` };
+      },
+      afterwards: 'start its process',
+    });
+  });
+}
+
+/** It does not wait for a shard without another copy in sync: no broker can take that over. */
+async function waitUntilReplaced(session: Session, id: string): Promise<void> {
+  let led = new Set<string>();
+  let unserved: string[] = [];
+  await waitUntil(session, {
+    until: `other brokers lead the shards of ${id}`,
+    async check() {
+      const { items } = await listShards(session.client, { broker: id });
+      led = new Set(
+        items
+          .filter(({ leader, inSync }) => leader === id && inSync.some((other) => other !== id))
+          .map(({ shard }) => shard),
+      );
+      unserved = items
+        .filter(({ shard, leader }) => leader === id && !led.has(shard))
+        .map(({ shard }) => shard);
+      return {
+        done: led.size === 0,
+        text: `${id}: ${counted(led.size, 'leader')} left to replace`,
+        left: led.size,
+      };
+    },
+    reasons: () => waitingReasons(session.client, (shard) => led.has(shard)),
+    afterwards: 'it is evicted all the same',
+  });
+  if (unserved.length > 0)
+    session.environment.note(`warning: nobody serves ${firstOf(unserved)}: no other copy is in sync\n`);
+}

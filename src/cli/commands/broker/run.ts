@@ -1,0 +1,132 @@
+import { InvalidArgumentError, Option } from 'commander';
+import type { BrokerSettings } from '../../../../placement/model/index.ts';
+import { ERRORS, EvenkeelError } from '../../../errors.ts';
+import { LOG_LEVELS, type LogLevel } from '../../../platform/logging/levels.ts';
+import { collectLabels, parseCount, parseDuration, parsePositive } from '../../framework/arguments.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { CliExit } from '../../framework/run.ts';
+import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import { MAX_STOPPING_MS } from '../../../../placement/model/broker/shutdown.ts';
+
+const DEFAULT_COPY_RATE = 10_000;
+/** The exit code after a failed disk, a damaged store or an internal error. */
+const EXIT_STOPPED_ITSELF = 70;
+
+interface RunOptions extends Partial<BrokerSettings> {
+  readonly id: string;
+  readonly clusterId: string;
+  readonly dataDir: string;
+  readonly listen: string;
+  readonly label?: Record<string, string>;
+  readonly copyRate: number;
+  readonly seedRecords: number;
+  readonly keepDropped?: number;
+  readonly shutdownTimeout?: number;
+  readonly logLevel: LogLevel;
+}
+
+/** Adds `broker run`, which runs the reference broker in this process until a signal or a failure. */
+export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('run')
+    .description('run a reference broker, for trials and tests')
+    .example('broker run --id b4 --cluster-id dev --data-dir b4 --zone a')
+    .requiredOption('--id <id>', 'id of the broker')
+    .requiredOption('--cluster-id <id>', 'cluster that the broker belongs to')
+    .requiredOption('--data-dir <dir>', 'directory for its records')
+    .option('--listen <host:port>', 'address for other brokers and clients', '127.0.0.1:0')
+    .option('--zone <zone>', 'zone of the broker (a zone of its own)')
+    .option('--max-shards <n>', 'the most copies on the broker (no limit)', parseCount)
+    .option('--weight <n>', 'its share of the load, relative to other brokers (1)', parseCount)
+    .option('--label <key=value>', 'label of the broker; repeatable', collectLabels(false))
+    .option(
+      '--copy-rate <n>',
+      'records a second to each copy that is not in sync',
+      parsePositive,
+      DEFAULT_COPY_RATE,
+    )
+    .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
+    .option(
+      '--keep-dropped <duration>',
+      'how long a copy that the cluster took away stays on disk (24h)',
+      parseDuration,
+    )
+    .option(
+      '--shutdown-timeout <duration>',
+      'how long it may hand leaderships over after a signal (20s, at most 5m)',
+      parseShutdownTimeout,
+    )
+    .addOption(new Option('--log-level <level>', 'lowest level to log').choices(LOG_LEVELS).default('info'));
+  addConnectionOptions(command).action(() => runBroker(command, environment));
+}
+
+function parseShutdownTimeout(text: string): number {
+  const ms = parseDuration(text);
+  if (ms > MAX_STOPPING_MS) throw new InvalidArgumentError('it must be at most 5m');
+  return ms;
+}
+
+async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
+  const options = command.opts<RunOptions>();
+  const connection = await connectionOf(command, environment);
+  const { id, clusterId, dataDir, listen, copyRate, seedRecords } = options;
+  const { Broker } = await import('../../../broker/index.ts');
+  const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
+  const { createLogger } = await import('../../../platform/logging/logger.ts');
+  const { waitingForOwnName } = await import('../../../platform/net/own-name.ts');
+  const { createSystemRandom } = await import('../../../platform/random.ts');
+  const { onUncaughtError } = await import('../../../platform/process/uncaught-errors.ts');
+  const { settingsOf } = await import('../../../../placement/model/broker/broker.ts');
+  const { logLease } = await import('./lease-log.ts');
+  const log = createLogger({ level: options.logLevel, node: id });
+  const interrupted = new Promise<string>((resolve) => void environment.onInterrupt(resolve));
+  environment.onOutputLost((code) =>
+    log.warn({ code }, 'standard output cannot be written; the broker continues without it'),
+  );
+  let stoppedItself: (reason: Error) => void = () => undefined;
+  const stopped = new Promise<Error>((resolve) => (stoppedItself = resolve));
+  onUncaughtError((error) => stoppedItself(error));
+  const broker = new Broker({
+    id,
+    clusterId,
+    dataDir,
+    listen,
+    ...connection,
+    net: waitingForOwnName(environment.net, environment.clock, (reason) => log.warn({}, reason)),
+    controlNet: connection.net,
+    ...settingsOf(options),
+    ...(options.label !== undefined && { labels: options.label }),
+    copyRate,
+    seedRecords,
+    keepDroppedMs: options.keepDropped,
+    random: createSystemRandom(),
+    disk: createLevelDisk(),
+    log,
+    onStopped: (reason) => stoppedItself(reason),
+  });
+  const started = await Promise.race([broker.start(), interrupted, stopped]);
+  // It has not registered yet, so it has nothing to hand over.
+  if (typeof started === 'string')
+    return log.info({ signal: started }, 'stopping before the broker is ready');
+  const lease = logLease(broker, connection, log);
+  const first = await Promise.race([lease.known, interrupted, stopped]);
+  if (!(started instanceof Error) && !isRefusal(first))
+    environment.out(`ready broker=${id} listen=${started.address}\n`);
+  const reason = await Promise.race([interrupted, stopped]);
+  lease.stop();
+  if (typeof reason === 'string') {
+    log.info({ signal: reason }, 'stopping');
+    await broker.close({ timeoutMs: options.shutdownTimeout });
+    return;
+  }
+  if (isRefusal(reason)) throw reason;
+  const fields = reason instanceof EvenkeelError ? { code: reason.code } : {};
+  log.fatal(fields, `the broker stops: ${reason.message}`);
+  throw new CliExit(EXIT_STOPPED_ITSELF);
+}
+
+/** A usage error, or another process replaced this one: the command reports it like any other error. */
+function isRefusal(reason: unknown): boolean {
+  return reason instanceof EvenkeelError && ERRORS[reason.code].exit !== EXIT_STOPPED_ITSELF;
+}

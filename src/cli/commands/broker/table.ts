@@ -1,0 +1,62 @@
+import { MODES } from '../../../../placement/model/broker/broker.ts';
+import { modeLines } from '../../../views/broker-modes.ts';
+import { durationText } from '../../../views/duration.ts';
+import type { BrokerItem } from '../../../wire/index.ts';
+import { pairsText, table, type Column } from '../../framework/output/output.ts';
+
+const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
+
+const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksOf(broker) || null };
+
+/** @param nowMs - cluster time; null if no Raft leader has told it. */
+export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null, wide: boolean): string {
+  const columns: readonly Column<BrokerItem>[] = [
+    { name: 'ID', cell: ({ id }) => id },
+    { name: 'ZONE', cell: ({ zone }) => zone },
+    { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
+    { name: 'DRAIN', cell: ({ drain }) => drain },
+    ...(brokers.some((broker) => marksOf(broker) !== '') ? [NOTES] : []),
+    { name: 'LEADERS', cell: ({ leaders }) => leaders },
+    { name: 'COPIES', cell: ({ copies }) => copies },
+    { name: 'MAX', cell: ({ maxShards }) => maxShards },
+    { name: 'WEIGHT', cell: ({ weight }) => weight },
+    { name: 'CONTACT', cell: (broker) => (nowMs === null ? null : contactText(broker, nowMs)) },
+    { name: 'INCARNATION', wide: true, cell: ({ incarnation }) => incarnation },
+    { name: 'ADDRESSES', wide: true, cell: ({ addresses }) => pairsText(addresses) },
+    { name: 'LABELS', wide: true, cell: ({ labels }) => pairsText(labels) },
+  ];
+  return table(columns, brokers, wide);
+}
+
+function marksOf(broker: BrokerItem): string {
+  return [
+    ...MODES.filter((mode) => broker[mode] !== undefined),
+    ...[broker.shutdown, broker.evicted && 'evicted', broker.disk && `disk-${broker.disk}`].filter(Boolean),
+    ...(broker.registered === undefined ? [] : ['set']),
+    ...(broker.copies > (broker.maxShards ?? Infinity) ? ['over-cap'] : []),
+  ].join(',');
+}
+
+/** The broker's row, and a line for each of its modes and overrides. */
+export function brokerText(broker: BrokerItem, nowMs: number | null): string {
+  const overrides = Object.entries(broker.registered ?? {}).map(([key, value]) => {
+    const own = typeof value === 'object' ? pairsText(value ?? {}) || 'none' : value;
+    return `an operator has set its ${key}; it registered with ${own}`;
+  });
+  const notes = [...modeLines(broker, nowMs), ...overrides];
+  return [brokerTable([broker], nowMs, true), ...(notes.length > 0 ? ['', ...notes] : [])].join('\n');
+}
+
+function contactText(broker: BrokerItem, nowMs: number): string {
+  const { lifecycle, connected, heardAgoMs, downSinceMs, restoreAtMs, copies } = broker;
+  if (lifecycle === 'live' || lifecycle === 'draining') {
+    if (heardAgoMs === null) return 'not registered yet';
+    return `heard ${durationText(heardAgoMs)} ago${connected === true ? '' : ', not connected'}`;
+  }
+  const age = durationText(Math.max(0, nowMs - (downSinceMs ?? nowMs)));
+  const since = lifecycle === 'left' ? `left ${age} ago` : `down for ${age}`;
+  if (copies === 0) return since;
+  if (restoreAtMs === null) return `${since}, copies replaced once placement resumes`;
+  if (restoreAtMs <= nowMs) return `${since}, copies due to be replaced`;
+  return `${since}, copies replaced in ${durationText(restoreAtMs - nowMs)}`;
+}

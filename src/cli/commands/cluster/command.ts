@@ -1,0 +1,72 @@
+import type { PlacementStatus, WaitingMember } from '../../../node/index.ts';
+import { VERSION } from '../../../version.ts';
+import type { MemberRow } from '../../../wire/index.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { applicantText } from './member.ts';
+import { table, type Column } from '../../framework/output/output.ts';
+import { viewCommand } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import { paint } from '../../framework/output/colour.ts';
+
+interface ClusterStatus {
+  readonly clusterId: string;
+  readonly members: readonly MemberRow[];
+  readonly applicants: readonly WaitingMember[];
+  readonly placement: PlacementStatus;
+  readonly state: { readonly bytes: number; readonly maxBytes: number };
+}
+
+const MEMBER_COLUMNS: readonly Column<MemberRow>[] = [
+  { name: 'ID', cell: ({ id }) => id },
+  { name: 'PEER ADDRESS', cell: ({ address }) => address },
+  { name: 'ROLE', cell: ({ role }) => role, tone: ({ role }) => (role === 'unreachable' ? 'bad' : null) },
+  { name: 'VOTER', cell: ({ voter }) => voter },
+  { name: 'READY', cell: ({ ready }) => ready, tone: ({ ready }) => (ready ? 'good' : 'bad') },
+  { name: 'TERM', cell: ({ term }) => term },
+  { name: 'COMMIT', cell: ({ commitIndex }) => commitIndex },
+  { name: 'APPLIED', cell: ({ appliedIndex }) => appliedIndex },
+  { name: 'VERSION', cell: ({ version }) => version },
+  { name: 'HASH', wide: true, cell: ({ stateHash }) => stateHash },
+  { name: 'HASH AT', wide: true, cell: ({ hashAt }) => hashAt && `${hashAt.index}:${hashAt.hash}` },
+];
+
+export function defineCluster(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('status')
+      .description('show every member, and how far placement is')
+      .example('cluster status'),
+    environment,
+    async ({ client }) => {
+      // A linearizable read needs a quorum, and the status has to work without one.
+      const status = await client.call('cluster.status', { consistency: 'local' });
+      return { data: status, text: (wide) => statusText(status, wide) };
+    },
+  );
+  noun.lazily(async () => (await import('./health.ts')).addHealth(noun, environment));
+}
+
+function statusText(
+  status: ClusterStatus & { revision: number; term: number; leaderId: string | null },
+  wide: boolean,
+): string {
+  const { clusterId, revision, term, leaderId, members, applicants, placement, state } = status;
+  return [
+    `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
+    placementText(placement),
+    `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
+    '',
+    table(MEMBER_COLUMNS, members, wide),
+    ...applicants.map(applicantText),
+  ].join('\n');
+}
+
+function placementText({ paused, level, leaderMovesLeft, movesInFlight, stops }: PlacementStatus): string {
+  const levelText = level === null ? 'level unknown' : level ? 'level' : 'not level';
+  const left = leaderMovesLeft === null ? 'unknown' : String(leaderMovesLeft);
+  const pausedText =
+    paused || stops !== undefined
+      ? `  ${paint('warning', paused ? 'paused' : 'has pauses or cancellations')}`
+      : '';
+  return `placement ${levelText}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
+}

@@ -1,0 +1,198 @@
+import type { AdminClient } from '../../../client/index.ts';
+import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import type { StagedImportItem } from '../../../wire/index.ts';
+import { parseDocument } from '../../../platform/encoding/document.ts';
+import { sourceOf } from '../../../platform/encoding/text-file.ts';
+import { parseList } from '../../framework/arguments.ts';
+import { serialize, table, type Column } from '../../framework/output/output.ts';
+import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
+import { yamlInPieces } from '../../framework/output/yaml.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import { durationText } from '../../../views/duration.ts';
+
+/** The most bytes that the brackets and keys of a part take. */
+const PART_OVERHEAD_BYTES = 64;
+/** A file with more rows has each on one line. Fully indented, it could be too long for `import` to read. */
+const MOST_INDENTED_ROWS = 10_000;
+const ROWS_PER_WRITE = 1_000;
+
+export function defineExport(command: CliCommand, environment: CliEnvironment): void {
+  clusterCommand(command.example('export > cluster.json'), environment, async ({ client, format }) => {
+    const cluster = await exportCluster(client);
+    // A cluster file is JSON or YAML, without the envelope of an answer.
+    const { brokers, resources, assignments } = cluster;
+    const isLarge = brokers.length + resources.length + assignments.length > MOST_INDENTED_ROWS;
+    if (format === 'yaml') for (const piece of yamlInPieces(cluster)) environment.out(piece);
+    else if (isLarge) for (const piece of rowPerLine(cluster)) environment.out(piece);
+    else environment.out(serialize(cluster, 'json'));
+  });
+}
+
+/** Writes a cluster file as JSON, in pieces. */
+function* rowPerLine(cluster: ClusterFile): Generator<string, void, void> {
+  for (const [i, [key, value]] of Object.entries(cluster).entries()) {
+    yield `${i === 0 ? '{' : ','}\n  ${JSON.stringify(key)}: `;
+    if (!Array.isArray(value) || value.length === 0) {
+      yield JSON.stringify(value);
+      continue;
+    }
+    for (let from = 0; from < value.length; from += ROWS_PER_WRITE) {
+      const lines = value.slice(from, from + ROWS_PER_WRITE).map((row) => `\n    ${JSON.stringify(row)}`);
+      yield `${from === 0 ? '[' : ','}${lines.join(',')}`;
+    }
+    yield '\n  ]';
+  }
+  yield '\n}\n';
+}
+
+interface ImportOptions {
+  readonly file?: string;
+  readonly overwrite?: boolean;
+  readonly discardRecords?: boolean;
+  readonly stores?: readonly string[];
+  readonly lost?: readonly string[];
+  readonly list?: boolean;
+  readonly abort?: string;
+}
+
+export function defineImport(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .usage('[options] --file <path> | --list | --abort <import>')
+    .example('import -f cluster.json', 'import -f cluster.json --overwrite --yes')
+    .option('-f, --file <path>', 'the cluster file; - is standard input')
+    .option('--overwrite', 'import into a cluster that is not empty; its records stay where they are')
+    .option('--discard-records', 'with --overwrite: replace everything, so that brokers delete all records')
+    .option('--stores <reports...>', 'recover from a lost quorum: `doctor -o json` of every broker')
+    .option('--lost <brokers...>', 'with --stores: the brokers whose data directories are gone', parseList)
+    .option('--list', 'list unfinished imports instead')
+    .option('--abort <import>', 'abort an unfinished import instead')
+    .destructive();
+  clusterCommand(command, environment, async (session, options: ImportOptions) => {
+    const { file, overwrite, discardRecords, stores, lost, list, abort } = options;
+    if ([file, list, abort].filter((given) => given !== undefined).length !== 1) {
+      command.error('error: give one of -f, --file <path>, --list and --abort <import>');
+    }
+    if (lost !== undefined && stores === undefined) command.error('error: --lost needs --stores');
+    if (discardRecords === true && (overwrite !== true || stores !== undefined))
+      command.error('error: --discard-records needs --overwrite, and does not go with --stores');
+    if (file !== undefined) await importFile(session, file, options);
+    else if (abort !== undefined) {
+      session.done(`aborted import ${abort}`, await session.client.call('import.abort', { importId: abort }));
+    } else await listImports(session);
+  });
+}
+
+async function importFile(
+  { client, environment, confirm, done }: Session,
+  file: string,
+  options: ImportOptions,
+): Promise<void> {
+  const { overwrite = false, discardRecords = false } = options;
+  const cluster = await recovered(environment, await readClusterFile(environment, file), options);
+  const what = discardRecords
+    ? 'delete all records, and replace every broker, resource and assignment'
+    : 'replace the policy and the resources';
+  if (overwrite) await confirm(`${what} with those of ${sourceOf(file)}`);
+  const answer = await importCluster(client, cluster, { overwrite, discardRecords });
+  const { brokers, resources, assignments } = cluster;
+  const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;
+  done(`imported ${counts}`, answer);
+}
+
+async function recovered(
+  environment: CliEnvironment,
+  file: ClusterFile,
+  { stores, lost }: ImportOptions,
+): Promise<ClusterFile> {
+  if (stores === undefined) return file;
+  const { parseStoreReport, recoverCluster } = await import('../../../cluster-file/index.ts');
+  const reports = [];
+  for (const path of stores) reports.push(parseStoreReport(await environment.readText(path), sourceOf(path)));
+  return recoverCluster(file, reports, lost);
+}
+
+const STAGED_COLUMNS: readonly Column<StagedImportItem>[] = [
+  { name: 'IMPORT', cell: ({ importId }) => importId },
+  { name: 'PARTS', cell: ({ parts }) => parts },
+  { name: 'ROWS', cell: ({ rows }) => rows },
+  { name: 'EXPIRES IN', cell: ({ expiresInMs }) => durationText(expiresInMs) },
+];
+
+async function listImports({ client, show }: Session): Promise<void> {
+  const answer = await client.call('import.list');
+  show({ data: answer, text: (wide) => table(STAGED_COLUMNS, answer.items, wide) });
+}
+
+export async function readClusterFile(
+  environment: CliEnvironment,
+  path: string,
+  options: { readonly fresh?: boolean } = {},
+): Promise<ClusterFile> {
+  const files = await import('../../../cluster-file/index.ts');
+  // In a step of its own, so that the text of a large export is freed before its rows are checked.
+  const value = await environment.readText(path).then((text) => parseDocument(text, sourceOf(path)));
+  return files.readClusterFile(value, sourceOf(path), options);
+}
+
+export async function exportCluster(client: AdminClient): Promise<ClusterFile> {
+  const { cluster } = await client.call('export');
+  return cluster;
+}
+
+/** Stages the file in parts. The commit then makes all of them visible at once. */
+export async function importCluster(
+  client: AdminClient,
+  cluster: ClusterFile & { readonly recovers?: number },
+  how: { readonly overwrite: boolean; readonly discardRecords?: boolean },
+): Promise<Readonly<Record<string, unknown>>> {
+  const { importId, maxPartBytes } = await client.call('import.begin');
+  const parts = splitParts(cluster, maxPartBytes);
+  const { policy, stops, recovers, timeMs = null } = cluster;
+  try {
+    for (const [part, rows] of parts.entries()) {
+      await client.call('import.part', { importId, part, ...rows });
+    }
+    return await client.call('import.commit', {
+      importId,
+      parts: parts.length,
+      timeMs,
+      policy,
+      stops,
+      recovers,
+      ...how,
+    });
+  } catch (error) {
+    // If the abort fails too, the parts expire. If the commit did take effect, there is nothing to abort.
+    await client.call('import.abort', { importId }).catch(() => undefined);
+    throw error;
+  }
+}
+
+interface Part {
+  readonly brokers: Broker[];
+  readonly resources: Resource[];
+  readonly assignments: Assignment[];
+}
+
+function splitParts(cluster: ClusterFile, maxPartBytes: number): Part[] {
+  const parts: Part[] = [];
+  let bytes = Infinity;
+  /** Returns the last part, or a new one if the row does not fit. */
+  const partFor = (row: object): Part => {
+    const rowBytes = Buffer.byteLength(JSON.stringify(row)) + 1;
+    const last = parts.at(-1);
+    if (last !== undefined && bytes + rowBytes <= maxPartBytes - PART_OVERHEAD_BYTES) {
+      bytes += rowBytes;
+      return last;
+    }
+    const part = { brokers: [], resources: [], assignments: [] };
+    parts.push(part);
+    bytes = rowBytes;
+    return part;
+  };
+  for (const row of cluster.brokers) partFor(row).brokers.push(row);
+  for (const row of cluster.resources) partFor(row).resources.push(row);
+  for (const row of cluster.assignments) partFor(row).assignments.push(row);
+  return parts;
+}

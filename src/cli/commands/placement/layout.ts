@@ -1,0 +1,92 @@
+import { stopText } from '../../../../placement/model/layout/stop.ts';
+import type { AdminResult } from '../../../client/index.ts';
+import { durationText } from '../../../views/duration.ts';
+import { parseCount } from '../../framework/arguments.ts';
+import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { counted } from '../../framework/output/output.ts';
+import { causesText, laterLines, layoutText } from './plan-text.ts';
+import { barText } from '../../framework/output/progress.ts';
+import { withWait } from '../../framework/wait/wait.ts';
+import { progressText, waitIfAsked } from '../../framework/wait/placed.ts';
+
+type Status = AdminResult<'placement.status'>;
+
+/** Adds `placement status`, `approve`, `discard` and `rebalance`. */
+export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
+  viewCommand(
+    noun
+      .command('status')
+      .description('show why shards move, how far they are, and what waits')
+      .example('placement status --watch'),
+    environment,
+    async ({ client }) => {
+      const data = await client.call('placement.status');
+      return { data, text: () => statusText(data, environment.terminal) };
+    },
+  );
+  clusterCommand(
+    noun
+      .command('approve')
+      .argument('<layout>', 'the id that placement plan shows', parseCount)
+      .description('let the moves of a layout start that only improve balance')
+      .example('placement approve 7'),
+    environment,
+    async ({ client, done }, _options, [id]) => {
+      done(`approved layout ${id}`, await client.call('placement.approve', { layout: Number(id) }));
+    },
+  );
+  clusterCommand(
+    noun
+      .command('discard')
+      .argument('[layout]', 'refuse unless this layout stands', parseCount)
+      .description('give up the moves that only improve balance, until the next layout')
+      .example('placement discard'),
+    environment,
+    async ({ client, done }, _options, [id]) => {
+      const answer = await client.call('placement.discard', id === undefined ? {} : { layout: Number(id) });
+      done(
+        `discarded the optional moves of ${counted(answer.shards, 'shard')} in layout ${answer.layout}`,
+        answer,
+      );
+    },
+  );
+  clusterCommand(
+    withWait(noun.command('rebalance'), 'every shard is in its place')
+      .description('make a new layout now')
+      .example('placement rebalance'),
+    environment,
+    async (session) => {
+      const answer = await session.client.call('placement.rebalance');
+      session.done(`asked for layout ${answer.layout}`, answer);
+      await waitIfAsked(session);
+    },
+  );
+}
+
+function statusText(status: Status, withBar: boolean): string {
+  const { layout, pending, leaderMoves, copies, movesInFlight, timeLeftMs } = status;
+  const [done, total] = [leaderMoves.done + copies.done, leaderMoves.total + copies.total];
+  const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout)];
+  if (total > 0) lines.push(`${withBar ? `${barText(done, total)} ` : ''}${progressText(status)}`);
+  if (done < total) {
+    const time =
+      timeLeftMs === null ? 'the time left is not known' : `about ${durationText(timeLeftMs)} to go`;
+    lines.push(`${counted(movesInFlight, 'move')} in flight, ${time}`);
+  }
+  if (pending !== null)
+    lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because)})`);
+  lines.push(...status.waiting.map(({ reason, count, detail }) => `${count} waiting, ${reason}: ${detail}`));
+  for (const { leftMs, ...stop } of status.stops ?? [])
+    lines.push(`${leftMs === null ? '' : `for ${durationText(leftMs)} more, `}${stopText(stop)}`);
+  if (layout?.discarded === true) lines.push('`evenkeel placement rebalance` makes a new layout');
+  const later = laterLines(status.later);
+  if (layout !== null && status.level && status.waiting.length === 0)
+    lines.push(
+      status.later?.some(({ event }) => event === 'restore')
+        ? 'nothing is to move for now'
+        : 'every shard is in its place',
+    );
+  return [...lines, ...later].join('\n');
+}

@@ -1,0 +1,170 @@
+import { Option } from 'commander';
+import {
+  DEFAULT_MAX_PASSES,
+  EventRefused,
+  planFile,
+  simulate,
+  type Phase,
+  type SimEvent,
+  type SimStep,
+  type Simulation,
+} from '../../../../placement/index.ts';
+import type { ClusterFile } from '../../../../placement/model/index.ts';
+import { AdminClient } from '../../../client/admin-client.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { sourceOf } from '../../../platform/encoding/text-file.ts';
+import { MoveCount, worded } from '../../../views/index.ts';
+import { parseCount } from '../../framework/arguments.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { simulatedTable } from '../history/table.ts';
+import { counted, outputOption, table, type Column } from '../../framework/output/output.ts';
+import { levelsText } from './command.ts';
+import { findingsLines, layoutText, planText } from './plan-text.ts';
+import { CliExit } from '../../framework/run.ts';
+import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
+import { exportCluster, readClusterFile } from '../cluster/import-export.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import { print } from '../../framework/output/print.ts';
+import { durationText } from '../../../views/duration.ts';
+
+/** The exit code of a simulation that still has moves to make after its last pass. */
+const NOT_SETTLED = 1;
+
+interface SimulateOptions {
+  readonly file?: string;
+  readonly live?: true;
+  readonly fresh?: true;
+  readonly history?: true;
+  readonly events?: string;
+  readonly maxPasses?: number;
+}
+
+/** Defines `plan`, which runs the planner without a cluster (`docs/cluster-file.md`). */
+export function definePlan(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .example('plan -f cluster.json')
+    .requiredOption('-f, --file <path>', 'the cluster file; - is standard input')
+    .option('--fresh', "make a new layout in place of the cluster's")
+    .addOption(outputOption())
+    .action(async (options: { file: string; fresh?: true }) => {
+      const cluster = await readClusterFile(environment, options.file, options);
+      const found = planFile(cluster);
+      const count = new MoveCount();
+      for (const move of found.moves) count.add(move);
+      const data = { ...found, totals: count.totals(), paused: cluster.policy.paused };
+      print(command, environment, { data, text: () => planText(data, true) });
+    });
+}
+
+export function defineSimulate(command: CliCommand, environment: CliEnvironment): void {
+  addConnectionOptions(command)
+    .usage('[options] --file <path> | --live')
+    .example('simulate -f cluster.json', 'simulate --live --events events.json')
+    .option('-f, --file <path>', 'the cluster file; - is standard input')
+    .addOption(new Option('--live', 'start with the state of a running cluster').conflicts('file'))
+    .option('--events <path>', 'file of events that happen to the cluster, one after the other')
+    .option('--history', 'print what happens, when and why, as evenkeel history would')
+    .option('--max-passes <n>', `the most passes after each event (${DEFAULT_MAX_PASSES})`, parseCount)
+    .option('--fresh', "make a new layout in place of the cluster's")
+    .addOption(outputOption())
+    .action(async (options: SimulateOptions) => {
+      if (options.file === undefined && options.live !== true) {
+        command.error('error: give a cluster file with -f, or start from a running cluster with --live');
+      }
+      if (options.file === '-' && options.events === '-') {
+        command.error('error: -f and --events cannot both be standard input');
+      }
+      await runSimulate(command, environment, options);
+    });
+}
+
+async function runSimulate(
+  command: CliCommand,
+  environment: CliEnvironment,
+  options: SimulateOptions,
+): Promise<void> {
+  const { events: path, maxPasses = DEFAULT_MAX_PASSES } = options;
+  const file = await startOf(command, environment, options);
+  const events = path === undefined ? [] : await readEvents(environment, path, file);
+  const recorded = options.history && (await import('../../../apply/index.ts')).simulatedHistory(file);
+  const simulation = tellRefusal(sourceOf(path ?? ''), () =>
+    simulate(file, { events, maxPasses, observer: recorded?.observer }),
+  );
+  const history = recorded?.rows.map(worded);
+  print(command, environment, {
+    data: { ...simulation, ...(history && { history }) },
+    text: () => (history ? simulatedTable(history) : simulationText(simulation, events)),
+  });
+  if (simulation.settled) return;
+  environment.note(`moves remain after ${maxPasses} passes; raise --max-passes\n`);
+  throw new CliExit(NOT_SETTLED);
+}
+
+async function startOf(
+  command: CliCommand,
+  environment: CliEnvironment,
+  options: SimulateOptions,
+): Promise<ClusterFile> {
+  if (options.file !== undefined) return readClusterFile(environment, options.file, options);
+  const client = new AdminClient(await connectionOf(command, environment));
+  try {
+    const files = await import('../../../cluster-file/index.ts');
+    return files.readClusterFile(await exportCluster(client), 'the export', options);
+  } finally {
+    client.close();
+  }
+}
+
+async function readEvents(
+  environment: CliEnvironment,
+  path: string,
+  file: ClusterFile,
+): Promise<readonly SimEvent[]> {
+  const { checkEventLimits, parseEvents } = await import('../../../cluster-file/index.ts');
+  const events = parseEvents(await environment.readText(path), sourceOf(path));
+  checkEventLimits(file, events, sourceOf(path));
+  return events;
+}
+
+function tellRefusal(source: string, run: () => Simulation): Simulation {
+  try {
+    return run();
+  } catch (error) {
+    if (error instanceof EventRefused)
+      throw new EvenkeelError('invalid_argument', `${source}: ${error.message}`);
+    throw error;
+  }
+}
+
+const STEP_COLUMNS: readonly Column<SimStep>[] = [
+  { name: 'PASS', cell: ({ pass }) => pass },
+  { name: 'STEP', cell: ({ step }) => step },
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  { name: 'ROLE', cell: ({ role }) => role },
+  { name: 'FROM', cell: ({ from }) => from },
+  { name: 'TO', cell: ({ to }) => to },
+  { name: 'DROPS', cell: ({ drops }) => drops },
+  { name: 'REASON', cell: ({ reason }) => reason },
+  { name: 'COPIES', cell: ({ copies }) => copies },
+];
+
+function simulationText(simulation: Simulation, events: readonly SimEvent[]): string {
+  const phases = simulation.phases.map((phase, i) => phaseText(phase, events[i - 1]));
+  const end = simulation.settled ? 'converged' : 'not converged';
+  const total = `in all: ${end} after ${counted(simulation.passes, 'pass', 'passes')}`;
+  return [...phases, ...(events.length === 0 ? [] : [total])].join('\n\n');
+}
+
+function phaseText(phase: Phase, event: SimEvent | undefined): string {
+  const leaderMoves = phase.moves.filter(({ role }) => role === 'leader').length;
+  return [
+    event === undefined ? 'start' : `event ${JSON.stringify(event.source)}`,
+    ...phase.layouts.map((layout) => layoutText(layout)),
+    phase.steps.length === 0 ? 'nothing is written' : table(STEP_COLUMNS, phase.steps),
+    ...findingsLines(phase),
+    '',
+    levelsText(phase.levels),
+    `leader moves: ${leaderMoves} (fewest possible: ${phase.minimumLeaderMoves ?? 'unknown'}), copy moves: ${phase.moves.length - leaderMoves}, promotions: ${phase.steps.filter(({ step }) => step === 'promote').length}`,
+    `${phase.settled ? 'converged' : 'not converged'} after ${counted(phase.passes, 'pass', 'passes')}, at ${durationText(phase.virtualMs)}`,
+  ].join('\n');
+}

@@ -1,0 +1,150 @@
+import type {
+  Cause,
+  DueRow,
+  Findings,
+  LayoutHeader,
+  Plan,
+  PlannedMove,
+  Step,
+} from '../../../../placement/model/index.ts';
+import { WAITS } from '../../../../placement/model/layout/plan.ts';
+import { durationText } from '../../../views/duration.ts';
+import type { MoveTotals } from '../../../views/index.ts';
+import { counted, table, type Column } from '../../framework/output/output.ts';
+
+const WHAT: readonly Column<PlannedMove | Step>[] = [
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  { name: 'ROLE', cell: ({ role }) => role },
+  { name: 'FROM', cell: ({ from }) => from },
+  { name: 'TO', cell: ({ to }) => to },
+  { name: 'REASON', cell: ({ reason }) => reason },
+];
+
+const WHY: readonly Column<PlannedMove | Step>[] = [
+  { name: 'RULE', cell: ({ why }) => why.rule },
+  { name: 'RUNNER-UP', wide: true, cell: ({ why }) => why.runnerUp },
+  { name: 'DETAIL', wide: true, cell: ({ why }) => why.detail },
+];
+
+const MOVE_COLUMNS: readonly Column<PlannedMove>[] = [
+  ...WHAT,
+  { name: 'COPIES', cell: ({ copies }) => copies },
+  { name: 'DROPS', cell: ({ drops }) => drops },
+  { name: 'STATE', cell: ({ state }) => (state === 'slot' ? 'queued' : state) },
+  ...WHY,
+];
+
+const STEP_COLUMNS: readonly Column<Step>[] = [
+  { name: 'NEXT PASS', cell: ({ step }) => step },
+  ...WHAT,
+  ...WHY,
+];
+
+/** Returns `broker joined: b4, b5; policy changed`. */
+export function causesText(because: readonly Cause[]): string {
+  const kinds = [...new Set(because.map(({ event }) => event))].map((kind) => {
+    const subjects = because.flatMap(({ event, broker, resource, shard }) =>
+      event === kind ? (broker ?? resource ?? shard ?? []) : [],
+    );
+    return kind.replaceAll('_', ' ') + (subjects.length === 0 ? '' : `: ${subjects.join(', ')}`);
+  });
+  return kinds.join('; ');
+}
+
+/** Returns one line with the layout's id, its cause and its size. */
+export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {
+  const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, discarded } = layout;
+  const head = because.length === 0 ? name : `${name} (${causesText(because)})`;
+  if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies`;
+  const leaders = `${counted(leaderMoves, 'leader move')} (minimum ${minimumLeaderMoves ?? 'unknown'})`;
+  const bound = copies === 0 ? '' : ` (at least ${copiesLowerBound})`;
+  return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${discarded ? '; discarded' : ''}`;
+}
+
+/** Returns a line for each shard that waits or breaks a rule, and for each zone in conflict. */
+export function findingsLines(findings: Findings): string[] {
+  const shards = (['waiting', 'unplaceable', 'unspread'] as const).flatMap((name) =>
+    grouped(findings[name].filter(({ reason }) => reason !== 'awaits_approval')).map(
+      (line) => `${name}: ${line}`,
+    ),
+  );
+  const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
+  return [
+    ...shards,
+    ...(unapproved === 0
+      ? []
+      : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
+    ...findings.conflicts.map(
+      (row) =>
+        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.resource ?? row.broker)}: ${row.detail}`,
+    ),
+  ];
+}
+
+/** Returns one line for all shards that have the same reason, with the first of them. */
+function grouped(
+  rows: readonly { shard: string; reason: string; detail: string; count?: number }[],
+): string[] {
+  const groups = new Map<string, { first: string; more: number }>();
+  for (const { shard, reason, detail, count = 1 } of rows) {
+    const why = `${reason}: ${detail}`;
+    const group = groups.get(why);
+    if (group === undefined) groups.set(why, { first: shard, more: count - 1 });
+    else group.more += count;
+  }
+  return [...groups].map(
+    ([why, { first, more }]) => `${first}${more === 0 ? '' : ` and ${more} more`}: ${why}`,
+  );
+}
+
+/** Returns a line for each change that is due later. A node of an earlier release reports none. */
+export function laterLines(later: readonly DueRow[] = []): string[] {
+  return later.map(({ inMs, detail }) => `due in ${durationText(inMs)}: ${detail}`);
+}
+
+/** Returns a plan for people: the layout, every move to come, their totals, the next pass, what waits, and what is due. */
+export function planText(
+  plan: Plan & { readonly totals: MoveTotals; readonly paused: boolean; readonly later: readonly DueRow[] },
+  wide: boolean,
+): string {
+  const { layout, pending, moves, steps, totals, paused } = plan;
+  const head = [
+    ...(paused ? [WAITS.paused] : []),
+    ...(layout === null ? [] : [layoutText(layout, pending === null ? undefined : 'preview')]),
+    ...(pending === null ? [] : [WAITS.settling]),
+  ];
+  const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
+  const flow = {
+    leadersIn: 'LEADERS IN',
+    leadersOut: 'LEADERS OUT',
+    copiesIn: 'COPIES IN',
+    copiesOut: 'COPIES OUT',
+  };
+  const tables = [
+    table(MOVE_COLUMNS, moves, wide),
+    totalsTable('REASON', totals.byReason, moved),
+    totalsTable('RESOURCE', totals.byResource, moved),
+    totalsTable('BROKER', totals.byBroker, flow),
+  ];
+  const tail = [
+    steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
+    ...findingsLines(plan),
+    ...laterLines(plan.later),
+    `minimum leader moves: ${plan.minimumLeaderMoves ?? 'unknown'}`,
+  ];
+  return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
+}
+
+type Counts = Readonly<Record<string, number>>;
+
+function totalsTable(
+  title: string,
+  rows: Readonly<Record<string, Counts>>,
+  names: Readonly<Record<string, string>>,
+): string {
+  const columns = Object.entries(names).map(([key, name]): Column<[string, Counts]> => ({
+    name,
+    cell: ([, row]) => row[key] ?? 0,
+  }));
+  return table([{ name: title, cell: ([key]) => key }, ...columns], Object.entries(rows));
+}

@@ -1,0 +1,81 @@
+import { resourceKey } from '../../../../placement/model/fields/names.ts';
+import type { ListedResource } from '../../../cluster-file/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { sourceOf } from '../../../platform/encoding/text-file.ts';
+import { MAX_YAML_BYTES } from '../../../platform/encoding/yaml.ts';
+import { MAX_RPC_MESSAGE_BYTES } from '../../../protocol/admin.ts';
+import { clusterCommand } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
+import { waitIfAsked } from '../../framework/wait/placed.ts';
+import { changeMany } from './changes.ts';
+import { selectorOption, type TargetOptions } from './verb.ts';
+
+/** The rest of the request takes less than the difference. */
+const MAX_LIST_BYTES = MAX_RPC_MESSAGE_BYTES - 8 * 1024;
+
+interface ApplyOptions extends TargetOptions {
+  readonly file: readonly string[];
+  readonly prune?: true;
+}
+
+/** Defines `apply` (docs/resources.md). */
+export function defineApply(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .example(
+      'apply -f resources.yaml --dry-run',
+      'apply -f web.yaml --prune --selector team=web --yes --wait',
+    )
+    .requiredOption(
+      '-f, --file <path>',
+      'YAML or JSON; - is standard input; repeatable',
+      (path, before?: string[]) => [...(before ?? []), path],
+    )
+    .option('--prune', 'also delete resources that no file lists')
+    .addOption(selectorOption('prune only those'))
+    .addOption(dryRunOption())
+    .printsNames()
+    .destructive();
+  withWait(command, 'every shard is in its place');
+  clusterCommand(command, environment, async (session, { file, prune, selector }: ApplyOptions) => {
+    const all = prune && selector === undefined;
+    const listed = await readFiles(environment, file);
+    const resources = listed.map(({ resource }) => resource);
+    const bytes = Buffer.byteLength(JSON.stringify(resources));
+    if (bytes > MAX_LIST_BYTES) {
+      throw new EvenkeelError(
+        'limit_exceeded',
+        `the resources take ${bytes} bytes as JSON, at most ${MAX_LIST_BYTES} are allowed: apply them in parts`,
+      );
+    }
+    await changeMany(
+      session,
+      (how) =>
+        session.client
+          .call('resources.apply', { resources, prune, selector, all, ...how })
+          .catch((error: unknown) => {
+            throw withLine(error, listed);
+          }),
+      { isFromFile: true },
+    );
+    await waitIfAsked(session, resources.map(resourceKey));
+  });
+}
+
+async function readFiles({ readText }: CliEnvironment, paths: readonly string[]): Promise<ListedResource[]> {
+  const { checkListedOnce, parseResourceFile } = await import('../../../cluster-file/index.ts');
+  let listed: ListedResource[] = [];
+  for (const path of paths)
+    listed = listed.concat(parseResourceFile(await readText(path, MAX_YAML_BYTES), sourceOf(path)));
+  checkListedOnce(listed);
+  return listed;
+}
+
+/** The cluster begins a refusal with the key of the resource. This adds where the files list it. */
+function withLine(error: unknown, listed: readonly ListedResource[]): unknown {
+  if (!(error instanceof EvenkeelError)) return error;
+  const key = /^\w+:[^\s:]+/.exec(error.message)?.[0];
+  const at = listed.find(({ resource }) => resourceKey(resource) === key)?.at;
+  return at === undefined ? error : new EvenkeelError(error.code, `${at}: ${error.message}`, error.data);
+}

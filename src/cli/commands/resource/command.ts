@@ -1,0 +1,114 @@
+import { resourceKey } from '../../../../placement/model/fields/names.ts';
+import type { ResourceItem } from '../../../wire/index.ts';
+import { resourceArgument } from '../../framework/arguments.ts';
+import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import {
+  counted,
+  pairsText,
+  resourceText,
+  table,
+  type Column,
+  type View,
+} from '../../framework/output/output.ts';
+import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
+import { waitIfAsked } from '../../framework/wait/placed.ts';
+import { addAlter, addProtect } from './alter.ts';
+import { changeMany, showPreview } from './changes.ts';
+import { addCreate } from './create.ts';
+import { constraintsText } from './settings.ts';
+import { addVerb, revisionOption, selectorOption, targetOf, withTarget, type TargetOptions } from './verb.ts';
+
+const COLUMNS: readonly Column<ResourceItem>[] = [
+  { name: 'KIND', cell: ({ kind }) => kind },
+  { name: 'NAME', cell: ({ name }) => name },
+  { name: 'SHARDS', cell: ({ shards }) => shards },
+  { name: 'RF', cell: ({ replicationFactor }) => replicationFactor },
+  { name: 'DURABLE', cell: ({ durable }) => durable },
+  { name: 'ZONE POLICY', cell: ({ zonePolicy }) => zonePolicy },
+  { name: 'LABELS', cell: ({ labels }) => pairsText(labels) },
+  { name: 'REVISION', wide: true, cell: ({ resourceRevision }) => resourceRevision },
+];
+
+/** A table has each of these only if one of its resources uses it. */
+const RARE_COLUMNS: readonly Column<ResourceItem>[] = [
+  { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
+  { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
+  { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
+  { name: 'PROTECTED', cell: (row) => row.protected ?? null },
+  { name: 'ID', wide: true, cell: ({ id }) => id ?? null },
+];
+
+/** Defines `resource`, or one of its aliases `stream` and `cache`, which have a fixed kind. */
+export function defineResource(noun: CliCommand, environment: CliEnvironment): void {
+  for (const add of [addReads, addCreate, addAlter, addRename, addProtect, addDelete]) add(noun, environment);
+}
+
+function addReads(noun: CliCommand, environment: CliEnvironment): void {
+  const list = addVerb(noun, 'list', '-o wide', '--selector team=web')
+    .description(`list ${noun.name()}s and their settings`)
+    .addOption(selectorOption('only those'));
+  viewCommand(list, environment, async ({ client }, { kind, selector }: TargetOptions) => {
+    const data = await client.call('resource.list', { kind, selector });
+    return viewOf(data, data.items);
+  });
+  const show = addVerb(noun, 'show <resource>', 'orders').description(`show one ${noun.name()}`);
+  viewCommand(show, environment, async ({ client }, { kind }: TargetOptions, [name = '']) => {
+    const data = await client.call('resource.show', resourceArgument(name, kind));
+    return viewOf(data, [data.resource]);
+  });
+}
+
+function viewOf(data: object, rows: readonly ResourceItem[]): View {
+  const used = RARE_COLUMNS.filter((column) => rows.some((row) => column.cell(row) !== null));
+  return { data, names: rows.map(resourceKey), text: (wide) => table([...COLUMNS, ...used], rows, wide) };
+}
+
+function addRename(noun: CliCommand, environment: CliEnvironment): void {
+  const command = addVerb(noun, 'rename <resource> <name>', 'orders sales')
+    .description('give it another name; no record moves')
+    .addOption(revisionOption());
+  clusterCommand(
+    withWait(command, 'every shard is in its place'),
+    environment,
+    async (session, options: TargetOptions, [name = '', next = '']) => {
+      const { client, done } = session;
+      const from = resourceArgument(name, options.kind);
+      const to = resourceArgument(next, from.kind);
+      const answer = await client.call('resource.rename', {
+        ...from,
+        to: to.name,
+        expectedRevision: options.expectedRevision,
+      });
+      done(`renamed ${resourceText(resourceKey(from))} to ${to.name}`, answer, [resourceKey(to)]);
+      await waitIfAsked(session, [resourceKey(to)]);
+    },
+  );
+}
+
+function addDelete(noun: CliCommand, environment: CliEnvironment): void {
+  const command = withTarget(addVerb(noun, 'delete [resource]', 'orders', '--selector env=test --yes'))
+    .description(`delete a ${noun.name()} with all its shards`)
+    .addOption(dryRunOption())
+    .destructive();
+  withWait(command, 'the other shards are in their places');
+  clusterCommand(command, environment, async (session, { dryRun }: { dryRun?: true }) => {
+    const { client } = session;
+    const target = targetOf(command);
+    if (!('name' in target)) {
+      await changeMany(session, (how) => client.call('resources.delete', { ...target, ...how }));
+      return waitIfAsked(session);
+    }
+    const { kind, name } = target;
+    const { shards, resourceRevision } = (await client.call('resource.show', { kind, name })).resource;
+    // While the user thinks, a rename may give the name to another resource.
+    const seen = { kind, name, expectedRevision: target.expectedRevision ?? resourceRevision };
+    if (dryRun) return showPreview(session, (how) => client.call('resource.delete', { ...seen, ...how }));
+    await client.call('resource.delete', { ...seen, dryRun: true });
+    const key = resourceKey(target);
+    await session.confirm(`delete ${key} and the records of its ${counted(shards, 'shard')}`);
+    session.done(`deleted ${key}`, await client.call('resource.delete', seen), [key]);
+    return waitIfAsked(session);
+  });
+}

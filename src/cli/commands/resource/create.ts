@@ -1,0 +1,82 @@
+import { whyNoNewCopies } from '../../../../placement/model/broker/eligibility.ts';
+import { resourceKey, splitShard } from '../../../../placement/model/fields/names.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { parseCount, resourceArgument } from '../../framework/arguments.ts';
+import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { counted, resourceText } from '../../framework/output/output.ts';
+import { dryRunOption, waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitingReasons } from '../../framework/wait/reasons.ts';
+import { priceRules, showPreview } from './changes.ts';
+import { settingsOf, withSettings } from './settings.ts';
+import { addVerb, type TargetOptions } from './verb.ts';
+
+interface CreateOptions extends TargetOptions, WaitOptions {
+  readonly shards: number;
+  readonly ephemeral?: true;
+  readonly protect?: true;
+  readonly label?: Record<string, string>;
+  readonly dryRun?: true;
+}
+
+export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
+  const create = addVerb(noun, 'create <name>', 'orders --shards 12 --replication-factor 3 --wait')
+    .description(`create a ${noun.name()}`)
+    .requiredOption('--shards <n>', 'number of shards', parseCount);
+  withSettings(create)
+    .option('--ephemeral', 'its shards have no log to copy')
+    .option('--protect', 'refuse to delete it')
+    .addOption(dryRunOption());
+  withWait(create, 'every shard has a serving leader');
+  clusterCommand(create, environment, async (session, options: CreateOptions, [name = '']) => {
+    const { client } = session;
+    const { shards, label: labels, ephemeral, protect } = options;
+    const resource = {
+      ...resourceArgument(name, options.kind),
+      ...settingsOf(create),
+      shards,
+      labels,
+      durable: ephemeral !== true,
+      ...(protect && { protected: true }),
+    };
+    const trial = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
+    if (options.dryRun) return showPreview(session, trial);
+    if (resource.constraints || resource.leaderZones)
+      await priceRules(session, await trial({ dryRun: true }), trial);
+    const { items } = await client.call('broker.list');
+    const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
+    const closed = items.filter((row) => row.lifecycle === 'live' && whyNoNewCopies(row) !== null);
+    const answer = await client.call('resource.create', resource);
+    const key = resourceKey(resource);
+    session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
+    const { replicationFactor = 1 } = resource;
+    if (live < replicationFactor) {
+      const lack = `each shard wants ${counted(replicationFactor, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
+      environment.note(`warning: ${lack}; it is unhealthy until more brokers run\n`);
+    } else if (live - closed.length < replicationFactor) {
+      const named = closed.map((row) => `${row.id} (${whyNoNewCopies(row)})`).join(', ');
+      environment.note(`warning: its shards lack copies while nothing new is put on ${named}\n`);
+    }
+    if (options.wait === true) await waitUntilServed(session, key, shards);
+  });
+}
+
+function waitUntilServed(session: Session, key: string, shards: number): Promise<void> {
+  const { client } = session;
+  return waitUntil(session, {
+    until: `every shard of ${resourceText(key)} is served`,
+    async check() {
+      const { items } = await client.call('placement.replication');
+      const left = items.find(({ resource }) => resource === key)?.leaderless;
+      if (left === undefined) throw new EvenkeelError('not_found', `${key} was deleted or renamed meanwhile`);
+      return {
+        done: left === 0,
+        text: `${resourceText(key)}: ${shards - left} of ${shards} shards served`,
+        left,
+      };
+    },
+    reasons: () => waitingReasons(client, (shard) => splitShard(shard).resource === key),
+    afterwards: 'it exists all the same',
+  });
+}

@@ -1,0 +1,112 @@
+import { InvalidArgumentError, Option } from 'commander';
+import type { Constraints, ZonePolicy } from '../../../../placement/model/index.ts';
+import type { ResourcePatch } from '../../../command/index.ts';
+import { collectLabels, joinList, parseCount, parseLabels, parseList } from '../../framework/arguments.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import { pairsText } from '../../framework/output/output.ts';
+
+type Labels = Record<string, string>;
+
+interface SettingOptions {
+  readonly shards?: number;
+  readonly replicationFactor?: number;
+  readonly minInSync?: number;
+  readonly zonePolicy?: ZonePolicy | 'default';
+  readonly require?: Labels;
+  readonly exclude?: Labels;
+  readonly zones?: string[];
+  readonly excludeZones?: string[];
+  readonly anywhere?: true;
+  readonly leaderZones?: string;
+}
+
+/** Adds the options for the settings that `create` and `alter` share. */
+export function withSettings(command: CliCommand): CliCommand {
+  const isNew = command.name() === 'create';
+  const policies = ['broker', 'zone', 'majority', ...(isNew ? [] : ['default'])];
+  command
+    .option('--replication-factor <n>', `copies of each shard${isNew ? ' (1)' : ''}`, parseCount)
+    .option('--min-in-sync <n>', `refuse appends with fewer copies in sync${isNew ? ' (1)' : ''}`, parseCount)
+    .addOption(
+      new Option('--zone-policy <policy>', "how its copies spread over zones (the cluster's policy)").choices(
+        policies,
+      ),
+    )
+    .option(
+      '--label <key=value>',
+      `${isNew ? 'label of the resource' : 'set a label, or remove it with key-'}; repeatable`,
+      collectLabels(!isNew),
+    )
+    .option(
+      '--leader-zones <zones>',
+      "zones for its leaders, the first choice first; or any, or default (the cluster's policy)",
+      joinList,
+    );
+  const constraints = [
+    new Option('--require <key=value>', 'only brokers with this label; repeatable').argParser(collectOnce),
+    new Option('--exclude <key=value>', 'no broker with this label; repeatable').argParser(collectOnce),
+    new Option('--zones <zones>', 'only brokers in these zones, as in a,b').argParser(parseList),
+    new Option('--exclude-zones <zones>', 'no broker in these zones').argParser(parseList),
+  ];
+  const anywhere = new Option('--anywhere', 'any broker').conflicts(
+    constraints.map((each) => each.attributeName()),
+  );
+  const group = isNew
+    ? 'Constraints on its copies:'
+    : 'Constraints on its copies, which replace all that it has:';
+  for (const option of isNew ? constraints : [...constraints, anywhere])
+    command.addOption(option.helpGroup(group));
+  return command;
+}
+
+/** Returns the given settings, except labels, as the methods take them. */
+export function settingsOf(command: CliCommand): Omit<ResourcePatch, 'labels'> {
+  const options = command.opts<SettingOptions>();
+  const { shards, replicationFactor, zonePolicy, leaderZones } = options;
+  const constraints = given({
+    brokers: options.require,
+    notBrokers: options.exclude,
+    zones: options.zones,
+    notZones: options.excludeZones,
+  });
+  return given({
+    shards,
+    replicationFactor,
+    minInSync: options.minInSync,
+    zonePolicy: zonePolicy === 'default' ? null : zonePolicy,
+    ...(options.anywhere && { constraints: null }),
+    ...(Object.keys(constraints).length > 0 && { constraints }),
+    ...(leaderZones !== undefined && { leaderZones: leaderZonesIn(leaderZones) }),
+  });
+}
+
+/** Returns `disk=ssd, not rack=7, in a,b`. */
+export function constraintsText({ brokers = {}, notBrokers = {}, zones, notZones }: Constraints): string {
+  const excluded = Object.entries(notBrokers).map(([key, value]) => `not ${key}=${value}`);
+  const parts = [
+    pairsText(brokers),
+    ...excluded,
+    zones && `in ${zones.join(',')}`,
+    notZones && `not in ${notZones.join(',')}`,
+  ];
+  return parts.filter(Boolean).join(', ');
+}
+
+function leaderZonesIn(text: string): string[] | null {
+  if (text === 'default') return null;
+  return text === 'any' ? [] : parseList(text);
+}
+
+/** A second value for a key would silently replace the first. */
+function collectOnce(text: string, before: Labels = {}): Labels {
+  const pairs = [...Object.entries(before), ...parseLabels(text, false)];
+  const all = Object.fromEntries(pairs) as Labels;
+  if (Object.keys(all).length === pairs.length) return all;
+  throw new InvalidArgumentError('It takes one value for each key.');
+}
+
+type Given<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
+
+function given<T extends object>(values: T): Given<T> {
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as Given<T>;
+}

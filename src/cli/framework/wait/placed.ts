@@ -1,0 +1,48 @@
+import { splitShard } from '../../../../placement/model/fields/names.ts';
+import type { AdminResult } from '../../../client/index.ts';
+import { firstOf } from '../../../platform/give-up.ts';
+import type { Session } from '../cluster-command.ts';
+import { resourceText } from '../output/output.ts';
+import { waitUntil, type WaitOptions } from './wait.ts';
+import { waitingReasons } from './reasons.ts';
+
+/** Returns `leaderships 412 of 990, copies 1103 of 2249`. */
+export function progressText({ leaderMoves, copies }: AdminResult<'placement.status'>): string {
+  return `leaderships ${leaderMoves.done} of ${leaderMoves.total}, copies ${copies.done} of ${copies.total}`;
+}
+
+/** Carries out `--wait`, if it was given. */
+export async function waitIfAsked(session: Session, resources: readonly string[] = []): Promise<void> {
+  if (session.command.opts<WaitOptions>().wait === true) await waitUntilPlaced(session, resources);
+}
+
+/** Waits until the layout is reached, and these resources have their leaders, and all copies where they may be. */
+export function waitUntilPlaced(session: Session, resources: readonly string[]): Promise<void> {
+  const { client } = session;
+  const keys = new Set(resources);
+  // Until the layout is reached, any shard can keep the command waiting.
+  let isLevel = false;
+  return waitUntil(session, {
+    until: 'every shard is in its place',
+    async check() {
+      const status = await client.call('placement.status');
+      const { leaderMoves, copies, level, pending } = status;
+      isLevel = level;
+      if (pending !== null) return { done: false, text: 'waiting for the next layout' };
+      const left = leaderMoves.total + copies.total - leaderMoves.done - copies.done;
+      if (!level) return { done: false, text: progressText(status), left };
+      const { items } = await client.call('placement.replication');
+      const open = items.filter(
+        ({ resource, leaderless, short, misplaced = 0 }) =>
+          keys.has(resource) && leaderless + short + misplaced > 0,
+      );
+      if (open.length === 0) return { done: true, text: 'every shard is in its place' };
+      return {
+        done: false,
+        text: `leaders or copies of ${firstOf(open.map(({ resource }) => resourceText(resource)))} are not in place`,
+      };
+    },
+    reasons: () => waitingReasons(client, (shard) => !isLevel || keys.has(splitShard(shard).resource)),
+    afterwards: 'the change is made all the same',
+  });
+}

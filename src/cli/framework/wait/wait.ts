@@ -1,0 +1,107 @@
+import { Option } from 'commander';
+import { EvenkeelError } from '../../../errors.ts';
+import { cutShort, timedOut, type Unfinished } from '../../../platform/give-up.ts';
+import { parseDuration } from '../arguments.ts';
+import type { Session } from '../cluster-command.ts';
+import type { CliCommand } from '../command.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { poll } from './poll.ts';
+import { ProgressLine } from '../output/progress.ts';
+
+const POLL_MS = 500;
+/** After this many polls without progress, the wait prints its reasons. */
+const POLLS_BEFORE_REASONS = 4;
+/** While nothing advances, it looks for new reasons at this interval. */
+const POLLS_BETWEEN_REASONS = 60;
+/** How long a wait whose time is up may look for its reasons, ms. */
+const LAST_REASONS_MS = 1_000;
+
+export interface WaitOptions {
+  readonly wait?: boolean;
+  readonly waitTimeout?: number;
+}
+
+/** Adds `--wait` and `--wait-timeout`. @param until - ends the sentence "wait until". */
+export function withWait(command: CliCommand, until: string): CliCommand {
+  return command
+    .option('--wait', `wait until ${until}`)
+    .addOption(
+      new Option('--wait-timeout <duration>', '--wait with a time limit (--timeout if given, else no limit)')
+        .argParser(parseDuration)
+        .implies({ wait: true }),
+    );
+}
+
+export function dryRunOption(): Option {
+  return new Option('--dry-run', 'show what would happen, but change nothing').conflicts([
+    'wait',
+    'waitTimeout',
+  ]);
+}
+
+/** How far a wait is. */
+export interface Progress {
+  readonly done: boolean;
+  /** One line, such as `b2: 1 leader, 2 copies left`. An empty one is not shown. */
+  readonly text: string;
+  /** The remaining work, in any unit. With it a terminal shows a bar and the time left. */
+  readonly left?: number;
+}
+
+export interface Wait extends Pick<Unfinished, 'until' | 'afterwards'> {
+  check(): Promise<Progress>;
+  /** Returns lines that say why nothing advances. */
+  reasons?(): Promise<readonly string[]>;
+}
+
+/**
+ * Says what it waits for, and shows progress on stderr until it is done. The wait outlasts elections and restarts of
+ * nodes. If it ends early, its error says what is left.
+ *
+ * @throws EvenkeelError `deadline_exceeded` after `--wait-timeout`, `refused` after a signal
+ */
+export async function waitUntil({ command, environment }: Session, wait: Wait): Promise<void> {
+  const { timeout, waitTimeout: limitMs = timeout } = command.opts<WaitOptions & { timeout?: number }>();
+  const line = new ProgressLine(environment);
+  let last = '';
+  let unchanged = 0;
+  let reasons: readonly string[] = [];
+  // The reasons are a courtesy: the next check reports a node that fails.
+  const readReasons = async (): Promise<readonly string[]> =>
+    (await wait.reasons?.().catch(() => null)) ?? reasons;
+  const tell = (found: readonly string[]): void => {
+    for (const reason of found) if (!reasons.includes(reason)) line.note(`  ${reason}`);
+    reasons = found;
+  };
+  line.note(`waiting until ${wait.until}`);
+  const end = await poll(environment, { everyMs: POLL_MS, limitMs }, async (signal) => {
+    const progress = await wait.check().catch(troubleOf);
+    if (signal.aborted) return false;
+    unchanged = progress.text === last ? unchanged + 1 : 0;
+    last = progress.text;
+    if (unchanged === 0) reasons = [];
+    const found = unchanged % POLLS_BETWEEN_REASONS === POLLS_BEFORE_REASONS ? await readReasons() : reasons;
+    if (signal.aborted) return false;
+    tell(found);
+    line.update(progress.text, progress.left);
+    return progress.done;
+  }).finally(() => line.end());
+  if (end === 'done') return;
+  if (end === 'late') tell((await within(environment, LAST_REASONS_MS, readReasons())) ?? reasons);
+  const { until, afterwards } = wait;
+  const unfinished = { until, undone: last || 'no node has answered yet', reasons, afterwards };
+  throw end === 'late' ? timedOut(unfinished, limitMs ?? 0) : cutShort(unfinished, 'interrupted');
+}
+
+/** Resolves with null if the work takes longer. */
+function within<T>({ clock }: CliEnvironment, limitMs: number, work: Promise<T>): Promise<T | null> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimeout(() => resolve(null), limitMs);
+    work.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
+  });
+}
+
+function troubleOf(error: unknown): Progress {
+  if (!(error instanceof EvenkeelError) || !error.retriable) throw error;
+  return { done: false, text: `waiting: ${error.message}` };
+}

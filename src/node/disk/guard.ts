@@ -1,0 +1,85 @@
+import { isQuorum, type RaftNode } from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { bytesText } from '../../platform/text/byte-sizes.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { ControlNode } from '../control-node.ts';
+import { LOOK_EVERY_MS, type DiskStatus } from './watch.ts';
+import { handOver, successors } from '../members/transfer.ts';
+
+/** A report counts for this long, ms. A member in trouble repeats it after each look. */
+const REPORT_MS = 3 * LOOK_EVERY_MS;
+/**
+ * A leader hands over once its own disk has been in trouble for this long, ms. One slow sync may count in two looks. By
+ * then the others have reported too if their disks are no better.
+ */
+const PATIENCE_MS = 2 * LOOK_EVERY_MS;
+/** Pause after an attempt to hand over, ms. Writes wait during an attempt. */
+const RETRY_MS = 30_000;
+
+export interface DiskReport {
+  readonly member: string;
+  readonly disk: DiskStatus;
+}
+
+/**
+ * The leader's view of the members' disks. Members report while their disk is nearly full or slow.
+ *
+ * If no quorum has free space left, the leader refuses the writes that can wait, so that the cluster's own writes fit
+ * for longer. If only its own disk is in trouble, it hands the leadership over.
+ */
+export class DiskGuard {
+  readonly #parts: { readonly raft: RaftNode; readonly clock: Clock };
+  readonly #logger: Logger;
+  readonly #reports = new Map<string, DiskReport & { readonly firstMs: number; readonly lastMs: number }>();
+  #nextTryMs = 0;
+
+  constructor(node: ControlNode, parts: { readonly raft: RaftNode; readonly clock: Clock }, logger: Logger) {
+    this.#parts = parts;
+    this.#logger = logger;
+    node.serve('disk.report', async (report) => {
+      this.#take(report, node.nodeId);
+      return {};
+    });
+  }
+
+  /** Returns the reason why writes that can wait are refused now, or null. */
+  refusal(): EvenkeelError | null {
+    const full = this.#troubled(({ nearlyFull }) => nearlyFull);
+    if (full.size === 0) return null;
+    const { id: self, configuration, progress } = this.#parts.raft.status();
+    const hasSpace = (id: string): boolean => !full.has(id) && (id === self || progress[id]?.active === true);
+    if (isQuorum(configuration, hasSpace)) return null;
+    const disks = Array.from(full.values(), ({ member, disk }) => {
+      const { freeBytes, reserveBytes } = disk;
+      return `${member} has ${bytesText(freeBytes ?? 0)} free, and its reserve is ${bytesText(reserveBytes)}`;
+    });
+    return new EvenkeelError(
+      'no_space',
+      `too few members have free disk space: ${disks.join('; ')}. Free some space on these disks, or enlarge them`,
+    );
+  }
+
+  #take(report: DiskReport, self: string): void {
+    const nowMs = this.#parts.clock.now();
+    const { member } = report;
+    const firstMs = this.#troubled(() => true).get(member)?.firstMs ?? nowMs;
+    this.#reports.set(member, { ...report, firstMs, lastMs: nowMs });
+    if (member === self && nowMs - firstMs >= PATIENCE_MS) this.#handOver(nowMs);
+  }
+
+  #handOver(nowMs: number): void {
+    const troubled = this.#troubled(() => true);
+    const better = successors(this.#parts.raft).filter((member) => !troubled.has(member));
+    if (better.length === 0 || nowMs < this.#nextTryMs) return;
+    this.#nextTryMs = nowMs + RETRY_MS;
+    unawaited(handOver(this.#parts, this.#logger, better));
+  }
+
+  /** The members with a current report that has this trouble. */
+  #troubled(has: (disk: DiskStatus) => boolean) {
+    const sinceMs = this.#parts.clock.now() - REPORT_MS;
+    return new Map([...this.#reports].filter(([, { lastMs, disk }]) => lastMs > sinceMs && has(disk)));
+  }
+}

@@ -1,0 +1,126 @@
+import type { Clock, Timer } from '../../platform/clock.ts';
+import { bytesText } from '../../platform/text/byte-sizes.ts';
+import type { Disk } from '../../platform/disk/disk.ts';
+import { isSystemRefusal } from '../../platform/disk/errors.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import type { SyncTimes } from '../../platform/disk/sync-times.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+
+/** Time between two looks at the disk, ms. */
+export const LOOK_EVERY_MS = 1_000;
+/** Time between two checks of all files of the store, ms. */
+const CHECK_EVERY_MS = 10 * 60_000;
+
+/** The state of one member's disk. */
+export interface DiskStatus {
+  /** On the file system of the data directory. `null`: the system does not say. */
+  readonly freeBytes: number | null;
+  /** With less free space than this the disk is nearly full. */
+  readonly reserveBytes: number;
+  readonly nearlyFull: boolean;
+  /** The longest sync since the look before, ms. */
+  readonly syncMs: number;
+  /** A sync took an election timeout or longer. */
+  readonly slow: boolean;
+}
+
+export interface DiskWatchOptions {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly reserveBytes: number;
+  readonly syncs: SyncTimes;
+  /** A sync that takes this long is slow. */
+  readonly slowMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called after each look that finds the disk nearly full or slow. */
+  onTrouble(status: DiskStatus): void;
+  /** Reads the files of the store. Rejects if one has turned bad. */
+  check(): Promise<void>;
+  /** The store is damaged: the member must stop. */
+  onDamage(error: unknown): void;
+}
+
+/** Checks this member's disk every second. Logs when a problem starts or ends. */
+export class DiskWatch {
+  readonly #options: DiskWatchOptions;
+  #status: DiskStatus;
+  #freeBytes: number | null = null;
+  #isAsking = false;
+  #timer: Timer | null = null;
+  #stopped = false;
+  #nextCheckMs: number;
+
+  constructor(options: DiskWatchOptions) {
+    this.#options = options;
+    const { reserveBytes, clock } = options;
+    this.#nextCheckMs = clock.now() + CHECK_EVERY_MS;
+    this.#status = { freeBytes: null, reserveBytes, nearlyFull: false, syncMs: 0, slow: false };
+  }
+
+  /** What the last look found. */
+  get status(): DiskStatus {
+    return this.#status;
+  }
+
+  start(): void {
+    unawaited(this.#look());
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+  }
+
+  async #look(): Promise<void> {
+    const { reserveBytes, syncs, slowMs, clock } = this.#options;
+    this.#timer = clock.setTimeout(() => this.start(), LOOK_EVERY_MS);
+    // The question may hang with the disk. Until it is answered, the looks go on with the last answer.
+    if (!this.#isAsking) await this.#askForSpace();
+    if (this.#stopped) return;
+    const freeBytes = this.#freeBytes;
+    const syncMs = syncs.takeLongestMs();
+    const nearlyFull = freeBytes !== null && freeBytes < reserveBytes;
+    const before = this.#status;
+    this.#status = { freeBytes, reserveBytes, nearlyFull, syncMs, slow: syncMs >= slowMs };
+    this.#log(before, this.#status);
+    if (nearlyFull || this.#status.slow) this.#options.onTrouble(this.#status);
+    this.#checkStore(clock.now());
+  }
+
+  async #askForSpace(): Promise<void> {
+    const { disk, directory } = this.#options;
+    this.#isAsking = true;
+    this.#freeBytes = await disk.freeBytes(directory);
+    this.#isAsking = false;
+  }
+
+  #checkStore(nowMs: number): void {
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + CHECK_EVERY_MS;
+    this.#options.check().catch((error: unknown) => {
+      if (this.#stopped) return;
+      const { logger } = this.#options;
+      if (!isSystemRefusal(error)) this.#options.onDamage(error);
+      else
+        logger.warn(
+          { error: String(error) },
+          'could not check the store; the node tries again in 10 minutes',
+        );
+    });
+  }
+
+  #log(before: DiskStatus, { freeBytes, reserveBytes, nearlyFull, syncMs, slow }: DiskStatus): void {
+    const { logger, directory, slowMs } = this.#options;
+    if (nearlyFull && !before.nearlyFull) {
+      const text = `less than ${bytesText(reserveBytes)} are free for ${directory}: free some space before the disk is full`;
+      logger.warn({ freeBytes, reserveBytes }, text);
+    }
+    if (before.nearlyFull && !nearlyFull) logger.info({ freeBytes }, 'the disk has enough free space again');
+    if (slow && !before.slow) {
+      const text = `the disk is slow: a sync took longer than an election timeout of ${slowMs} ms`;
+      logger.warn({ syncMs: Math.round(syncMs) }, text);
+    }
+    if (before.slow && !slow) logger.info({ syncMs: Math.round(syncMs) }, 'the disk syncs fast again');
+  }
+}

@@ -1,0 +1,35 @@
+import type { Command } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { ControlNode } from '../control-node.ts';
+
+const DEADLINE_MS = 10_000;
+
+type GroupEvent = Extract<Command, { type: 'noteGroup' }>['event'];
+
+/** Adds an event of the Raft group to the history, on the leader. Nothing waits for it: it is lost if the term ends first. */
+export function recordInHistory(node: ControlNode, event: GroupEvent, member: string, by?: string): void {
+  const { term } = node.leadership();
+  const options = { deadlineMs: DEADLINE_MS, inTerm: term, ...(by !== undefined && { by }) };
+  unawaited(
+    node.propose({ type: 'noteGroup', event, member, term }, options).catch((error: unknown) => {
+      if (!(error instanceof EvenkeelError)) throw error;
+    }),
+  );
+}
+
+/**
+ * Records each election that this node wins, once the cluster has a history.
+ * @returns a function that ends this
+ */
+export function recordElections(node: ControlNode): () => void {
+  let seenTerm = 0;
+  const look = (): void => {
+    const { established, term } = node.leadership();
+    if (!established || term === seenTerm) return;
+    seenTerm = term;
+    if (node.state.history.size > 0) recordInHistory(node, 'leader_elected', node.nodeId);
+  };
+  look();
+  return node.onLeadership(look);
+}

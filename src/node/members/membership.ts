@@ -1,0 +1,253 @@
+import {
+  RaftError,
+  type Configuration,
+  type ConfigurationChange,
+  type RaftNode,
+  type RaftStatus,
+} from '../../../raft/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { fromRaft } from '../../command/index.ts';
+import { EvenkeelError, notFound } from '../../errors.ts';
+import { ownValue } from '../../platform/encoding/own-value.ts';
+import type { ControlNode } from '../control-node.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { recordInHistory } from './group-history.ts';
+import { transfer } from './transfer.ts';
+
+/** A process that tries to connect as a member, and that the group does not know with this data directory. */
+export interface Applicant {
+  readonly id: string;
+  readonly directory: string;
+  /** Where it listens for the other members, `host:port`. */
+  readonly address: string;
+  /** When this node first heard of it, on its monotonic clock. */
+  readonly sinceMs: number;
+}
+
+/** What an operator may do with one member. `by` is the principal, for the history. */
+export type MemberChange = { readonly by?: string } & (
+  | {
+      readonly action: 'add';
+      readonly id: string;
+      /** `null`: the address that the new member gives itself. */
+      readonly address: string | null;
+      /** Whether it becomes a voter as soon as it has caught up. */
+      readonly promote: boolean;
+    }
+  | { readonly action: 'promote' | 'remove' | 'replace'; readonly id: string }
+  | { readonly action: 'update'; readonly id: string; readonly address: string }
+);
+
+const EVENTS = {
+  add: 'member_added',
+  promote: 'member_promoted',
+  remove: 'member_removed',
+  replace: 'member_replaced',
+  update: 'member_updated',
+} as const;
+
+export interface MemberChanged {
+  readonly id: string;
+  /** False if the group was like that already, as after a retry. */
+  readonly changed: boolean;
+  /** What to know of the new group, for people; `null`: nothing. */
+  readonly warning: string | null;
+}
+
+/** The most members of a group. Each one more costs every write. */
+export const MAX_GROUP_MEMBERS = 15;
+
+/** The policy `rejoinLost: auto` takes a member back after it has waited this long, ms. */
+export const REJOIN_AFTER_MS = 60_000;
+const LOOK_FOR_LOST_EVERY_MS = 5_000;
+
+interface Parts {
+  readonly node: ControlNode;
+  readonly raft: RaftNode;
+  readonly clock: Clock;
+  readonly applicants: () => readonly Applicant[];
+  /** Former applicants that the group has let in a moment ago. */
+  readonly newcomers: () => readonly string[];
+  /** The address at which this node reaches a member now, or its own; `null`: it is not connected. */
+  readonly runsAt: (id: string) => string | null;
+}
+
+/** Pause before another try when no leader takes a change, ms. */
+const RETRY_MS = 50;
+
+/** Asks the leader to change the group, and the next one if it has just handed over. Works on any node. */
+export async function askForChange(
+  { node, clock }: Pick<Parts, 'node' | 'clock'>,
+  change: MemberChange,
+  givenMs: number,
+): Promise<MemberChanged> {
+  const expiresAt = clock.now() + givenMs;
+  for (;;) {
+    const deadlineMs = Math.max(1, expiresAt - clock.now());
+    try {
+      return await node.askLeader('member.change', { ...change, deadlineMs }, deadlineMs);
+    } catch (error) {
+      const isOver = !(error instanceof EvenkeelError) || error.code !== 'no_leader';
+      if (isOver || clock.now() + RETRY_MS >= expiresAt) throw error;
+    }
+    await new Promise<void>((resolve) => clock.setTimeout(resolve, RETRY_MS));
+  }
+}
+
+/** Serves `member.change` on the leader. */
+export function serveMembership(parts: Parts): void {
+  parts.node.serve('member.change', ({ deadlineMs, ...change }) =>
+    changeMembers(parts, change, parts.clock.now() + deadlineMs),
+  );
+}
+
+/**
+ * Takes back members that lost their data directories while this node leads, if the policy says so.
+ * @returns a function that ends this
+ */
+export function rejoinLostMembers(parts: Parts, logger: Logger): () => void {
+  const { node, raft, clock, applicants } = parts;
+  const look = async (): Promise<void> => {
+    const { members } = raft.status().configuration;
+    const lost = applicants().find(
+      ({ id, sinceMs }) => Object.hasOwn(members, id) && clock.now() - sinceMs >= REJOIN_AFTER_MS,
+    );
+    if (lost === undefined || node.state.policy.rejoinLost !== 'auto' || !raft.state.noopApplied) return;
+    const { id } = lost;
+    try {
+      await changeMembers(parts, { action: 'replace', id }, clock.now() + LOOK_FOR_LOST_EVERY_MS);
+      logger.warn({ member: id }, 'took back a member that had lost its data directory');
+    } catch (error) {
+      logger.warn({ member: id, error: String(error) }, 'could not take back a member without its data');
+    }
+  };
+  let timer = clock.setTimeout(again, LOOK_FOR_LOST_EVERY_MS);
+  function again(): void {
+    timer = clock.setTimeout(again, LOOK_FOR_LOST_EVERY_MS);
+    unawaited(look());
+  }
+  return () => clock.clearTimeout(timer);
+}
+
+async function changeMembers(parts: Parts, change: MemberChange, expiresAt: number): Promise<MemberChanged> {
+  const { raft, clock, newcomers } = parts;
+  try {
+    // A new leader may change nothing before the first entry of its term is committed.
+    await raft.readBarrier(expiresAt, false);
+    const status = raft.status();
+    if (status.role !== 'leader')
+      throw new EvenkeelError('no_leader', `${status.id} is not the leader`, { leader: status.leaderId });
+    const isOwn = change.action === 'remove' && change.id === status.id;
+    if (isOwn && status.configuration.voters.length > 1) {
+      const { to } = await transfer(parts, { to: null, deadlineMs: expiresAt - clock.now() });
+      throw new EvenkeelError('no_leader', `${status.id} has handed over to ${to}: retry`, { leader: to });
+    }
+    // A newcomer that votes already may have lost its data once more: it must wait as an applicant first.
+    const isNew = newcomers().includes(change.id) && status.configuration.learners.includes(change.id);
+    const isRetry = change.action === 'replace' && isNew;
+    const wanted = isRetry ? null : changeOf(change, status, parts);
+    const configuration =
+      wanted === null ? status.configuration : await raft.changeConfiguration([wanted], expiresAt);
+    if (wanted !== null) recordInHistory(parts.node, EVENTS[change.action], change.id, change.by);
+    return { id: change.id, changed: wanted !== null, warning: warningOf(configuration) };
+  } catch (error) {
+    if (error instanceof EvenkeelError) throw error;
+    // A retry would be refused again, so the code must not be retriable.
+    if (error instanceof RaftError && error.code === 'refused')
+      throw new EvenkeelError('refused', error.message);
+    throw fromRaft(error);
+  }
+}
+
+/**
+ * Returns the change to the configuration; `null` if it is already so.
+ * @throws EvenkeelError `not_found`, `refused` or `limit_exceeded`, with what to do
+ */
+function changeOf(
+  change: MemberChange,
+  { configuration, progress, id: self }: RaftStatus,
+  { applicants, runsAt }: Pick<Parts, 'applicants' | 'runsAt'>,
+): ConfigurationChange | null {
+  const { id } = change;
+  const { members, voters, removed } = configuration;
+  const record = ownValue(members, id);
+  const applicant = applicants().find((each) => each.id === id);
+  if (change.action === 'add') return additionOf(change, configuration, applicant);
+  if (record === undefined) {
+    if (change.action === 'remove' && removed.includes(id)) return null;
+    const known = Object.keys(members).sort().join(', ');
+    throw notFound('member', id, `the members are ${known}`);
+  }
+  switch (change.action) {
+    case 'promote':
+      return voters.includes(id) ? null : { type: 'addVoter', id, record: { ...record, promote: true } };
+    case 'remove':
+      return { type: 'remove', id };
+    case 'update': {
+      const { address } = change;
+      if (address === record.address) return null;
+      // Members that have swapped their addresses must be updated one after the other.
+      if (runsAt(id) !== address) checkAddress(configuration, id, address);
+      return { type: 'update', id, record: { ...record, address } };
+    }
+    case 'replace': {
+      if (id === self || progress[id]?.active === true)
+        throw new EvenkeelError('refused', `${id} runs and has its data: there is nothing to replace`);
+      if (applicant === undefined) {
+        const text = `${id} does not wait with a new data directory: start it with an empty one, then run this again`;
+        throw new EvenkeelError('not_found', text);
+      }
+      const { directory, address } = applicant;
+      const promote = voters.includes(id) || record.promote;
+      return { type: 'addLearner', id, record: { directory, address, promote } };
+    }
+  }
+}
+
+function additionOf(
+  { id, address, promote }: Extract<MemberChange, { action: 'add' }>,
+  configuration: Configuration,
+  applicant: Applicant | undefined,
+): ConfigurationChange | null {
+  const { members, learners } = configuration;
+  const record = ownValue(members, id);
+  if (record !== undefined) {
+    if (applicant === undefined) {
+      const isLeft = promote && !record.promote && learners.includes(id);
+      return isLeft ? { type: 'update', id, record: { ...record, promote } } : null;
+    }
+    const text = `${id} is a member that has lost its data directory: run \`evenkeel member replace ${id}\``;
+    throw new EvenkeelError('refused', text);
+  }
+  if (Object.keys(members).length >= MAX_GROUP_MEMBERS)
+    throw new EvenkeelError('limit_exceeded', `a group has at most ${MAX_GROUP_MEMBERS} members`);
+  if (applicant === undefined && !configuration.removed.includes(id)) {
+    throw new EvenkeelError(
+      'not_found',
+      `${id} does not run yet: start it with \`evenkeel serve --node-id ${id} --initial-cluster-state existing\`, ` +
+        'with itself and a member in --members, then run this again',
+    );
+  }
+  const place = address ?? applicant?.address ?? '';
+  checkAddress(configuration, id, place);
+  return {
+    type: 'addLearner',
+    id,
+    record: { directory: applicant?.directory ?? '', address: place, promote },
+  };
+}
+
+function checkAddress({ members }: Configuration, id: string, address: string): void {
+  const other = Object.entries(members).find(([member, at]) => member !== id && at.address === address);
+  if (other !== undefined) throw new EvenkeelError('refused', `${address} is the address of ${other[0]}`);
+}
+
+/** Counts learners that will be promoted as voters: an operator adds them one by one. */
+function warningOf({ voters, learners, members }: Configuration): string | null {
+  const count = voters.length + learners.filter((id) => members[id]?.promote === true).length;
+  if (count === 1)
+    return 'a single voter: if it fails, nothing can be written, and its disk has the only copy';
+  if (count % 2 === 0) return `${count} voters survive no more failures than ${count - 1}: add or remove one`;
+  return null;
+}

@@ -1,0 +1,366 @@
+import { constants } from 'node:fs';
+import { access, open, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
+import { Level } from 'level';
+import type { Disk, FixedFile, KeyValueStore } from './disk.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { causeCode, codeOf, diskError, isSystemRefusal, reasonOf } from './errors.ts';
+import { findDamagedTable } from './leveldb-tables.ts';
+
+type Store = Level<Uint8Array, Uint8Array>;
+
+/**
+ * The size of LevelDB's memtable. Above the default of 4 MiB, because most log entries are deleted before
+ * they are read.
+ */
+const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
+
+/**
+ * The stores this process has open. LevelDB's own lock is a POSIX record lock: a second open in the same
+ * process fails, but closing its file descriptor releases the lock. So a second open must never reach
+ * LevelDB.
+ */
+const openHere = new Set<string>();
+
+/**
+ * The real disk: LevelDB (through `level`) and plain files. Its methods reject with `directory_in_use`,
+ * `disk_failed` or `corrupt`.
+ */
+export function createLevelDisk(): Disk {
+  return {
+    openStore,
+    checkStore,
+    makeDirectory,
+    list,
+    readFile: readWhole,
+    replaceFile,
+    openFixedFile,
+    freeBytes,
+    usedBytes,
+    lock,
+  };
+}
+
+async function openStore(directory: string, options: { createIfMissing: boolean }): Promise<KeyValueStore> {
+  const path = await claim(directory);
+  try {
+    await checkStore(path);
+    await readLogs(path);
+    return new LevelStore(await openLevel(path, options.createIfMissing), path);
+  } catch (error) {
+    openHere.delete(path);
+    throw storeError(error, directory);
+  }
+}
+
+async function checkStore(directory: string): Promise<void> {
+  const damage = await findDamagedTable(directory);
+  if (damage !== null) throw new EvenkeelError('corrupt', `the store ${directory} is damaged: ${damage}`);
+}
+
+/** LevelDB skips a log of recent writes that it cannot read, and then deletes it. So it must not get that far. */
+async function readLogs(directory: string): Promise<void> {
+  for (const name of await list(directory))
+    if (/^\d+\.log$/.test(name)) await readWhole(join(directory, name));
+}
+
+class LevelStore implements KeyValueStore {
+  readonly #db: Store;
+  readonly #path: string;
+
+  constructor(db: Store, path: string) {
+    this.#db = db;
+    this.#path = path;
+  }
+
+  async get(key: Uint8Array): Promise<Uint8Array | null> {
+    try {
+      const value = await this.#db.get(key);
+      return value === undefined ? null : plain(value);
+    } catch (error) {
+      throw storeError(error, this.#path);
+    }
+  }
+
+  async range(options: {
+    gte: Uint8Array;
+    lt: Uint8Array;
+    limit: number;
+  }): Promise<[Uint8Array, Uint8Array][]> {
+    try {
+      const rows = await this.#db.iterator(options).all();
+      return rows.map(([key, value]) => [plain(key), plain(value)]);
+    } catch (error) {
+      throw storeError(error, this.#path);
+    }
+  }
+
+  async write(operations: Parameters<KeyValueStore['write']>[0]): Promise<void> {
+    try {
+      const batch = this.#db.batch();
+      for (const operation of operations) {
+        if (operation.type === 'put') batch.put(operation.key, operation.value);
+        else batch.del(operation.key);
+      }
+      await batch.write({ sync: true });
+    } catch (error) {
+      throw storeError(error, this.#path);
+    }
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#db.close();
+      openHere.delete(this.#path);
+    } catch (error) {
+      throw storeError(error, this.#path);
+    }
+  }
+}
+
+/** Why a path cannot be a data directory, by error code. */
+const UNUSABLE: ReadonlyMap<string, string> = new Map([
+  ['EEXIST', 'it is a file'],
+  ['ENOTDIR', 'a part of its path is a file'],
+  ['EACCES', 'this user may not write to it'],
+  ['EPERM', 'this user may not write to it'],
+  ['EROFS', 'the file system is read-only'],
+]);
+
+async function makeDirectory(directory: string): Promise<void> {
+  try {
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await access(directory, constants.W_OK | constants.X_OK);
+    await syncParent(directory);
+  } catch (error) {
+    const why = UNUSABLE.get(codeOf(error) ?? '');
+    if (why !== undefined) {
+      const text = `${directory} cannot be a data directory: ${why}. Choose one that this user may write to`;
+      throw new EvenkeelError('invalid_argument', text);
+    }
+    throw diskError(error, `cannot make the directory ${directory}`);
+  }
+}
+
+/** The parent may be closed to this user, as with mode 711, or on a read-only file system that has no sync. */
+async function syncParent(directory: string): Promise<void> {
+  try {
+    await syncDirectory(dirname(resolve(directory)));
+  } catch (error) {
+    if (!['EACCES', 'EPERM', 'EROFS', 'EINVAL'].includes(codeOf(error) ?? '')) throw error;
+  }
+}
+
+async function list(directory: string): Promise<string[]> {
+  try {
+    return (await readdir(directory)).sort();
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return [];
+    throw diskError(error, `cannot list the directory ${directory}`);
+  }
+}
+
+async function readWhole(path: string): Promise<Uint8Array | null> {
+  try {
+    return plain(await readFile(path));
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return null;
+    throw diskError(error, `cannot read ${path}`);
+  }
+}
+
+async function replaceFile(path: string, data: Uint8Array): Promise<void> {
+  const beside = `${path}.new`;
+  try {
+    const file = await open(beside, 'w', 0o600);
+    try {
+      await file.writeFile(data);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(beside, path);
+    await syncDirectory(dirname(path));
+  } catch (error) {
+    throw diskError(error, `cannot write ${path}`);
+  }
+}
+
+async function openFixedFile(path: string, sizeBytes: number): Promise<FixedFile> {
+  try {
+    return new PlainFixedFile(await open(path, 'r+'), path);
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT') throw diskError(error, `cannot open ${path}`);
+  }
+  await replaceFile(path, new Uint8Array(sizeBytes));
+  try {
+    return new PlainFixedFile(await open(path, 'r+'), path);
+  } catch (error) {
+    throw diskError(error, `cannot open ${path}`);
+  }
+}
+
+class PlainFixedFile implements FixedFile {
+  readonly #file: FileHandle;
+  readonly #path: string;
+
+  constructor(file: FileHandle, path: string) {
+    this.#file = file;
+    this.#path = path;
+  }
+
+  async read(): Promise<Uint8Array> {
+    const data = await readWhole(this.#path);
+    if (data === null) throw new EvenkeelError('disk_failed', `${this.#path} was removed while it was open`);
+    return data;
+  }
+
+  async writeAt(offset: number, data: Uint8Array, options: { sync: boolean }): Promise<void> {
+    try {
+      await this.#file.write(data, 0, data.byteLength, offset);
+      if (options.sync) await this.#file.datasync();
+    } catch (error) {
+      throw diskError(error, `cannot write ${this.#path}`);
+    }
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#file.close();
+    } catch (error) {
+      throw diskError(error, `cannot close ${this.#path}`);
+    }
+  }
+}
+
+async function freeBytes(directory: string): Promise<number | null> {
+  try {
+    const { bavail, bsize } = await statfs(directory);
+    return bavail * bsize;
+  } catch {
+    return null;
+  }
+}
+
+async function usedBytes(directory: string): Promise<number> {
+  try {
+    return await sizeOfContent(directory);
+  } catch (error) {
+    throw diskError(error, `cannot list the directory ${directory}`);
+  }
+}
+
+async function sizeOfContent(directory: string): Promise<number> {
+  const sizes = await Promise.all((await readdir(directory)).map((name) => sizeOf(join(directory, name))));
+  return sizes.reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** LevelDB may delete a file at any time, and only root may read the `lost+found` of a volume. */
+async function sizeOf(path: string): Promise<number> {
+  try {
+    const found = await stat(path);
+    if (found.isDirectory()) return await sizeOfContent(path);
+    return found.isFile() ? found.size : 0;
+  } catch (error) {
+    if (['ENOENT', 'EACCES', 'ELOOP'].includes(codeOf(error) ?? '')) return 0;
+    throw error;
+  }
+}
+
+/**
+ * Locks a directory with an empty LevelDB store, whose kernel lock ends with its process. Node has no file
+ * locks, and a file with a process id misleads containers that share a volume.
+ */
+async function lock(path: string): Promise<() => Promise<void>> {
+  const claimed = await claim(path);
+  try {
+    const db = await openLockStore(claimed);
+    return async () => {
+      await db.close();
+      openHere.delete(claimed);
+    };
+  } catch (error) {
+    openHere.delete(claimed);
+    throw storeError(error, path);
+  }
+}
+
+/** The lock store has no data. If it is damaged, this recreates it around its LOCK file, which carries the lock. */
+async function openLockStore(path: string): Promise<Store> {
+  try {
+    return await openLevel(path, true);
+  } catch (error) {
+    if (isLocked(error) || isSystemRefusal(error)) throw error;
+    const names = (await readdir(path)).filter((name) => name !== 'LOCK');
+    await Promise.all(names.map((name) => rm(join(path, name), { recursive: true })));
+    return openLevel(path, true);
+  }
+}
+
+async function openLevel(path: string, createIfMissing: boolean): Promise<Store> {
+  const db: Store = new Level<Uint8Array, Uint8Array>(path, {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+    createIfMissing,
+    compression: false,
+    writeBufferSize: WRITE_BUFFER_BYTES,
+  });
+  await db.open();
+  return db;
+}
+
+async function claim(directory: string): Promise<string> {
+  let parent = dirname(resolve(directory));
+  try {
+    parent = await realpath(parent);
+  } catch (error) {
+    throw diskError(error, `cannot open ${directory}`);
+  }
+  const path = join(parent, basename(directory));
+  if (openHere.has(path)) throw inUse(directory);
+  openHere.add(path);
+  return path;
+}
+
+async function syncDirectory(directory: string): Promise<void> {
+  const handle = await open(directory, 'r');
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+function inUse(directory: string): EvenkeelError {
+  return new EvenkeelError(
+    'directory_in_use',
+    `${directory} is in use by another process. Stop it first, or give this node another --data-dir`,
+  );
+}
+
+function storeError(error: unknown, directory: string): EvenkeelError {
+  if (error instanceof EvenkeelError) return error;
+  if (isLocked(error)) return inUse(directory);
+  if (isSystemRefusal(error)) return diskError(error, `the store ${directory} failed`);
+  const text = reasonOf(error);
+  if (causeCode(error) === 'LEVEL_CORRUPTION' || text.startsWith('Corruption')) {
+    return new EvenkeelError('corrupt', `the store ${directory} is damaged: ${text}`);
+  }
+  if (text.includes('does not exist') || text.includes('No such file')) {
+    return new EvenkeelError('corrupt', `the store ${directory} is gone or misses a file: ${text}`);
+  }
+  return diskError(error, `the store ${directory} failed`);
+}
+
+function isLocked(error: unknown): boolean {
+  return causeCode(error) === 'LEVEL_LOCKED' && !isSystemRefusal(error);
+}
+
+/**
+ * LevelDB and `fs` return Buffers, whose `slice` differs from that of a Uint8Array. The rest of the code gets
+ * plain arrays.
+ */
+function plain(data: Uint8Array): Uint8Array {
+  return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
+}

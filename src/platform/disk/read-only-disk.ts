@@ -1,0 +1,118 @@
+import { constants } from 'node:fs';
+import { access, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import type { Disk, FixedFile, KeyValueStore } from './disk.ts';
+import { codeOf } from './errors.ts';
+import { createLevelDisk } from './leveldb-disk.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { readTables } from './leveldb-tables.ts';
+
+/** LevelDB's lists of tables and its logs of recent writes. */
+const COPIED = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/;
+
+/**
+ * The real disk for a program that must not change it. Whatever is written to a store stays in a temporary directory until
+ * the store is closed. All other writes are dropped.
+ */
+export function createReadOnlyDisk(): Disk {
+  const real = createLevelDisk();
+  return {
+    openStore: (directory) => openCopy(real, directory),
+    checkStore: (directory) => real.checkStore(directory),
+    openFixedFile: (path, sizeBytes) => openInMemory(real, path, sizeBytes),
+    makeDirectory: async () => {},
+    replaceFile: async () => {},
+    // The store has the lock that matters.
+    lock: async () => async () => {},
+    list: (directory) => real.list(directory),
+    readFile: (path) => real.readFile(path),
+    freeBytes: (directory) => real.freeBytes(directory),
+    usedBytes: (directory) => real.usedBytes(directory),
+  };
+}
+
+async function openInMemory(disk: Disk, path: string, sizeBytes: number): Promise<FixedFile> {
+  const bytes = (await disk.readFile(path)) ?? new Uint8Array(sizeBytes);
+  return {
+    read: async () => bytes,
+    writeAt: async (offset, data) => bytes.set(data, offset),
+    close: async () => {},
+  };
+}
+
+/** LevelDB changes files even if it only reads. So it gets a directory of its own, with the same content. */
+async function openCopy(disk: Disk, directory: string): Promise<KeyValueStore> {
+  const content = await contentOf(disk, directory);
+  const failures: string[] = [];
+  // A container with a read-only root has shared memory, or at least the volume of its data.
+  for (const place of new Set([tmpdir(), '/var/tmp', '/dev/shm', dirname(directory)])) {
+    try {
+      return await openIn(place, disk, content);
+    } catch (error) {
+      // An EvenkeelError is about the store, unless LevelDB has run out of space here.
+      const errno = error instanceof EvenkeelError ? error.data['errno'] : codeOf(error);
+      if (error instanceof EvenkeelError && errno !== 'ENOSPC' && errno !== 'EDQUOT') throw error;
+      failures.push(`${place}: ${String(errno)}`);
+    }
+  }
+  const message = `no temporary directory can be written (${failures.join(', ')}): set TMPDIR to one that can`;
+  throw new EvenkeelError('invalid_argument', message);
+}
+
+/** The files of a store, by name. */
+interface Content {
+  readonly directory: string;
+  readonly linked: readonly string[];
+  readonly copied: ReadonlyMap<string, Uint8Array>;
+}
+
+async function contentOf(disk: Disk, directory: string): Promise<Content> {
+  const tables = await readTables(directory);
+  const linked: string[] = [];
+  const copied = new Map<string, Uint8Array>();
+  for (const name of await disk.list(directory)) {
+    const path = join(directory, name);
+    // Tables are large, and LevelDB never changes one in use. The link to LOCK makes it take the original's lock.
+    if (tables.has(name) || (name === 'LOCK' && (await isWritable(path)))) linked.push(name);
+    const bytes = COPIED.test(name) ? await disk.readFile(path) : null;
+    if (bytes !== null) copied.set(name, bytes);
+  }
+  return { directory, linked, copied };
+}
+
+async function openIn(
+  place: string,
+  disk: Disk,
+  { directory, linked, copied }: Content,
+): Promise<KeyValueStore> {
+  const copy = await realpath(await mkdtemp(join(place, 'evenkeel-read-only-')));
+  const remove = (): Promise<void> => rm(copy, { recursive: true, force: true });
+  try {
+    for (const name of linked) await symlink(resolve(directory, name), join(copy, name));
+    for (const [name, bytes] of copied) await writeFile(join(copy, name), bytes);
+    const store = await disk.openStore(copy, { createIfMissing: false });
+    return {
+      get: (key) => store.get(key),
+      range: (options) => store.range(options),
+      write: (operations) => store.write(operations),
+      async close() {
+        await store.close();
+        await remove();
+      },
+    };
+  } catch (error) {
+    await remove();
+    if (!(error instanceof EvenkeelError)) throw error;
+    throw new EvenkeelError(error.code, error.message.replaceAll(copy, directory), error.data);
+  }
+}
+
+async function isWritable(path: string): Promise<boolean> {
+  try {
+    await access(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,78 @@
+import { X509Certificate } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import type { ConnectionOptions } from 'node:tls';
+import { WebSocket } from 'ws';
+import { EvenkeelError } from '../../errors.ts';
+import { describeCertificate } from './handshake.ts';
+import type { ConnectOptions, Connection, DialTls } from './net.ts';
+import { reasonOf } from './refusal.ts';
+import { createSharedLookup } from './shared-lookup.ts';
+import { certificateProblem, contextOf } from '../tls/tls.ts';
+import { WebSocketConnection } from './ws-connection.ts';
+
+const lookup = createSharedLookup();
+
+/** `Net.connect` over a real WebSocket. */
+export function connect(address: string, options: ConnectOptions): Promise<Connection> {
+  const { path, tls, subprotocol } = options;
+  return new Promise((resolve, reject) => {
+    const url = `${tls === undefined ? 'ws' : 'wss'}://${address}${path}`;
+    const ofSocket: object = { lookup, ...(tls !== undefined && tlsOptions(tls)) };
+    const socket = new WebSocket(url, subprotocol === undefined ? [] : [subprotocol], {
+      ...ofSocket,
+      perMessageDeflate: false,
+      maxPayload: options.maxPayloadBytes,
+      handshakeTimeout: options.timeoutMs,
+      followRedirects: false,
+      headers: { ...options.headers },
+      // A masking key of zeros.
+      ...(options.unmasked === true ? { generateMask: () => {} } : {}),
+    });
+    const fail = ({ why, ...data }: Failure): void => {
+      const text = `cannot connect to ${address}${path}: ${why}`;
+      reject(new EvenkeelError('unreachable', text, { address, ...data }));
+    };
+    let upgrade: IncomingMessage | null = null;
+    socket.once('upgrade', (response) => (upgrade = response));
+    socket.once('unexpected-response', (_, response) => {
+      fail({ why: reasonOf(response), handshake: 'refused', status: response.statusCode ?? 0 });
+      socket.terminate();
+    });
+    socket.on('error', (error) => fail(failureOf(error)));
+    socket.once('open', () => {
+      socket.removeAllListeners('error');
+      if (upgrade === null) throw new Error('a WebSocket opened without an upgrade');
+      resolve(new WebSocketConnection(socket, upgrade, address));
+    });
+  });
+}
+
+function tlsOptions({ keys, check }: DialTls): ConnectionOptions {
+  // Stated, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn the check off.
+  const options: ConnectionOptions = { secureContext: contextOf(keys), rejectUnauthorized: true };
+  if (check !== undefined) {
+    options.checkServerIdentity = (_, { raw }) => {
+      const problem = check(describeCertificate(new X509Certificate(raw)));
+      return problem === null ? undefined : new EvenkeelError('refused', problem);
+    };
+  }
+  return options;
+}
+
+interface Failure {
+  readonly why: string;
+  readonly handshake?: 'refused' | 'untrusted' | 'plain';
+  /** The HTTP status with which the upgrade was refused. */
+  readonly status?: number;
+  /** The code of the system's error, such as `ECONNREFUSED`. */
+  readonly cause?: string;
+}
+
+function failureOf(error: NodeJS.ErrnoException): Failure {
+  const problem = error instanceof EvenkeelError ? error.message : certificateProblem(error.code);
+  if (problem !== null) return { why: `its certificate ${problem}`, handshake: 'untrusted' };
+  // What OpenSSL makes of an HTTP response.
+  if (/wrong version number|packet length too long/.test(error.message))
+    return { why: 'it does not use TLS', handshake: 'plain' };
+  return { why: error.message, ...(error.code !== undefined && { cause: error.code }) };
+}

@@ -1,0 +1,67 @@
+import { constants } from 'node:crypto';
+import {
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TlsOptions,
+} from 'node:tls';
+import type { Net, TlsKeys } from '../net/net.ts';
+import { TrustAnchors } from './anchors.ts';
+
+/**
+ * Returns a network that dials with TLS 1.3, and checks that a server's certificate names the host that was dialed. It
+ * never falls back to plain text.
+ *
+ * @param keys - PEM texts, or a function that returns them for each new connection, so that they can be rotated.
+ * @example
+ * const net = withTls(createWebSocketNet(), { ca: readFileSync('ca.crt', 'utf8') });
+ */
+export function withTls(net: Net, keys: TlsKeys | (() => TlsKeys)): Net {
+  return {
+    connect: async (address, options) =>
+      net.connect(address, { ...options, tls: { keys: typeof keys === 'function' ? keys() : keys } }),
+    listen: (address, options) => net.listen(address, options),
+  };
+}
+
+/** The settings of both ends. Sessions are not resumed: that would skip the check of a certificate. */
+function contextOptions({ ca, cert, key }: TlsKeys): SecureContextOptions {
+  return { ca, cert, key, minVersion: 'TLSv1.3', secureOptions: constants.SSL_OP_NO_TICKET };
+}
+
+/** The settings of a listener. It asks for a certificate, and leaves it to its owner to act on OpenSSL's verdict. */
+export function serverOptions(keys: TlsKeys): TlsOptions {
+  // Of two forms of one certificate, OpenSSL keeps the first.
+  const ca = keys.ca && new TrustAnchors(keys.ca).trustedIntermediates.join('') + keys.ca;
+  return { ...contextOptions({ ...keys, ca }), requestCert: true, rejectUnauthorized: false };
+}
+
+const contexts = new WeakMap<TlsKeys, SecureContext>();
+
+/** The settings of a dialer. Parses the keys once, not for each connection. */
+export function contextOf(keys: TlsKeys): SecureContext {
+  const context =
+    contexts.get(keys) ??
+    createSecureContext({ ...contextOptions(keys), allowPartialTrustChain: keys.ca !== undefined });
+  contexts.set(keys, context);
+  return context;
+}
+
+export const UNTRUSTED = 'is not signed by a trusted CA';
+const PROBLEMS: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'has expired',
+  CERT_NOT_YET_VALID: 'is not valid yet: check the clocks',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'is self-signed',
+  INVALID_PURPOSE: 'is not meant for this use: check its extended key usage',
+  CERT_SIGNATURE_FAILURE: UNTRUSTED,
+  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+  ERR_TLS_CERT_ALTNAME_INVALID: 'does not name this host: dial a name that it has',
+};
+
+/** Puts OpenSSL's verdict into words that follow "the certificate"; null if the code is not a known verdict. */
+export function certificateProblem(code: unknown): string | null {
+  return PROBLEMS[String(code)] ?? null;
+}

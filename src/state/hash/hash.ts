@@ -1,0 +1,214 @@
+import { orderingOf, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
+import { Words, type Plain } from './words.ts';
+
+export type { Plain };
+
+/**
+ * A 64-bit hash of the state, in two int32 lanes. It is the sum of the hashes of all rows, so a change costs one row,
+ * and the order of rows does not matter. It finds members whose states differ by a bug. It does not withstand
+ * deliberate collisions.
+ */
+export class StateHash {
+  #a = 0;
+  #b = 0;
+
+  add(row: RowHash): void {
+    this.#a = (this.#a + row.a) | 0;
+    this.#b = (this.#b + row.b) | 0;
+  }
+
+  remove(row: RowHash): void {
+    this.#a = (this.#a - row.a) | 0;
+    this.#b = (this.#b - row.b) | 0;
+  }
+
+  /** Returns the hash of all rows and of this header, as 16 hex digits. */
+  digest(header: RowHash): string {
+    return hex(this.#a + header.a) + hex(this.#b + header.b);
+  }
+}
+
+export interface RowHash {
+  readonly a: number;
+  readonly b: number;
+  /** The size of the row in MessagePack, or slightly more. */
+  readonly bytes: number;
+}
+
+export function hashRow(table: string, row: Plain): RowHash {
+  words.clear();
+  words.text(table);
+  words.value(row);
+  return hashOfWords();
+}
+
+/** Returns a function that gives the `hashRow` of a row's canonical form, without making that form. */
+export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
+  const writers = writersOf(fields);
+  return (row) => {
+    words.clear();
+    words.text(table);
+    words.openMap();
+    for (const { key, write } of writers) {
+      const value = (row as Readonly<Record<string, unknown>>)[key];
+      if (value !== undefined) write(value);
+    }
+    words.closeMap();
+    return hashOfWords();
+  };
+}
+
+/** One field of many rows: each value once, and for each row its place among them, from 1. 0: the row lacks the field. */
+export interface Column {
+  readonly values: readonly unknown[];
+  readonly picks: readonly number[];
+}
+
+/**
+ * Returns a function that gives the sum of the hashes of a block of rows. It spells each value of a column only once,
+ * which is several times faster than `rowHasherOf`.
+ */
+export function blockHasherOf(
+  table: string,
+  fields: FieldTable,
+): (columns: ReadonlyMap<string, Column>, rows: number) => RowHash {
+  const writers = writersOf(fields);
+  return (columns, rows) => {
+    const block = new BlockHash(rows);
+    const all = { values: [null], picks: new Array<number>(rows).fill(1) };
+    block.mix(all, () => {
+      words.text(table);
+      words.openMap();
+    });
+    for (const { key, write } of writers) {
+      const column = columns.get(key);
+      if (column !== undefined) block.mix(column, write);
+    }
+    block.mix(all, () => words.closeMap());
+    return block.sum();
+  };
+}
+
+/** For each field, a function that adds its key and a value in canonical form to `words`. */
+function writersOf(fields: FieldTable): { key: string; write: (value: unknown) => void }[] {
+  return Object.entries<Field>(fields).map(([key, field]) => {
+    const order = orderingOf(field);
+    const write = (value: unknown): void => {
+      words.text(key);
+      words.value((order === undefined || value === null ? value : order(value as never)) as Plain);
+    };
+    return { key, write };
+  });
+}
+
+/** Shared by all hashes, each of which is made at once. */
+const words = new Words();
+
+/** A row's words go through two multiply-xor lanes with different odd constants, and murmur3's avalanche. */
+const START = { a: 0x9e3779b9 | 0, b: 0x85ebca6b | 0 };
+
+function hashOfWords(): RowHash {
+  const { list, length, bytes } = words;
+  let { a, b } = START;
+  for (let at = 0; at < length; at++) {
+    a = mixA(a, list[at] as number);
+    b = mixB(b, list[at] as number);
+  }
+  return { a: finishA(a, b), b: finishB(a, b), bytes };
+}
+
+/** The lanes of many rows, which take one column after the other. */
+class BlockHash {
+  /** Two for each row. */
+  readonly #lanes: Int32Array;
+  #bytes = 0;
+
+  constructor(rows: number) {
+    this.#lanes = new Int32Array(2 * rows);
+    for (let at = 0; at < 2 * rows; at++) this.#lanes[at] = at % 2 === 0 ? START.a : START.b;
+  }
+
+  mix({ values, picks }: Column, write: (value: unknown) => void): void {
+    words.clear();
+    const ends = [0];
+    const sizes = [0];
+    for (const value of values) {
+      const before = words.bytes;
+      write(value);
+      ends.push(words.length);
+      sizes.push(words.bytes - before);
+    }
+    this.#bytes += mixPicks(this.#lanes, words.list, ends, sizes, picks);
+  }
+
+  sum(): RowHash {
+    const sum = { a: 0, b: 0, bytes: this.#bytes };
+    for (let at = 0; at < this.#lanes.length; at += 2) {
+      const a = this.#lanes[at] as number;
+      const b = this.#lanes[at + 1] as number;
+      sum.a = (sum.a + finishA(a, b)) | 0;
+      sum.b = (sum.b + finishB(a, b)) | 0;
+    }
+    return sum;
+  }
+}
+
+/**
+ * Mixes the words of each row's pick into its lanes. It stands alone, so that V8 compiles it early and once.
+ *
+ * @param ends by pick: where its words end in `list`
+ * @param sizes by pick: its bytes
+ * @returns the bytes of all rows
+ */
+function mixPicks(
+  lanes: Int32Array,
+  list: Int32Array,
+  ends: readonly number[],
+  sizes: readonly number[],
+  picks: readonly number[],
+): number {
+  let bytes = 0;
+  for (let row = 0; row < picks.length; row++) {
+    const pick = picks[row] as number;
+    if (pick === 0) continue;
+    let a = lanes[2 * row] as number;
+    let b = lanes[2 * row + 1] as number;
+    for (let at = ends[pick - 1] as number, end = ends[pick] as number; at < end; at++) {
+      const word = list[at] as number;
+      a = mixA(a, word);
+      b = mixB(b, word);
+    }
+    lanes[2 * row] = a;
+    lanes[2 * row + 1] = b;
+    bytes += sizes[pick] as number;
+  }
+  return bytes;
+}
+
+function finishA(a: number, b: number): number {
+  return avalanche(a ^ b);
+}
+
+function finishB(a: number, b: number): number {
+  return avalanche(Math.imul(b, 0x27d4eb2f) + a);
+}
+
+function mixA(lane: number, word: number): number {
+  const mixed = Math.imul(lane ^ word, 0x01000193);
+  return mixed ^ (mixed >>> 15);
+}
+
+function mixB(lane: number, word: number): number {
+  return (Math.imul((lane << 13) | (lane >>> 19), 5) + Math.imul(word, 0xcc9e2d51)) | 0;
+}
+
+function avalanche(seed: number): number {
+  let h = seed | 0;
+  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
+  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
+  return (h ^ (h >>> 16)) | 0;
+}
+
+function hex(lane: number): string {
+  return (lane >>> 0).toString(16).padStart(8, '0');
+}

@@ -1,0 +1,70 @@
+import {
+  compareStrings,
+  inOrder,
+  policyFields,
+  stopRow,
+  type FieldTable,
+  type RowOf,
+} from '../../../placement/model/index.ts';
+import { blockHasherOf, rowHasherOf, type Plain } from './hash.ts';
+import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from '../types.ts';
+
+/**
+ * Returns a function that brings rows into canonical form: fields in table order, maps sorted. Hashes and snapshots
+ * use it.
+ */
+const canonical = <T extends FieldTable>(table: T): ((row: RowOf<T>) => Plain) => inOrder(table);
+
+export const canonicalBroker = canonical(brokerRowFields);
+export const canonicalResource = canonical(resourceRowFields);
+export const hashAssignment = rowHasherOf('assignment', assignmentRowFields);
+export const hashAssignments = blockHasherOf('assignment', assignmentRowFields);
+/** The policy in the form of the cluster file. */
+const headerPolicy = remembered(canonical(policyFields));
+const headerValue = remembered<object>(canonicalValue);
+
+/** The header is hashed far more often than its immutable values are replaced. */
+function remembered<T extends object>(toCanonical: (value: T) => Plain): (value: T) => Plain {
+  const known = new WeakMap<T, Plain>();
+  return (value) => {
+    if (!known.has(value)) known.set(value, toCanonical(value));
+    return known.get(value) as Plain;
+  };
+}
+
+type Nested = 'policy' | 'layout' | 'events';
+type Optional = 'stops' | 'origin';
+
+/** Returns the state's header with its nested values in canonical form. */
+export function canonicalHeader<Header extends Pick<StateView, Nested | Optional>>({
+  policy,
+  layout,
+  events,
+  stops,
+  origin,
+  ...rest
+}: Header): Omit<Header, Nested | Optional> & Record<Nested, Plain> {
+  return {
+    ...rest,
+    policy: headerPolicy(policy),
+    layout: layout && headerValue(layout),
+    events: headerValue(events),
+    ...(stops.length > 0 && { stops: stops.map(stopRow) }),
+    ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
+  };
+}
+
+/** Returns a plain value with the keys of its maps sorted, such as an answer kept for retries. */
+export function canonicalValue(value: unknown): Plain {
+  if (value === null || value === undefined) return null;
+  if (typeof value === 'boolean' || typeof value === 'number' || typeof value === 'string') return value;
+  if (Array.isArray(value)) return value.map(canonicalValue);
+  if (typeof value === 'object') {
+    return Object.fromEntries(
+      Object.entries(value)
+        .sort(([x], [y]) => compareStrings(x, y))
+        .map(([key, item]) => [key, canonicalValue(item)]),
+    );
+  }
+  throw new Error(`a ${typeof value} cannot be part of the replicated state`);
+}

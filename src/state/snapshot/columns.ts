@@ -1,0 +1,106 @@
+import { inOrder, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
+import { asInteger, Fields, Malformed } from '../read/fields.ts';
+import type { Column, Plain } from '../hash/hash.ts';
+import { fieldReaderOf } from '../read/table.ts';
+
+/** The pick of a row that lacks an optional field. */
+const ABSENT = 0;
+
+/**
+ * Returns a function that encodes a block of rows by column, with a dictionary for each: `values` has every
+ * value of the field once, and `picks` has each row's place in it, from 1. Shards of one resource differ in little but
+ * their brokers, so this is several times smaller than the rows, and a reader checks and keeps each value only once.
+ */
+export function columnWriterOf<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
+  const keys = Object.keys(table);
+  const canonical = inOrder(table);
+  return (block) => {
+    const rows = block.map(canonical) as PlainRow[];
+    const columns = keys.map((key) => [key, columnOf(rows, key)] as const);
+    return Object.fromEntries(columns.filter(([, { values }]) => values.length > 0));
+  };
+}
+
+type PlainRow = Readonly<Record<string, Plain | undefined>>;
+
+function columnOf(rows: readonly PlainRow[], key: string): { values: Plain[]; picks: number[] } {
+  const values: Plain[] = [];
+  const places = new Map<unknown, number>();
+  const picks = rows.map(({ [key]: value }) => {
+    if (value === undefined) return ABSENT;
+    const identity = typeof value === 'object' && value !== null ? JSON.stringify(value) : value;
+    let place = places.get(identity);
+    if (place === undefined) places.set(identity, (place = values.push(value)));
+    return place;
+  });
+  return { values, picks };
+}
+
+/** The rows of a block, and the columns from which they were made. */
+export interface Block<Row> {
+  readonly rows: Row[];
+  readonly columns: ReadonlyMap<string, Column>;
+}
+
+/** Returns a function that reads and checks a block of `columnWriterOf`. It throws `Malformed`. */
+export function columnReaderOf<T extends FieldTable>(
+  table: T,
+): (block: unknown, path: string) => Block<RowOf<T>> {
+  const fields = Object.entries<Field>(table).map(([key, field]) => {
+    return { key, isOptional: field.optional === true, read: fieldReaderOf(field) };
+  });
+  const required = fields.filter(({ isOptional }) => !isOptional).map(({ key }) => key);
+  return (block, path) => {
+    const written = new Fields(block, path);
+    const columns = new Map<string, Column>();
+    let length: number | undefined;
+    for (const { key, isOptional, read } of fields) {
+      if (isOptional && !written.has(key)) continue;
+      const column = written.fields(key);
+      const values = column.list('values', read);
+      const picks = column.take('picks');
+      column.end();
+      const at = `${path}.${key}.picks`;
+      if (!Array.isArray(picks)) throw new Malformed(at, 'must be a list');
+      length ??= picks.length;
+      if (picks.length !== length) throw new Malformed(at, `must be a list of ${length} numbers`);
+      checkPicks(picks, { least: isOptional ? ABSENT : 1, most: values.length }, at);
+      columns.set(key, { values, picks: picks as number[] });
+    }
+    written.end();
+    return { rows: rowsOf(columns, required, length ?? 0) as RowOf<T>[], columns };
+  };
+}
+
+function checkPicks(
+  picks: readonly unknown[],
+  { least, most }: { least: number; most: number },
+  path: string,
+): void {
+  for (let i = 0; i < picks.length; i++) {
+    const pick = asInteger(picks[i], path);
+    if (pick < least || pick > most) throw new Malformed(`${path}[${i}]`, 'picks no value');
+  }
+}
+
+function rowsOf(columns: ReadonlyMap<string, Column>, required: readonly string[], length: number): object[] {
+  // Copies of one object share its shape, and have the values that all rows share already.
+  const first = Object.fromEntries(required.map((key) => [key, columns.get(key)?.values[0]]));
+  const rows: Record<string, unknown>[] = [];
+  while (rows.length < length) rows.push({ ...first });
+  for (const [key, column] of columns) fill(rows, key, column, Object.hasOwn(first, key) ? 1 : ABSENT);
+  return rows;
+}
+
+/** @param present the pick that the rows have already */
+function fill(
+  rows: readonly Record<string, unknown>[],
+  key: string,
+  { values, picks }: Column,
+  present: number,
+): void {
+  for (let i = 0; i < picks.length; i++) {
+    const pick = picks[i] as number;
+    if (pick !== present) (rows[i] as Record<string, unknown>)[key] = values[pick - 1];
+  }
+}

@@ -1,0 +1,113 @@
+import type { FieldTable, RowOf } from '../../../placement/model/index.ts';
+
+/** What happens to the Raft group. */
+export const GROUP_EVENTS = [
+  'leader_elected',
+  'member_added',
+  'member_promoted',
+  'member_removed',
+  'member_replaced',
+  'member_updated',
+] as const;
+
+/** The causes of everything else. They are few, and the history keeps them for longer. */
+export const MAJOR_EVENTS = [
+  'broker_joined',
+  'broker_registered',
+  'broker_changed',
+  'broker_drained',
+  'broker_undrained',
+  'broker_down',
+  'broker_left',
+  'broker_stopping',
+  'broker_stopped',
+  'broker_evicted',
+  'broker_readmitted',
+  'broker_removed',
+  'maintenance_began',
+  'maintenance_ended',
+  'cordon_began',
+  'cordon_ended',
+  'damping_began',
+  'damping_ended',
+  'resource_created',
+  'resource_changed',
+  'resource_renamed',
+  'resource_deleted',
+  'policy_changed',
+  'imported',
+  'shard_abandoned',
+  'shard_adopted',
+  'layout_approved',
+  'layout_discarded',
+  'rebalance',
+  'pause_began',
+  'pause_ended',
+  'cancellation_began',
+  'cancellation_ended',
+  ...GROUP_EVENTS,
+] as const;
+
+/** Every event of the history. The names are stable. */
+export const HISTORY_EVENTS = [
+  ...MAJOR_EVENTS,
+  'layout_made',
+  'shards_placed',
+  'leader_promoted',
+  'move_started',
+  'move_finished',
+  'move_abandoned',
+  'move_cancelled',
+  'copy_dropped',
+  'out_of_sync',
+  'in_sync',
+  'omitted',
+] as const;
+
+/**
+ * What the state stores in place of a sentence: a stable code and its values. Members must agree on these, but not on
+ * the words, which `src/views/history-text.ts` adds for a reader. An absent broker or value is `''`.
+ */
+export type Phrase =
+  /** Names, or words that the log entry carries. */
+  | readonly ['given', ...texts: string[]]
+  /** For each field its name, old value and new value. */
+  | readonly ['fields', ...triples: string[]]
+  | readonly ['incarnation' | 'emptyIncarnation' | 'layout' | 'omitted', number: number]
+  | readonly ['downs', count: number]
+  | readonly ['silent' | 'lasts', ms: number]
+  | readonly ['expired' | 'unresponsive' | 'notStopped' | 'emptied']
+  | readonly ['renamedTo' | 'renamedFrom' | 'replaced', name: string]
+  | readonly ['move' | 'copyingMove', role: string, from: string, to: string, drops: string]
+  | readonly ['planned', reason: string, layout: number, detail: string]
+  | readonly ['reported', copy: string, leader: string]
+  | readonly ['layoutSize', layout: number, leaderMoves: number, copies: number]
+  | readonly ['importSize', brokers: number, resources: number, shards: number]
+  | readonly ['member', id: string, term: number];
+
+const text = { type: 'text', nullable: true } as const;
+
+/** One thing that happened, as readers get it. */
+export const historyEventFields = {
+  id: { type: 'counter', meaning: 'counts the events of the cluster, from 1' },
+  revision: { type: 'counter', meaning: 'the revision at which it took effect' },
+  timeMs: { type: 'counter', meaning: 'cluster time' },
+  wallMs: { type: 'counter', meaning: "ms since 1970 by the Raft leader's clock, which may step back" },
+  event: { type: 'oneOf', of: HISTORY_EVENTS, meaning: 'what happened' },
+  by: { ...text, meaning: 'the principal that asked for it; `null`: the cluster acted by itself' },
+  brokers: { type: 'list', of: { type: 'id' }, meaning: 'the brokers that it concerns' },
+  resource: { ...text, meaning: 'the resource that it concerns, such as `stream:orders`' },
+  shards: { type: 'list', of: { type: 'counter' }, meaning: 'the numbers of the shards that it concerns' },
+  detail: { type: 'text', meaning: 'what changed, for people' },
+  because: { ...text, meaning: 'why the cluster decided so, for people' },
+} as const satisfies FieldTable;
+
+export interface HistoryEvent extends RowOf<typeof historyEventFields> {}
+
+/** A `Phrase` with its numbers in decimal; empty for none. */
+const phrase = { type: 'list', of: { type: 'text' } } as const;
+
+/** An event as the state keeps it. */
+export const historyFields = { ...historyEventFields, detail: phrase, because: phrase } as const;
+
+export interface HistoryRow extends RowOf<typeof historyFields> {}

@@ -1,0 +1,48 @@
+import type { Clock } from '../../../platform/clock.ts';
+import { compareStrings } from '../../../../placement/model/index.ts';
+import { evictionProblem } from '../../../command/index.ts';
+import type { Concerns } from '../../../node/index.ts';
+import type { StateView } from '../../../state/index.ts';
+import { countBelowMinInSync } from '../../../views/index.ts';
+
+/** The most brokers named in one line. */
+const MAX_NAMED = 5;
+
+/** Returns the checks of refused appends, evictions, brokers' disks and shutdowns. Each is listed only while it applies. */
+export async function conditionChecks(
+  state: StateView,
+  clock: Clock,
+  concerns: Concerns | null,
+): Promise<{ name: string; ok: boolean; detail: string }[]> {
+  const { count, first } = await countBelowMinInSync(state, clock);
+  const shards = count === 1 ? `${first} has` : `${first} and ${count - 1} more have`;
+  const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
+  const nowMs = concerns?.nowMs ?? state.timeMs;
+  const found = {
+    appends:
+      count === 0
+        ? []
+        : [`${shards} too few copies in sync for appends: start missing brokers, or lower minInSync`],
+    evicted: brokers
+      .filter(({ evicted }) => evicted !== undefined)
+      .map(
+        (row) =>
+          `${evictionProblem(row, nowMs)?.message ?? `broker ${row.id} was evicted and has not returned: start it`}, or remove it`,
+      ),
+    unresponsive: (concerns?.spared ?? []).map(
+      ({ broker, why }) => `${broker} does not confirm or drain its shards, and is not evicted: ${why}`,
+    ),
+    storage: brokers
+      .filter(({ disk }) => disk !== undefined)
+      .map(({ id, disk }) => `${id} reports a ${disk} disk and gets no leaderships: check the disk`),
+    stopping: brokers
+      .filter(({ shutdown }) => shutdown === 'stopping')
+      .map(({ id }) => `${id} hands its leaderships over before it stops`),
+  };
+  return Object.entries(found)
+    .filter(([, lines]) => lines.length > 0)
+    .map(([name, lines]) => {
+      const more = lines.length > MAX_NAMED ? `; and ${lines.length - MAX_NAMED} more` : '';
+      return { name, ok: name === 'stopping', detail: lines.slice(0, MAX_NAMED).join('; ') + more };
+    });
+}

@@ -1,0 +1,32 @@
+import { compareStrings } from '../../../../placement/model/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import type { ControlNode, RefusedBroker } from '../../../node/index.ts';
+
+/** The most brokers named in the line. */
+const MAX_NAMED = 3;
+
+/** Returns a failing check while the Raft leader refuses brokers whose records the cluster does not know. */
+export async function historyChecks(
+  node: ControlNode,
+  timeoutMs: number,
+): Promise<{ name: string; ok: boolean; detail: string }[]> {
+  const refused = (await askRefused(node, timeoutMs)).toSorted((a, b) => compareStrings(a.broker, b.broker));
+  if (refused.length === 0) return [];
+  const parts = refused.slice(0, MAX_NAMED).map(({ broker, why }) => `${broker} ${why}`);
+  if (refused.length > MAX_NAMED) parts.push(`and ${refused.length - MAX_NAMED} more`);
+  const detail =
+    `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${parts.join('; ')}. ` +
+    'They have deleted nothing. Give the nodes their newest data directories, or recover with ' +
+    '`evenkeel import --stores` (docs/recovery.md)';
+  return [{ name: 'history', ok: false, detail }];
+}
+
+/** Other checks report a leader that does not respond. */
+async function askRefused(node: ControlNode, timeoutMs: number): Promise<readonly RefusedBroker[]> {
+  try {
+    return await node.askLeader('broker.refused', {}, timeoutMs);
+  } catch (error) {
+    if (!(error instanceof EvenkeelError)) throw error;
+    return [];
+  }
+}

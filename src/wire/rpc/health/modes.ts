@@ -1,0 +1,62 @@
+import type { Clock } from '../../../platform/clock.ts';
+import { compareStrings, isServing } from '../../../../placement/model/index.ts';
+import type { Concerns } from '../../../node/index.ts';
+import type { StateView } from '../../../state/index.ts';
+import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../../../views/index.ts';
+
+/** The most findings in one check. */
+const MAX_LINES = 5;
+
+interface Finding {
+  readonly ok: boolean;
+  readonly detail: string;
+}
+
+/**
+ * Returns the checks `modes` and `settings`, each only if it has something to say. Modes and overrides are reminders.
+ * A broker fails if it is in maintenance but cannot stop without harm, or if it is above its cap.
+ */
+export async function modeChecks(
+  state: StateView,
+  clock: Clock,
+  concerns: Concerns | null,
+): Promise<(Finding & { readonly name: string })[]> {
+  const loads = await countLoads(state, clock);
+  const nowMs = concerns?.nowMs ?? null;
+  const silent = new Set(concerns?.unheard.map(({ broker }) => broker));
+  const modes: Finding[] = [];
+  const settings: Finding[] = [];
+  for (const broker of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
+    const { id, maxShards, maintenance, registered } = broker;
+    const { copies, ledAlone } = loads.get(id) ?? emptyLoad();
+    modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
+    // Each look visits every shard, so it ends once the check has no room for more failures.
+    if (maintenance !== undefined && isServing(broker) && modes.filter(({ ok }) => !ok).length <= MAX_LINES) {
+      const obstacles =
+        ledAlone.count > 0
+          ? [ledAloneText(id, ledAlone)]
+          : (await stopObstacles(state, clock, id, silent)).map(
+              ({ detail }) => `do not stop ${id}: ${detail}`,
+            );
+      modes.push(...obstacles.map((detail) => ({ ok: false, detail })));
+    }
+    if (registered !== undefined)
+      settings.push({
+        ok: true,
+        detail: `an operator has set ${Object.keys(registered).sort().join(', ')} of ${id}`,
+      });
+    if (copies > (maxShards ?? Infinity)) {
+      const advice = 'if its copies have nowhere to go, add a broker or raise a cap';
+      settings.push({ ok: false, detail: `${id} has ${copies} of maxShards ${maxShards}: ${advice}` });
+    }
+  }
+  return Object.entries({ modes, settings }).flatMap(([name, findings]) =>
+    findings.length === 0 ? [] : [{ name, ...joined(findings) }],
+  );
+}
+
+function joined(findings: readonly Finding[]): Finding {
+  const lines = findings.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
+  const more = lines.length > MAX_LINES ? [`and ${lines.length - MAX_LINES} more`] : [];
+  return { ok: findings.every(({ ok }) => ok), detail: [...lines.slice(0, MAX_LINES), ...more].join('; ') };
+}

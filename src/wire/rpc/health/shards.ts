@@ -1,0 +1,302 @@
+import * as z from 'zod';
+import type { Clock } from '../../../platform/clock.ts';
+import {
+  blame,
+  compareStrings,
+  failureCounts,
+  isServing,
+  MOST_TRIES,
+  replacedAtMs,
+  type Failure,
+} from '../../../../placement/model/index.ts';
+import type { Concerns } from '../../../node/index.ts';
+import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
+import {
+  countLoads,
+  countReplication,
+  countSpreads,
+  durationText,
+  inSlices,
+  perRevisionInSlices,
+  sumReplication,
+  unservedReason,
+  type Load,
+} from '../../../views/index.ts';
+import { modeChecks } from './modes.ts';
+import { conditionChecks } from './conditions.ts';
+import { stopChecks } from './stops.ts';
+import { counterSchema, stoppedMovesSchema } from '../schemas/common.ts';
+
+/** How many failed moves in a row of one shard count as a problem. */
+const FAILING_MOVES = 2;
+/** The most brokers named in one line. */
+const MAX_NAMED = 5;
+
+/** The result of `cluster.concerns`: facts for the health checks that only the Raft leader knows. */
+export const concernsSchema = z.object({
+  nowMs: z.number(),
+  blocked: z.object({ reasons: z.record(z.string(), counterSchema), example: z.string().nullable() }),
+  stuck: z.object({
+    count: counterSchema,
+    longest: z.object({ shard: z.string(), forMs: z.number() }).nullable(),
+  }),
+  unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
+  spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
+  downAfterMs: z.number(),
+  stops: z.array(stoppedMovesSchema).exactOptional(),
+  planner: z.object({ forMs: z.number(), error: z.string().nullable() }).exactOptional(),
+  unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
+}) satisfies z.ZodType<Concerns>;
+
+interface Check {
+  readonly name: string;
+  readonly ok: boolean;
+  readonly detail: string;
+}
+
+/**
+ * Returns the health checks about shards, brokers and placement.
+ *
+ * @param concerns - the Raft leader's facts, or a text that says why there are none.
+ */
+export async function shardChecks(
+  state: StateView,
+  clock: Clock,
+  concerns: Concerns | string,
+): Promise<readonly Check[]> {
+  const counts = sumReplication(await countReplication(state, clock));
+  const failing = await failingMoves(state, clock);
+  const { resourcesOutOfLevel } = await countSpreads(state, clock);
+  const known = typeof concerns === 'string' ? null : concerns;
+  const loads = await countLoads(state, clock);
+  const leaderless = counts.leaderless + (await countLapsed(state, clock, known));
+  return [
+    leadersCheck({ ...counts, leaderless }, known, state, loads),
+    copiesCheck(counts.short, state, loads),
+    ...(await conditionChecks(state, clock, known)),
+    brokersCheck(state, known),
+    ...(await modeChecks(state, clock, known)),
+    movesCheck(failing, state, known?.nowMs ?? state.timeMs),
+    pausedCheck(state, resourcesOutOfLevel),
+    ...stopChecks(known),
+    placementCheck(concerns),
+  ];
+}
+
+/** Counts the shards whose leader has no lease any more, and is not declared down yet. */
+async function countLapsed(state: StateView, clock: Clock, concerns: Concerns | null): Promise<number> {
+  const unheard = new Set(concerns?.unheard.map(({ broker }) => broker));
+  let count = 0;
+  await inSlices(unheard.size === 0 ? [] : state.assignments.list(), clock, (row) => {
+    if (unheard.has(row.leader) && unservedReason(row, (id) => state.brokers.get(id)?.lifecycle) === null)
+      count++;
+  });
+  return count;
+}
+
+function leadersCheck(
+  { leaderless, handingOver }: { leaderless: number; handingOver: number },
+  concerns: Concerns | null,
+  state: StateView,
+  loads: ReadonlyMap<string, Load>,
+): Check {
+  const name = 'leaders';
+  const longest = concerns?.stuck.longest ?? null;
+  const unserved = leaderless - handingOver;
+  const parts = [
+    leaderless === 0
+      ? 'every shard has a serving leader'
+      : `${shardsText(leaderless)} without a serving leader`,
+  ];
+  if (handingOver > 0) parts.push(`${handingOver} of them moving to a leader`);
+  if (longest !== null) {
+    const row = state.assignments.get(longest.shard);
+    const task = row?.state === 'draining' ? 'drain' : 'confirm';
+    const who = row?.leader ?? 'its leader';
+    const forText = durationText(longest.forMs);
+    parts.push(
+      `${concerns?.stuck.count} for too long: ${longest.shard} has waited ${forText} for ${who} to ${task}; check the log of ${who}`,
+    );
+  } else if (unserved > 0) {
+    const gone = brokersWith(state, (row) => !isServing(row) && (loads.get(row.id)?.leaders ?? 0) > 0);
+    const unheard = (concerns?.unheard ?? []).map(({ broker }) => `${broker} is not heard`);
+    const missing = [...gone.map(absenceText), ...unheard];
+    parts.push(
+      missing.length === 0
+        ? 'evenkeel placement plan says what they wait for'
+        : `start the brokers that have their copies: ${someOf(missing)}`,
+    );
+  }
+  return { name, ok: unserved === 0 && longest === null, detail: parts.join('; ') };
+}
+
+function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string, Load>): Check {
+  const name = 'copies';
+  if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
+  const behind = brokersWith(state, ({ id }) => (loads.get(id)?.outOfSync ?? 0) > 0);
+  const parts = [`${shardsText(short)} with too few in-sync copies`];
+  if (behind.length > 0) parts.push(someOf(behind.map(absenceText)));
+  if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
+    parts.push('start missing brokers, or wait for new copies');
+  return { name, ok: false, detail: parts.join('; ') };
+}
+
+function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): BrokerRow[] {
+  return [...state.brokers.values()].filter(matches).sort((a, b) => compareStrings(a.id, b.id));
+}
+
+/** Says why the copies of a broker do not count now. */
+function absenceText(row: BrokerRow): string {
+  const gone = row.lifecycle === 'left' ? 'has left' : 'is down';
+  return `${row.id} ${isServing(row) ? 'is behind' : gone}${maintenanceText(row)}`;
+}
+
+function maintenanceText(row: BrokerRow | undefined): string {
+  if (row?.maintenance === undefined) return '';
+  const { reason } = row.maintenance;
+  return ` during planned maintenance${reason === '' ? '' : ` (${reason})`}`;
+}
+
+function someOf(texts: readonly string[]): string {
+  const more = texts.length > MAX_NAMED ? ` and ${texts.length - MAX_NAMED} more` : '';
+  return texts.slice(0, MAX_NAMED).join(', ') + more;
+}
+
+const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${count} shards`);
+
+/** Names the missing brokers, since when they are missing, and when their copies are replaced. */
+function brokersCheck(state: StateView, concerns: Concerns | null): Check {
+  const gone = brokersWith(state, (row) => !isServing(row));
+  const needed = gone.filter(({ id }) => state.copies.has(id));
+  const lines = needed.map((row) => goneText(row, state, concerns?.nowMs ?? state.timeMs));
+  for (const { broker, forMs } of concerns?.unheard ?? []) {
+    const leftMs = Math.max(0, (concerns?.downAfterMs ?? 0) - forMs);
+    lines.push(
+      `${broker} has not been heard for ${durationText(forMs)}${maintenanceText(state.brokers.get(broker))} and counts as down in ${durationText(leftMs)}`,
+    );
+  }
+  if (lines.length === 0) {
+    const others = gone.length === 0 ? '' : `; ${gone.length} without copies are gone`;
+    return { name: 'brokers', ok: true, detail: `no broker with copies is missing${others}` };
+  }
+  const more = lines.length > MAX_NAMED ? [`and ${lines.length - MAX_NAMED} more`] : [];
+  return { name: 'brokers', ok: false, detail: [...lines.slice(0, MAX_NAMED), ...more].join('; ') };
+}
+
+function goneText(row: BrokerRow, state: StateView, nowMs: number): string {
+  const { id, lifecycle, downSinceMs } = row;
+  const copies = state.copies.get(id) ?? 0;
+  const sinceMs = Math.max(0, nowMs - (downSinceMs ?? nowMs));
+  const since =
+    lifecycle === 'left' ? `left ${durationText(sinceMs)} ago` : `has been down for ${durationText(sinceMs)}`;
+  const what = `${id} ${since}${maintenanceText(row)}; its ${copies === 1 ? 'copy is' : `${copies} copies are`}`;
+  if (state.policy.paused) return `${what} replaced once placement resumes`;
+  const waitMs = replacedAtMs(row, state.policy) - nowMs;
+  if (waitMs > 0) return `${what} replaced in ${durationText(waitMs)} unless it comes back`;
+  return `${what} replaced as soon as other brokers can take them`;
+}
+
+interface Failing {
+  /** Shards that still have a move to make and whose moves have failed several times in a row. */
+  readonly count: number;
+  readonly worst: AssignmentRow | null;
+  readonly failures: (Failure & { readonly from: string })[];
+}
+
+const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> => {
+  let count = 0;
+  let worst: AssignmentRow | null = null;
+  const failures: Failing['failures'] = [];
+  const isLeaving = (id: string): boolean => state.brokers.get(id)?.lifecycle !== 'live';
+  await inSlices(state.assignments.list(), clock, (row) => {
+    for (const failure of row.failures ?? []) failures.push({ ...failure, from: row.leader });
+    if (row.failedMoves < FAILING_MOVES) return;
+    if (row.move === null && !row.replicas.some(isLeaving) && row.inSync.length === row.replicas.length)
+      return;
+    count++;
+    if (worst === null || row.failedMoves > worst.failedMoves) worst = row;
+  });
+  return { count, worst, failures };
+});
+
+function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs: number): Check {
+  const lines: string[] = [];
+  if (worst !== null) {
+    const to = worst.move === null ? '' : `, now to ${worst.move.to}`;
+    lines.push(
+      `moves of ${shardsText(count)} keep failing: ${worst.shard} failed ${worst.failedMoves} times${to}; ` +
+        `run evenkeel shard explain ${worst.shard}`,
+    );
+  }
+  const counting = failures.filter(({ to, atMs }) => failureCounts(atMs, state.brokers.get(to), nowMs));
+  const { sources, shunned } = blame(counting);
+  for (const id of sources)
+    lines.push(`moves from ${id} failed at several brokers: check its log and its disk`);
+  const barred = counting.filter(({ from, times }) => times >= MOST_TRIES && !sources.has(from));
+  for (const id of new Set([...shunned, ...barred.map(({ to }) => to)])) {
+    const shards = barred.filter(({ to }) => to === id).length;
+    const avoid = shunned.has(id)
+      ? 'no copies go to'
+      : `${shardsText(shards)} ${shards === 1 ? 'avoids' : 'avoid'}`;
+    lines.push(`${avoid} ${id}, where moves failed: check its log, then restart it to try again`);
+  }
+  const ok = lines.length === 0;
+  return { name: 'moves', ok, detail: ok ? 'no move keeps failing' : lines.join('; ') };
+}
+
+/** An operator may pause placement. The check fails only if work waits for the end of the pause. */
+function pausedCheck(state: StateView, resourcesOutOfLevel: number): Check {
+  const name = 'paused';
+  if (!state.policy.paused) return { name, ok: true, detail: 'placement is not paused' };
+  const waiting: string[] = [];
+  const withCopies = (lifecycle: BrokerRow['lifecycle']): string[] =>
+    [...state.brokers.values()]
+      .filter((row) => row.lifecycle === lifecycle && state.copies.has(row.id))
+      .map(({ id }) => id);
+  const draining = withCopies('draining');
+  const lost = [...withCopies('down'), ...withCopies('left')];
+  if (draining.length > 0) waiting.push(`drain ${draining.slice(0, MAX_NAMED).join(', ')}`);
+  if (lost.length > 0) waiting.push(`replace the copies of ${lost.slice(0, MAX_NAMED).join(', ')}`);
+  if (resourcesOutOfLevel > 0)
+    waiting.push(`balance ${resourcesOutOfLevel === 1 ? '1 resource' : `${resourcesOutOfLevel} resources`}`);
+  if (waiting.length === 0)
+    return { name, ok: true, detail: 'placement is paused, and no work waits for it' };
+  const detail = `placement is paused; run evenkeel placement resume to ${waiting.join('; ')}`;
+  return { name, ok: false, detail };
+}
+
+/** Reports a planner in trouble, and shards that wait until an operator provides free capacity or a broker. */
+function placementCheck(concerns: Concerns | string): Check {
+  const name = 'placement';
+  if (typeof concerns === 'string')
+    return { name, ok: false, detail: `the Raft leader did not report on placement: ${concerns}` };
+  if (concerns.planner !== undefined) {
+    const { forMs, error } = concerns.planner;
+    const what =
+      error === null
+        ? `the planner has not answered for ${durationText(forMs)}`
+        : `placement passes have failed for ${durationText(forMs)} (${error})`;
+    const advice = "see the Raft leader's log, and keep the output of evenkeel export for a bug report";
+    return {
+      name,
+      ok: false,
+      detail: `${what}: lost leaders are replaced, but nothing is placed or moved; ${advice}`,
+    };
+  }
+  const { reasons, example } = concerns.blocked;
+  if (example === null && concerns.unapproved !== undefined) {
+    const { layout, moves } = concerns.unapproved;
+    return {
+      name,
+      ok: true,
+      detail: `optional moves (${moves}) wait for evenkeel placement approve ${layout}`,
+    };
+  }
+  if (example === null) return { name, ok: true, detail: 'no shard waits for free capacity or for a broker' };
+  const counts = Object.entries(reasons).map(([reason, count]) => `${count} ${reason}`);
+  return {
+    name,
+    ok: false,
+    detail: `shards wait for free capacity or for a broker: ${counts.join(', ')}; ${example}`,
+  };
+}

@@ -1,0 +1,29 @@
+import type { StateView, TokenRow } from '../../../state/index.ts';
+
+/** A token counts as ending in this last part of its lifetime. */
+const LAST_PART = 0.1;
+const MAX_NAMED = 5;
+
+/** A broker whose token expires loses its shards, and after the last admin token nobody can make another. */
+export function tokenChecks(
+  state: StateView,
+  wallNowMs: number,
+): { name: string; ok: boolean; detail: string }[] {
+  const tokens = [...state.tokens.values()].filter(({ revoked }) => !revoked);
+  const isEnding = ({ createdAtMs, expiresAtMs }: TokenRow): boolean =>
+    expiresAtMs !== null && expiresAtMs - wallNowMs < LAST_PART * (expiresAtMs - createdAtMs);
+  const ofBrokers = tokens.filter(({ role }) => role.startsWith('broker:'));
+  const ofAdmins = tokens.filter(({ role }) => role === 'admin');
+  const ending = [
+    ...ofBrokers.filter((row) => row.lastUsedAtMs !== null && isEnding(row)),
+    ...(ofAdmins.every(isEnding) ? ofAdmins : []),
+  ];
+  if (ofBrokers.length + ending.length === 0) return [];
+  const names = ending.map(({ name }) => name).sort();
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  const detail =
+    names.length === 0
+      ? "no broker's token is about to expire"
+      : `tokens of brokers, or the last admin tokens, expire soon or have expired (${names.slice(0, MAX_NAMED).join(', ')}${more}): replace and revoke them`;
+  return [{ name: 'tokens', ok: names.length === 0, detail }];
+}

@@ -1,0 +1,101 @@
+import type { Clock } from '../../../platform/clock.ts';
+import type { Quota } from '../../../access/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { jsonInSlices, type JsonText } from '../../../platform/encoding/json-in-slices.ts';
+import { Semaphore } from '../../../platform/semaphore.ts';
+
+/** Each piece is a frame and a write of its own, so a response up to this size is sent as one. */
+const MAX_JOINED_BYTES = 16 * 1024;
+/** The longest answer of one call, bytes. The export of a full state fits, and a client can hold it in one string. */
+export const MAX_ANSWER_BYTES = 500 * 1024 * 1024;
+/** The most bytes in all results of one batch together. */
+export const MAX_BATCH_BYTES = 16 * 1024 * 1024;
+/** All answers that a node keeps for admin clients until they read them, bytes. */
+export const MAX_OUTBOUND_BYTES = 512 * 1024 * 1024;
+/**
+ * Any answer up to this size is always sent, bytes. So an operator can ask a full node what is wrong, and every write of a batch
+ * gets its result.
+ */
+const SMALL_ANSWER_BYTES = 16 * 1024;
+/**
+ * Calls that may build an answer from the whole state at the same time. Each can need hundreds of thousands of rows.
+ */
+export const MAX_LARGE_CALLS = 2;
+
+/** An answer as text. Its bytes count as unread until `release`. */
+export interface Reply extends JsonText {
+  release(): void;
+}
+
+/** Limits the memory for answers that a node has written and its admin clients have not read yet. */
+export class AnswerMemory {
+  readonly #clock: Clock;
+  #bytes = 0;
+  /** A call enters before it builds an answer from the whole state. */
+  readonly large = new Semaphore(MAX_LARGE_CALLS);
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= MAX_OUTBOUND_BYTES;
+  }
+
+  /**
+   * Turns an answer into text.
+   * @throws EvenkeelError `limit_exceeded` if the text is too long, `overloaded` if too many bytes are unread
+   */
+  async write(value: unknown, maxBytes = MAX_ANSWER_BYTES, quota?: Quota): Promise<Reply> {
+    const text = await jsonInSlices(value, this.#clock, Math.max(maxBytes, SMALL_ANSWER_BYTES));
+    if (text.bytes > SMALL_ANSWER_BYTES && this.#bytes + text.bytes > MAX_OUTBOUND_BYTES) {
+      const message = `clients of this node have not read ${this.#bytes} bytes yet; retry later, or ask another node`;
+      throw new EvenkeelError('overloaded', message);
+    }
+    return this.keep(text, text.bytes > SMALL_ANSWER_BYTES ? quota?.take('unread', text.bytes) : undefined);
+  }
+
+  /** Counts a text that is sent however much is unread. */
+  keep({ pieces, bytes }: JsonText, onRelease?: () => void): Reply {
+    let kept = bytes;
+    this.#bytes += kept;
+    return {
+      pieces,
+      bytes,
+      release: () => {
+        this.#bytes -= kept;
+        kept = 0;
+        onRelease?.();
+      },
+    };
+  }
+}
+
+/** Small texts that the node writes itself: errors and notifications. */
+export function textOf(value: unknown): JsonText {
+  const text = JSON.stringify(value);
+  return { pieces: [text], bytes: Buffer.byteLength(text) };
+}
+
+/** Joins several answers into one text. */
+export function joined(before: string, replies: readonly Reply[], between: string, after: string): Reply {
+  const pieces = [before];
+  for (const [i, reply] of replies.entries()) {
+    if (i > 0) pieces.push(between);
+    for (const piece of reply.pieces) pieces.push(piece);
+  }
+  pieces.push(after);
+  const around = Buffer.byteLength(before + after) + between.length * Math.max(0, replies.length - 1);
+  const bytes = replies.reduce((sum, reply) => sum + reply.bytes, around);
+  return {
+    pieces: bytes <= MAX_JOINED_BYTES ? [pieces.join('')] : pieces,
+    bytes,
+    release: () => {
+      for (const reply of replies) reply.release();
+    },
+  };
+}

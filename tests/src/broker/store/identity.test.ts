@@ -1,0 +1,83 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { StoreIdentity } from '../../../../src/broker/store/identity.ts';
+import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+
+describe("the identity of a broker's store", () => {
+  let w: BrokerWorld;
+  beforeEach(() => {
+    w = new BrokerWorld({});
+  });
+  const disk = () => w.disk('b1').diskOf(w.process('b1'));
+  const open = () => {
+    const owner = { random: w.process('b1').random, clusterId: 'test', id: 'b1' };
+    return w.settled(StoreIdentity.open(disk(), 'broker.json', owner));
+  };
+
+  it('counts every registration before it is sent, and keeps the count over a power cut', async () => {
+    const first = await open();
+    expect(await w.settled(first.count(0))).toEqual({ storeId: first.storeId, starts: 1 });
+    expect(await w.settled(first.count(0))).toMatchObject({ starts: 2 });
+    w.disk('b1').settle(true);
+    const again = await open();
+    expect(await w.settled(again.count(0))).toEqual({ storeId: first.storeId, starts: 3 });
+  });
+
+  it('uses the number of a refused registration again, so a twin that keeps being refused gets no higher count', async () => {
+    const identity = await open();
+    await w.settled(identity.count(0));
+    for (let i = 0; i < 3; i++) {
+      await w.settled(identity.takeBack());
+      expect(await w.settled(identity.count(0))).toMatchObject({ starts: 1 });
+    }
+  });
+
+  it('starts to count from the beginning after it takes a new store id', async () => {
+    const identity = await open();
+    const { storeId } = identity;
+    await w.settled(identity.count(0));
+    await w.settled(identity.renew());
+    expect(identity.storeId).not.toBe(storeId);
+    const again = await open();
+    expect(await w.settled(again.count(0))).toEqual({ storeId: identity.storeId, starts: 1 });
+  });
+
+  it('takes a new store id only if the cluster has seen a higher count than its own', async () => {
+    const identity = await open();
+    const { storeId } = await w.settled(identity.count(0));
+    expect(await w.settled(identity.count(1))).toEqual({ storeId, starts: 2 });
+    expect(await w.settled(identity.count(3))).toEqual({ storeId: identity.storeId, starts: 1 });
+    expect(identity.storeId).not.toBe(storeId);
+  });
+
+  it('keeps its lineage through a new store id and a restart, and tells of each new id', async () => {
+    const identity = await open();
+    let renewals = 0;
+    identity.onRenewal = () => void renewals++;
+    expect(identity.lineage).toBeNull();
+    await w.settled(Promise.all([identity.join(0), identity.renew()]));
+    await w.settled(identity.count(1));
+    expect([(await open()).lineage, renewals]).toEqual([0, 2]);
+  });
+
+  it('has its id on disk before it is used', async () => {
+    const { storeId } = await open();
+    expect((await open()).storeId).toBe(storeId);
+  });
+
+  it.each([
+    { starts: -1 },
+    { starts: 1.5 },
+    { starts: 'x' },
+    { starts: undefined },
+    { formatVersion: 2 },
+    { storeId: 7 },
+  ])('refuses a file with %j', async (over) => {
+    await open();
+    const raw = disk();
+    const known = JSON.parse(
+      Buffer.from((await w.settled(raw.readFile('broker.json'))) ?? []).toString(),
+    ) as object;
+    await w.settled(raw.replaceFile('broker.json', Buffer.from(JSON.stringify({ ...known, ...over }))));
+    await expect(open()).rejects.toMatchObject({ code: 'wrong_directory' });
+  });
+});
