@@ -36,13 +36,15 @@ export function breakOf(state: StateView, params: RegisterParams): Break | null 
 }
 
 /**
- * If the broker does not say, assumes that a used store has the copies that an import has given it. An import with
- * `--stores` or `--discard-records` has accounted for all stores.
+ * If the broker does not say, assumes that a used store has the copies that the export of a running cluster gave it. In a
+ * file that was written by hand, no broker has an incarnation. An import with `--stores` or `--discard-records` has
+ * accounted for all stores.
  */
 function mayHaveRecords(state: StateView, { broker, hasRecords }: RegisterParams): boolean {
   if (hasRecords !== undefined) return hasRecords;
   if (broker.storeId === null || broker.starts === 1 || state.origin.recovers !== undefined) return false;
-  return state.brokers.get(broker.id)?.imported === true && state.copies.has(broker.id);
+  const row = state.brokers.get(broker.id);
+  return row?.imported === true && row.incarnation > 0 && state.copies.has(broker.id);
 }
 
 const ADVICE: Readonly<Record<Break['reason'], string>> = {

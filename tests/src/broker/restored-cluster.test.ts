@@ -6,6 +6,7 @@ import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
 import { drained } from '../../support/drained.ts';
 import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 import type { LocalQuorum } from '../../support/fakes/local-control-plane.ts';
+import { RawBroker } from '../../support/clients/raw-broker.ts';
 import { resource } from '../../support/rows.ts';
 import { importOf } from '../apply/harness.ts';
 
@@ -156,6 +157,18 @@ describe('brokers with records and no lineage', () => {
     );
     expect(outcome).toBe(isAccepted ? 'accepted' : 'unknown_store');
   });
+});
+
+it('a broker that only names its store gets the copies of a file in which it never ran', async () => {
+  const w = await LoadedWorld.start(1, { shards: 1 });
+  const { brokers, resources, assignments, policy } = drained(exportCluster(w.state, 0));
+  w.of('b1').process.kill();
+  await w.loseQuorum();
+  const written = { brokers: brokers.map((row) => ({ ...row, incarnation: 0 })), resources, assignments };
+  for (const command of importOf(written, { policy })) await w.write(command);
+  const broker = await RawBroker.open(w, 'n1');
+  await broker.register('b1');
+  expect(w.row('b1').imported).toBe(false);
 });
 
 describe('a copy that the cluster takes away', () => {

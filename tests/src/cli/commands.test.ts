@@ -555,7 +555,7 @@ describe('writes', () => {
     };
     const shown = await admin.call('shard.show', { shard: 'stream:perf-quorum/0' });
     const assignment = shown.result?.['assignment'] as Assignment;
-    const lagging = { assignment: { ...assignment, replicas: ['b1', 'b2'], inSync: ['b1'] } };
+    const lagging = { assignment: { ...assignment, replicas: ['b1', 'b2', 'b3'], inSync: ['b1'] } };
     admin.node.serve('shard.explain', async (params) => ({
       ...(params as object),
       decision: null,
@@ -563,7 +563,11 @@ describe('writes', () => {
       moves: [],
       next: [{ step: 'stage', role: 'leader', from: 'b1', to: 'b3', reason: 'balance', why }],
       waiting: [{ reason: 'slot', detail: 'one copy is under way' }],
-      offsets: { leaderOffset: 4_000, followers: { b1: 4_000, b2: 1_050 } },
+      offsets: {
+        generation: assignment.generation,
+        leaderOffset: 4_000,
+        followers: { b1: 4_000, b2: 1_050 },
+      },
       ...lagging,
     }));
     const { out } = await run('shard explain perf-quorum/0');
@@ -571,6 +575,7 @@ describe('writes', () => {
       'imported: this cluster has not moved it yet',
       'b1 leads and serves it: it leads 2 of stream:perf-quorum',
       'b2 has 1050 of 4000 records',
+      'b3 has an unknown number of records; the leader last reported 4000',
       'next pass: stage b1 -> b3 (balance, floor): b3 leads 1 of 3, its floor is 1',
       '  not b2: cap',
       '  runner-up b1',
