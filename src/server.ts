@@ -22,6 +22,7 @@ import {
   serveSnapshot,
   serveToPeers,
   serveTransfer,
+  successors,
   timeApply,
   type Surfaces,
 } from './node/index.ts';
@@ -85,8 +86,12 @@ export interface RunningNode {
   readonly peerAddress: string;
   /** Reads the TLS files now, and logs the outcome. The node also does that within a second of a change. */
   reloadKeys(): Promise<void>;
-  /** Transfers the leadership if it has it, sends its clients to other nodes and closes everything. */
-  stop(): Promise<void>;
+  /**
+   * Transfers the leadership if it has it, sends its clients to other nodes and closes everything.
+   *
+   * @returns the error of a transfer that it gave up, if other voters stay behind without a leader.
+   */
+  stop(): Promise<EvenkeelError | null>;
 }
 
 /** How long a report about the disk may take, ms. */
@@ -206,8 +211,12 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     reloadKeys: async () => listeners.keys?.reload(),
     stop: async () => {
       health.isDraining = true;
-      await handOver({ raft, clock }, logger);
+      const others = successors(raft);
+      const gaveUp = await handOver({ raft, clock }, logger, others);
+      // If all nodes stop together, nobody is left to miss a leader.
+      const isMissed = others.some((id) => peers.isConnected(id));
       await stoppers.run();
+      return isMissed ? gaveUp : null;
     },
   };
 }

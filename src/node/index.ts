@@ -18,6 +18,6 @@ export {
 } from './members/membership.ts';
 export { serveSnapshot } from './members/member-snapshot.ts';
 export { askPeer, MAX_CALL_BYTES, serveToPeers, type PeerCaller } from './peer-caller.ts';
-export { handOver, serveTransfer } from './members/transfer.ts';
+export { handOver, serveTransfer, successors } from './members/transfer.ts';
 export { Activity, reported, timeApply, type OpenWatch } from './activity.ts';
 export { recordElections } from './members/group-history.ts';

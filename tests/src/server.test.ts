@@ -41,6 +41,22 @@ describe('startNode', () => {
     expect(leader.logged.some((line) => line.startsWith('handed the leadership over'))).toBe(true);
   });
 
+  it('reports a transfer that it gives up, unless the other nodes have stopped too', async () => {
+    for (const othersStop of [false, true]) {
+      const w = new ServerWorld();
+      const lives = await w.quorum();
+      const leader = w.leader(lives);
+      await w.advance(1_000);
+      for (const life of lives.filter((each) => each !== leader)) {
+        if (othersStop) w.kill(life);
+        else w.network.setCut(leader.process.host, life.process.host, true);
+      }
+      const gaveUp = await w.outcome(leader.running.stop());
+      expect(gaveUp?.code).toBe(othersStop ? undefined : 'deadline_exceeded');
+      expect(leader.logged.join('\n')).toContain('gave up waiting until another member leads');
+    }
+  });
+
   it('transfers the leadership to the next candidate if the best one does not take over', async () => {
     const w = new ServerWorld();
     const lives = await w.quorum();

@@ -20,6 +20,7 @@ export async function reworded(
     return saying(`${message}; check that the cluster runs, and check --endpoints`);
   if (code === 'unreachable' && data['status'] === 404)
     return saying(`${message}; --endpoints takes the --listen address of a node, not its peer address`);
+  if (code === 'no_leader') return saying(`${message}; \`evenkeel cluster health\` says what to do`);
   const { thing, name, problems, params = [] } = data as Facts;
   if (problems !== undefined) return saying(problems.map((each) => problemText(each, command)).join('; '));
   if (thing === undefined || name === undefined) return saying(withFlags(message, params, command));

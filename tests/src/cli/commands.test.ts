@@ -620,7 +620,7 @@ describe('exit codes', () => {
     };
     const { code, note } = await run('broker list --timeout 200ms');
     expect(code).toBe(5);
-    expect(note).toBe('error: no leader is known (no_leader)\n');
+    expect(note).toBe('error: no leader is known; `evenkeel cluster health` says what to do (no_leader)\n');
     expect((await run('cluster status')).code).toBe(0);
     expect((await run('cluster health')).code).toBe(10);
   });

@@ -57,7 +57,7 @@ function statusText(
     `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
     '',
     table(MEMBER_COLUMNS, members, wide),
-    ...applicants.map(applicantText),
+    ...applicants.map((each) => applicantText(each, leaderId)),
   ].join('\n');
 }
 

@@ -25,7 +25,10 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
       const data = await client.call('member.list');
       const { items, applicants } = data;
       const text = (wide: boolean): string =>
-        [table(MEMBER_COLUMNS, items, wide), ...applicants.map(applicantText)].join('\n');
+        [
+          table(MEMBER_COLUMNS, items, wide),
+          ...applicants.map((each) => applicantText(each, data.leaderId)),
+        ].join('\n');
       return { data, names: items.map(({ id }) => id), text };
     },
   );
@@ -67,10 +70,13 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
 }
 
 /** What the group knows of a node that waits, and what to run. */
-export function applicantText({ id, address, isMember }: WaitingMember): string {
-  return isMember
-    ? `${id} at ${address} waits with an empty data directory: run \`evenkeel member replace ${id}\``
-    : `${id} at ${address} waits to become a member: run \`evenkeel member add ${id}\``;
+export function applicantText({ id, address, isMember }: WaitingMember, leaderId: string | null): string {
+  const waits = isMember ? 'waits with an empty data directory' : 'waits to become a member';
+  const advice =
+    leaderId === null
+      ? 'only a quorum can let it in; see `evenkeel cluster health`'
+      : `run \`evenkeel member ${isMember ? 'replace' : 'add'} ${id}\``;
+  return `${id} at ${address} ${waits}: ${advice}`;
 }
 
 function addAdd(member: CliCommand, environment: CliEnvironment): void {

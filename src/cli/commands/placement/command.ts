@@ -91,7 +91,7 @@ function spreadLines(levels: Levels): string[] {
   const hasOthers = Object.keys(levels.leadersTotal).some(
     (id) => leftOut.reduce((sum, row) => sum + (row.broker === id ? row.resources : 0), 0) < resources,
   );
-  if (hasOthers) lines.push(`the others differ in leaders by ${leaderSpreadText(levels)}`);
+  if (hasOthers) lines.push(`among the brokers that should lead: ${leaderSpreadText(levels)}`);
   return lines;
 }
 

@@ -70,7 +70,8 @@ export async function waitUntil({ command, environment }: Session, wait: Wait): 
   const readReasons = async (): Promise<readonly string[]> =>
     (await wait.reasons?.().catch(() => null)) ?? reasons;
   const tell = (found: readonly string[]): void => {
-    for (const reason of found) if (!reasons.includes(reason)) line.note(`  ${reason}`);
+    const told = new Set(reasons.map(withoutDurations));
+    for (const reason of found) if (!told.has(withoutDurations(reason))) line.note(`  ${reason}`);
     reasons = found;
   };
   line.note(`waiting until ${wait.until}`);
@@ -91,6 +92,11 @@ export async function waitUntil({ command, environment }: Session, wait: Wait): 
   const { until, afterwards } = wait;
   const unfinished = { until, undone: last || 'no node has answered yet', reasons, afterwards };
   throw end === 'late' ? timedOut(unfinished, limitMs ?? 0) : cutShort(unfinished, 'interrupted');
+}
+
+/** A reason is not new because a time in it has run on. */
+function withoutDurations(reason: string): string {
+  return reason.replace(/( [\d.]+ (ms|s|m|h|d)\b)+/g, '');
 }
 
 /** Resolves with null if the work takes longer. */

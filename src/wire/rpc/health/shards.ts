@@ -7,6 +7,7 @@ import {
   isServing,
   MOST_TRIES,
   replacedAtMs,
+  type DueRow,
   type Failure,
 } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
@@ -17,6 +18,7 @@ import {
   countSpreads,
   durationText,
   inSlices,
+  listDue,
   perRevisionInSlices,
   sumReplication,
   unservedReason,
@@ -74,7 +76,7 @@ export async function shardChecks(
     leadersCheck({ ...counts, leaderless }, known, state, loads),
     copiesCheck(counts.short, state, loads),
     ...(await conditionChecks(state, clock, known)),
-    brokersCheck(state, known),
+    brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
     ...(await modeChecks(state, clock, known)),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
@@ -165,10 +167,18 @@ function someOf(texts: readonly string[]): string {
 const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${count} shards`);
 
 /** Names the missing brokers, since when they are missing, and when their copies are replaced. */
-function brokersCheck(state: StateView, concerns: Concerns | null): Check {
+function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly DueRow[]): Check {
   const gone = brokersWith(state, (row) => !isServing(row));
   const needed = gone.filter(({ id }) => state.copies.has(id));
-  const lines = needed.map((row) => goneText(row, state, concerns?.nowMs ?? state.timeMs));
+  const lines = needed.map((row) => {
+    const isStuck = due.some(
+      ({ event, name, copies }) => event === 'restore' && name === row.id && copies === 0,
+    );
+    return (
+      goneText(row, state, concerns?.nowMs ?? state.timeMs) +
+      (isStuck ? ' (but no broker could make a new copy now)' : '')
+    );
+  });
   for (const { broker, forMs } of concerns?.unheard ?? []) {
     const leftMs = Math.max(0, (concerns?.downAfterMs ?? 0) - forMs);
     lines.push(

@@ -381,3 +381,11 @@ describe('planned maintenance', () => {
     });
   });
 });
+
+it('health promises no replacement of copies that no broker can take', async () => {
+  const detail = async () => (await checks()).find(({ name }) => name === 'brokers').detail;
+  gone();
+  expect(await detail()).toContain('no broker could make a new copy now');
+  state.broker('b3');
+  expect(await detail()).toMatch(/unless it comes back$/);
+});
