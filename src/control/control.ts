@@ -101,7 +101,7 @@ export class Control {
     node.serve('broker.heartbeat', (params) => heartbeat(this.leaderTerm(), state, timings, params));
     node.serve('broker.report', (params) => report(this.leaderTerm(), state, params));
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));
-    node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params));
+    node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params, this.#options.log));
     node.serve('broker.shutdown', (params) => shutdown(this.leaderTerm(), state, params));
     node.serve('broker.refused', async () => this.leaderTerm().refusedBrokers.list());
     node.serve('broker.disconnected', async (params) => {

@@ -29,7 +29,7 @@ export function cutShort(wait: Unfinished, cause: string): EvenkeelError {
 }
 
 /** Logs the error of a wait that was given up. */
-export function logGiveUp(log: Logger, { code, data, message }: EvenkeelError): void {
+export function logGiveUp(log: Pick<Logger, 'warn'>, { code, data, message }: EvenkeelError): void {
   log.warn({ code, ...data }, message);
 }
 

@@ -49,7 +49,8 @@ describe('startNode', () => {
       await w.advance(1_000);
       for (const life of lives.filter((each) => each !== leader)) {
         if (othersStop) w.kill(life);
-        else w.network.setCut(leader.process.host, life.process.host, true);
+        w.network.setCut(leader.process.host, life.process.host, !othersStop);
+        w.network.setCut(life.process.host, leader.process.host, !othersStop);
       }
       const gaveUp = await w.outcome(leader.running.stop());
       expect(gaveUp?.code).toBe(othersStop ? undefined : 'deadline_exceeded');

@@ -1,5 +1,6 @@
 import { delaysShutdown } from '../../../placement/model/index.ts';
 import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
+import { firstOf, logGiveUp, timedOut } from '../../platform/give-up.ts';
 import type { StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import { recordContact, shutdown } from './session-service.ts';
@@ -16,6 +17,7 @@ export async function leave(
   leaderTerm: LeaderTerm,
   state: StateView,
   params: LeaveParams,
+  log: ControlLog,
 ): Promise<LeaveAnswer> {
   const { broker, incarnation } = params;
   const before = state.brokers.get(broker);
@@ -26,14 +28,19 @@ export async function leave(
     if (!row.drain) await leaderTerm.propose({ type: 'setDrain', broker, drain: true });
     leaderTerm.leaving.set(broker, incarnation);
   } else {
-    if (isNamed && params.leaseEnded !== true) await handOver(leaderTerm, state, params);
+    if (isNamed && params.leaseEnded !== true) await handOver(leaderTerm, state, params, log);
     await leaderTerm.declare(broker, incarnation, 'left', params);
   }
   return { lifecycle: state.brokers.get(broker)?.lifecycle ?? 'left' };
 }
 
 /** Takes the first step of a shutdown for a broker that has not, and waits while it is connected and may drain. */
-async function handOver(leaderTerm: LeaderTerm, state: StateView, params: LeaveParams): Promise<void> {
+async function handOver(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: LeaveParams,
+  log: ControlLog,
+): Promise<void> {
   const { broker } = params;
   const untilMs = leaderTerm.nowMs() + HAND_OVER_MS;
   await shutdown(leaderTerm, state, { ...params, step: 'stopping' });
@@ -50,4 +57,12 @@ async function handOver(leaderTerm: LeaderTerm, state: StateView, params: LeaveP
     await leaderTerm.sleep(LOOK_MS);
     leaderTerm.assertLeading();
   }
+  const needing = led.filter(isAwaited).map(({ shard }) => shard);
+  if (needing.length === 0 || !isConnected()) return;
+  const wait = {
+    until: 'every shard can do without it',
+    undone: `${broker} is still needed by ${firstOf(needing)}`,
+    afterwards: 'it leaves, and its leaderships fail over',
+  };
+  logGiveUp(log, timedOut(wait, HAND_OVER_MS));
 }

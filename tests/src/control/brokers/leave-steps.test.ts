@@ -1,20 +1,26 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { leave } from '../../../../src/control/brokers/leave.ts';
 import type { LeaveParams } from '../../../../src/node/index.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
 import { staged } from '../../../support/rows.ts';
 import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
 import { HandLeader, sessionOf } from '../hand-leader.ts';
 
 const S0 = 'stream:s/0';
 let l: HandLeader;
+let warnings: string[];
+const log = { ...SILENT_LOGGER, warn: (_fields, message) => warnings.push(message) };
 
 beforeEach(() => {
   l = new HandLeader();
+  warnings = [];
   l.state.shards(1, ['b1', 'b2']);
 });
 
 async function leaves(broker: string, params: Partial<LeaveParams> = {}) {
-  const outcome = outcomeOf(leave(l.term, l.state.view, { ...sessionOf(broker), drain: false, ...params }));
+  const outcome = outcomeOf(
+    leave(l.term, l.state.view, { ...sessionOf(broker), drain: false, ...params }, log),
+  );
   await l.run();
   return outcome;
 }
@@ -73,6 +79,7 @@ describe('a request to leave', () => {
     expect(written()).toEqual(['setCondition']);
     await l.run(1);
     expect(written()).toEqual(['setCondition', 'setLifecycle']);
+    expect(warnings).toEqual([expect.stringContaining('b2 is still needed by stream:s/0 after 5s')]);
   });
 
   it('fails if the term ends while it waits', async () => {
