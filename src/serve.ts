@@ -109,9 +109,9 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
   const ended = await Promise.race([fatal, interrupted]);
   if (!('signal' in ended)) return exitOf(ended);
   logger.info(ended, 'stopping');
-  const gaveUp = await node.stop();
+  await node.stop();
   forget();
-  return gaveUp === null ? 0 : exitOf(gaveUp);
+  return node.gaveUp === null ? 0 : exitOf(node.gaveUp);
 }
 
 /** A node that the group has removed or replaced stops too, with the exit code of that error. */

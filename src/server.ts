@@ -86,12 +86,10 @@ export interface RunningNode {
   readonly peerAddress: string;
   /** Reads the TLS files now, and logs the outcome. The node also does that within a second of a change. */
   reloadKeys(): Promise<void>;
-  /**
-   * Transfers the leadership if it has it, sends its clients to other nodes and closes everything.
-   *
-   * @returns the error of a transfer that it gave up, if other voters stay behind without a leader.
-   */
-  stop(): Promise<EvenkeelError | null>;
+  /** Transfers the leadership if it has it, sends its clients to other nodes and closes everything. */
+  stop(): Promise<void>;
+  /** The error of a transfer that `stop` has given up, if other voters stay behind without a leader. */
+  readonly gaveUp: EvenkeelError | null;
 }
 
 /** How long a report about the disk may take, ms. */
@@ -203,6 +201,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
 
   door.serve(startSurfaces(options, { node, health, storage: figures, access, listeners }, stoppers));
   logLeadership(node, logger);
+  let gaveUp: EvenkeelError | null = null;
   return {
     node,
     raft,
@@ -212,11 +211,13 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     stop: async () => {
       health.isDraining = true;
       const others = successors(raft);
-      const gaveUp = await handOver({ raft, clock }, logger, others);
+      const error = await handOver({ raft, clock }, logger, others);
       // If all nodes stop together, nobody is left to miss a leader.
-      const isMissed = others.some((id) => peers.isConnected(id));
+      if (others.some((id) => peers.isConnected(id))) gaveUp = error;
       await stoppers.run();
-      return isMissed ? gaveUp : null;
+    },
+    get gaveUp() {
+      return gaveUp;
     },
   };
 }

@@ -6,6 +6,7 @@ import { BrokerClient, type CloseOptions, type TokenSource } from '../client/ind
 import type { Disk } from '../platform/disk/disk.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Listener, Net, Route } from '../platform/net/net.ts';
+import { logGiveUp } from '../platform/give-up.ts';
 import { Confirmer } from './confirmer.ts';
 import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy/protocol.ts';
 import { CopyReporter } from './copy-reporter.ts';
@@ -76,6 +77,7 @@ export class Broker {
   readonly #syncs: SyncTimes;
   readonly #disk = new DiskJudge();
   #parts: Parts | null = null;
+  #gaveUp: readonly EvenkeelError[] = [];
   #term = 0;
   /** It takes no more requests, and is about to end its lease. */
   #isClosing = false;
@@ -116,10 +118,21 @@ export class Broker {
   /** Hands its leaderships over, ends its lease and stops. Its copies wait for its return. */
   async close(options: Pick<CloseOptions, 'timeoutMs'> = {}): Promise<void> {
     if (this.#parts === null) return;
-    const { stillLed, leaseEnded } = await this.#parts.client.close({ ...options, quiesce: this.#quiesce });
+    const {
+      stillLed,
+      leaseEnded,
+      gaveUp = [],
+    } = await this.#parts.client.close({ ...options, quiesce: this.#quiesce });
+    this.#gaveUp = gaveUp;
+    for (const error of gaveUp) logGiveUp(this.#options.log, error);
     const level = leaseEnded && stillLed.length === 0 ? 'info' : 'warn';
     this.#options.log[level]({ stillLed: stillLed.length, leaseEnded }, 'shut down');
     await this.stop();
+  }
+
+  /** An error for each wait that `close` has given up. It says what was left undone. */
+  get gaveUp(): readonly EvenkeelError[] {
+    return this.#gaveUp;
   }
 
   /** Stops without telling the cluster, which moves its leaderships away once its lease ends. */

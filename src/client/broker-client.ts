@@ -194,7 +194,9 @@ export class BrokerClient {
     const send = (name: typeof type, fields: object) => () =>
       this.#request(name, { incarnation: this.#incarnation, ...fields });
     const stillLed = await shutdown.handOver(send('shutdown', { step: 'stopping' }), options);
-    return { stillLed, leaseEnded: await shutdown.endLease(this.#lease, send(type, last)) };
+    const leaseEnded = await shutdown.endLease(this.#lease, send(type, last));
+    const { gaveUp } = shutdown;
+    return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };
   }
 
   async #inParts(

@@ -52,8 +52,8 @@ describe('startNode', () => {
         w.network.setCut(leader.process.host, life.process.host, !othersStop);
         w.network.setCut(life.process.host, leader.process.host, !othersStop);
       }
-      const gaveUp = await w.outcome(leader.running.stop());
-      expect(gaveUp?.code).toBe(othersStop ? undefined : 'deadline_exceeded');
+      await w.outcome(leader.running.stop());
+      expect(leader.running.gaveUp?.code).toBe(othersStop ? undefined : 'deadline_exceeded');
       expect(leader.logged.join('\n')).toContain('gave up waiting until another member leads');
     }
   });

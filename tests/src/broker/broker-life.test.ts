@@ -128,12 +128,19 @@ describe('a broker that stops', () => {
     expect(last).toMatchObject([{ type: 'append.ok' }]);
     expect(node.asked('shutdown')).toMatchObject([{ step: 'stopped' }]);
     // It still led its shards at the end.
-    expect([closed.now, disk.inUse, warnings]).toEqual([undefined, [], ['shut down']]);
+    expect(broker.gaveUp).toMatchObject([
+      { code: 'deadline_exceeded', data: { undone: `b1 is still needed by ${SHARD}` } },
+    ]);
+    expect([closed.now, disk.inUse, warnings]).toEqual([
+      undefined,
+      [],
+      [broker.gaveUp[0].message, 'shut down'],
+    ]);
   });
 
   it.each([
     [{}, []],
-    ['no_leader', ['shut down']],
+    ['no_leader', [expect.stringContaining('gave up waiting until the cluster confirms'), 'shut down']],
   ] as const)('with close, leading nothing, and gets the reply %j, warns of %j', async (reply, warned) => {
     const { node, clock, broker, warnings, start } = brokerRig();
     await start();

@@ -118,6 +118,8 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   if (typeof reason === 'string') {
     log.info({ signal: reason }, 'stopping');
     await broker.close({ timeoutMs: options.shutdownTimeout });
+    const [gaveUp] = broker.gaveUp;
+    if (gaveUp !== undefined) throw new CliExit(ERRORS[gaveUp.code].exit);
     return;
   }
   if (isRefusal(reason)) throw reason;
