@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { leave } from '../../../../src/control/brokers/leave.ts';
 import type { LeaveParams } from '../../../../src/node/index.ts';
-import { SILENT_LOGGER } from '../../../../src/platform/logger.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { staged } from '../../../support/rows.ts';
 import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
 import { HandLeader, sessionOf } from '../hand-leader.ts';
