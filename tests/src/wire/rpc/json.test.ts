@@ -395,10 +395,12 @@ describe('over WebSocket', () => {
     socket.close();
   });
 
-  it('tells a watcher that is ahead of this node to retry', async () => {
+  it('tells a watcher that is ahead of the whole cluster not to retry', async () => {
     const { socket, next } = await open();
     socket.send(request({ method: 'watch', params: { fromRevision: 50 }, id: 1 }));
-    expect((await next(1))[0]).toMatchObject({ error: { data: { code: 'unavailable', retriable: true } } });
+    expect((await next(1))[0]).toMatchObject({
+      error: { data: { code: 'wrong_cluster', retriable: false } },
+    });
     socket.close();
   });
 });
