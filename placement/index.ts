@@ -73,6 +73,7 @@ export {
   policyEvent,
   policyFields,
   policyInForce,
+  policyOfLog,
   policyRow,
   readmitted,
   REASONS,

@@ -269,7 +269,7 @@ class ServerMember implements Member, PlacementView {
   }
 
   async prepare(keys: readonly string[], deadlineMs: number): Promise<void> {
-    // A quiet time outlasts a run, so by default no leadership would return to a broker amid faults.
+    // A quiet time outlasts a run, so with 0 no leadership would return to a broker amid faults.
     if (this.#node.state.policy.dampAfterDowns === undefined)
       await this.setPolicy({ dampAfterDowns: 1 }, deadlineMs);
     for (const name of keys) {

@@ -20,7 +20,7 @@ const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
 /** The defaults of the keys that a policy has only once they are set. */
 const UNSET_POLICY = {
-  dampAfterDowns: 0,
+  dampAfterDowns: 1,
   dampWindowMs: 1_800_000,
   dampForMs: 120_000,
   evictUnresponsive: true,
@@ -153,4 +153,12 @@ export const DEFAULT_POLICY: Policy = defaultsOf(policyFields);
 /** Returns the policy with the defaults of the keys that were never set. */
 export function policyInForce(policy: Policy): Policy & typeof UNSET_POLICY {
   return { ...UNSET_POLICY, ...policy };
+}
+
+/**
+ * Like `policyInForce`, for applying the log. There an unset `dampAfterDowns` means 0, because stored entries rely on
+ * that. So the Raft leader sets the key to its default before a down can count.
+ */
+export function policyOfLog(policy: Policy): ReturnType<typeof policyInForce> {
+  return policyInForce({ dampAfterDowns: 0, ...policy });
 }

@@ -4,6 +4,7 @@ import {
   MAX_COUNTER,
   modesOf,
   overridesOver,
+  policyOfLog,
   reopened,
   silenced,
   withDrain,
@@ -50,7 +51,7 @@ export function* registerBroker(
     ...(before && {
       ...overridesOver(before, broker),
       ...modesOf(before),
-      ...dampingOnReturn(before, state.timeMs, state.policy),
+      ...dampingOnReturn(before, state.timeMs, policyOfLog(state.policy)),
     }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',

@@ -1,6 +1,6 @@
 import {
   policyFields,
-  policyInForce,
+  policyOfLog,
   resourceFields,
   resourceKey,
   type Resource,
@@ -29,10 +29,7 @@ export function* rowChanges({ changes, state }: Written): Iterable<Fact> {
     } else if (change.kind === 'resourceRemoved') {
       yield { event: 'resource_deleted', resource: change.resource };
     } else if (change.kind === 'policy') {
-      const fields = ofPolicy(
-        change.previous && policyInForce(change.previous),
-        policyInForce(change.policy),
-      );
+      const fields = ofPolicy(change.previous && policyOfLog(change.previous), policyOfLog(change.policy));
       if (fields.length > 0) yield { event: 'policy_changed', detail: ['fields', ...fields] };
     }
   }

@@ -1,4 +1,4 @@
-import { nextModeEndMs, nextPauseEndMs } from '../../../placement/model/index.ts';
+import { nextModeEndMs, nextPauseEndMs, policyInForce } from '../../../placement/model/index.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -31,6 +31,7 @@ export class BrokerUpkeep {
   /** The unheard brokers and unconfirmed shards of the last tick. */
   #silence = '';
   #isEndingModes = false;
+  #isStoringDefault = false;
   #ticker: Timer | null = null;
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
@@ -51,7 +52,9 @@ export class BrokerUpkeep {
     liveness.tick();
     for (const row of this.#options.node.state.brokers.values()) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
-      if (serves && liveness.isSilent(row)) this.#declare(row.id, row.incarnation, 'down');
+      const isSilent = serves && liveness.isSilent(row);
+      if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
+      if (isSilent) this.#declare(row.id, row.incarnation, 'down');
     }
     this.#endLongShutdowns();
     this.#wakeForSilence();
@@ -78,6 +81,18 @@ export class BrokerUpkeep {
         if (error instanceof EvenkeelError && !error.retriable) leaving.delete(broker);
       })
       .finally(() => this.#declaring.delete(broker));
+  }
+
+  /** See `policyOfLog`. */
+  #storeDampingDefault(): void {
+    const { policy, policyRevision } = this.#options.node.state;
+    if (this.#isStoringDefault || policy.dampAfterDowns !== undefined) return;
+    this.#isStoringDefault = true;
+    const { dampAfterDowns } = policyInForce(policy);
+    this.#leaderTerm
+      .propose({ type: 'setPolicy', expectedRevision: policyRevision, patch: { dampAfterDowns } })
+      .catch((error: unknown) => this.#warn({}, 'could not store the default of dampAfterDowns', error))
+      .finally(() => (this.#isStoringDefault = false));
   }
 
   #endModes(): void {

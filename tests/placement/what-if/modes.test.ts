@@ -181,8 +181,8 @@ it('a cordoned broker gets nothing and loses nothing until the cordon ends', () 
 
 it.each([
   [{ dampForMs: 0 }, 60],
-  [{ dampAfterDowns: 1 }, 24],
-  [{}, 12],
+  [{}, 24],
+  [{ dampAfterDowns: 0 }, 12],
 ])('with the policy %j, five flaps of a leader of 12 shards move %i away and back', (policy, moved) => {
   const flap = [
     { down: 'b2', afterMs: 45_000 },

@@ -322,8 +322,7 @@ describe('events', () => {
       { type: 'up', broker: 'b2' },
     ]);
     const inSync = back.planner.seen.map(({ snapshot }) => rowIn(snapshot).inSync.length);
-    // The last pass comes at the end of its quiet time.
-    expect(inSync).toEqual([2, 1, 1, 2, 2]);
+    expect(inSync).toEqual([2, 1, 1, 2]);
   });
 
   it('the last in-sync copy stays in sync while its broker is down', () => {

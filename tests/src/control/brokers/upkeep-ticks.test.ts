@@ -39,10 +39,20 @@ function neverServed(fields: Parameters<HandState['shard']>[2] = {}): void {
 describe.each<[string, () => unknown, number, object, string]>([
   [
     'declares a silent broker down',
-    () => l.state.broker('b1', { lifecycle: 'draining', incarnation: 4 }),
+    () => {
+      l.state.policy({ dampAfterDowns: 1 });
+      l.state.broker('b1', { lifecycle: 'draining', incarnation: 4 });
+    },
     6_500,
     { type: 'setLifecycle', broker: 'b1', incarnation: 4, lifecycle: 'down' },
     'could not declare the broker gone',
+  ],
+  [
+    'stores the default of dampAfterDowns for a down that an earlier leader counted',
+    () => l.clock.setTimeout(() => l.state.broker('b1', { downsAtMs: [l.nowMs] }), 400),
+    500,
+    { type: 'setPolicy', patch: { dampAfterDowns: 1 } },
+    'could not store the default of dampAfterDowns',
   ],
   [
     'forgets a broker',
@@ -114,6 +124,15 @@ describe.each<[string, () => unknown, number, object, string]>([
     await l.run(TICK_MS);
     expect([l.warnings, l.proposed.length, l.clock.timers]).toEqual([[], 1, 0]);
   });
+});
+
+it('the default of dampAfterDowns is stored before the first down', async () => {
+  l.isSlow = true;
+  await run(6_500);
+  expect(l.commands()).toMatchObject([
+    { type: 'setPolicy', patch: { dampAfterDowns: 1 } },
+    { type: 'setLifecycle' },
+  ]);
 });
 
 it.each(['down', 'left'] as const)(

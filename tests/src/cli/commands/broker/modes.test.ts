@@ -94,12 +94,20 @@ it('a new Raft leader does not start the time of a mode again', async () => {
   expect(await shown('b2')).not.toHaveProperty('cordon');
 });
 
-it('a broker that went down says how long it is damped, and leads again after undamp', async () => {
-  for (const quiet of [/1 m \d+ s more \(it went down once\)/, /3 m \d+ s more \(it went down 2 times\)/]) {
+it('a broker that went down twice says how long it is damped, and leads again after undamp', async () => {
+  const crash = async (): Promise<void> => {
     world.killHost('b2');
     await world.advance(10_000);
     world.startBroker('b2');
-    await world.advance(10_000);
+    await world.advance(20_000);
+  };
+  await crash();
+  expect(await shown('b2')).toMatchObject({ leaders: 1, outOfSync: 0 });
+  for (const quiet of [
+    /1 m \d+ s more \(it went down 2 times\)/,
+    /3 m \d+ s more \(it went down 3 times\)/,
+  ]) {
+    await crash();
     expect(await shown('b2')).toMatchObject({ leaders: 0, outOfSync: 0 });
     for (const line of ['broker show b2', 'shard explain orders/1', 'cluster health'])
       expect(await run(line)).toMatch(quiet);
