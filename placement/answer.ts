@@ -25,11 +25,12 @@ export interface Answer {
 const ZONES_LOST = 5;
 
 /** The events that the state has noted, and those that the passing of time has brought. */
-export function causesOf({ cluster, nowMs, policy }: Pass): Cause[] {
+export function causesOf(pass: Pass): Cause[] {
+  const { cluster, nowMs, policy } = pass;
   const { layout: standing, events } = cluster.facts;
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
   const expiresAtMs = standing?.expiresAtMs ?? Infinity;
-  if (nowMs < expiresAtMs) return noted;
+  if (nowMs < expiresAtMs && !overlooksLate(pass)) return noted;
   const lost = [...cluster.brokers.values()].flatMap((row) => {
     const atMs = lostAtMs(row, policy);
     return row.lifecycle === 'down' && expiresAtMs <= atMs && atMs <= nowMs ? [row.id] : [];
@@ -40,13 +41,14 @@ export function causesOf({ cluster, nowMs, policy }: Pass): Cause[] {
 
 /** Turns a layout into a header and aims, or lets the standing one stay if the events have not changed its worth. */
 export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]): Answer {
-  const { cluster, nowMs, policy } = pass;
+  const { cluster, nowMs, policy, reports } = pass;
   const { layout: standing, events } = cluster.facts;
   const answers = events.at(-1)?.serial ?? 0;
-  // No event tells that a broker is heard again.
-  const recheckMs = nowMs + Math.max(policy.settleMs, policy.passIntervalMs);
-  const expiresAtMs =
-    pass.reports.unheard.size > 0 ? Math.min(made.expiresAtMs ?? Infinity, recheckMs) : made.expiresAtMs;
+  // No event tells that a broker is heard again, or is no longer late.
+  const isInDoubt = reports.unheard.size + (reports.late?.size ?? 0) > 0;
+  const expiresAtMs = isInDoubt
+    ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass))
+    : made.expiresAtMs;
   const rows = aimedRows(pass, made);
   const queue = new Queue(cluster, rows);
   const aims = aimsOf(pass, made, rows);
@@ -59,6 +61,7 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
       !needsMore &&
       (standing.discarded || !aims.some((aim) => changesHome(cluster.assignments.get(aim.shard)!, aim))) &&
       !countsOnLaggard(cluster.queue) &&
+      movesToLate(pass, cluster.queue) <= movesToLate(pass, queue) &&
       (isOpen || (queue.isEmpty && isAsProven))
     ) {
       return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
@@ -83,6 +86,21 @@ export function answerWith(pass: Pass, made: Layout, because: readonly Cause[]):
     ...(made.sparesCopies && { sparesCopies: made.sparesCopies }),
   };
   return { decided: { header, aims, answers }, queue };
+}
+
+function recheckAtMs({ nowMs, policy }: Pass): number {
+  return nowMs + Math.max(policy.settleMs, policy.passIntervalMs);
+}
+
+/** Whether the layout that stands has moves to a broker that has become late since. No event tells that either. */
+export function overlooksLate(pass: Pass): boolean {
+  const { facts, queue } = pass.cluster;
+  return movesToLate(pass, queue) > 0 && (facts.layout?.expiresAtMs ?? Infinity) > recheckAtMs(pass);
+}
+
+function movesToLate(pass: Pass, { lanes }: Queue): number {
+  if ((pass.reports.late?.size ?? 0) === 0) return 0;
+  return [...lanes.handOvers, ...lanes.copies].filter(({ to }) => pass.isLate(to)).length;
 }
 
 /** The aims to write. A new shard gets its aim with its row, and a row whose home lapses is aimed at its place. */

@@ -1,4 +1,4 @@
-import { answerWith, besideStanding, causesOf, type Answer } from './answer.ts';
+import { answerWith, besideStanding, causesOf, overlooksLate, type Answer } from './answer.ts';
 import { layout, PLACED, reasons, type Layout, type Reasons } from './layout/index.ts';
 import {
   compareShards,
@@ -110,7 +110,7 @@ export class Planner {
     const { layout: standing, events } = cluster.facts;
     const dueMs = standing === null ? 0 : Math.min(dueAtMs(events, policy), standing.expiresAtMs ?? Infinity);
     const hasRows = cluster.assignments.size > 0;
-    const isDue = hasRows && nowMs >= dueMs;
+    const isDue = hasRows && (nowMs >= dueMs || overlooksLate(pass));
     const vacancyKey = vacancyKeyOf(pass, vacant);
     const known = this.#memo;
     if (known !== null && !isDue && nowMs < known.expiresAtMs) {
@@ -123,10 +123,12 @@ export class Planner {
     this.#reasons = null;
     const snapshot = afterSteps(pass);
     const beside = besideStanding(pass, snapshot);
-    const made = beside ?? layout(snapshot, pass.reports);
+    const because = causesOf(pass);
+    // Only free capacity has changed, so the event is the same. Other leaders might undo moves that it has caused.
+    const keepsLeaders = standing !== null && because.length + vacant.size === 0 && cluster.unplaced > 0;
+    const made = beside ?? layout(snapshot, pass.reports, { keepsLeaders });
     if (beside === null) this.#reasons = made.reasons;
     const hasFilled = this.#fill(pass, made, vacant);
-    const because = causesOf(pass);
     const isAsked = standing === null || because.some(({ event }) => EVENTS[event].replaces);
     if (hasFilled && !isAsked) because.push({ event: 'leader_needed' });
     const next = answerWith(pass, made, beside === null ? because : []);
@@ -167,8 +169,8 @@ export class Planner {
     return pass.steps.length > before;
   }
 
-  #explainer({ cluster, nowMs }: Pass): Reasons {
-    return (this.#reasons ??= reasons(cluster.snapshotAt(nowMs)));
+  #explainer({ cluster, nowMs, reports }: Pass): Reasons {
+    return (this.#reasons ??= reasons(cluster.snapshotAt(nowMs), reports.late));
   }
 }
 

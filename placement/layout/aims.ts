@@ -3,6 +3,7 @@ import { RANK } from './brokers.ts';
 import { EMPTY, IDLE, LED, type Cluster } from './cluster.ts';
 import type { Outcome } from './figures.ts';
 import type { Places } from './objective.ts';
+import { levelPromotions } from './promotions.ts';
 import { NONE } from './sets.ts';
 import type { Targets } from './targets.ts';
 import type { ShardAim } from './types.ts';
@@ -10,22 +11,21 @@ import { Spread } from './zones.ts';
 
 /**
  * By shard: its leader before any move starts. If the final leader of a leaderless shard cannot take over at
- * once, the successor with the fewest leaderships stands in.
+ * once, a successor stands in.
  */
 export function firstLeaders(cluster: Cluster, { leader, copies }: Places): Int32Array {
-  const { brokers, state, successors } = cluster;
+  const { state, successors } = cluster;
   const first = leader.map((b, s) =>
     state[s] === EMPTY || successors.get(s)?.includes(b) ? b : cluster.leader[s]!,
   );
-  const led = brokers.counts();
-  for (const b of first) if (b !== NONE) led[b]!++;
-  first.forEach((known, s) => {
-    if (known !== NONE || state[s] === IDLE) return;
-    const inVain = (b: number): number => Number(!cluster.copies.has(s, b) && !copies.has(s, b));
-    const load = (b: number): number => led[b]! / brokers.weight[b]!;
-    first[s] = successors.get(s)!.toSorted((a, b) => inVain(a) - inVain(b) || load(a) - load(b) || a - b)[0]!;
-    led[first[s]]!++;
-  });
+  const choices = new Map<number, readonly number[]>();
+  for (const [s, able] of successors) {
+    if (first[s] !== NONE) continue;
+    // An ephemeral shard could go to any broker, but a copy there might be in vain.
+    const holders = able.filter((b) => cluster.copies.has(s, b) || copies.has(s, b));
+    choices.set(s, holders.length > 0 ? holders : able);
+  }
+  levelPromotions(cluster, first, choices);
   return first;
 }
 

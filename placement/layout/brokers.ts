@@ -22,7 +22,7 @@ export const SOLO = 0;
 export const VACANT = 1;
 
 /** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
-export const RANK = { damped: 17, cordoned: 18, leaving: 19, barred: 20 } as const;
+export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 21 } as const;
 
 /**
  * The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. A *pool* is the same brokers as one
@@ -51,6 +51,8 @@ export class Brokers {
   readonly excluded: readonly number[];
   /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
   readonly takes: Uint8Array;
+  /** 1 if the broker has missed a deadline to confirm. It keeps what it has, and is the last to get more. */
+  readonly late: Uint8Array;
   readonly open: readonly number[];
   /** `groups`, with only the open brokers and nowhere. */
   readonly openGroups: readonly (readonly number[])[];
@@ -61,10 +63,11 @@ export class Brokers {
   /** The open brokers of the lowest rank. They share the leaderships. */
   readonly leading: readonly number[];
   readonly #rules: Ruled;
+  readonly #lateIds: ReadonlySet<string>;
   readonly #pools = new Map<string, Brokers>();
   readonly #index: ReadonlyMap<string, number>;
 
-  constructor(brokers: readonly Broker[], rules: Ruled = {}) {
+  constructor(brokers: readonly Broker[], rules: Ruled = {}, late: ReadonlySet<string> = new Set()) {
     const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
     const column = (of: (row: Broker, b: number) => number, nowhere: number): Int32Array =>
       new Int32Array([...rows.map(of), nowhere]);
@@ -97,6 +100,8 @@ export class Brokers {
     );
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
+    this.#lateIds = late;
+    this.late = new Uint8Array(column((row) => Number(late.has(row.id)), 0));
     this.leaderZones = rules.leaderZones ?? [];
     this.rank = column((row, b) => {
       if (whyLeadsNothing(row) !== null) return RANK.barred;
@@ -111,7 +116,8 @@ export class Brokers {
     const leaderZones = own ?? policy.leaderZones ?? [];
     if (constraints === null && leaderZones.length === 0) return this;
     const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
-    if (!this.#pools.has(key)) this.#pools.set(key, new Brokers(this.rows, { constraints, leaderZones }));
+    if (!this.#pools.has(key))
+      this.#pools.set(key, new Brokers(this.rows, { constraints, leaderZones }, this.#lateIds));
     return this.#pools.get(key)!;
   }
 
@@ -123,6 +129,7 @@ export class Brokers {
 
   /** The rank that a broker has while it is open. */
   openRank(b: number): number {
+    if (this.late[b] === 1) return RANK.late;
     return this.rows[b]!.damping === undefined ? this.zoneRank(b) : RANK.damped;
   }
 
@@ -132,12 +139,18 @@ export class Brokers {
     return among.filter((b) => rankOf(b) === lowest);
   }
 
-  /** Whether a leadership may move. A cordoned broker keeps its own, and a damped one only relieves a worse rank. */
+  /** Whether the broker has no share of leaderships, because others rank before it for more than their zone. */
+  isLastChoice(b: number): boolean {
+    return this.rank[b]! >= RANK.damped && !this.leading.includes(b);
+  }
+
+  /** Whether a leadership may move. A cordoned or late broker keeps its own, and a damped one only relieves a worse rank. */
   mayHandOver(from: number, to: number): boolean {
     const { rank, takes } = this;
     return (
       takes[to] === 1 &&
       rank[from] !== RANK.cordoned &&
+      rank[from] !== RANK.late &&
       (rank[to]! < RANK.damped || rank[from]! > RANK.damped)
     );
   }
@@ -186,7 +199,9 @@ export class Brokers {
   standing(b: number): string {
     const row = this.rows[b]!;
     return isLive(row)
-      ? (brokenConstraint(row, this.#rules) ?? whyNoNewLeaders(row) ?? 'live')
+      ? (brokenConstraint(row, this.#rules) ??
+          whyNoNewLeaders(row) ??
+          (this.late[b] === 1 ? 'late to confirm' : 'live'))
       : this.lifecycle(b);
   }
 }

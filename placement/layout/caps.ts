@@ -1,5 +1,5 @@
 import { LEADERLESS, type Cluster } from './cluster.ts';
-import { balanceCopies, chooseCopies } from './copies.ts';
+import { balanceCopies, type ChooseCopies } from './copies.ts';
 import { chooseLeaders, type Penalty } from './leaders.ts';
 import { onlyWaits } from './leaving.ts';
 import type { Places } from './objective.ts';
@@ -12,7 +12,12 @@ import { minorFor } from './weights.ts';
  * Chooses leaders, then copies. A leader needs a copy, and only the second flow knows whether a full broker
  * can pass another one on. Where it cannot, the broker gets fewer new leaders and both flows run again.
  */
-export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Penalty): Places {
+export function chooseWithinCaps(
+  cluster: Cluster,
+  targets: Targets,
+  penalty: Penalty,
+  chooseCopies: ChooseCopies,
+): Places {
   const { brokers } = cluster;
   /** By broker: the only shards that it may lead without having a copy today. */
   const rations = new Map<number, Set<number>>();
@@ -26,7 +31,7 @@ export function chooseWithinCaps(cluster: Cluster, targets: Targets, penalty: Pe
     const leader = chooseLeaders(cluster, { ...targets, cap }, rations.size === 0 ? penalty : rationed);
     // A large failover must not wait for a flow whose moves would all be deferred.
     const keepsSeats = !minorFor(cluster, cluster.shards.count).scored && onlyWaits(cluster, leader);
-    const places = { leader, copies: chooseCopies(cluster, targets, { leader, closed, keepsSeats }) };
+    const places = { leader, copies: chooseCopies(targets, { leader, closed, keepsSeats }) };
     const total = places.copies.tally(brokers.counts());
     const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);
     if (over.length === 0 || !fitsToday(cluster, places)) return places;

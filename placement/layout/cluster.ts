@@ -24,7 +24,7 @@ export const LEADERLESS = 2;
 export const EMPTY = 3;
 
 /** The reports that affect a layout. */
-export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed'>;
+export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed' | 'late'>;
 
 /** The start of a layout: a snapshot in indices, with its moves in flight counted as finished. */
 export class Cluster {
@@ -61,6 +61,8 @@ export class Cluster {
   readonly free: Int32Array;
   /** Full brokers that are above their ceiling of no resource, so no copy would leave them by itself. */
   readonly packed = new Set<number>();
+  /** Whether a leadership may only stay, or go where its aim says. */
+  readonly keepsLeaders: boolean;
   readonly waiting: WaitingRow[] = [];
   readonly unplaceable: WaitingRow[] = [];
   expiresAtMs = Infinity;
@@ -70,10 +72,12 @@ export class Cluster {
 
   constructor(
     snapshot: Snapshot,
-    { unheard, unconfirmed }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
+    { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
+    { keepsLeaders = false } = {},
   ) {
     this.snapshot = snapshot;
-    const brokers = (this.brokers = new Brokers(snapshot.brokers));
+    this.keepsLeaders = keepsLeaders;
+    const brokers = (this.brokers = new Brokers(snapshot.brokers, {}, late));
     const shards = (this.shards = new Shards(snapshot));
     this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
     const first = new Int32Array(shards.count + 1);
@@ -95,6 +99,7 @@ export class Cluster {
     });
     this.free = this.free.map((free) => Math.max(0, free));
     this.expireAt(this.failures.untilMs);
+    if (keepsLeaders) this.expireAt(snapshot.layout?.expiresAtMs ?? Infinity);
     this.awaited = Uint8Array.from(this.copies.tally(brokers.counts()), (count, b) => {
       const dueMs =
         count > 0 && brokers.serving[b] === 0 ? lostAtMs(brokers.rows[b]!, snapshot.policy) : -Infinity;
@@ -110,6 +115,17 @@ export class Cluster {
   /** The leader of a shard, or a successor, all of which have one rank; else NONE. */
   incumbent(s: number): number {
     return this.state[s] === LEADERLESS ? this.successors.get(s)![0]! : this.leader[s]!;
+  }
+
+  /** Whether a late broker gets no copy of the shard, because enough others have one or can take one. */
+  passesOver(s: number, b: number): boolean {
+    if (this.brokers.late[b] === 0) return false;
+    const { liveList, takes, late } = this.pool(s);
+    const hasRoom = (other: number): boolean => takes[other] === 1 && this.free[other]! >= this.shards.count;
+    const able = liveList.filter(
+      (other) => late[other] === 0 && (this.copies.has(s, other) || hasRoom(other)),
+    );
+    return able.length >= this.shards.resource(s).replicationFactor;
   }
 
   /** The closed brokers that keep a copy of the shard. */

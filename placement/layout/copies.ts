@@ -4,7 +4,7 @@ import type { ShardCosts } from './flow/problem.ts';
 import { solve } from './flow/solve.ts';
 import { NONE, Sets } from './sets.ts';
 import { squaredStep, type Shares } from './shares.ts';
-import type { Targets } from './targets.ts';
+import { memoized, type Targets } from './targets.ts';
 import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './weights.ts';
 import { Spread, type ZoneLimits } from './zones.ts';
 
@@ -54,6 +54,22 @@ export function chooseCopies(cluster: Cluster, targets: Targets, terms: CopyTerm
   });
   if (terms.keepsSeats !== true) balanceCopies(cluster, targets, { ...terms, seats, pinned });
   return seats;
+}
+
+/** `chooseCopies` for one cluster. */
+export type ChooseCopies = (targets: Targets, terms: CopyTerms) => Sets;
+
+/** Solves each flow once: the search in a small cluster often comes back to the same leaders. */
+export function rememberedCopies(cluster: Cluster): ChooseCopies {
+  if (!minorFor(cluster, cluster.shards.count).scored)
+    return (targets, terms) => chooseCopies(cluster, targets, terms);
+  const solvedFor = memoized((_targets: Targets, _terms: string): { copies?: Sets } => ({}));
+  return (targets, terms) => {
+    const { leader, isLoose, insists, closed = [], keepsSeats } = terms;
+    const loose = leader.map((_, s) => Number(isLoose?.(s) === true));
+    const solved = solvedFor(targets, [leader, loose, insists, [...closed], keepsSeats].join(' '));
+    return (solved.copies ??= chooseCopies(cluster, targets, terms));
+  };
 }
 
 /** Moves the seats that are not pinned to where they cost least. */
@@ -141,12 +157,13 @@ class CopyCosts implements ShardCosts {
     if (this.#pool.takes[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
     const { scored, copy, preference } = this.#minor;
     const bonus = b === this.#preferred ? this.#bonus : b === this.#arriving ? PREFER.arriving : 0;
-    if (this.#isNew) return -bonus * preference;
+    if (this.#isNew) return cluster.passesOver(s, b) ? Infinity : -bonus * preference;
     const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
     const seat = cluster.copies.seatOf(s, b);
     if (seat !== NONE && cluster.behind[seat] === 0) return cost;
     if (seat !== NONE) return cluster.stale.has(seat) ? Infinity : cost + PREFER.inSync * preference;
-    if (cluster.failures.bars(s, b) || this.#terms.closed?.has(b)) return Infinity;
+    if (cluster.failures.bars(s, b) || cluster.passesOver(s, b) || this.#terms.closed?.has(b))
+      return Infinity;
     if (cluster.failures.shuns(b) && !this.#hasNoChoice()) return Infinity;
     return cost + copy + cluster.failures.times(s, b) * PREFER.neverFailed * preference;
   }

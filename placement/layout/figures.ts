@@ -66,6 +66,7 @@ function isMinimal(cluster: Cluster, targets: Targets, outcome: Outcome, moved: 
   const isTight = liveList.some((b) => cap[b]! < leader.length);
   if (moved > 0 && isTight && waitsForCapacity(cluster, outcome)) return false;
   const hasObstacles =
+    cluster.keepsLeaders ||
     cluster.sparesCopies !== undefined ||
     cluster.resting.length + cluster.moves.size > 0 ||
     cluster.failures.untilMs < Infinity ||

@@ -22,14 +22,15 @@ import { listUnmet } from './unmet.ts';
  *
  * @param snapshot The cluster's rows and the cluster time.
  * @param reports Brokers and leaders that are late; none by default. They are not made leaders at once.
+ * @param options.keepsLeaders Whether a leadership may only stay, or go where its aim says.
  * @returns An aim for each shard that must change, the moves that this takes, and what cannot be met.
  */
-export function layout(snapshot: Snapshot, reports?: LateReports): Layout {
-  const cluster = new Cluster(snapshot, reports);
+export function layout(snapshot: Snapshot, reports?: LateReports, { keepsLeaders = false } = {}): Layout {
+  const cluster = new Cluster(snapshot, reports, { keepsLeaders });
   reserve(cluster, admit(cluster));
   const made = layoutOf(cluster);
   if (made !== null) return made;
-  const unreserved = new Cluster(snapshot, reports);
+  const unreserved = new Cluster(snapshot, reports, { keepsLeaders });
   admit(unreserved);
   return layoutOf(unreserved)!;
 }

@@ -1,7 +1,8 @@
 import { VACANT, type Brokers } from './brokers.ts';
-import { EMPTY, IDLE, LEADERLESS, type Cluster } from './cluster.ts';
+import { EMPTY, IDLE, LEADERLESS, LED, type Cluster } from './cluster.ts';
 import type { Problem, ShardCosts } from './flow/problem.ts';
 import { solve } from './flow/solve.ts';
+import { levelPromotions } from './promotions.ts';
 import { NONE, Sets } from './sets.ts';
 import { squaredStep, type Shares } from './shares.ts';
 import type { Targets } from './targets.ts';
@@ -19,7 +20,8 @@ export type Penalty = (s: number, b: number) => number;
  *
  * @returns By shard: its leader at the end; NONE if it is idle.
  */
-export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penalty): Int32Array {
+export function chooseLeaders(cluster: Cluster, targets: Targets, given: Penalty): Int32Array {
+  const penalty = cluster.keepsLeaders ? keeping(cluster, given) : given;
   const start = cluster.leader.map((b, s) => (b !== NONE && penalty(s, b) === Infinity ? NONE : b));
   // Promotions and placements start vacant, so that the solver deals them out.
   const problem = leaderProblem(
@@ -31,11 +33,34 @@ export function chooseLeaders(cluster: Cluster, targets: Targets, penalty: Penal
   for (const [s, { reason, role }] of cluster.moves)
     if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
   solve(problem);
-  return cluster.leader.map((today, s) => {
+  const leader = cluster.leader.map((today, s) => {
     const b = problem.seats.broker[s]!;
     if (cluster.state[s] === IDLE) return NONE;
-    return b === cluster.brokers.nowhere ? (cluster.successors.get(s)?.[0] ?? today) : b;
+    return b === cluster.brokers.nowhere ? today : b;
   });
+  levelPromotions(cluster, leader, lastChoices(cluster, leader, penalty));
+  return leader;
+}
+
+/** Also forbids every leader but the one that a shard is aimed at, or has. If that cannot be, the leadership stays. */
+function keeping({ brokers, shards, state, leader }: Cluster, penalty: Penalty): Penalty {
+  const kept = leader.map((today, s) => brokers.find(shards.rows[s]?.aim?.leader ?? '') ?? today);
+  return (s, b) => (state[s] !== LED || b === kept[s] ? penalty(s, b) : Infinity);
+}
+
+/** The leaderless shards that stay with a broker that has no share of leaderships, each with its equals. */
+function lastChoices(cluster: Cluster, leader: Int32Array, penalty: Penalty): Map<number, readonly number[]> {
+  const choices = new Map<number, readonly number[]>();
+  for (const [s, successors] of cluster.successors) {
+    const b = leader[s]!;
+    if (b === NONE) choices.set(s, successors);
+    else if (successors.includes(b) && cluster.pool(s).isLastChoice(b))
+      choices.set(
+        s,
+        successors.filter((other) => penalty(s, other) <= penalty(s, b)),
+      );
+  }
+  return choices;
 }
 
 /** The fewest moves from these leaders to balanced ones, if only the rules of the pools were in the way. */
@@ -176,7 +201,13 @@ class LeaderCosts implements ShardCosts {
     const canWait = catchingUp[b] === 1 && this.#pool.live[leader[this.#s]!] === 1;
     const isNewLog = shards.rows[this.#s] === undefined && shards.resource(this.#s).durable;
     const stays = isNewLog && this.#spread.live === 1 && this.#cluster.packed.has(b);
-    return !stays && !canWait && !failures.shuns(b) && !this.#isSpared(brokers.groupOf[b]!);
+    return (
+      !stays &&
+      !canWait &&
+      !failures.shuns(b) &&
+      !this.#cluster.passesOver(this.#s, b) &&
+      !this.#isSpared(brokers.groupOf[b]!)
+    );
   }
 
   /** No later move would make up for a copy in a full zone, so that is spared too while another zone has room. */

@@ -1,6 +1,6 @@
 import { capsAlone, chooseWithinCaps, fitsInTheEnd, fitsToday, placeToday } from './caps.ts';
-import type { Cluster } from './cluster.ts';
-import { chooseCopies, type CopyTerms } from './copies.ts';
+import { IDLE, type Cluster } from './cluster.ts';
+import { rememberedCopies, type ChooseCopies, type CopyTerms } from './copies.ts';
 import { copiesMade, leadersMoved } from './figures.ts';
 import type { Penalty } from './leaders.ts';
 import { onlyWaits } from './leaving.ts';
@@ -24,10 +24,17 @@ export function optimum(cluster: Cluster, targets: Targets): Places {
     placeToday(cluster, targets, search.best);
     search = new Search(cluster, targets);
   }
-  if (!minorFor(cluster, cluster.shards.count).scored) return search.best;
+  if (cluster.keepsLeaders || !minorFor(cluster, cluster.shards.count).scored) return search.best;
   search.saveCopies();
   search.balanceCopies();
   return search.best;
+}
+
+/** Whether the layout was made only to place new shards, and none fits yet. Nobody will walk to it. */
+function placesNothing({ keepsLeaders, shards, state, reserved }: Cluster): boolean {
+  return (
+    keepsLeaders && state.every((own, s) => own === IDLE || reserved.has(s) || shards.rows[s] !== undefined)
+  );
 }
 
 /** The best leaders and copies so far. */
@@ -35,13 +42,15 @@ class Search {
   best: Places;
   readonly #cluster: Cluster;
   readonly #targets: Targets;
+  readonly #chooseCopies: ChooseCopies;
   /** Forbids the leaders that would cost some shard a copy. */
   #bar: Penalty = () => 0;
 
   constructor(cluster: Cluster, targets: Targets) {
     this.#cluster = cluster;
     this.#targets = targets;
-    this.best = chooseWithinCaps(cluster, targets, this.#bar);
+    this.#chooseCopies = rememberedCopies(cluster);
+    this.best = this.#choose(this.#bar);
     if (targets.cap.some((most) => most < cluster.shards.count)) this.#completeSets();
   }
 
@@ -91,7 +100,7 @@ class Search {
   #steer(targets: Targets, termsOf: (leader: Int32Array) => CopyTerms, tries: number): void {
     const { shards, brokers, leader: today } = this.#cluster;
     const mostTries = Math.min(tries, Math.floor(MOST_SHARDS / shards.count));
-    if (mostTries === 0) return;
+    if (mostTries === 0 || placesNothing(this.#cluster)) return;
     const width = brokers.nowhere;
     const penalties = new Uint8Array(shards.count * width);
     const firm = new Set<number>();
@@ -118,12 +127,16 @@ class Search {
   }
 
   #ideal(targets: Targets, terms: CopyTerms): Places {
-    return { leader: terms.leader, copies: chooseCopies(this.#cluster, targets, terms) };
+    return { leader: terms.leader, copies: this.#chooseCopies(targets, terms) };
+  }
+
+  #choose(penalty: Penalty): Places {
+    return chooseWithinCaps(this.#cluster, this.#targets, penalty, this.#chooseCopies);
   }
 
   #attempt(penalty: Penalty): Places {
     const cluster = this.#cluster;
-    const next = chooseWithinCaps(cluster, this.#targets, (s, b) => this.#bar(s, b) + penalty(s, b));
+    const next = this.#choose((s, b) => this.#bar(s, b) + penalty(s, b));
     const fits = fitsToday(cluster, next) || !fitsToday(cluster, this.best);
     const leadsAll = next.leader.every((b, s) => b !== NONE || this.best.leader[s] === NONE);
     if (fits && leadsAll && this.#isBetter(next)) this.best = next;

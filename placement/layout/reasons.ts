@@ -58,8 +58,8 @@ interface Asked {
 type Counts = Readonly<Record<MoveRole, Int32Array>>;
 
 /** Returns the reasons for a snapshot. It reads all rows. */
-export function reasons(snapshot: Snapshot): Reasons {
-  const cluster = new Cluster(snapshot);
+export function reasons(snapshot: Snapshot, late: ReadonlySet<string> = new Set()): Reasons {
+  const cluster = new Cluster(snapshot, { unheard: new Set(), unconfirmed: new Map(), late });
   admit(cluster);
   return new Reasons(cluster, targetsOf(cluster));
 }
@@ -149,7 +149,7 @@ export class Reasons {
   #bar(s: number, b: number, { role, from }: { role: MoveRole; from: number }): string | null {
     const { copies, behind, failures, free, shards } = this.#cluster;
     const brokers = this.#cluster.pool(s);
-    if (brokers.takes[b] === 0) return brokers.standing(b);
+    if (brokers.takes[b] === 0 || brokers.late[b] === 1) return brokers.standing(b);
     if (role === 'leader' && brokers.rank[b] !== brokers.rank[brokers.leading[0]!])
       return brokers.rank[b] === RANK.damped
         ? brokers.standing(b)

@@ -45,6 +45,8 @@ export interface Reports {
    * epoch; it may not know of the new one.
    */
   readonly unconfirmed: ReadonlyMap<string, 'never' | 'before' | 'leader'>;
+  /** Brokers that have lately missed a deadline to confirm. They get nothing new that others can take. Default: none. */
+  readonly late?: ReadonlySet<string>;
 }
 
 /** What the leader of one shard last reported. */

@@ -13,6 +13,7 @@ export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
     (id) =>
       pass.isLive(id) &&
       pass.isHeard(id) &&
+      !pass.isLate(id) &&
       pass.hasCapacity(id) &&
       whyNoNewLeaders(brokers.get(id)) === null,
   );

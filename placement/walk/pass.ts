@@ -75,6 +75,11 @@ export class Pass {
     return this.serves(id) && !this.reports.unheard.has(id);
   }
 
+  /** Whether the broker has lately missed a deadline to confirm. */
+  isLate(id: string | null): boolean {
+    return id !== null && this.reports.late?.has(id) === true;
+  }
+
   lifecycle(id: string): Lifecycle {
     if (this.serves(id) && !this.isLive(id)) return 'draining';
     return this.cluster.brokers.get(id)?.lifecycle ?? 'left';

@@ -43,6 +43,7 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
       .sort(
         (a, b) =>
           failed(a) - failed(b) ||
+          Number(pass.isLate(a)) - Number(pass.isLate(b)) ||
           Number(isLastChoice(a)) - Number(isLastChoice(b)) ||
           Number(b === aim) - Number(a === aim) ||
           load(a) - load(b) ||

@@ -76,6 +76,7 @@ export class LeaderTerm {
           leaderLeasedUntilMs: this.#restartLoops.leases(node.state),
           unheard: new Set(this.liveness.unheard(node.state.brokers.values())),
           unconfirmed: this.overdue(nowMs),
+          late: this.unresponsive.late(this.overdue(nowMs).keys(), nowMs),
         }),
       propose: async (command) => (await this.propose(command)).value,
     };

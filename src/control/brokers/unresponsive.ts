@@ -8,6 +8,8 @@ import type { BrokerTimings } from './timings.ts';
 const MOST_MISSES = 3;
 /** Misses are forgotten after this many periods without another. */
 const FORGET_AFTER_PERIODS = 60;
+/** A broker counts as late for this many periods after a miss. Then balance tries it again. */
+const LATE_FOR_PERIODS = 12;
 
 type Duty = 'confirm' | 'drain';
 
@@ -69,17 +71,37 @@ export class Unresponsive {
    * @param overdue the shards that have waited too long for their confirmation
    */
   takeDue(overdue: Iterable<string>, nowMs: number): Suspect[] {
-    const { brokers, assignments } = this.#state;
+    const { brokers } = this.#state;
     for (const { broker, incarnation, lastAtMs } of this.#suspects.values()) {
       const row = brokers.get(broker);
       const isOld = nowMs - lastAtMs > FORGET_AFTER_PERIODS * this.#periodMs;
       if (isOld || row?.incarnation !== incarnation || !isServing(row)) this.#suspects.delete(broker);
     }
+    this.#countOverdue(overdue, nowMs);
+    return [...this.#suspects.values()].filter((suspect) => this.#judge(suspect, nowMs));
+  }
+
+  /**
+   * Returns `Reports.late`.
+   *
+   * @param overdue the shards that have waited too long for their confirmation
+   */
+  late(overdue: Iterable<string>, nowMs: number): Set<string> {
+    this.#countOverdue(overdue, nowMs);
+    const late = [...this.#suspects.values()].filter(
+      ({ broker, incarnation, confirm, lastAtMs }) =>
+        confirm > 0 &&
+        nowMs - lastAtMs < LATE_FOR_PERIODS * this.#periodMs &&
+        this.#state.brokers.get(broker)?.incarnation === incarnation,
+    );
+    return new Set(late.map(({ broker }) => broker));
+  }
+
+  #countOverdue(overdue: Iterable<string>, nowMs: number): void {
     for (const shard of overdue) {
-      const row = assignments.get(shard);
+      const row = this.#state.assignments.get(shard);
       if (row !== undefined) this.#miss(row, 'confirm', nowMs);
     }
-    return [...this.#suspects.values()].filter((suspect) => this.#judge(suspect, nowMs));
   }
 
   get #periodMs(): number {

@@ -147,3 +147,18 @@ function withSync(
   const lags = shape.outOfSync === true && inSync.length > 1 && roll(6) === 0;
   return { ...row, inSync: lags ? inSync.slice(0, 1 + roll(inSync.length - 1)) : inSync };
 }
+
+/** A new cluster of under 70 shards, most of whose brokers have caps that leave some shards no room. */
+export function tightCluster(seed: number): ClusterFile {
+  const roll = dice(Math.imul(seed, 0x85ebca6b));
+  const below = (n: number): number => roll(1_009) % n;
+  const zones = 1 + below(3);
+  return clusterOf({
+    brokers: Array.from({ length: 3 + below(4) }, (_, b) =>
+      broker(`b${b}`, { zone: `z${below(zones)}`, maxShards: below(4) === 0 ? null : 1 + below(14) }),
+    ),
+    resources: Array.from({ length: 2 + below(4) }, (_, r) =>
+      resource(`r${r}`, 1 + below(13), { replicationFactor: 1 + below(3), durable: below(4) > 0 }),
+    ),
+  });
+}

@@ -71,6 +71,7 @@ describe('a leader term', () => {
       leaderLeasedUntilMs: new Map(),
       unheard: new Set(['b2']),
       unconfirmed: new Map([[S0, 'before']]),
+      late: new Set(['b1']),
       shards: new Map([[S1, expect.objectContaining({ progressAtMs: beganAtMs })]]),
     });
   });

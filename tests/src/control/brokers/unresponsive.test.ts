@@ -87,6 +87,18 @@ describe('a leader that sends heartbeats and nothing else', () => {
     expect((await spared(w))?.[0]?.why).toContain('b1 has the last copy in sync');
   });
 
+  it('gets no new shard after a missed confirmation, and its share once it confirms', async () => {
+    const w = await LoadedWorld.start(2, { shards: 2 }, policy);
+    await restartMute(w, 'b1');
+    await w.run(12_000);
+    const [{ kind, name }] = w.state.resources.values();
+    await w.write({ type: 'alterResource', kind, name, expectedRevision: null, shards: 8 });
+    await w.run(30_000);
+    expect([w.ledBy('b1').length, w.ledBy('b2').length]).toEqual([1, 7]);
+    w.of('b1').line.swallowed = new Set();
+    await w.until('b1 has its share', () => w.ledBy('b1').length === 4);
+  });
+
   it('stays if another broker is late too', async () => {
     const w = await LoadedWorld.start(5, STREAM, policy);
     await hang(w, 'b1');
