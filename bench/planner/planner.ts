@@ -1,0 +1,64 @@
+/**
+ * The planner at three sizes, beside a striped round robin and a greedy placer. Each layout runs in two processes: one calls the
+ * planner itself, the other uses the planner's thread as a node does. Linux only.
+ *   npm run bench -- planner [--layouts 0,1,2] [--match 'joins|dies']
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { parseArgs } from 'node:util';
+import { LAYOUTS, type Layout } from '../support/planner/layouts.ts';
+import { measurePasses } from '../support/planner/passes.ts';
+import { printTables, type Measured } from '../support/planner/table.ts';
+import { measureStops } from '../support/planner/thread.ts';
+import { numbers } from '../support/load.ts';
+
+/** That of the planner's thread. */
+const SEMI_SPACE_MIB = 32;
+const HEAP_MIB = 8_192;
+
+const { values } = parseArgs({
+  options: {
+    layouts: { type: 'string', default: '0,1,2' },
+    match: { type: 'string', default: '' },
+    passes: { type: 'string' },
+    stops: { type: 'string' },
+  },
+});
+
+if (values.passes !== undefined)
+  await measurePasses(layoutOf(Number(values.passes)), new RegExp(values.match));
+else if (values.stops !== undefined)
+  await measureStops(layoutOf(Number(values.stops)), new RegExp(values.match));
+else {
+  let before: Measured | null = null;
+  for (const n of numbers(values.layouts)) {
+    const young = [`--max-semi-space-size=${SEMI_SPACE_MIB}`, '--expose-gc'];
+    const passes = await rowsOf([...young, import.meta.filename, '--passes', String(n)]);
+    const stops = await rowsOf(['--expose-gc', import.meta.filename, '--stops', String(n)]);
+    const measured: Measured = { layout: layoutOf(n), rows: [...passes, ...stops] };
+    printTables(measured, before);
+    before = measured;
+  }
+}
+
+/** Returns the rows that a separate process prints. If it fails, returns the rows before the failure. */
+async function rowsOf(args: readonly string[]): Promise<Measured['rows']> {
+  const all = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, ...args, `--match=${values.match}`];
+  const child = spawn(process.execPath, all, { stdio: ['ignore', 'pipe', 'inherit'] });
+  let text = '';
+  const ended = once(child, 'close');
+  for await (const chunk of child.stdout.setEncoding('utf8')) text += String(chunk);
+  const [code, signal] = (await ended) as [number | null, string | null];
+  if (code !== 0) {
+    console.error(`${args.slice(-2).join(' ')} ended with ${code ?? signal}`);
+    process.exitCode = 1;
+  }
+  const rows = text.split('\n').filter((line) => line !== '');
+  return rows.map((line) => JSON.parse(line) as Measured['rows'][number]);
+}
+
+function layoutOf(n: number): Layout {
+  const layout = LAYOUTS[n];
+  if (layout === undefined) throw new Error(`no layout ${n}`);
+  return layout;
+}
