@@ -1,6 +1,6 @@
-import { crc32 } from 'node:zlib';
 import type { HardState, MemberId } from '../../raft/index.ts';
-import type { Disk, FixedFile } from '../platform/disk/disk.ts';
+import type { Disk } from '../platform/disk/disk.ts';
+import { TwoSlotFile } from '../platform/disk/two-slot-file.ts';
 import { readUint64, writeUint64 } from './keys.ts';
 
 /** The state a member had reached. Its store must never be found with less. */
@@ -14,13 +14,11 @@ export interface MarkValue {
   readonly lastCrc: number;
 }
 
-const SLOT_BYTES = 256;
-/** The slots lie in different pages and sectors, so that a torn write damages only one. */
-const SLOT_STRIDE_BYTES = 4096;
-const SLOTS = 2;
-const HEADER_BYTES = 4 + 8 * 5 + 4;
+const PAYLOAD_BYTES = 244;
+/** The vote follows the numbers: its length in one byte, then its text. */
+const VOTE_AT = 8 * 4 + 4;
 /** A member id is one name segment: at most 128 bytes. */
-const MAX_VOTE_BYTES = SLOT_BYTES - HEADER_BYTES - 1;
+const MAX_VOTE_BYTES = PAYLOAD_BYTES - VOTE_AT - 1;
 /** One in this many raises is synced. A power cut may lose those in between. */
 const SYNC_EVERY = 256;
 
@@ -28,7 +26,6 @@ const ZERO: MarkValue = { boot: 0, term: 0, votedFor: null, lastIndex: 0, lastTe
 
 /**
  * A record of how far the store had got, kept in a file beside it, because LevelDB does not report lost data.
- * Writes alternate between the two slots of the file; the valid one with the higher sequence number counts.
  *
  * The mark is raised after each synced write, without a sync of its own. It is lowered, with a sync, before a
  * write that removes entries, so it never claims more than the store has. A new term or vote is synced.
@@ -38,7 +35,7 @@ const ZERO: MarkValue = { boot: 0, term: 0, votedFor: null, lastIndex: 0, lastTe
  * an older copy.
  */
 export class Mark {
-  readonly #file: FixedFile;
+  readonly #file: TwoSlotFile;
   #value: MarkValue;
   #sequence: number;
   #waiting: MarkValue | null = null;
@@ -46,7 +43,7 @@ export class Mark {
   #unsynced = 0;
   #failure: Error | null = null;
 
-  private constructor(file: FixedFile, value: MarkValue, sequence: number) {
+  private constructor(file: TwoSlotFile, value: MarkValue, sequence: number) {
     this.#file = file;
     this.#value = value;
     this.#sequence = sequence;
@@ -57,11 +54,9 @@ export class Mark {
    * @param isNew the file is new, so its slots may be empty
    */
   static async open(disk: Disk, path: string, isNew: boolean): Promise<Mark | null> {
-    const file = await disk.openFixedFile(path, SLOTS * SLOT_STRIDE_BYTES);
-    const bytes = await file.read();
-    const slots = [0, 1].map((slot) => decodeSlot(bytes, slot)).filter((slot) => slot !== null);
-    const newest = slots.sort((a, b) => b.sequence - a.sequence)[0];
-    if (newest !== undefined) return new Mark(file, newest.value, newest.sequence);
+    const { file, newest } = await TwoSlotFile.open(disk, path, PAYLOAD_BYTES);
+    if (newest !== null && newest.sequence > 0)
+      return new Mark(file, decode(newest.payload), newest.sequence);
     if (isNew) return new Mark(file, ZERO, 0);
     await file.close();
     return null;
@@ -122,8 +117,7 @@ export class Mark {
   async #write(value: MarkValue, sync: boolean): Promise<void> {
     this.#sequence += 1;
     this.#unsynced = sync ? 0 : this.#unsynced + 1;
-    const offset = (this.#sequence % SLOTS) * SLOT_STRIDE_BYTES;
-    await this.#file.writeAt(offset, encodeSlot(this.#sequence, value), { sync });
+    await this.#file.write({ sequence: this.#sequence, payload: encode(value) }, sync);
   }
 }
 
@@ -156,40 +150,29 @@ export function missingFrom(
   return `entry ${mark.lastIndex} differs from the one it had acknowledged`;
 }
 
-function encodeSlot(sequence: number, value: MarkValue): Uint8Array {
-  const slot = Buffer.alloc(SLOT_BYTES);
+function encode(value: MarkValue): Buffer {
+  const payload = Buffer.alloc(PAYLOAD_BYTES);
   const vote = Buffer.from(value.votedFor ?? '');
   if (vote.byteLength > MAX_VOTE_BYTES)
     throw new Error(`a member id has ${vote.byteLength} bytes: at most ${MAX_VOTE_BYTES} fit`);
-  writeUint64(slot, sequence, 4);
-  writeUint64(slot, value.boot, 12);
-  writeUint64(slot, value.term, 20);
-  writeUint64(slot, value.lastIndex, 28);
-  writeUint64(slot, value.lastTerm, 36);
-  slot.writeUInt32BE(value.lastCrc, 44);
-  slot[HEADER_BYTES] = vote.byteLength;
-  slot.set(vote, HEADER_BYTES + 1);
-  slot.writeUInt32BE(crc32(slot.subarray(4)), 0);
-  return slot;
+  writeUint64(payload, value.boot, 0);
+  writeUint64(payload, value.term, 8);
+  writeUint64(payload, value.lastIndex, 16);
+  writeUint64(payload, value.lastTerm, 24);
+  payload.writeUInt32BE(value.lastCrc, 32);
+  payload[VOTE_AT] = vote.byteLength;
+  payload.set(vote, VOTE_AT + 1);
+  return payload;
 }
 
-function decodeSlot(bytes: Uint8Array, slot: number): { sequence: number; value: MarkValue } | null {
-  const at = slot * SLOT_STRIDE_BYTES;
-  if (bytes.byteLength < at + SLOT_BYTES) return null;
-  const data = Buffer.from(bytes.buffer, bytes.byteOffset + at, SLOT_BYTES);
-  const sequence = readUint64(data, 4);
-  if (crc32(data.subarray(4)) !== data.readUInt32BE(0) || sequence === 0) return null;
-  const voteBytes = data[HEADER_BYTES] ?? 0;
-  const vote = data.toString('utf8', HEADER_BYTES + 1, HEADER_BYTES + 1 + voteBytes);
+function decode(payload: Buffer): MarkValue {
+  const vote = payload.toString('utf8', VOTE_AT + 1, VOTE_AT + 1 + payload.readUInt8(VOTE_AT));
   return {
-    sequence,
-    value: {
-      boot: readUint64(data, 12),
-      term: readUint64(data, 20),
-      votedFor: vote === '' ? null : vote,
-      lastIndex: readUint64(data, 28),
-      lastTerm: readUint64(data, 36),
-      lastCrc: data.readUInt32BE(44),
-    },
+    boot: readUint64(payload, 0),
+    term: readUint64(payload, 8),
+    votedFor: vote === '' ? null : vote,
+    lastIndex: readUint64(payload, 16),
+    lastTerm: readUint64(payload, 24),
+    lastCrc: payload.readUInt32BE(32),
   };
 }

@@ -1,10 +1,8 @@
-import { crc32 } from 'node:zlib';
-import type { Disk, FixedFile } from '../../platform/disk/disk.ts';
+import type { Disk } from '../../platform/disk/disk.ts';
+import { TwoSlotFile } from '../../platform/disk/two-slot-file.ts';
 
-/** The slots are in different pages, so that a torn write damages only one. */
-const SLOT_STRIDE_BYTES = 4096;
-const SLOTS = 2;
-const SLOT_BYTES = 12;
+/** The count is the sequence number of a slot. */
+const NO_PAYLOAD = Buffer.alloc(0);
 /** One write in 256 is synced. Only a power cut can lose those between. */
 const SYNC_EVERY = 256;
 
@@ -13,23 +11,16 @@ const SYNC_EVERY = 256;
  * writes vanish. It is updated after each synced write, so it never counts more than the store has.
  */
 export class StoreMark {
-  readonly #file: FixedFile;
+  readonly #file: TwoSlotFile;
   readonly #onFailure: (error: unknown) => void;
   #value: number;
   #written: number;
-  /** The slot for the next value: never that of the newest value, which a torn write would destroy. */
-  #slot: number;
   #writing: Promise<void> | null = null;
 
-  private constructor(
-    file: FixedFile,
-    found: { readonly value: number; readonly slot: number },
-    onFailure: (error: unknown) => void,
-  ) {
+  private constructor(file: TwoSlotFile, value: number, onFailure: (error: unknown) => void) {
     this.#file = file;
-    this.#value = found.value;
-    this.#written = found.value;
-    this.#slot = (found.slot + 1) % SLOTS;
+    this.#value = value;
+    this.#written = value;
     this.#onFailure = onFailure;
   }
 
@@ -39,12 +30,8 @@ export class StoreMark {
     path: string,
     onFailure: (error: unknown) => void,
   ): Promise<{ readonly mark: StoreMark; readonly value: number | null }> {
-    const file = await disk.openFixedFile(path, SLOTS * SLOT_STRIDE_BYTES);
-    const bytes = await file.read();
-    const values = Array.from({ length: SLOTS }, (_, slot) => decodeSlot(bytes, slot) ?? -1);
-    const newest = Math.max(...values);
-    const found = { value: Math.max(0, newest), slot: values.indexOf(newest) };
-    return { mark: new StoreMark(file, found, onFailure), value: newest < 0 ? null : newest };
+    const { file, newest } = await TwoSlotFile.open(disk, path, NO_PAYLOAD.byteLength);
+    return { mark: new StoreMark(file, newest?.sequence ?? 0, onFailure), value: newest?.sequence ?? null };
   }
 
   /** Writes the new value soon. Values set during a write share the next one. */
@@ -64,8 +51,7 @@ export class StoreMark {
       while (this.#written < this.#value) {
         const value = this.#value;
         const sync = Math.floor(value / SYNC_EVERY) > Math.floor(this.#written / SYNC_EVERY);
-        await this.#file.writeAt(this.#slot * SLOT_STRIDE_BYTES, encodeSlot(value), { sync });
-        this.#slot = (this.#slot + 1) % SLOTS;
+        await this.#file.write({ sequence: value, payload: NO_PAYLOAD }, sync);
         this.#written = value;
       }
     } catch (error) {
@@ -75,20 +61,4 @@ export class StoreMark {
       this.#writing = null;
     }
   }
-}
-
-function encodeSlot(value: number): Uint8Array {
-  const slot = Buffer.alloc(SLOT_BYTES);
-  slot.writeBigUInt64BE(BigInt(value), 4);
-  slot.writeUInt32BE(crc32(slot.subarray(4)), 0);
-  return slot;
-}
-
-/** Returns `null` if the slot is damaged. A slot of zeros was never written and counts as 0. */
-function decodeSlot(bytes: Uint8Array, slot: number): number | null {
-  const at = slot * SLOT_STRIDE_BYTES;
-  if (bytes.byteLength < at + SLOT_BYTES) return null;
-  const data = Buffer.from(bytes.buffer, bytes.byteOffset + at, SLOT_BYTES);
-  if (data.every((byte) => byte === 0)) return 0;
-  return crc32(data.subarray(4)) === data.readUInt32BE(0) ? Number(data.readBigUInt64BE(4)) : null;
 }
