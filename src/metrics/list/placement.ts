@@ -1,4 +1,5 @@
 import { gauge } from '../metric.ts';
+import type { Scrape } from '../sources.ts';
 
 const URGENCIES = ['needed', 'optional'] as const;
 
@@ -19,11 +20,7 @@ export const PLACEMENT_METRICS = [
       ),
     { urgency: URGENCIES },
   ),
-  gauge(
-    'resources_protected',
-    'Resources that cannot be deleted',
-    ({ node }) => [...node.state.resources.values()].filter((row) => row.protected).length,
-  ),
+  gauge('resources_protected', 'Resources that cannot be deleted', protectedResources),
   gauge(
     'placement_leaderless',
     'Shards without a serving leader, including shards not placed yet',
@@ -54,11 +51,7 @@ export const PLACEMENT_METRICS = [
     'Shards that are not led in the first of their leader zones',
     ({ placement }) => placement.rules.reduce((sum, row) => sum + row.ledElsewhere, 0),
   ),
-  gauge(
-    'placement_resources_protected',
-    'Resources that cannot be deleted',
-    ({ placement }) => placement.protectedResources,
-  ),
+  gauge('placement_resources_protected', 'Deprecated: use evenkeel_resources_protected', protectedResources),
   gauge(
     'placement_below_min_in_sync',
     'Shards that refuse appends because too few copies are in sync',
@@ -95,3 +88,7 @@ export const PLACEMENT_METRICS = [
     ({ placement }) => placement.actual.copySpreadTotal,
   ),
 ];
+
+function protectedResources({ placement }: Scrape): number {
+  return placement.protectedResources;
+}
