@@ -5,16 +5,14 @@ import {
   withMode,
   withOverride,
 } from '../../placement/model/index.ts';
-import { labelsProblem, type Command } from '../command/index.ts';
+import { labelsProblem, type CommandOf } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { unknownBroker } from './broker.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-
 /** Begins, prolongs or ends a mode. A mode is small, and an operator needs it even if the state is full. */
-export function setMode(state: ClusterState, change: Of<'setMode'>): Outcome {
+export function setMode(state: ClusterState, change: CommandOf<'setMode'>): Outcome {
   const row = state.brokers.get(change.broker);
   if (row === undefined) return unknownBroker(change.broker);
   const refusal = modeRefusal(state.brokers, change);
@@ -33,7 +31,10 @@ export function* endModes(state: ClusterState): Sliced<Outcome> {
   return done({});
 }
 
-export function overrideBroker(state: ClusterState, { broker, change }: Of<'overrideBroker'>): Outcome {
+export function overrideBroker(
+  state: ClusterState,
+  { broker, change }: CommandOf<'overrideBroker'>,
+): Outcome {
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);
   const next = withOverride(row, change);

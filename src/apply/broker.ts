@@ -11,19 +11,17 @@ import {
   withoutCondition,
   withoutCopy,
 } from '../../placement/model/index.ts';
-import { evictionProblem, MAX_BROKERS, MAX_STORE_ID_BYTES, type Command } from '../command/index.ts';
+import { evictionProblem, MAX_BROKERS, MAX_STORE_ID_BYTES, type CommandOf } from '../command/index.ts';
 import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from './row.ts';
 import { noneNamed } from '../errors.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-
 /** Registers a broker as a new incarnation (`docs/protocol.md`). */
 export function* registerBroker(
   state: ClusterState,
-  { broker, lineage }: Of<'registerBroker'>,
+  { broker, lineage }: CommandOf<'registerBroker'>,
 ): Sliced<Outcome> {
   const before = state.brokers.get(broker.id);
   const barred = evictionProblem(before, state.timeMs);
@@ -124,7 +122,7 @@ function restaged(row: AssignmentRow, broker: string, incarnation: number): RowP
 }
 
 /** Marks an incarnation of a broker as down or left, as the Raft leader decided. */
-export function* setLifecycle(state: ClusterState, command: Of<'setLifecycle'>): Sliced<Outcome> {
+export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecycle'>): Sliced<Outcome> {
   const { broker, lifecycle } = command;
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);
@@ -156,7 +154,7 @@ export function* setLifecycle(state: ClusterState, command: Of<'setLifecycle'>):
  */
 export function* silenceCopies(
   state: ClusterState,
-  command: Pick<Of<'setLifecycle'>, 'broker' | 'unheard'>,
+  command: Pick<CommandOf<'setLifecycle'>, 'broker' | 'unheard'>,
   { mayStillCopy }: { readonly mayStillCopy: boolean },
 ): Sliced<void> {
   const { broker } = command;
@@ -174,7 +172,7 @@ export function* silenceCopies(
   }
 }
 
-export function setDrain(state: ClusterState, { broker, drain }: Of<'setDrain'>): Outcome {
+export function setDrain(state: ClusterState, { broker, drain }: CommandOf<'setDrain'>): Outcome {
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);
   const next = withDrain(row, drain);
@@ -182,7 +180,7 @@ export function setDrain(state: ClusterState, { broker, drain }: Of<'setDrain'>)
   return done({ lifecycle: next.lifecycle });
 }
 
-export function* removeBroker(state: ClusterState, command: Of<'removeBroker'>): Sliced<Outcome> {
+export function* removeBroker(state: ClusterState, command: CommandOf<'removeBroker'>): Sliced<Outcome> {
   const { broker, incarnation } = command;
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);

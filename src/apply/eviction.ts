@@ -5,20 +5,18 @@ import {
   isServing,
   readmitted,
 } from '../../placement/model/index.ts';
-import type { Command } from '../command/index.ts';
+import type { CommandOf } from '../command/index.ts';
 import type { BrokerRow, ClusterState } from '../state/index.ts';
 import { silenceCopies, unknownBroker } from './broker.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { rowsOn } from './row.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-
 /**
  * Evicts a broker. The entry itself checks what depends on the broker, so two evictions at once cannot take the last two
  * copies of a shard. It removes no copy, and leaves a last copy in the in-sync set.
  */
-export function* evictBroker(state: ClusterState, command: Of<'evictBroker'>): Sliced<Outcome> {
+export function* evictBroker(state: ClusterState, command: CommandOf<'evictBroker'>): Sliced<Outcome> {
   const { broker, unresponsive, force } = command;
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);
@@ -37,7 +35,7 @@ function whySpared(state: ClusterState, row: BrokerRow, incarnation: number): st
   return evictionUnderWay(state.brokers.values(), (id) => state.copies.has(id));
 }
 
-function* costOf(state: ClusterState, command: Of<'evictBroker'>): Sliced<EvictionCost> {
+function* costOf(state: ClusterState, command: CommandOf<'evictBroker'>): Sliced<EvictionCost> {
   const cost = new EvictionCost(command.broker, state.brokers, new Set(command.unheard));
   for (const row of yield* rowsOn(state, command.broker)) {
     const resource = resourceOf(state, row.shard);
@@ -49,7 +47,7 @@ function* costOf(state: ClusterState, command: Of<'evictBroker'>): Sliced<Evicti
 }
 
 /** Lets an evicted broker register again. It has `left` until it does. */
-export function readmitBroker(state: ClusterState, { broker }: Of<'readmitBroker'>): Outcome {
+export function readmitBroker(state: ClusterState, { broker }: CommandOf<'readmitBroker'>): Outcome {
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);
   if (row.evicted !== undefined) state.putBroker(readmitted(row));

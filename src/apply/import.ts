@@ -6,7 +6,7 @@ import {
   protectionRefusal,
   SHARD_BYTES,
   stopsProblem,
-  type Command,
+  type CommandOf,
 } from '../command/index.ts';
 import {
   compareStrings,
@@ -23,18 +23,17 @@ import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { newCreatedRevision } from './resource.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
 /** Keeps one part of an import. Readers do not see its rows until the import is committed. */
-export function importPart(state: ClusterState, { type: _type, ...part }: Of<'importPart'>): Outcome {
+export function importPart(state: ClusterState, { type: _type, ...part }: CommandOf<'importPart'>): Outcome {
   const full = growthProblem(state, `part ${part.part} of import ${part.importId}`, bytesOf(part));
   if (full !== null) return full;
   state.imports.stage(part, { index: state.appliedIndex, timeMs: state.timeMs });
   return done({ part: part.part });
 }
 
-export function abortImport(state: ClusterState, { importId }: Of<'abortImport'>): Outcome {
+export function abortImport(state: ClusterState, { importId }: CommandOf<'abortImport'>): Outcome {
   if (!state.imports.has(importId)) {
     return refuse('not_found', `there is no import ${importId}: it was committed, aborted, or has expired`);
   }
@@ -43,7 +42,7 @@ export function abortImport(state: ClusterState, { importId }: Of<'abortImport'>
 }
 
 /** Replaces the state by the staged parts. All checks come before the first write, so it writes all or nothing. */
-export function* importCommit(state: ClusterState, command: Of<'importCommit'>): Sliced<Outcome> {
+export function* importCommit(state: ClusterState, command: CommandOf<'importCommit'>): Sliced<Outcome> {
   const { importId, parts: count, overwrite, recovers, stops = [] } = command;
   const parts = state.imports.collect(importId, count);
   if (parts === null) {

@@ -8,16 +8,14 @@ import {
   type Aim,
   type LayoutHeader,
 } from '../../placement/model/index.ts';
-import type { Command } from '../command/index.ts';
+import type { CommandOf } from '../command/index.ts';
 import { inShardOrder, ShardMap, type AssignmentRow, type ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { FINDS_PER_WRITE } from './row.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-
 /** Keeps one part of a layout. The last part has the header, and makes all parts visible at once. */
-export function* layoutPart(state: ClusterState, { part, aims, last }: Of<'layout'>): Sliced<Outcome> {
+export function* layoutPart(state: ClusterState, { part, aims, last }: CommandOf<'layout'>): Sliced<Outcome> {
   if (part === 0) state.dropLayoutParts();
   const expected = state.layoutParts.rows.size;
   if (part !== expected) return refuse('stale', `part ${part} of a layout came in place of part ${expected}`);
@@ -68,7 +66,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
 }
 
 /** Lets the optional moves of the layout that stands start. */
-export function approveLayout(state: ClusterState, { id }: Of<'approveLayout'>): Outcome {
+export function approveLayout(state: ClusterState, { id }: CommandOf<'approveLayout'>): Outcome {
   const { layout } = state;
   const refusal = verdictRefusal(state, id);
   if (layout === null || refusal !== null) return refuse('refused', String(refusal));
@@ -77,7 +75,7 @@ export function approveLayout(state: ClusterState, { id }: Of<'approveLayout'>):
 }
 
 /** Gives up the optional moves that have not started. Drains, restores and moves in flight go on. */
-export function* discardLayout(state: ClusterState, { id }: Of<'discardLayout'>): Sliced<Outcome> {
+export function* discardLayout(state: ClusterState, { id }: CommandOf<'discardLayout'>): Sliced<Outcome> {
   const { layout } = state;
   const refusal = verdictRefusal(state, id);
   if (layout === null || refusal !== null) return refuse('refused', String(refusal));

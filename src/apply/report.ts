@@ -1,14 +1,13 @@
 import { confirmed, inSyncEvent, synced, withCondition } from '../../placement/model/index.ts';
-import type { Command, RowResult } from '../command/index.ts';
+import type { CommandOf, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, servingIn } from './row.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-type Reported = Of<'report'>['shards'][number];
+type Reported = CommandOf<'report'>['shards'][number];
 
 /** Writes a leader's report: which copies are in sync, and whether a fenced leader has drained. */
-export function* report(state: ClusterState, command: Of<'report'>): Sliced<Outcome> {
+export function* report(state: ClusterState, command: CommandOf<'report'>): Sliced<Outcome> {
   const refusal = notServing(state, command);
   if (refusal !== null) return refusal;
   const results: RowResult[] = [];
@@ -20,7 +19,7 @@ export function* report(state: ClusterState, command: Of<'report'>): Sliced<Outc
 }
 
 /** Makes shards active whose named leader confirms that it serves them. */
-export function* confirm(state: ClusterState, command: Of<'confirm'>): Sliced<Outcome> {
+export function* confirm(state: ClusterState, command: CommandOf<'confirm'>): Sliced<Outcome> {
   const refusal = notServing(state, command);
   if (refusal !== null) return refusal;
   const results: RowResult[] = [];
@@ -37,7 +36,7 @@ export function* confirm(state: ClusterState, command: Of<'confirm'>): Sliced<Ou
 }
 
 /** Writes what a broker's process says about itself: that it is stopping, or how its disk is. */
-export function setCondition(state: ClusterState, command: Of<'setCondition'>): Outcome {
+export function setCondition(state: ClusterState, command: CommandOf<'setCondition'>): Outcome {
   const refusal = notServing(state, command);
   const row = state.brokers.get(command.broker);
   if (refusal === null && row !== undefined) state.putBroker(withCondition(row, command));

@@ -6,7 +6,7 @@ import {
   parseShard,
   resourceChanges,
   SHARD_BYTES,
-  type Command,
+  type CommandOf,
   type ResourceChange,
   type ResourceCommand,
 } from '../command/index.ts';
@@ -14,8 +14,6 @@ import type { ClusterState, ResourceRow } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
-
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
 
 /** Creates, alters and deletes resources. All checks come before the first write, so it writes all or nothing. */
 export function* changeResources(state: ClusterState, command: ResourceCommand): Sliced<Outcome> {
@@ -79,7 +77,7 @@ function* resend(state: ClusterState, resource: ResourceRow): Sliced<void> {
 }
 
 /** Abandons the records of a shard. It deletes the assignment, and the next pass places the shard empty. */
-export function abandonShard(state: ClusterState, command: Of<'abandonShard'>): Outcome {
+export function abandonShard(state: ClusterState, command: CommandOf<'abandonShard'>): Outcome {
   const { shard, expectedGeneration } = command;
   if (parseShard(shard) === null) return refuse('invalid_argument', notAShard(shard));
   const row = state.assignments.get(shard);

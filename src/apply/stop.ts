@@ -5,20 +5,18 @@ import {
   type Scope,
   type Stop,
 } from '../../placement/model/index.ts';
-import type { Command } from '../command/index.ts';
+import type { CommandOf } from '../command/index.ts';
 import { noneNamed, noResource } from '../errors.ts';
 import type { ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-
 /** Begins, prolongs or ends the pause of a broker or resource. */
-export function setPause(state: ClusterState, command: Of<'setPause'>): Outcome {
+export function setPause(state: ClusterState, command: CommandOf<'setPause'>): Outcome {
   return setStops(state, command, withPause(state.stops, command, state.timeMs));
 }
 
 /** Keeps the moves of a scope from starting. The Raft leader then ends those in flight. */
-export function cancelMoves(state: ClusterState, command: Of<'cancelMoves'>): Outcome {
+export function cancelMoves(state: ClusterState, command: CommandOf<'cancelMoves'>): Outcome {
   return setStops(state, command, withCancellation(state.stops, command));
 }
 

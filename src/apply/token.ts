@@ -1,12 +1,10 @@
-import { EXPIRED_TOKEN_KEPT_MS, MAX_TOKENS, type Command } from '../command/index.ts';
+import { EXPIRED_TOKEN_KEPT_MS, MAX_TOKENS, type CommandOf } from '../command/index.ts';
 import type { ClusterState, TokenRow } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
 import { noneNamed } from '../errors.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-
 /** Adds a token, and deletes those that expired long ago. It also works while the state is full. */
-export function createToken(state: ClusterState, { token }: Of<'createToken'>): Outcome {
+export function createToken(state: ClusterState, { token }: CommandOf<'createToken'>): Outcome {
   const { id, name, bootstrap, createdAtMs } = token;
   // Every node proposes the bootstrap token.
   if (bootstrap && state.tokens.has(id)) return done({ id });
@@ -25,7 +23,7 @@ export function createToken(state: ClusterState, { token }: Of<'createToken'>): 
   return done({ id });
 }
 
-export function revokeToken(state: ClusterState, { name }: Of<'revokeToken'>): Outcome {
+export function revokeToken(state: ClusterState, { name }: CommandOf<'revokeToken'>): Outcome {
   const row = named(state, name);
   if (row === undefined) return refuse('not_found', noneNamed('token', name));
   if (row.bootstrap) state.tokenTable.put(row.id, { ...row, revoked: true });
@@ -33,7 +31,7 @@ export function revokeToken(state: ClusterState, { name }: Of<'revokeToken'>): O
   return done({ id: row.id });
 }
 
-export function useTokens(state: ClusterState, { ids, atMs }: Of<'useTokens'>): Outcome {
+export function useTokens(state: ClusterState, { ids, atMs }: CommandOf<'useTokens'>): Outcome {
   for (const id of ids) {
     const row = state.tokens.get(id);
     if (row !== undefined && atMs > (row.lastUsedAtMs ?? -1))

@@ -15,11 +15,10 @@ import {
   type ResourceChange,
 } from './resource-change.ts';
 import { selects } from './selector.ts';
-import type { Command, Selection } from './types.ts';
+import type { CommandOf, Selection } from './types.ts';
 
-type Of<T extends Command['type']> = Extract<Command, { type: T }>;
-type OfOne = Of<'createResource' | 'alterResource' | 'deleteResource'>;
-type OfMany = Of<'alterResources' | 'deleteResources' | 'applyResources'>;
+type OfOne = CommandOf<'createResource' | 'alterResource' | 'deleteResource'>;
+type OfMany = CommandOf<'alterResources' | 'deleteResources' | 'applyResources'>;
 type Steps<T> = Generator<void, T, void>;
 
 /** The commands that create, alter or delete resources. */
@@ -59,7 +58,7 @@ export function* resourceChanges(
 /** Returns the resource that a command names, if it exists at the expected revision. */
 export function namedResource(
   { resources }: ResourceState,
-  command: Omit<Of<'deleteResource'>, 'type'>,
+  command: Omit<CommandOf<'deleteResource'>, 'type'>,
 ): ResourceRow | Refusal {
   const { kind, name, expectedRevision: expected } = command;
   const row = resources.get(resourceKey(command));
@@ -105,7 +104,7 @@ function* changesOfMany(state: ResourceState, command: OfMany): Steps<ResourceCh
 
 function* changesOfSelection(
   state: ResourceState,
-  command: Of<'alterResources' | 'deleteResources'>,
+  command: CommandOf<'alterResources' | 'deleteResources'>,
 ): Steps<ResourceChange[] | Refusal> {
   const { kind, selector } = command.selection;
   const rows = yield* selected(state, command.selection);
@@ -128,7 +127,7 @@ function* changesOfSelection(
 
 function* differences(
   state: ResourceState,
-  { resources, prune }: Of<'applyResources'>,
+  { resources, prune }: CommandOf<'applyResources'>,
 ): Steps<ResourceChange[] | Refusal> {
   const changes: ResourceChange[] = [];
   const listed = new Set<string>();

@@ -234,6 +234,9 @@ export type Command = {
   [T in keyof typeof COMMANDS]: { readonly type: T } & RowOf<(typeof COMMANDS)[T]>;
 }[keyof typeof COMMANDS];
 
+/** The command of one type. */
+export type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>;
+
 /**
  * Clients' commands that add something. They are refused while the disks of the members are nearly full, so that the
  * cluster's own entries, and those by which an operator helps it, fit for longer.
