@@ -4,6 +4,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk/disk.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import { decodeLeniently } from '../platform/encoding/text-file.ts';
+import { Backoff } from '../platform/backoff.ts';
 
 /** A file of keys is read again after this time, so that keys change without a restart. */
 export const KEY_FILE_MAX_AGE_MS = 10_000;
@@ -11,8 +12,7 @@ export const KEY_URL_MAX_AGE_MS = 10 * 60_000;
 /** A JWT with an unknown key makes the node fetch the keys again, once they are this old. */
 const UNKNOWN_KEY_AGE_MS = 30_000;
 const FETCH_TIMEOUT_MS = 5_000;
-const BACKOFF_MIN_MS = 1_000;
-const BACKOFF_MAX_MS = 30_000;
+const BACKOFF = { firstMs: 1_000, maxMs: 30_000 };
 
 export interface Surroundings {
   readonly clock: Clock;
@@ -33,7 +33,7 @@ export class IssuerKeys {
   #readAtMs = -Infinity;
   #reading: Promise<void> | null = null;
   /** Null unless the last attempt to read them failed. */
-  #outage: { readonly reason: string; readonly backoffMs: number; readonly retryAtMs: number } | null = null;
+  #outage: { readonly reason: string; readonly backoff: Backoff; readonly retryAtMs: number } | null = null;
 
   private constructor(source: string, parse: ParseKeys, around: Surroundings) {
     this.#source = source;
@@ -98,9 +98,8 @@ export class IssuerKeys {
     const effect = this.#keys === null ? 'logins by JWT fail' : 'keeping the last ones';
     if (reason !== this.#outage?.reason)
       logger.warn({ source: this.#source, reason }, `the keys of the JWT issuer cannot be read: ${effect}`);
-    const backoffMs =
-      this.#outage === null ? BACKOFF_MIN_MS : Math.min(2 * this.#outage.backoffMs, BACKOFF_MAX_MS);
-    this.#outage = { reason, backoffMs, retryAtMs: clock.now() + backoffMs };
+    const backoff = this.#outage?.backoff ?? new Backoff(BACKOFF);
+    this.#outage = { reason, backoff, retryAtMs: clock.now() + backoff.next() };
   }
 }
 

@@ -7,6 +7,7 @@ import type { Disk } from '../platform/disk/disk.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Listener, Net, Route } from '../platform/net/net.ts';
 import { logGiveUp } from '../platform/give-up.ts';
+import { CLOSE } from '../platform/net/close-codes.ts';
 import { Confirmer } from './confirmer.ts';
 import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy/protocol.ts';
 import { CopyReporter } from './copy-reporter.ts';
@@ -142,7 +143,7 @@ export class Broker {
     if (parts === null) return;
     parts.client.stop();
     parts.keeper.close();
-    for (const source of [...this.#sources]) source.close(1001, 'the broker stops');
+    for (const source of [...this.#sources]) source.close(CLOSE.draining, 'the broker stops');
     await parts.listener.close();
     await parts.directory.close();
   }

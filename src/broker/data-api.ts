@@ -1,7 +1,7 @@
-import { CLOSE } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Connection } from '../platform/net/net.ts';
 import { parseStrictJson } from '../platform/encoding/strict-json.ts';
+import { CLOSE } from '../platform/net/close-codes.ts';
 import { MAX_RECORDS_PER_APPEND, type LedShard } from './led-shard.ts';
 
 /** How clients append and read, at `/data` of the address named `data`: JSON in text frames, shaped as at `/broker`. */

@@ -1,6 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net/net.ts';
+import { Backoff } from '../platform/backoff.ts';
+import { sleep } from '../platform/waits.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
 import { JointWork } from './joint-work.ts';
@@ -10,8 +12,7 @@ import { readTokenWithin, type TokenSource } from './token-source.ts';
 const CONNECT_TIMEOUT_MS = 2_000;
 /** How long after the call's deadline the client still waits for the node's own answer, ms. */
 const ANSWER_GRACE_MS = 500;
-const FIRST_RETRY_MS = 50;
-const MAX_RETRY_MS = 500;
+const BACKOFF = { firstMs: 50, maxMs: 500 };
 /** How long a call may take with its retries unless the client is given another time, ms. */
 export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
 
@@ -148,8 +149,9 @@ export class AdminClient {
   async #retry(attempt: Attempt): Promise<AdminAnswer> {
     const write = 'requestId' in attempt.params;
     let uncertain = false;
-    let delayMs = FIRST_RETRY_MS;
+    const backoff = new Backoff(BACKOFF);
     for (let tries = 1; ; tries += 1) {
+      const delayMs = backoff.next();
       let link: RpcLink | null = null;
       try {
         link = this.#link?.lost === false ? this.#link : await this.#dialing.join(attempt.expiresAt);
@@ -169,8 +171,7 @@ export class AdminClient {
         const hopeless = !error.retriable || (error.code === 'unreachable' && !sent && !uncertain);
         if (hopeless || remainingMs <= delayMs) throw conclude(error, { write, uncertain, tries });
       }
-      await this.#sleep(delayMs);
-      delayMs = Math.min(delayMs * 2, MAX_RETRY_MS);
+      await sleep(this.#clock, delayMs);
     }
   }
 
@@ -208,10 +209,6 @@ export class AdminClient {
     if (failed !== this.#link) return;
     if (failed.lost || this.#endpoints.length > 1) this.#disconnect();
     this.#next += 1;
-  }
-
-  #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => void this.#clock.setTimeout(resolve, delayMs));
   }
 }
 

@@ -1,10 +1,10 @@
 import type { Clock, Timer } from '../platform/clock.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Connection, Net } from '../platform/net/net.ts';
+import { CLOSE } from '../platform/net/close-codes.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
-const CLOSE_NORMAL = 1000;
 
 /** A message that a node sends to a watch: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
 export interface Notification {
@@ -88,7 +88,7 @@ export class RpcLink {
   }
 
   close(): void {
-    this.#connection.close(CLOSE_NORMAL, '');
+    this.#connection.close(CLOSE.normal, '');
     this.#lose('the client closed it');
   }
 

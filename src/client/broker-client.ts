@@ -2,7 +2,6 @@ import type { Timer } from '../platform/clock.ts';
 import type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
 import {
   BROKER_PATH,
-  CLOSE,
   JSON_SUBPROTOCOL,
   MAX_BROKER_PUSH_BYTES,
   MSGPACK_SUBPROTOCOL,
@@ -14,6 +13,8 @@ import {
 } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import { Backoff } from '../platform/backoff.ts';
+import { CLOSE } from '../platform/net/close-codes.ts';
 import { BrokerConnection } from './broker-connection.ts';
 import type { BrokerClientOptions } from './broker-client-options.ts';
 import { BrokerView } from './broker-view.ts';
@@ -25,9 +26,8 @@ import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const REQUEST_TIMEOUT_MS = 12_000;
-/** The wait between attempts to reach a node doubles from the first to the last value, with jitter. */
-const FIRST_BACKOFF_MS = 50;
-const LAST_BACKOFF_MS = 2_000;
+/** The waits between attempts to reach a node. */
+const BACKOFF = { firstMs: 50, maxMs: 2_000 };
 /** The most shards in one report or confirmation. */
 const SHARDS_PER_REQUEST = 1_000;
 
@@ -49,7 +49,7 @@ export class BrokerClient {
   #lifecycle: Lifecycle = 'live';
   #heartbeatMs = 0;
   #endpoint: number;
-  #backoffMs = FIRST_BACKOFF_MS;
+  readonly #backoff = new Backoff(BACKOFF);
   #timer: Timer | null = null;
   #heartbeats: Heartbeats | null = null;
   #ready = false;
@@ -86,7 +86,7 @@ export class BrokerClient {
     this.#stopped = true;
     this.#lease.end();
     this.#clearTimers();
-    this.#connection?.close(1000, 'the broker stops');
+    this.#connection?.close(CLOSE.normal, 'the broker stops');
     this.#connection = null;
     this.#ready = false;
   }
@@ -252,7 +252,7 @@ export class BrokerClient {
       return;
     }
     if (this.#stopped) {
-      connection.close(1000, 'the broker stops');
+      connection.close(CLOSE.normal, 'the broker stops');
       return;
     }
     this.#connection = connection;
@@ -270,7 +270,7 @@ export class BrokerClient {
     const registered = await this.#register(connection);
     if (this.#connection !== connection || registered === undefined) return;
     this.#ready = true;
-    this.#backoffMs = FIRST_BACKOFF_MS;
+    this.#backoff.reset();
     const { clock, handlers, store } = this.#options;
     const onAnswer = (answer: BrokerAnswers['heartbeat']): void => {
       this.#lifecycle = answer.lifecycle;
@@ -431,9 +431,7 @@ export class BrokerClient {
   #scheduleDial(): void {
     if (this.#stopped || this.#timer !== null) return;
     const { clock, random } = this.#options;
-    const jitter = 0.5 + random.nextUint32() / 2 ** 33;
-    this.#timer = clock.setTimeout(() => unawaited(this.#dial()), this.#backoffMs * jitter);
-    this.#backoffMs = Math.min(this.#backoffMs * 2, LAST_BACKOFF_MS);
+    this.#timer = clock.setTimeout(() => unawaited(this.#dial()), this.#backoff.next(random));
   }
 
   #clearTimers(): void {

@@ -1,13 +1,6 @@
 import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-
-/** Rejects with `unreachable` and this message unless the promise settles within `ms`. */
-export function within<T>(clock: Clock, ms: number, promise: Promise<T>, message: string): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimeout(() => reject(new EvenkeelError('unreachable', message)), Math.max(0, ms));
-    promise.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
-  });
-}
+import { within } from '../platform/waits.ts';
 
 /** Work that concurrent calls need only once, such as a dial. Each call keeps its own time limit. */
 export class JointWork<T> {
@@ -43,6 +36,10 @@ export class JointWork<T> {
     const { result } = this.#running;
     if (this.#running.expiresAt <= expiresAt) return result;
     const leftMs = expiresAt - this.#clock.now();
-    return within(this.#clock, leftMs, result, 'the time limit passed before a node could be reached');
+    return within(this.#clock, leftMs, result, () =>
+      Promise.reject(
+        new EvenkeelError('unreachable', 'the time limit passed before a node could be reached'),
+      ),
+    );
   }
 }

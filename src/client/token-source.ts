@@ -1,6 +1,6 @@
 import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-import { within } from './joint-work.ts';
+import { within } from '../platform/waits.ts';
 
 /** A bearer token, or a function that returns the current one. */
 export type TokenSource = string | (() => string | Promise<string>);
@@ -22,10 +22,9 @@ export async function readToken(source: TokenSource): Promise<string> {
 
 /** Like `readToken`, and rejects with `unreachable` if the function takes longer than `limitMs`. */
 export function readTokenWithin(source: TokenSource, clock: Clock, limitMs: number): Promise<string> {
-  return within(
-    clock,
-    limitMs,
-    readToken(source),
-    'the time limit passed before the token function returned',
+  return within(clock, limitMs, readToken(source), () =>
+    Promise.reject(
+      new EvenkeelError('unreachable', 'the time limit passed before the token function returned'),
+    ),
   );
 }

@@ -2,6 +2,7 @@ import { failover } from '../../placement/index.ts';
 import { isServing, splitShard, type Step } from '../../placement/model/index.ts';
 import type { RowResult } from '../command/index.ts';
 import { ShardMap, type AssignmentRow } from '../state/index.ts';
+import { nextTurn } from '../platform/slices.ts';
 import { countRows, type PassesOptions } from './passes.ts';
 import { ROWS_PER_ENTRY, stepEntriesOf } from './placement-rows.ts';
 import { factsOf } from './planner/host.ts';
@@ -141,7 +142,7 @@ export class Failover {
 
   async *#slices<Item>(items: readonly Item[], size: number): AsyncGenerator<readonly Item[], void> {
     for (let at = 0; at < items.length && !this.#closed; at += size) {
-      if (at > 0) await new Promise<void>((resolve) => this.#options.clock.defer(resolve));
+      if (at > 0) await nextTurn(this.#options.clock);
       yield items.slice(at, at + size);
     }
   }

@@ -5,6 +5,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { Concerns } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import { nextTurn } from '../platform/slices.ts';
 import type { OpenPlan, PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects } from './planner/host.ts';
 import type { ControlLog } from './control-log.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
@@ -276,7 +277,7 @@ export class Passes {
       inFlight.add(job);
       if (inFlight.size >= ENTRIES_IN_FLIGHT) await Promise.race(inFlight);
       // Between two entries, the thread does other work.
-      await new Promise<void>((resolve) => this.#options.clock.defer(resolve));
+      await nextTurn(this.#options.clock);
     };
     try {
       for await (const entry of entriesOf(open, this.#options.state)) {

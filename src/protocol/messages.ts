@@ -14,16 +14,6 @@ export const MAX_BROKER_REQUEST_BYTES = 1024 * 1024;
 /** The largest frame a node sends: a chunk of 1,000 rows in which every string has its maximum length. */
 export const MAX_BROKER_PUSH_BYTES = 16 * 1024 * 1024;
 
-/** WebSocket close codes by reason. */
-export const CLOSE = {
-  draining: 1001,
-  refused: 1008,
-  tooLarge: 1009,
-  tryLater: 1013,
-  protocol: 4002,
-  replaced: 4003,
-} as const;
-
 /** A broker as watchers see it: the fields of the cluster file, and how to reach it. */
 export interface WatchedBroker extends Broker {
   readonly addresses: Readonly<Record<string, string>>;

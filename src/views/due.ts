@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import { DueLater, type DueRow } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
-import { inSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
 
 /** Lists what follows at a set time if nobody acts. @param nowMs - cluster time. */
 export async function listDue(state: StateView, clock: Clock, nowMs: number): Promise<DueRow[]> {

@@ -2,7 +2,8 @@ import type { Clock } from '../platform/clock.ts';
 import { Balance } from '../../placement/layout/index.ts';
 import { compareStrings, resourceKey, type Levels, type Snapshot } from '../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
-import { inSlices, perRevisionInSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
+import { perRevisionInSlices } from './per-revision.ts';
 
 /**
  * Counts leaders and copies by resource and broker. A broker has a column if it is live or has a copy.

@@ -1,4 +1,5 @@
-import { inSlices, perRevisionInSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
+import { perRevisionInSlices } from './per-revision.ts';
 
 const MAX_NAMED = 5;
 

@@ -1,5 +1,6 @@
 import { compareShards, splitShard } from '../../placement/model/index.ts';
-import { inSlices, perRevisionInSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
+import { perRevisionInSlices } from './per-revision.ts';
 
 /** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, and names the first. */
 export const countBelowMinInSync = perRevisionInSlices(async (state, clock) => {

@@ -1,7 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 import { compareStrings, splitShard } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
-import { inSlices, perRevisionInSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
+import { perRevisionInSlices } from './per-revision.ts';
 import { PASSING, unservedReason } from './unserved.ts';
 
 /** The state of a resource's shards and copies. */

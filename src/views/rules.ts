@@ -6,7 +6,8 @@ import {
   splitShard,
   type Resource,
 } from '../../placement/model/index.ts';
-import { inSlices, perRevisionInSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
+import { perRevisionInSlices } from './per-revision.ts';
 
 /** How well a resource keeps its constraints and leader zones. */
 export interface RulesRow {

@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import { compareShards, compareStrings, isServing, splitShard } from '../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../state/index.ts';
-import { inSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
 
 const MAX_NAMED = 5;
 

@@ -8,7 +8,8 @@ import {
   type ZonePolicy,
 } from '../../placement/model/index.ts';
 import type { AssignmentRow } from '../state/index.ts';
-import { inSlices, perRevisionInSlices } from './per-revision.ts';
+import { inSlices } from '../platform/slices.ts';
+import { perRevisionInSlices } from './per-revision.ts';
 
 /** The shards that break one zone policy. */
 export interface ZoneBreach {

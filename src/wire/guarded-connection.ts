@@ -3,7 +3,7 @@ import type { Credentials, Guard, Pass, Reader } from '../access/index.ts';
 import type { EvenkeelError } from '../errors.ts';
 import type { Connection } from '../platform/net/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
-import { CLOSE } from '../protocol/index.ts';
+import { CLOSE } from '../platform/net/close-codes.ts';
 
 /** A connection that has no principal after this time is closed. */
 export const LOGIN_TIMEOUT_MS = 10_000;

@@ -2,6 +2,8 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../protocol/index.ts';
 import type { Connection, Net } from '../../platform/net/net.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
 import {
   COPY_PATH,
   COPY_SUBPROTOCOL,
@@ -15,8 +17,8 @@ const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 const CONNECT_TIMEOUT_MS = 2_000;
 /** Wait before the next attempt to reach a leader, and before a refused request is repeated, ms. */
 const RETRY_MS = 200;
-/** A copy often sees a new epoch a moment before its leader, so the wait after a refusal starts here and doubles, ms. */
-const FIRST_RETRY_MS = 10;
+/** A copy often sees a new epoch a moment before its leader, so the wait after a refusal is short at first. */
+const AFTER_REFUSAL = { firstMs: 10, maxMs: RETRY_MS };
 
 export interface CopySinkOptions {
   readonly net: Net;
@@ -32,7 +34,7 @@ export interface CopySinkOptions {
 interface Followed {
   readonly log: ShardLog;
   readonly epoch: number;
-  retryMs: number;
+  readonly backoff: Backoff;
 }
 
 /** Copies every shard that one other broker leads, over one connection. It dials again until it is closed. */
@@ -65,7 +67,7 @@ export class CopySink {
   follow(log: ShardLog, epoch: number): void {
     const known = this.#followed.get(log.shard);
     if (known?.epoch === epoch && known.log === log) return;
-    this.#followed.set(log.shard, { log, epoch, retryMs: FIRST_RETRY_MS });
+    this.#followed.set(log.shard, { log, epoch, backoff: new Backoff(AFTER_REFUSAL) });
     this.#ask(log.shard, epoch);
   }
 
@@ -78,7 +80,7 @@ export class CopySink {
     const { clock } = this.#options;
     if (this.#timer !== null) clock.clearTimeout(this.#timer);
     for (const timer of this.#retries) clock.clearTimeout(timer);
-    this.#connection?.close(1000, 'nothing more to follow');
+    this.#connection?.close(CLOSE.normal, 'nothing more to follow');
     this.#connection = null;
   }
 
@@ -98,7 +100,7 @@ export class CopySink {
       return;
     }
     if (this.#closed) {
-      connection.close(1000, 'nothing more to follow');
+      connection.close(CLOSE.normal, 'nothing more to follow');
       return;
     }
     this.#connection = connection;
@@ -170,8 +172,7 @@ export class CopySink {
         const timer = this.#options.clock.setTimeout(() => {
           this.#retries.delete(timer);
           this.#ask(shard, epoch);
-        }, followed.retryMs);
-        followed.retryMs = Math.min(2 * followed.retryMs, RETRY_MS);
+        }, followed.backoff.next());
         this.#retries.add(timer);
       }
     }

@@ -1,5 +1,6 @@
-import { brokerCodec, CLOSE, MSGPACK_SUBPROTOCOL } from '../../protocol/index.ts';
+import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../protocol/index.ts';
 import type { Connection } from '../../platform/net/net.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { FollowMessage, LeadMessage } from './protocol.ts';
 import type { LedShard } from '../led-shard.ts';
 

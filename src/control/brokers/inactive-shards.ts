@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { StuckShards } from '../../node/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
+import { inSlices } from '../../platform/slices.ts';
 
 /** Rows to read before other work gets a turn. */
 const ROWS_PER_SLICE = 5_000;
@@ -25,13 +26,11 @@ export class InactiveShards {
     rows: readonly AssignmentRow[],
     current: (shard: string) => AssignmentRow | undefined,
   ): Promise<void> {
-    for (let at = 0; at < rows.length; at += ROWS_PER_SLICE) {
-      if (at > 0) await new Promise<void>((resolve) => this.#clock.defer(resolve));
-      for (const { shard } of rows.slice(at, at + ROWS_PER_SLICE)) {
-        const row = current(shard);
-        if (row !== undefined) this.note(row);
-      }
-    }
+    const note = ({ shard }: AssignmentRow): void => {
+      const row = current(shard);
+      if (row !== undefined) this.note(row);
+    };
+    await inSlices(rows, this.#clock, note, ROWS_PER_SLICE);
   }
 
   note(row: AssignmentRow): void {

@@ -6,6 +6,7 @@ import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../control-log.ts';
+import { nextTurn } from '../../platform/slices.ts';
 import {
   factsOf,
   InlinePlanner,
@@ -209,7 +210,7 @@ export class WorkerPlanner implements PlannerHost {
   ): AsyncGenerator<PlanLists[K], void> {
     const fetch = async (): Promise<PlannerCalls['rows']['answer']> => {
       // Between two messages, this thread does other work.
-      await new Promise<void>((resolve) => this.#clock.defer(resolve));
+      await nextTurn(this.#clock);
       return link.ask('rows', { plan, list });
     };
     let next = fetch();

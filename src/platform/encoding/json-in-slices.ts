@@ -1,5 +1,6 @@
 import type { Clock } from '../clock.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { nextTurn } from '../slices.ts';
 
 /** A value with at most this many nodes is written in one go. That takes about 0.1 ms. */
 const NODES_AT_ONCE = 500;
@@ -35,7 +36,7 @@ export async function jsonInSlices(value: unknown, clock: Clock, maxBytes: numbe
     chars += piece.length;
     if (chars < CHARS_PER_TURN) continue;
     chars = 0;
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    await nextTurn(clock);
   }
   return { pieces: text, bytes };
 }

@@ -5,11 +5,11 @@ import { handshakeOf } from './handshake.ts';
 import type { Connection, Handshake } from './net.ts';
 import type { ReadTurns } from './limits/read-turns.ts';
 import { Liveness, PING_EVERY_MS } from './silence.ts';
+import { CLOSE } from './close-codes.ts';
 
 /** How long a peer may take to reply to a close before its socket is dropped. */
 export const CLOSE_GRACE_MS = 1_000;
 const MAX_REASON_BYTES = 123;
-const CLOSE_TRY_LATER = 1013;
 
 /** What a listener sets for the connections that it accepts. */
 interface Accepted {
@@ -141,7 +141,7 @@ export class WebSocketConnection implements Connection {
         this.terminate();
       } else {
         this.close(
-          CLOSE_TRY_LATER,
+          CLOSE.tryLater,
           `no message and no reply to a ping for ${this.#silentMs / 1_000} s: connect again`,
         );
       }

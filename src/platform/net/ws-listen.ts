@@ -10,6 +10,7 @@ import { ReadTurns } from './limits/read-turns.ts';
 import { refuseRequest, refuseSocket } from './refusal.ts';
 import { SocketGate, type Restriction } from './limits/socket-gate.ts';
 import { CLOSE_GRACE_MS, WebSocketConnection } from './ws-connection.ts';
+import { CLOSE } from './close-codes.ts';
 
 /** The head of a request or upgrade: its size in bytes, and how long a client may take to send it, ms. */
 const HEAD_LIMITS = { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, connectionsCheckingInterval: 2_000 };
@@ -72,7 +73,7 @@ export async function listen(address: string, options: ListenOptions): Promise<L
   const close = async (): Promise<void> => {
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     gate.close();
-    for (const connection of open) connection.close(1001, 'shutting down');
+    for (const connection of open) connection.close(CLOSE.draining, 'shutting down');
     http.close();
     const drop = setTimeout(() => http.closeAllConnections(), CLOSE_GRACE_MS);
     await closed;

@@ -1,15 +1,11 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Guard } from '../../access/index.ts';
-import {
-  CLOSE,
-  JSON_SUBPROTOCOL,
-  MAX_BROKER_REQUEST_BYTES,
-  MSGPACK_SUBPROTOCOL,
-} from '../../protocol/index.ts';
+import { JSON_SUBPROTOCOL, MAX_BROKER_REQUEST_BYTES, MSGPACK_SUBPROTOCOL } from '../../protocol/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 import type { Change } from '../../state/index.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
 import { BrokerSession } from './session.ts';
 import { MAX_SNAPSHOTS_AT_ONCE } from './watch.ts';
 

@@ -2,7 +2,6 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Guard, Pass, Quota } from '../../access/index.ts';
 import {
   brokerCodec,
-  CLOSE,
   type BrokerAnswers,
   type BrokerCodec,
   type BrokerErrorBody,
@@ -23,6 +22,7 @@ import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { checkWatchStart } from '../watch-start.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
 import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { lastStart } from './last-start.ts';

@@ -4,6 +4,7 @@ import type { Random } from '../../platform/random.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Connection, Net } from '../../platform/net/net.ts';
+import { Backoff } from '../../platform/backoff.ts';
 import { PeerAddresses } from './addresses.ts';
 import { OutgoingCalls } from './calls.ts';
 import {
@@ -19,8 +20,7 @@ import type { MessagesHeader } from './header.ts';
 import { LANE_RULES, laneOf, laneOfCall, maxBufferedBefore } from './lanes.ts';
 import { SnapshotLane } from './snapshot-lane.ts';
 
-const BACKOFF_MIN_MS = 20;
-const BACKOFF_MAX_MS = 1_000;
+const BACKOFF = { firstMs: 20, maxMs: 1_000 };
 
 /**
  * - closed: not started, or stopped.
@@ -77,7 +77,7 @@ export class PeerLink {
   #header: MessagesHeader;
   /** `onUp` was called, and `onDown` not since. */
   #reported = false;
-  #backoffMs = BACKOFF_MIN_MS;
+  readonly #backoff = new Backoff(BACKOFF);
   #timer: Timer | null = null;
   /** Increases with each attempt and each stop. Events of an older attempt are ignored. */
   #attempt = 0;
@@ -214,7 +214,7 @@ export class PeerLink {
     this.#enter('open');
     this.#lanes = lanes;
     if (this.#isDistrusted) return this.#lost();
-    this.#backoffMs = BACKOFF_MIN_MS;
+    this.#backoff.reset();
     this.#complaints.clear();
     const before = this.#identity?.directoryId;
     if (before !== undefined && before !== identity.directoryId) {
@@ -255,10 +255,7 @@ export class PeerLink {
     if (reason !== this.#complaints.get(address))
       logger.warn({ peer, address, reason }, 'cannot connect to peer');
     this.#complaints.set(address, reason);
-    const part = random.nextUint32() / 0x1_0000_0000;
-    const delayMs = this.#backoffMs * (0.5 + part / 2);
-    this.#backoffMs = Math.min(this.#backoffMs * 2, BACKOFF_MAX_MS);
-    this.#timer = clock.setTimeout(() => this.#connect('connecting'), delayMs);
+    this.#timer = clock.setTimeout(() => this.#connect('connecting'), this.#backoff.next(random));
     this.#reportDown();
     if (error instanceof EvenkeelError && typeof error.data['reason'] === 'string')
       this.#options.onRefused(error.data['reason'], reason);

@@ -10,7 +10,7 @@ import {
 } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { errorOf } from '../../state/index.ts';
-import { inTurns } from '../../views/index.ts';
+import { inTurns } from '../../platform/slices.ts';
 import type { Answer, RpcContext } from './method.ts';
 import { isDryRun, priceIfAsked, type Trial } from './price.ts';
 import { resourcePatchParams, resourceRowSchema } from './schemas/common.ts';

@@ -2,6 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Client } from './limits/call-slots.ts';
 import { textOf, type AnswerMemory } from './limits/answer-memory.ts';
 import { Outbox } from './limits/outbox.ts';
@@ -16,10 +17,6 @@ export const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 /** A connection is not read for this long after `overloaded`: refusals at full speed would occupy the node too. */
 const OVERLOAD_HOLD_MS = 50;
 
-const CLOSE_DRAINING = 1001;
-const CLOSE_INTERNAL = 1011;
-const CLOSE_TRY_LATER = 1013;
-const CLOSE_PROTOCOL = 4002;
 const NOT_READ = 'the client does not read its responses: connect again';
 
 /** JSON-RPC 2.0 over WebSocket, text frames, at `/rpc`. */
@@ -50,12 +47,12 @@ export class RpcSockets {
 
   close(): void {
     for (const connection of this.#open)
-      connection.close(CLOSE_DRAINING, 'this node is stopping: connect to another');
+      connection.close(CLOSE.draining, 'this node is stopping: connect to another');
   }
 
   #serve(connection: Connection): void {
     const { clock, answers } = this.#caller;
-    const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE_TRY_LATER, NOT_READ));
+    const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE.tryLater, NOT_READ));
     const subscriber = subscriberOf(outbox, answers, () => this.#open.has(guarded));
     let client: Client | null = null;
     let inFlight = 0;
@@ -68,8 +65,8 @@ export class RpcSockets {
       },
       onMessage: async (data, pass) => {
         if (typeof data !== 'string')
-          return guarded.close(CLOSE_PROTOCOL, 'JSON-RPC messages must be text frames');
-        if (outbox.waitingBytes > MAX_UNREAD_BYTES) return guarded.close(CLOSE_TRY_LATER, NOT_READ);
+          return guarded.close(CLOSE.protocol, 'JSON-RPC messages must be text frames');
+        if (outbox.waitingBytes > MAX_UNREAD_BYTES) return guarded.close(CLOSE.tryLater, NOT_READ);
         client ??= { pass, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };
         const calls = inFlight < MAX_MESSAGES_IN_FLIGHT ? this.#caller : this.#refusing;
         inFlight += 1;
@@ -78,7 +75,7 @@ export class RpcSockets {
           if (reply !== null) outbox.send(reply);
         } catch (error) {
           this.#caller.fault(error, '/rpc');
-          guarded.close(CLOSE_INTERNAL, 'internal error: look for it in the log of this node');
+          guarded.close(CLOSE.internal, 'internal error: look for it in the log of this node');
         } finally {
           inFlight -= 1;
         }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../src/errors.ts';
-import { CLOSE } from '../../../src/protocol/index.ts';
 import { gapsOf, outcomeOf } from '../../support/fakes/scripted-net.ts';
 import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
+import { CLOSE } from '../../../src/platform/net/close-codes.ts';
 import { brokerRig, SHARD } from './broker-rig.ts';
 
 const WITH_COPY = shownRow(SHARD, ['b1', 'b2']);

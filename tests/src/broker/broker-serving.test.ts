@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CLOSE } from '../../../src/protocol/index.ts';
 import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
+import { CLOSE } from '../../../src/platform/net/close-codes.ts';
 import { brokerRig, SHARD } from './broker-rig.ts';
 
 const ALONE = shownRow(SHARD, ['b1']);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CLOSE } from '../../../src/protocol/index.ts';
 import { outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { CLOSE } from '../../../src/platform/net/close-codes.ts';
 import { clientRig, CountedStore } from './client-rig.ts';
 
 function withStore() {

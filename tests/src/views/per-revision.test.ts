@@ -7,11 +7,12 @@ import { MAX_LARGE_CALLS } from '../../../src/wire/rpc/limits/answer-memory.ts';
 import { Ticket } from '../../../src/wire/rpc/limits/ticket.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
 import { countSpreads } from '../../../src/views/levels.ts';
-import { inSlices, perRevisionInSlices } from '../../../src/views/per-revision.ts';
+import { perRevisionInSlices } from '../../../src/views/per-revision.ts';
 import { HarnessNode } from '../../support/fakes/admin-node.ts';
 import { openGuard } from '../../support/fakes/open-guard.ts';
 import { Harness, importOf } from '../apply/harness.ts';
 import { assignment, importedBroker, replicated, staged } from '../../support/rows.ts';
+import { inSlices } from '../../../src/platform/slices.ts';
 
 /** A clock whose turns come only when the test asks for them. */
 class Turns {

@@ -4,10 +4,10 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { CLOSE } from '../../../platform/net/close-codes.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
-const CLOSE_NORMAL = 1000;
 
 interface StoredRecord {
   readonly offset: number;
@@ -105,7 +105,7 @@ async function askBroker(environment: CliEnvironment, address: string, request: 
       connection.send(JSON.stringify({ id: 1, ...request }));
     });
   } finally {
-    connection.close(CLOSE_NORMAL, '');
+    connection.close(CLOSE.normal, '');
   }
 }
 

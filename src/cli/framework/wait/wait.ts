@@ -4,7 +4,7 @@ import { cutShort, timedOut, type Unfinished } from '../../../platform/give-up.t
 import { parseDuration } from '../arguments.ts';
 import type { Session } from '../cluster-command.ts';
 import type { CliCommand } from '../command.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { within } from '../../../platform/waits.ts';
 import { poll } from './poll.ts';
 import { ProgressLine } from '../output/progress.ts';
 
@@ -88,7 +88,8 @@ export async function waitUntil({ command, environment }: Session, wait: Wait): 
     return progress.done;
   }).finally(() => line.end());
   if (end === 'done') return;
-  if (end === 'late') tell((await within(environment, LAST_REASONS_MS, readReasons())) ?? reasons);
+  if (end === 'late')
+    tell((await within(environment.clock, LAST_REASONS_MS, readReasons(), () => null)) ?? reasons);
   const { until, afterwards } = wait;
   const unfinished = { until, undone: last || 'no node has answered yet', reasons, afterwards };
   throw end === 'late' ? timedOut(unfinished, limitMs ?? 0) : cutShort(unfinished, 'interrupted');
@@ -97,14 +98,6 @@ export async function waitUntil({ command, environment }: Session, wait: Wait): 
 /** A reason is not new because a time in it has run on. */
 function withoutDurations(reason: string): string {
   return reason.replace(/( [\d.]+ (ms|s|m|h|d)\b)+/g, '');
-}
-
-/** Resolves with null if the work takes longer. */
-function within<T>({ clock }: CliEnvironment, limitMs: number, work: Promise<T>): Promise<T | null> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimeout(() => resolve(null), limitMs);
-    work.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
-  });
 }
 
 function troubleOf(error: unknown): Progress {

@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { EvictionCost, splitShard } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import { inShardOrder } from '../../../state/index.ts';
-import { inSlices, inTurns } from '../../../views/index.ts';
 import { defineWrite } from '../method.ts';
 import { idSchema } from '../schemas/common.ts';
+import { inSlices, inTurns } from '../../../platform/slices.ts';
 
 const id = idSchema.describe('the id of the broker');
 

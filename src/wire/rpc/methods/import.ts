@@ -3,7 +3,6 @@ import { exportCluster } from '../../../cluster-file/index.ts';
 import { MAX_IMPORT_PARTS } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { IMPORT_EXPIRY_MS } from '../../../state/index.ts';
-import { inTurns } from '../../../views/index.ts';
 import {
   assignmentRowSchema,
   brokerRowSchema,
@@ -15,6 +14,7 @@ import {
   resourceRowSchema,
   stopSchema,
 } from '../schemas/common.ts';
+import { inTurns } from '../../../platform/slices.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
 

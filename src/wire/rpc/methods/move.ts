@@ -1,7 +1,6 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../../../errors.ts';
 import { inShardOrder } from '../../../state/index.ts';
-import { inSlices, inTurns } from '../../../views/index.ts';
 import {
   counterSchema,
   generationSchema,
@@ -12,6 +11,7 @@ import {
   nowSchema,
   shardSchema,
 } from '../schemas/common.ts';
+import { inSlices, inTurns } from '../../../platform/slices.ts';
 import { resourceFilter } from './shard.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';

@@ -2,14 +2,7 @@ import * as z from 'zod';
 import type { Policy } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import {
-  countLevels,
-  countReplication,
-  countRules,
-  mapInSlices,
-  inSlices,
-  MoveCount,
-} from '../../../views/index.ts';
+import { countLevels, countReplication, countRules, MoveCount } from '../../../views/index.ts';
 import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas/common.ts';
 import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
@@ -23,6 +16,7 @@ import {
   waitingRowSchema,
 } from '../schemas/plan.ts';
 import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
+import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { STOP_METHODS } from './stop.ts';
 

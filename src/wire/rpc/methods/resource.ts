@@ -3,7 +3,6 @@ import { compareStrings, resourceKey, resourceRow } from '../../../../placement/
 import { selects } from '../../../command/index.ts';
 import { notFound } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
-import { mapInSlices } from '../../../views/index.ts';
 import { price, trialParams } from '../price.ts';
 import { changes, patchIn, writeResources } from '../resource-writes.ts';
 import {
@@ -16,6 +15,7 @@ import {
   selectorSchema,
 } from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
+import { mapInSlices } from '../../../platform/slices.ts';
 import { MANY_RESOURCE_METHODS } from './resources.ts';
 
 const resourceItem = resourceRowSchema

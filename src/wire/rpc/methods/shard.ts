@@ -12,11 +12,8 @@ import {
 import { EvenkeelError, notFound } from '../../../errors.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
-  mapInSlices,
   filterHistory,
   worded,
-  inSlices,
-  inTurns,
   modeLines,
   SHARD_PROBLEMS,
   shardProblem,
@@ -35,6 +32,7 @@ import {
 import { defineRead, defineWrite } from '../method.ts';
 import { plannedMoveSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
 import { leaderHint } from '../leader-hint.ts';
+import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;

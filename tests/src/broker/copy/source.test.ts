@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { CLOSE, MSGPACK_SUBPROTOCOL } from '../../../../src/protocol/messages.ts';
+import { MSGPACK_SUBPROTOCOL } from '../../../../src/protocol/messages.ts';
 import { CopySource } from '../../../../src/broker/copy/source.ts';
 import type { LedShard } from '../../../../src/broker/led-shard.ts';
 import type { Connection } from '../../../../src/platform/net/net.ts';
 import { decode, encode } from '../../../support/clients/frames.ts';
 import { ScriptedConnection } from '../../../support/fakes/scripted-net.ts';
+import { CLOSE } from '../../../../src/platform/net/close-codes.ts';
 
 /** A leader's end of one connection. Where it leads nothing it refuses every copy that it lets speak. */
 function connected(led?: LedShard) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CLOSE } from '../../../../src/protocol/index.ts';
+import { CLOSE } from '../../../../src/platform/net/close-codes.ts';
 import { surfaceRig } from './surface-rig.ts';
 
 describe('the surface for brokers', () => {

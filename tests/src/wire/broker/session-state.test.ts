@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import { CLOSE } from '../../../../src/protocol/index.ts';
+import { CLOSE } from '../../../../src/platform/net/close-codes.ts';
 import { surfaceRig } from './surface-rig.ts';
 
 const SELF = { broker: 'b1', incarnation: 1, session: 77 };
