@@ -26,6 +26,22 @@ export const EMPTY = 3;
 /** The reports that affect a layout. */
 export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed' | 'late'>;
 
+/** The parts of a shard that a layout counts, but does not move. */
+export interface Pin {
+  /** The leader must be live. */
+  readonly leader: boolean;
+  /** The copies on live brokers. The shard still gets those that it lacks. */
+  readonly copies: boolean;
+}
+
+/** What a layout may not change. */
+export interface LayoutOptions {
+  /** Whether a leadership may only stay, or go where its aim says. */
+  readonly keepsLeaders?: boolean;
+  /** By shard key. Only plans for other systems have pins. */
+  readonly pins?: ReadonlyMap<string, Pin>;
+}
+
 /** The start of a layout: a snapshot in indices, with its moves in flight counted as finished. */
 export class Cluster {
   readonly snapshot: Snapshot;
@@ -63,6 +79,8 @@ export class Cluster {
   readonly packed = new Set<number>();
   /** Whether a leadership may only stay, or go where its aim says. */
   readonly keepsLeaders: boolean;
+  /** By shard. Empty if no shard has a pin. */
+  readonly pins: readonly (Pin | undefined)[];
   readonly waiting: WaitingRow[] = [];
   readonly unplaceable: WaitingRow[] = [];
   expiresAtMs = Infinity;
@@ -73,12 +91,13 @@ export class Cluster {
   constructor(
     snapshot: Snapshot,
     { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
-    { keepsLeaders = false } = {},
+    { keepsLeaders = false, pins }: LayoutOptions = {},
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
     const brokers = (this.brokers = new Brokers(snapshot.brokers, {}, late));
     const shards = (this.shards = new Shards(snapshot));
+    this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
     this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
     const first = new Int32Array(shards.count + 1);
     shards.rows.forEach((row, s) => {

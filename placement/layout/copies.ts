@@ -47,8 +47,9 @@ export function chooseCopies(cluster: Cluster, targets: Targets, terms: CopyTerm
     const move = moves.size > 0 ? moves.get(s) : undefined;
     if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
     for (const b of staying) keep(b, true);
+    const isPinned = cluster.pins[s]?.copies === true;
     for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
-      if (cluster.behind[seat] === 0 || !cluster.stale.has(seat)) keep(copies.broker[seat]!, false);
+      if (cluster.behind[seat] === 0 || !cluster.stale.has(seat)) keep(copies.broker[seat]!, isPinned);
     }
     while (seats.size(s) < size) seats.add(s, brokers.nowhere);
   });

@@ -1,4 +1,5 @@
 export { Brokers } from './brokers.ts';
+export type { Pin } from './cluster.ts';
 export { layout } from './layout.ts';
 export { Balance, levelsOf } from './levels.ts';
 export { PLACED, reasons, type Reasons } from './reasons.ts';

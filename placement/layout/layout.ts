@@ -2,7 +2,7 @@ import type { Snapshot } from '../model/index.ts';
 import { admit, reserve } from './admission.ts';
 import { aimsOf, firstLeaders } from './aims.ts';
 import { fitsInTheEnd } from './caps.ts';
-import { Cluster, type LateReports } from './cluster.ts';
+import { Cluster, type LateReports, type LayoutOptions } from './cluster.ts';
 import { conflictsOf } from './conflicts.ts';
 import { figuresOf } from './figures.ts';
 import { wholeSets } from './leaving.ts';
@@ -22,15 +22,15 @@ import { listUnmet } from './unmet.ts';
  *
  * @param snapshot The cluster's rows and the cluster time.
  * @param reports Brokers and leaders that are late; none by default. They are not made leaders at once.
- * @param options.keepsLeaders Whether a leadership may only stay, or go where its aim says.
+ * @param options What may not change; nothing by default.
  * @returns An aim for each shard that must change, the moves that this takes, and what cannot be met.
  */
-export function layout(snapshot: Snapshot, reports?: LateReports, { keepsLeaders = false } = {}): Layout {
-  const cluster = new Cluster(snapshot, reports, { keepsLeaders });
+export function layout(snapshot: Snapshot, reports?: LateReports, options?: LayoutOptions): Layout {
+  const cluster = new Cluster(snapshot, reports, options);
   reserve(cluster, admit(cluster));
   const made = layoutOf(cluster);
   if (made !== null) return made;
-  const unreserved = new Cluster(snapshot, reports, { keepsLeaders });
+  const unreserved = new Cluster(snapshot, reports, options);
   admit(unreserved);
   return layoutOf(unreserved)!;
 }

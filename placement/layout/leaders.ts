@@ -32,6 +32,9 @@ export function chooseLeaders(cluster: Cluster, targets: Targets, given: Penalty
   );
   for (const [s, { reason, role }] of cluster.moves)
     if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
+  cluster.pins.forEach((pin, s) => {
+    if (pin?.leader === true) problem.pinned[s] = 1;
+  });
   solve(problem);
   const leader = cluster.leader.map((today, s) => {
     const b = problem.seats.broker[s]!;
@@ -144,7 +147,10 @@ class LeaderCosts implements ShardCosts {
       resting.length > 0 &&
       [this.#home, this.#incumbent].some((b) => resting.includes(b) && this.#pool.live[b] === 1);
     this.#spares =
-      isLent || sparesCopies === 'resting' || (sparesCopies === 'returning' && shards.resource(s).durable);
+      isLent ||
+      this.#cluster.pins[s]?.copies === true ||
+      sparesCopies === 'resting' ||
+      (sparesCopies === 'returning' && shards.resource(s).durable);
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
     // A leadership that is on its way is the last to move on.

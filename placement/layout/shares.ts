@@ -9,7 +9,7 @@ export interface Shares {
   readonly ceiling: Int32Array;
   /** The share before rounding. */
   readonly exact: Float64Array;
-  /** Only for leaders of several ranks: what each leadership above the ceiling costs, on top of the squared distance. */
+  /** Only for leaders of several ranks, or beside pins: what each leadership above the ceiling costs, on top of the squared distance. */
   readonly toll?: Int32Array;
 }
 

@@ -104,8 +104,13 @@ function usualLeaders(pool: Brokers, count: number): Shares {
   );
 }
 
-function leaderTarget({ brokers, pools }: Cluster, counted: readonly Counted[]): Target {
-  const sharesOf = memoized(leaderShares);
+function leaderTarget({ brokers, pools, pins }: Cluster, counted: readonly Counted[]): Target {
+  // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
+  const squared = pins.length > 0 ? { toll: brokers.counts() } : {};
+  const sharesOf = memoized((pool: Brokers, count: number, held: number): Shares => ({
+    ...squared,
+    ...leaderShares(pool, count, held),
+  }));
   const byPool = new Map<Brokers, [all: number, open: number]>();
   counted.forEach(({ shards, leaders }, r) => {
     const [all, open] = byPool.get(pools[r]!) ?? [0, 0];
