@@ -169,7 +169,7 @@ async function answering(member: Member, name: string, params: object): Promise<
     admitLarge: () => Promise.resolve(),
     askLeader: () => Promise.resolve(NOW_MS),
   } as never;
-  const answer = await method.run({ consistency: 'local', ...params }, () => context);
+  const answer = await method.handle(context, method.parse({ consistency: 'local', ...params }));
   return jsonInSlices(answer, shared, MAX_ANSWER_BYTES);
 }
 

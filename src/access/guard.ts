@@ -9,7 +9,13 @@ import { credentialsOf, type Credentials } from './credentials.ts';
 import { FailedLogins } from './failed-logins.ts';
 import type { JwtVerifier } from './jwt.ts';
 import type { AccessConfig } from './options.ts';
-import { grantedPass, lapseOf, refusedPass, type Pass, type PassHost } from './pass.ts';
+import {
+  grantedAuthorization,
+  lapseOf,
+  refusedAuthorization,
+  type Authorization,
+  type AuthorizationHost,
+} from './authorization.ts';
 import { ANONYMOUS, unauthenticated, type Principal } from './principal.ts';
 import { noQuota, PrincipalQuota } from './quota.ts';
 import { TokenKeeper } from './token-keeper.ts';
@@ -43,10 +49,10 @@ export class Guard {
     limited: new Map<string, number>(),
   };
   readonly #options: GuardOptions;
-  readonly #host: PassHost;
+  readonly #host: AuthorizationHost;
   readonly #failed: FailedLogins;
   readonly #quotas = new Map<string, PrincipalQuota>();
-  readonly #open = new Map<Pass, (lapse: EvenkeelError) => void>();
+  readonly #open = new Map<Authorization, (lapse: EvenkeelError) => void>();
   #timer: Timer | null = null;
 
   constructor(options: GuardOptions) {
@@ -87,29 +93,34 @@ export class Guard {
     return mode === 'require' || (mode === 'accept' && (token ?? certified) !== null);
   }
 
-  /** Returns a pass for everything, for a caller that needs no login. */
-  waive({ address }: Credentials): Pass {
+  /** Returns an authorization for everything, for a caller that needs no login. */
+  waive({ address }: Credentials): Authorization {
     this.count('logins', ANONYMOUS.name);
-    return grantedPass(this.#host, { principal: ANONYMOUS, address, quota: noQuota(), close() {} });
+    return grantedAuthorization(this.#host, { principal: ANONYMOUS, address, quota: noQuota(), close() {} });
   }
 
   /**
-   * Checks credentials. If they fail, it resolves late, with a pass that refuses everything.
-   * @param onLapse called if they are revoked or expire before the pass is closed
+   * Checks credentials. If they fail, it resolves late, with an authorization that refuses everything.
+   * @param onLapse called if they are revoked or expire before the authorization is closed
    */
-  async login(credentials: Credentials, onLapse: (lapse: EvenkeelError) => void): Promise<Pass> {
+  async login(credentials: Credentials, onLapse: (lapse: EvenkeelError) => void): Promise<Authorization> {
     const { address } = credentials;
     let principal: Principal | null = null;
     try {
       principal = await this.#identify(credentials);
-      const pass = this.#grant(principal, address);
-      this.#open.set(pass, onLapse);
-      return pass;
+      const authorization = this.#grant(principal, address);
+      this.#open.set(authorization, onLapse);
+      return authorization;
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       if (error.code === 'unauthenticated') this.count('denied', error.code);
       const failure = await this.#failed.add(address);
-      return refusedPass(this.#host, { error, principal: principal?.name ?? null, address, ...failure });
+      return refusedAuthorization(this.#host, {
+        error,
+        principal: principal?.name ?? null,
+        address,
+        ...failure,
+      });
     }
   }
 
@@ -126,7 +137,7 @@ export class Guard {
     );
   }
 
-  #grant(principal: Principal, address: string): Pass {
+  #grant(principal: Principal, address: string): Authorization {
     const lapse = lapseOf(principal, this.#host);
     if (lapse !== null) throw lapse;
     const { name } = principal;
@@ -141,20 +152,20 @@ export class Guard {
     const release = quota.take('connections');
     const close = (): void => {
       release();
-      this.#open.delete(pass);
+      this.#open.delete(authorization);
     };
-    const pass = grantedPass(this.#host, { principal, address, quota, close });
+    const authorization = grantedAuthorization(this.#host, { principal, address, quota, close });
     this.count('logins', name.slice(0, name.indexOf(':')));
-    return pass;
+    return authorization;
   }
 
   #check(round: number): void {
     const { clock, logger } = this.#options;
     this.#timer = clock.setTimeout(() => this.#check(round + 1), CHECK_MS);
-    for (const [pass, onLapse] of this.#open) {
-      const lapse = pass.refusal();
+    for (const [authorization, onLapse] of this.#open) {
+      const lapse = authorization.refusal();
       if (lapse === null) continue;
-      this.#open.delete(pass);
+      this.#open.delete(authorization);
       onLapse(lapse);
     }
     for (const quota of this.#quotas.values()) quota.dropSlowReaders();

@@ -2,7 +2,7 @@ export { AUDIT_TAIL_LINES } from './audit.ts';
 export type { Credentials } from './credentials.ts';
 export { Guard } from './guard.ts';
 export { OPEN_ACCESS, type AccessConfig } from './options.ts';
-export type { Pass } from './pass.ts';
+export type { Authorization } from './authorization.ts';
 export { ANONYMOUS, isRole, type Need } from './principal.ts';
 export { QUOTAS, type Quota, type Reader } from './quota.ts';
 export { BYTES_PER_REQUEST } from './throttle.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import { Semaphore } from '../platform/semaphore.ts';
-import { Pace } from './pace.ts';
+import { RateLimiter } from './rate-limiter.ts';
 import { Throttle } from './throttle.ts';
 
 /** What one principal may have at once on one node, and the error beyond it. */
@@ -44,10 +44,12 @@ export interface Quota {
   readonly readers: Set<Reader>;
 }
 
+function releaseNothing(): void {}
+
 /** For callers that cannot be told apart. The limits of the node and of each connection still apply. */
 export function noQuota(): Quota {
   return {
-    take: () => () => {},
+    take: () => releaseNothing,
     readers: new Set(),
     throttle: null,
     proposals: null,
@@ -64,7 +66,7 @@ export class PrincipalQuota implements Quota {
   readonly #name: string;
   readonly #onLimit: (limit: string) => void;
   readonly #used: Record<Counted, number> = { connections: 0, calls: 0, watches: 0, unread: 0 };
-  readonly #registrations: Pace;
+  readonly #registrations: RateLimiter;
 
   constructor(name: string, options: { clock: Clock; perSecond: number; onLimit: (limit: string) => void }) {
     const { clock, perSecond } = options;
@@ -72,7 +74,7 @@ export class PrincipalQuota implements Quota {
     this.#onLimit = options.onLimit;
     this.throttle = perSecond === 0 ? null : new Throttle(clock, perSecond, () => options.onLimit('pace'));
     this.proposals = perSecond === 0 ? null : new Semaphore(PROPOSAL_WINDOW);
-    this.#registrations = new Pace(clock, REGISTRATIONS);
+    this.#registrations = new RateLimiter(clock, REGISTRATIONS);
   }
 
   /** Whether it is like a new one, and so can be forgotten. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
-import { Pace } from './pace.ts';
+import { RateLimiter } from './rate-limiter.ts';
 
 /** Requests that pass without a wait after a quiet time. */
 export const REQUEST_BURST = 250;
@@ -14,7 +14,7 @@ const MAX_REPLAY_COST = 100;
 /** Lets the messages of one principal through in order: at a pace, and a few in each turn of the event loop. */
 export class Throttle {
   readonly #clock: Clock;
-  readonly #pace: Pace;
+  readonly #pace: RateLimiter;
   readonly #onWait: () => void;
   /** With the cost of each. */
   readonly #waiting = new Map<() => void, number>();
@@ -23,7 +23,7 @@ export class Throttle {
 
   constructor(clock: Clock, perSecond: number, onWait: () => void) {
     this.#clock = clock;
-    this.#pace = new Pace(clock, { perSecond, burst: REQUEST_BURST });
+    this.#pace = new RateLimiter(clock, { perSecond, burst: REQUEST_BURST });
     this.#onWait = onWait;
   }
 

@@ -1,4 +1,4 @@
-export { decodeCommand, encodeCommand } from './codec.ts';
+export { decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
 export { clusterProblem, clusterProblems, endedModeProblem, type ClusterRows } from './cluster-rows.ts';
 export * from './limits.ts';
 export {
@@ -13,7 +13,6 @@ export {
 export { changedPolicy, idlePolicyRefusal } from './policy-change.ts';
 export type { Problem } from './problem.ts';
 export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
-export { fromRaft, Proposer, type ProposalPath } from './proposer.ts';
 export { UnknownCommand } from './read-command.ts';
 export { parseRequestId } from './request-id.ts';
 export { countChanges, keyOfChange, protectionRefusal, type ResourceChange } from './resource-change.ts';
@@ -28,8 +27,6 @@ export {
   policyProblem,
   resourceProblem,
 } from './validate.ts';
-export { unlessSilent } from './silent-leader.ts';
-export { MAX_MODE_REASON_BYTES } from './limits.ts';
 export { evictionProblem } from './eviction.ts';
 export { pauseProblem, stopsProblem } from './stops.ts';
 export { ADOPTED, adoptionProblem } from './adoption.ts';

@@ -1,14 +1,6 @@
 import { RaftError, type RaftNode, type RaftState } from '../../raft/index.ts';
 import type { Clock } from '../platform/clock.ts';
-import {
-  fromRaft,
-  MAX_STATE_BYTES,
-  Proposer,
-  unlessSilent,
-  type Command,
-  type Proposed,
-  type ProposeOptions,
-} from '../command/index.ts';
+import { MAX_STATE_BYTES, type Command, type Proposed, type ProposeOptions } from '../command/index.ts';
 import { Activity, reported } from './activity.ts';
 import { ClusterTime } from './cluster-time.ts';
 import { DiskGuard } from './disk/guard.ts';
@@ -19,8 +11,9 @@ import type { StateView } from '../state/index.ts';
 import type { ChangeFeed } from '../watch/index.ts';
 import { askPeer, runService, serveToPeers, type PeerCaller } from './peer-caller.ts';
 import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } from './services.ts';
-
-const PROPOSE_METHOD = 'command.propose';
+import { Proposer, PROPOSE_METHOD } from './proposer.ts';
+import { unlessSilent } from './silent-leader.ts';
+import { fromRaft, NO_LEADER } from './errors.ts';
 
 export interface LocalNodeOptions {
   readonly nodeId: string;
@@ -49,7 +42,6 @@ export class LocalNode implements ControlNode {
   #leadership: Leadership = { term: 0, leaderId: null, established: false };
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #time: ClusterTime;
-  readonly #disks: DiskGuard;
 
   constructor(options: LocalNodeOptions) {
     this.#options = options;
@@ -59,25 +51,10 @@ export class LocalNode implements ControlNode {
     this.feed = options.feed;
     this.maxStateBytes = options.maxStateBytes ?? MAX_STATE_BYTES;
     this.clock = options.clock;
-    const { clock, raft, peers, nodeId, state, logger } = options;
-    this.#disks = new DiskGuard(this, { raft, clock }, logger);
+    const { clock, raft, peers, state, logger } = options;
+    const disks = new DiskGuard(this, { raft, clock }, logger);
     this.#time = new ClusterTime(clock, () => state.timeMs);
-    this.#proposer = new Proposer({
-      nodeId,
-      clock,
-      maxStateBytes: this.maxStateBytes,
-      leadership: () => this.#leadership,
-      onLeadership: (listener) => this.onLeadership(listener),
-      clusterTimeMs: () => this.clusterTimeMs(),
-      refusal: () => this.#disks.refusal(),
-      proposeHere: (data, deadlineMs) => {
-        const beganAtMs = clock.now();
-        return reported(raft.propose(data, beganAtMs + deadlineMs), (ending) => {
-          if (ending === 'ok') this.activity.emit('committed', clock.now() - beganAtMs);
-        });
-      },
-      forward: (leaderId, data, deadlineMs) => peers.call(leaderId, PROPOSE_METHOD, data, deadlineMs),
-    });
+    this.#proposer = new Proposer({ node: this, raft, peers, disks });
     peers.serve(PROPOSE_METHOD, (data, { deadlineMs }) => this.#proposer.accept(data, deadlineMs));
     raft.onState((raftState) => this.#follow(raftState));
   }
@@ -114,10 +91,7 @@ export class LocalNode implements ControlNode {
       // `outcome_unknown` is for writes. A read without a quorum has had no effect.
       if (error instanceof RaftError && error.code === 'deadlineExceeded') {
         throw this.#leadership.leaderId === null
-          ? new EvenkeelError(
-              'no_leader',
-              'no leader is known: a quorum of members must be up and reach each other',
-            )
+          ? new EvenkeelError('no_leader', NO_LEADER)
           : new EvenkeelError(
               'deadline_exceeded',
               'no quorum confirmed the read in time; retry, or read with local consistency',
@@ -134,10 +108,7 @@ export class LocalNode implements ControlNode {
   ): Promise<AnswerOf<K>> {
     const { leaderId } = this.#leadership;
     if (leaderId === null) {
-      throw new EvenkeelError(
-        'no_leader',
-        'no leader is known: a quorum of members must be up and reach each other',
-      );
+      throw new EvenkeelError('no_leader', NO_LEADER);
     }
     const answer = this.#ask(leaderId, service, params, deadlineMs);
     return await (leaderId === this.nodeId ? answer : unlessSilent(this, leaderId, answer));

@@ -43,7 +43,7 @@ export interface NodeStatus {
 
 /**
  * Every service of any member. The others call them with `ControlNode.askMember`. Proposals are not among them: they are
- * bytes already, and `local-node.ts` passes them on as `command.propose`.
+ * bytes already, and `proposer.ts` passes them on as `command.propose`.
  */
 export interface MemberServices {
   /** Served before the member has a group, and so before it is a `ControlNode`. */

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../platform/clock.ts';
-import type { Credentials, Guard, Pass, Reader } from '../access/index.ts';
+import type { Credentials, Guard, Authorization, Reader } from '../access/index.ts';
 import type { EvenkeelError } from '../errors.ts';
 import type { Connection } from '../platform/net/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -16,7 +16,7 @@ export interface GuardedHandlers {
   /** Returns the token in the first message, if the protocol has a place for one. */
   tokenIn?(frame: Frame): string | null;
   /** Resolves once the message is answered. */
-  onMessage(frame: Frame, pass: Pass): Promise<void>;
+  onMessage(frame: Frame, authorization: Authorization): Promise<void>;
   /** Returns how much the node has written that the client has not read. */
   unreadBytes(): number;
   /** Called once, as soon as either end has closed the connection. No message follows. */
@@ -35,7 +35,7 @@ export class GuardedConnection implements Reader {
   readonly #handlers: GuardedHandlers;
   readonly #credentials: Credentials;
   #frames: Frame[] = [];
-  #pass: Pass | null = null;
+  #authorization: Authorization | null = null;
   #isWaiting = false;
   #isEnded = false;
   #cancelWait: (() => void) | undefined;
@@ -97,48 +97,48 @@ export class GuardedConnection implements Reader {
 
   #login(credentials: Credentials): void {
     if (!this.#guard.needsLogin(credentials)) {
-      this.#pass = this.#guard.waive(credentials);
+      this.#authorization = this.#guard.waive(credentials);
       return;
     }
     this.#wait();
     const login = this.#guard.login(credentials, (lapse) => this.#refuse(lapse));
     unawaited(
-      login.then((pass) => {
-        if (this.#isEnded) return pass.close();
-        if (pass.principal !== null && this.#loginTimer !== null) {
+      login.then((authorization) => {
+        if (this.#isEnded) return authorization.close();
+        if (authorization.principal !== null && this.#loginTimer !== null) {
           this.#clock.clearTimeout(this.#loginTimer);
           this.#liftInputLimit?.();
         }
-        pass.quota.readers.add(this);
-        return this.#continue(() => (this.#pass = pass));
+        authorization.quota.readers.add(this);
+        return this.#continue(() => (this.#authorization = authorization));
       }),
     );
   }
 
   #advance(): void {
     for (let [frame] = this.#frames; frame !== undefined && !this.#isWaiting; [frame] = this.#frames) {
-      if (this.#pass === null) {
+      if (this.#authorization === null) {
         const token = frame.length > MAX_LOGIN_BYTES ? null : this.#handlers.tokenIn?.(frame);
         this.#login({ ...this.#credentials, token: token ?? null });
       } else {
         this.#frames.shift();
-        this.#deliver(frame, this.#pass);
+        this.#deliver(frame, this.#authorization);
       }
     }
   }
 
-  #deliver(frame: Frame, pass: Pass): void {
-    const refusal = pass.refusal();
+  #deliver(frame: Frame, authorization: Authorization): void {
+    const refusal = authorization.refusal();
     if (refusal === null) {
-      const run = (): void => unawaited(this.#handlers.onMessage(frame, pass));
-      const { throttle } = pass.quota;
+      const run = (): void => unawaited(this.#handlers.onMessage(frame, authorization));
+      const { throttle } = authorization.quota;
       const later = (): void => this.#continue(run);
       if (throttle?.admit(frame.length, later) ?? true) run();
       else this.#wait(() => throttle?.cancel(later));
     } else if (frame.length > MAX_LOGIN_BYTES) this.#refuse(refusal);
     else {
       this.#wait();
-      unawaited(this.#handlers.onMessage(frame, pass).finally(() => this.#refuse(refusal)));
+      unawaited(this.#handlers.onMessage(frame, authorization).finally(() => this.#refuse(refusal)));
     }
   }
 
@@ -168,8 +168,8 @@ export class GuardedConnection implements Reader {
     this.#cancelWait?.();
     // The client's answer to the close message has to be read.
     this.#connection.resume?.();
-    this.#pass?.quota.readers.delete(this);
-    this.#pass?.close();
+    this.#authorization?.quota.readers.delete(this);
+    this.#authorization?.close();
     this.#handlers.onEnd();
   }
 }

@@ -1,6 +1,6 @@
 import type { RaftNode } from '../../../raft/index.ts';
-import { fromRaft } from '../../command/index.ts';
 import type { ControlNode } from '../control-node.ts';
+import { fromRaft } from '../errors.ts';
 
 /** Serves `raft.snapshot`: takes a snapshot of the applied state and waits until it is on disk. */
 export function serveSnapshot(node: ControlNode, raft: Pick<RaftNode, 'snapshotNow'>): void {

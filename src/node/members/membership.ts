@@ -6,12 +6,12 @@ import {
   type RaftStatus,
 } from '../../../raft/index.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { fromRaft } from '../../command/index.ts';
 import { EvenkeelError, notFound } from '../../errors.ts';
 import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { ControlNode } from '../control-node.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { fromRaft } from '../errors.ts';
 import { recordInHistory } from './group-history.ts';
 import { transfer } from './transfer.ts';
 

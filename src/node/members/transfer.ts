@@ -1,11 +1,11 @@
 import { RaftError, type RaftNode } from '../../../raft/index.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { fromRaft } from '../../command/index.ts';
 import type { ControlNode } from '../control-node.ts';
 import type { TransferParams, Transferred } from '../services.ts';
 import { EvenkeelError, notFound } from '../../errors.ts';
 import { logGiveUp, timedOut } from '../../platform/give-up.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
+import { fromRaft } from '../errors.ts';
 
 /** How long a stopping node tries to transfer its leadership, ms. */
 const STOP_HAND_OVER_MS = 2_000;

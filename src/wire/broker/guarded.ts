@@ -1,4 +1,4 @@
-import type { Guard, Pass } from '../../access/index.ts';
+import type { Guard, Authorization } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { readRequest, type BrokerRequest } from './requests.ts';
 import { needOf } from './roles.ts';
@@ -15,31 +15,32 @@ const CATCH_UP_MS = 5_000;
  */
 export async function runGuarded<T extends object>(
   { type, fields }: { readonly type: string; readonly fields: Readonly<Record<string, unknown>> },
-  { guard, pass }: { readonly guard: Guard; readonly pass: Pass },
+  { guard, authorization }: { readonly guard: Guard; readonly authorization: Authorization },
   run: (request: BrokerRequest) => Promise<T>,
 ): Promise<T> {
   const method = `broker/${type}`;
-  if (pass.principal === null) pass.require('any', { method });
+  if (authorization.principal === null) authorization.require('any', { method });
   const request = readRequest(type, fields);
   const { type: _named, ...params } = request;
   const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
-  pass.require(needOf(request, pass.principal?.role ?? null), audited);
-  if ('shards' in request) pass.quota.throttle?.charge(request.shards.length / SHARDS_PER_REQUEST);
+  authorization.require(needOf(request, authorization.principal?.role ?? null), audited);
+  if ('shards' in request) authorization.quota.throttle?.charge(request.shards.length / SHARDS_PER_REQUEST);
   let release = (): void => {};
   try {
-    release = pass.quota.take('calls');
+    release = authorization.quota.take('calls');
     if (!isAudited(type)) {
       guard.count('routine', request.type);
       return await run(request);
     }
-    pass.quota.throttle?.charge(AUDITED_COST);
-    if (request.type === 'register' && request.incarnation === null) pass.quota.register();
-    if (pass.mayBeRevoked()) await pass.readBarrier(CATCH_UP_MS);
+    authorization.quota.throttle?.charge(AUDITED_COST);
+    if (request.type === 'register' && request.incarnation === null) authorization.quota.register();
+    if (authorization.mayBeRevoked()) await authorization.readBarrier(CATCH_UP_MS);
     const answer = await run(request);
-    pass.record(audited, 'ok', 'revision' in answer ? Number(answer.revision) : undefined);
+    authorization.record(audited, 'ok', 'revision' in answer ? Number(answer.revision) : undefined);
     return answer;
   } catch (error) {
-    if (isAudited(type)) pass.record(audited, error instanceof EvenkeelError ? error.code : 'internal');
+    if (isAudited(type))
+      authorization.record(audited, error instanceof EvenkeelError ? error.code : 'internal');
     throw error;
   } finally {
     release();

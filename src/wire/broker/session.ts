@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import type { Guard, Pass, Quota } from '../../access/index.ts';
+import type { Guard, Authorization, Quota } from '../../access/index.ts';
 import {
   brokerCodec,
   type BrokerAnswers,
@@ -75,7 +75,7 @@ export class BrokerSession {
     this.#codec = brokerCodec(connection.subprotocol);
     this.#guarded = new GuardedConnection(connection, host, {
       tokenIn: (frame) => tokenIn(frame, this.#codec),
-      onMessage: (frame, pass) => this.#take(frame, pass),
+      onMessage: (frame, authorization) => this.#take(frame, authorization),
       unreadBytes: () => connection.bufferedBytes,
       onEnd: () => this.#ended(),
     });
@@ -96,7 +96,7 @@ export class BrokerSession {
     this.#guarded.close(code, withoutSecrets(reason));
   }
 
-  async #take(frame: string | Uint8Array, pass: Pass): Promise<void> {
+  async #take(frame: string | Uint8Array, authorization: Authorization): Promise<void> {
     if (this.#connection.bufferedBytes > MAX_UNREAD_ANSWER_BYTES) {
       this.close(CLOSE.tryLater, 'the broker does not read its responses: connect again');
       return;
@@ -115,20 +115,26 @@ export class BrokerSession {
     const limit = isHeartbeat ? MAX_HEARTBEATS_IN_FLIGHT : MAX_REQUESTS_IN_FLIGHT;
     if ((isHeartbeat ? this.#heartbeatsInFlight : this.#inFlight) >= limit) {
       const message = `${limit} requests of this connection already wait for a response; retry after the next one`;
-      if (isAudited(type)) pass.record({ method: `broker/${type}` }, 'overloaded');
+      if (isAudited(type)) authorization.record({ method: `broker/${type}` }, 'overloaded');
       this.#sendError(id, new EvenkeelError('overloaded', message));
       return;
     }
-    await this.#handle(envelope, pass, isHeartbeat);
+    await this.#handle(envelope, authorization, isHeartbeat);
   }
 
-  async #handle(envelope: ReturnType<typeof readEnvelope>, pass: Pass, isHeartbeat: boolean): Promise<void> {
+  async #handle(
+    envelope: ReturnType<typeof readEnvelope>,
+    authorization: Authorization,
+    isHeartbeat: boolean,
+  ): Promise<void> {
     const { id, type } = envelope;
     const { guard } = this.#host;
     if (isHeartbeat) this.#heartbeatsInFlight++;
     else this.#inFlight++;
     try {
-      const result = await runGuarded(envelope, { guard, pass }, (request) => this.#run(request, pass.quota));
+      const result = await runGuarded(envelope, { guard, authorization }, (request) =>
+        this.#run(request, authorization.quota),
+      );
       this.#send({ id, type: `${type}.ok`, ...result });
     } catch (error) {
       this.#sendError(id, error);

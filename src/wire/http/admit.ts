@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Guard, Pass } from '../../access/index.ts';
+import type { Guard, Authorization } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { handshakeOf } from '../../platform/net/handshake.ts';
 import { keepPace } from './respond.ts';
@@ -25,21 +25,21 @@ export async function admitted(
   request: IncomingMessage,
   response: ServerResponse,
   { guard, path }: { guard: Guard; path: string },
-  serve: (pass: Pass) => Promise<void>,
+  serve: (authorization: Authorization) => Promise<void>,
 ): Promise<void> {
   const credentials = guard.credentialsOf(handshakeOf(request));
-  const pass = guard.needsLogin(credentials)
+  const authorization = guard.needsLogin(credentials)
     ? await guard.login(credentials, () => request.socket.destroy())
     : guard.waive(credentials);
   try {
-    if (pass.principal === null) {
+    if (authorization.principal === null) {
       response.setHeader('connection', 'close');
-      pass.require('any', { method: `${request.method} ${path}` });
+      authorization.require('any', { method: `${request.method} ${path}` });
     }
-    await keepPace(pass.quota, 0);
+    await keepPace(authorization.quota, 0);
     if (request.destroyed) throw new EvenkeelError('protocol_error', 'the connection has closed');
-    await serve(pass);
+    await serve(authorization);
   } finally {
-    pass.close();
+    authorization.close();
   }
 }

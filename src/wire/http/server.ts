@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
-import type { Pass } from '../../access/index.ts';
+import type { Authorization } from '../../access/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { admitted, isOpenPath, PATH_ROLES } from './admit.ts';
@@ -68,14 +68,25 @@ async function serve(
   const url = parseTarget(request.url ?? '/');
   const { pathname: path, searchParams: query } = url;
   if (isOpenPath(path, guard)) return servePage(request, response, url, options);
-  return admitted(request, response, { guard, path }, async (pass) => {
+  return admitted(request, response, { guard, path }, async (authorization) => {
     if (path.startsWith('/v1/')) {
-      await serveV1(request, response, { path: path.slice('/v1'.length), query, caller, clock, pass });
+      await serveV1(request, response, {
+        path: path.slice('/v1'.length),
+        query,
+        caller,
+        clock,
+        authorization,
+      });
     } else if (path !== '/rpc') {
-      pass.require(PATH_ROLES.get(path) ?? 'view', { method: `${request.method} ${path}` });
+      authorization.require(PATH_ROLES.get(path) ?? 'view', { method: `${request.method} ${path}` });
       await servePage(request, response, url, options);
     } else if (takes(request, response, caller, 'POST')) {
-      await respondToPost(await readJsonBody(request, clock, pass.quota), response, caller, pass);
+      await respondToPost(
+        await readJsonBody(request, clock, authorization.quota),
+        response,
+        caller,
+        authorization,
+      );
     }
   });
 }
@@ -132,14 +143,14 @@ async function respondToPost(
   text: string,
   response: ServerResponse,
   caller: Caller,
-  pass: Pass,
+  authorization: Authorization,
 ): Promise<void> {
-  const reply = await answerJsonRpc(text, caller, { pass, subscriber: null });
+  const reply = await answerJsonRpc(text, caller, { authorization, subscriber: null });
   if (reply === null) {
     response.writeHead(204).end();
     return;
   }
   const reader = { unreadBytes: () => reply.bytes, drop: () => void response.req.socket.destroy() };
-  pass.quota.readers.add(reader);
-  await sendReply(response, reply, caller.clock).finally(() => pass.quota.readers.delete(reader));
+  authorization.quota.readers.add(reader);
+  await sendReply(response, reply, caller.clock).finally(() => authorization.quota.readers.delete(reader));
 }

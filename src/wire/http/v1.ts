@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as z from 'zod';
 import type { Clock } from '../../platform/clock.ts';
-import type { Pass } from '../../access/index.ts';
+import type { Authorization } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
@@ -47,8 +47,8 @@ export async function serveV1(
     query,
     caller,
     clock,
-    pass,
-  }: { path: string; query: URLSearchParams; caller: Caller; clock: Clock; pass: Pass },
+    authorization,
+  }: { path: string; query: URLSearchParams; caller: Caller; clock: Clock; authorization: Authorization },
 ): Promise<void> {
   const segments = path.slice(1).split('/').map(decodeSegment);
   const matching = ROUTES.filter((route) => matches(route, segments));
@@ -65,10 +65,13 @@ export async function serveV1(
     }
     return;
   }
-  const params = gatherParams(await readJsonBody(request, clock, pass.quota), route, { segments, query });
+  const params = gatherParams(await readJsonBody(request, clock, authorization.quota), route, {
+    segments,
+    query,
+  });
   await sendReply(
     response,
-    await caller.call(route.method, params, { client: { pass, subscriber: null } }),
+    await caller.call(route.method, params, { client: { authorization, subscriber: null } }),
     clock,
   );
 }

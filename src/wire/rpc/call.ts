@@ -1,19 +1,13 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
-import { ANONYMOUS, type Guard } from '../../access/index.ts';
-import { reported, type ControlNode } from '../../node/index.ts';
+import type { Guard } from '../../access/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
+import type { ControlNode } from '../../node/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
-import { inSeries } from '../../platform/semaphore.ts';
-import { CallSlots, type Client } from './limits/call-slots.ts';
+import { within } from '../../platform/waits.ts';
+import { CallContext, type CallOptions } from './context.ts';
 import { AnswerMemory, type Reply } from './limits/answer-memory.ts';
-import type { Answer, CommonParams, RpcContext, RpcMethod } from './method.ts';
-import { Ticket } from './limits/ticket.ts';
-
-/**
- * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive
- * first.
- */
-const ANSWER_MS = 10;
+import { CallSlots } from './limits/call-slots.ts';
+import type { Answer, Params, RpcContext, RpcMethod } from './method.ts';
 
 /** An error in the form in which every surface sends it. */
 export interface WireError {
@@ -24,84 +18,85 @@ export interface WireError {
   >;
 }
 
-export interface CallOptions {
-  readonly client: Client;
-  /** Returns how many bytes the result may have. Called when the result is ready to be written. */
-  readonly maxBytes?: () => number;
-}
-
 export interface CallerOptions {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly guard: Guard;
   /** Called with every internal error. */
-  onFault(error: unknown, method: string): void;
+  readonly onFault: (error: unknown, method: string) => void;
 }
 
 /** Runs the methods of the registry, with the same roles, audit, deadlines, limits, envelope and errors on every surface. */
 export class Caller {
-  readonly #options: CallerOptions;
+  readonly node: ControlNode;
+  readonly clock: Clock;
+  readonly guard: Guard;
   /** Shared by all surfaces. */
   readonly answers: AnswerMemory;
+  /** Reports an internal error. */
+  readonly fault: (error: unknown, where: string) => void;
   readonly #slots = new CallSlots();
 
-  constructor(options: CallerOptions) {
-    this.#options = options;
-    this.answers = new AnswerMemory(options.clock);
-  }
-
-  get guard(): Guard {
-    return this.#options.guard;
-  }
-
-  get clock(): Clock {
-    return this.#options.clock;
-  }
-
-  /** Reports an internal error. */
-  fault(error: unknown, where: string): void {
-    this.#options.onFault(error, where);
+  constructor({ node, clock, guard, onFault }: CallerOptions) {
+    this.node = node;
+    this.clock = clock;
+    this.guard = guard;
+    this.answers = new AnswerMemory(clock);
+    this.fault = onFault;
   }
 
   /**
    * Runs a method. Resolves with the whole result as text, `{revision, term, leaderId, …}`; rejects with an
-   * EvenkeelError.
+   * EvenkeelError. `limits/README.md` shows the limits before, in and after these steps.
    */
-  call(method: RpcMethod, params: unknown, options: CallOptions): Promise<Reply> {
-    const { node, clock } = this.#options;
-    const beganAtMs = clock.now();
-    return reported(this.#answer(method, params, options), (ending) =>
-      node.activity.emit('called', method.name, ending, clock.now() - beganAtMs),
-    );
-  }
-
-  async #answer(method: RpcMethod, params: unknown, options: CallOptions): Promise<Reply> {
+  async call(method: RpcMethod, raw: unknown, options: CallOptions): Promise<Reply> {
+    const { node, clock } = this;
     const { client } = options;
-    const { pass } = client;
-    const audited = { method: method.name, params };
-    pass.require(method.role, audited);
-    const ticket = new Ticket();
-    let free = (): void => {};
+    const { authorization } = client;
+    const beganAtMs = clock.now();
+    const audited = { method: method.name, params: raw };
+    let isAuthorized = false;
+    let freeSlot: (() => void) | undefined;
+    let context: CallContext | undefined;
+    let ending: 'ok' | ErrorCode = 'ok';
     try {
-      free = this.#slots.take(client, method.name);
-      const answer = await this.#withDeadline(method, params, { ...options, ticket });
-      const reply = await this.answers.write(answer, options.maxBytes?.(), pass.quota);
-      if (method.kind === 'write') pass.record(audited, 'ok', answer.revision);
+      // 1. Authorize. This step audits its own denials.
+      authorization.require(method.role, audited);
+      isAuthorized = true;
+      // 2. Admit.
+      freeSlot = this.#slots.take(client, method.name);
+      // 3. Parse.
+      const params = method.parse(raw);
+      // 4. Start the deadline.
+      context = new CallContext(this, options, params);
+      // 5. Handle. Only a call that has to wait gets a timer.
+      const work = handle(method, context, params);
+      const answer =
+        work instanceof Promise
+          ? await within(clock, context.endMs - clock.now(), work, () => tooLate(method, params))
+          : work;
+      const result = method.isDocument ? answer : this.#withEnvelope(answer);
+      const reply = await this.answers.write(result, options.maxBytes?.(), authorization.quota);
+      // 6. Audit.
+      if (method.kind === 'write') authorization.record(audited, 'ok', result.revision);
       return reply;
     } catch (thrown) {
       const error = this.#explain(method, thrown);
-      if (method.kind === 'write' || error.code === 'unauthenticated') pass.record(audited, error.code);
-      if (error.code === 'overloaded') client.onOverload?.();
+      ending = error.code;
+      if (isAuthorized && (method.kind === 'write' || ending === 'unauthenticated'))
+        authorization.record(audited, ending);
+      if (isAuthorized && ending === 'overloaded') client.onOverload?.();
       throw error;
     } finally {
-      ticket.leave();
-      free();
+      context?.end();
+      freeSlot?.();
+      node.activity.emit('called', method.name, ending, clock.now() - beganAtMs);
     }
   }
 
   /** Returns an error with the fields that every surface adds: the leader and this node's revision. */
   describe(error: EvenkeelError): WireError {
-    const { node } = this.#options;
+    const { node } = this;
     const { leaderId } = node.leadership();
     const data = {
       // Like the message, the data may repeat what the caller sent.
@@ -115,92 +110,37 @@ export class Caller {
   }
 
   #explain(method: RpcMethod, error: unknown): EvenkeelError {
-    if (error instanceof EvenkeelError) return this.#withOutcome(method, error);
-    this.#options.onFault(error, method.name);
+    if (error instanceof EvenkeelError) return withOutcome(method, error);
+    this.fault(error, method.name);
     const text = `${method.name} failed with an internal error: look for it in the log of this node`;
     return new EvenkeelError('internal', text);
   }
 
-  async #withDeadline(
-    method: RpcMethod,
-    params: unknown,
-    options: CallOptions & { readonly ticket: Ticket },
-  ): Promise<Answer> {
-    const { clock } = this.#options;
-    let timer: Timer | null = null;
-    try {
-      const answer = await new Promise<Answer>((resolve, reject) => {
-        const start = (common: CommonParams): RpcContext => {
-          const { deadlineMs } = common;
-          const expire = (): void => {
-            const message = `${method.name} took longer than its deadline of ${deadlineMs} ms`;
-            reject(new EvenkeelError('deadline_exceeded', message));
-          };
-          timer = clock.setTimeout(expire, deadlineMs);
-          return this.#context(common, options);
-        };
-        method.run(params, start).then(resolve, reject);
-      });
-      if (method.isDocument) return answer;
-      const { node } = this.#options;
-      const { term, leaderId } = node.leadership();
-      return { revision: node.state.revision, term, leaderId, ...answer };
-    } finally {
-      if (timer !== null) clock.clearTimeout(timer);
-    }
+  #withEnvelope(answer: Answer): Answer {
+    const { term, leaderId } = this.node.leadership();
+    return { revision: this.node.state.revision, term, leaderId, ...answer };
   }
+}
 
-  #context(
-    { deadlineMs, request: given }: CommonParams,
-    { client: { pass, subscriber }, maxBytes, ticket }: CallOptions & { readonly ticket: Ticket },
-  ): RpcContext {
-    const { node, clock, guard } = this.#options;
-    const principal = pass.principal === ANONYMOUS ? null : (pass.principal?.name ?? null);
-    const request = given === null || principal === null ? given : { ...given, principal };
-    const by = principal ?? ANONYMOUS.name;
-    const startedAt = clock.now();
-    const remainingMs = (): number =>
-      Math.max(1, Math.floor(startedAt + deadlineMs - ANSWER_MS - clock.now()));
-    return {
-      node,
-      clock,
-      pass,
-      principal,
-      by,
-      mintToken: () => guard.mintToken(),
-      request,
-      subscriber,
-      remainingMs,
-      admitLarge: async () => {
-        await ticket.enter(inSeries(pass.quota.turns, this.answers.large));
-        if ((maxBytes?.() ?? 1) > 0) return;
-        throw new EvenkeelError(
-          'limit_exceeded',
-          'earlier results fill the batch: send this request on its own',
-        );
-      },
-      propose: async (command) => {
-        const leave = pass.quota.proposals === null ? null : await ticket.enter(pass.quota.proposals);
-        try {
-          const lapse = pass.refusal();
-          if (lapse !== null) throw lapse;
-          return await node.propose(command, {
-            deadlineMs: remainingMs(),
-            by,
-            ...(request !== null && { request }),
-          });
-        } finally {
-          leave?.();
-        }
-      },
-      askLeader: (service, asked) => node.askLeader(service, asked, remainingMs()),
-    };
-  }
+/** Runs the handler. A linearizable read first catches up with the leader, as does a write that may be revoked. */
+function handle(method: RpcMethod, context: RpcContext, params: Params): Answer | Promise<Answer> {
+  const { authorization } = context;
+  const mustCatchUp =
+    method.kind === 'read'
+      ? !method.isDocument && params.consistency === 'linearizable'
+      : authorization.mayBeRevoked();
+  if (!mustCatchUp) return method.handle(context, params);
+  return authorization.readBarrier(context.remainingMs()).then(() => method.handle(context, params));
+}
 
-  /** Adds `outcome: unknown` to the error of a write that may still take effect after its deadline. */
-  #withOutcome(method: RpcMethod, error: EvenkeelError): EvenkeelError {
-    const uncertain = error.code === 'deadline_exceeded' || error.code === 'outcome_unknown';
-    if (method.kind !== 'write' || !uncertain || error.data['outcome'] !== undefined) return error;
-    return new EvenkeelError(error.code, error.message, { ...error.data, outcome: 'unknown' });
-  }
+function tooLate({ name }: RpcMethod, { deadlineMs }: Params): Promise<never> {
+  const message = `${name} took longer than its deadline of ${deadlineMs} ms`;
+  return Promise.reject(new EvenkeelError('deadline_exceeded', message));
+}
+
+/** Adds `outcome: unknown` to the error of a write that may still take effect after its deadline. */
+function withOutcome(method: RpcMethod, error: EvenkeelError): EvenkeelError {
+  const uncertain = error.code === 'deadline_exceeded' || error.code === 'outcome_unknown';
+  if (method.kind !== 'write' || !uncertain || error.data['outcome'] !== undefined) return error;
+  return new EvenkeelError(error.code, error.message, { ...error.data, outcome: 'unknown' });
 }

@@ -19,9 +19,6 @@ const PARSE_ERROR = -32700;
 const INVALID_REQUEST = -32600;
 const INVALID_PARAMS = -32602;
 
-/** What runs the calls of a message and words their errors. */
-export type Calls = Pick<Caller, 'call' | 'describe' | 'answers'>;
-
 /** The id of a request, as JSON text. */
 type Id = string;
 const NO_ID: Id = 'null';
@@ -31,7 +28,7 @@ const NO_ID: Id = 'null';
  *
  * @returns the text to send, or `null` if there is none (only notifications).
  */
-export async function answerJsonRpc(text: string, caller: Calls, client: Client): Promise<Reply | null> {
+export async function answerJsonRpc(text: string, caller: Caller, client: Client): Promise<Reply | null> {
   let message: unknown;
   try {
     message = parseStrictJson(text, 'the message', REQUEST_JSON);
@@ -50,7 +47,7 @@ export async function answerJsonRpc(text: string, caller: Calls, client: Client)
     const error = new EvenkeelError('limit_exceeded', text);
     return answering.refusal(NO_ID, error);
   }
-  client.pass.quota.throttle?.charge(message.length - 1);
+  client.authorization.quota.throttle?.charge(message.length - 1);
   const written = message.some(mayBeRounded) ? writtenIds(text, true) : null;
   const replies = await Promise.all(message.map((one: unknown, i) => answering.one(one, written?.get(i))));
   const responses = replies.filter((reply) => reply !== null);
@@ -59,12 +56,12 @@ export async function answerJsonRpc(text: string, caller: Calls, client: Client)
 
 /** Makes the responses to one message. */
 class Answering {
-  readonly #caller: Calls;
+  readonly #caller: Caller;
   readonly #client: Client;
   /** How many bytes are left for the batch; `null` if the message is a single request. */
   #left: number | null;
 
-  constructor(caller: Calls, client: Client, maxBytes: number | null) {
+  constructor(caller: Caller, client: Client, maxBytes: number | null) {
     this.#caller = caller;
     this.#client = client;
     this.#left = maxBytes;

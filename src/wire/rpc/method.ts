@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Clock } from '../../platform/clock.ts';
-import type { Guard, Pass } from '../../access/index.ts';
+import type { Guard, Authorization } from '../../access/index.ts';
 import { andMore, parseBounded } from '../../cluster-file/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
@@ -33,15 +33,15 @@ export interface Subscriber {
 export interface RpcContext {
   readonly node: ControlNode;
   readonly clock: Clock;
-  readonly pass: Pass;
+  readonly authorization: Authorization;
   /** The name of the caller; `null` without access control. */
   readonly principal: string | null;
   /** The caller as the history names it: the principal, or `anonymous`. */
   readonly by: string;
-  readonly mintToken: Guard['mintToken'];
   readonly request: RequestRef | null;
   /** `null` if the surface cannot push notifications (HTTP). */
   readonly subscriber: Subscriber | null;
+  mintToken(): ReturnType<Guard['mintToken']>;
   /** Returns the time until the call's deadline, ms; at least 1. */
   remainingMs(): number;
   /**
@@ -81,17 +81,23 @@ export interface RpcMethod {
   readonly isDocument: boolean;
   /** `null` if the method needs a connection to push on, and so has no plain HTTP form. */
   readonly http: HttpRoute | null;
-  /** Checks the parameters and runs the method. Rejects with an EvenkeelError. */
-  run(raw: unknown, start: (common: CommonParams) => RpcContext): Promise<Answer>;
+  /**
+   * Checks the parameters of a call, and fills in their defaults.
+   * @throws EvenkeelError `invalid_argument`
+   */
+  parse(raw: unknown): Params;
+  /** Runs the method with what `parse` returned. Fails with an EvenkeelError. */
+  handle(context: RpcContext, params: Params): Answer | Promise<Answer>;
 }
 
-/** The parameters that every method takes, if its kind allows them. */
-export interface CommonParams {
+/** The checked parameters of a call: those of its method, and those that every method of its kind takes. */
+export interface Params {
+  readonly [name: string]: unknown;
   readonly deadlineMs: number;
   /** For reads. */
-  readonly consistency: 'local' | 'linearizable';
+  readonly consistency?: 'local' | 'linearizable';
   /** For writes. */
-  readonly request: RequestRef | null;
+  readonly requestId?: string;
 }
 
 const deadlineMs = z
@@ -184,26 +190,9 @@ function define<
     },
     isDocument: definition.isDocument ?? false,
     http: definition.http,
-    async run(raw, start) {
-      const checked = parseParams(definition.name, paramsSchema(), raw);
-      const given = commonParams(checked);
-      const context = start(given);
-      const isLinearizable = !definition.isDocument && given.consistency === 'linearizable';
-      if (kind === 'read' ? isLinearizable : context.pass.mayBeRevoked()) {
-        await context.pass.readBarrier(context.remainingMs());
-      }
-      // The schema of `checked` has every key of `P`.
-      return definition.handler(context, checked as z.output<z.ZodObject<P>>);
-    },
-  };
-}
-
-function commonParams(checked: Readonly<Record<string, unknown>>): CommonParams {
-  const { deadlineMs: given, consistency, requestId: ref } = checked;
-  return {
-    deadlineMs: typeof given === 'number' ? given : DEFAULT_DEADLINE_MS,
-    consistency: consistency === 'local' ? 'local' : 'linearizable',
-    request: typeof ref === 'string' ? parseRequestId(ref) : null,
+    // The schema has every key of `Params` and of `P`.
+    parse: (raw) => parseParams(definition.name, paramsSchema(), raw) as Params,
+    handle: (context, checked: object) => definition.handler(context, checked as z.output<z.ZodObject<P>>),
   };
 }
 

@@ -40,7 +40,7 @@ export async function writeResources(
     const { revision, value } = await context.propose(command);
     return { revision, ...(isOfMany && (value as object)) };
   }
-  await context.pass.readBarrier(context.remainingMs());
+  await context.authorization.readBarrier(context.remainingMs());
   await context.admitLarge();
   const { revision, brokers, resources } = context.node.state;
   const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);

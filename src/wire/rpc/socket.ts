@@ -7,11 +7,9 @@ import type { Client } from './limits/call-slots.ts';
 import { textOf, type AnswerMemory } from './limits/answer-memory.ts';
 import { Outbox } from './limits/outbox.ts';
 import type { Caller } from './call.ts';
-import { answerJsonRpc, type Calls } from './json.ts';
+import { answerJsonRpc } from './json.ts';
 import type { Subscriber } from './method.ts';
 
-/** The most messages of one connection that run at once. Further ones do not run and are refused as `overloaded`. */
-export const MAX_MESSAGES_IN_FLIGHT = 1_024;
 /** The most unread bytes with which a connection may send another message. Past it the next message closes it. */
 export const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 /** A connection is not read for this long after `overloaded`: refusals at full speed would occupy the node too. */
@@ -22,20 +20,10 @@ const NOT_READ = 'the client does not read its responses: connect again';
 /** JSON-RPC 2.0 over WebSocket, text frames, at `/rpc`. */
 export class RpcSockets {
   readonly #caller: Caller;
-  readonly #refusing: Calls;
   readonly #open = new Set<GuardedConnection>();
 
   constructor(caller: Caller) {
     this.#caller = caller;
-    this.#refusing = {
-      answers: caller.answers,
-      call: ({ name, kind }, params, { client }) => {
-        if (kind === 'write') client.pass.record({ method: name, params }, 'overloaded');
-        client.onOverload?.();
-        return Promise.reject(tooManyMessages());
-      },
-      describe: (error) => caller.describe(error),
-    };
   }
 
   readonly route: Route = {
@@ -55,7 +43,6 @@ export class RpcSockets {
     const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE.tryLater, NOT_READ));
     const subscriber = subscriberOf(outbox, answers, () => this.#open.has(guarded));
     let client: Client | null = null;
-    let inFlight = 0;
     const guarded: GuardedConnection = new GuardedConnection(connection, this.#caller, {
       unreadBytes: () => outbox.waitingBytes,
       onEnd: () => {
@@ -63,31 +50,22 @@ export class RpcSockets {
         outbox.end();
         for (const end of subscriber.watches.values()) end();
       },
-      onMessage: async (data, pass) => {
+      onMessage: async (data, authorization) => {
         if (typeof data !== 'string')
           return guarded.close(CLOSE.protocol, 'JSON-RPC messages must be text frames');
         if (outbox.waitingBytes > MAX_UNREAD_BYTES) return guarded.close(CLOSE.tryLater, NOT_READ);
-        client ??= { pass, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };
-        const calls = inFlight < MAX_MESSAGES_IN_FLIGHT ? this.#caller : this.#refusing;
-        inFlight += 1;
+        client ??= { authorization, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };
         try {
-          const reply = await answerJsonRpc(data, calls, client);
+          const reply = await answerJsonRpc(data, this.#caller, client);
           if (reply !== null) outbox.send(reply);
         } catch (error) {
           this.#caller.fault(error, '/rpc');
           guarded.close(CLOSE.internal, 'internal error: look for it in the log of this node');
-        } finally {
-          inFlight -= 1;
         }
       },
     });
     this.#open.add(guarded);
   }
-}
-
-function tooManyMessages(): EvenkeelError {
-  const message = `this connection already has ${MAX_MESSAGES_IN_FLIGHT} messages without a response; retry later`;
-  return new EvenkeelError('overloaded', message);
 }
 
 function subscriberOf(outbox: Outbox, answers: AnswerMemory, isOpen: () => boolean): Subscriber {

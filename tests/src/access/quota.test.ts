@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Guard, OPEN_ACCESS, type Pass } from '../../../src/access/index.ts';
+import { Guard, OPEN_ACCESS, type Authorization } from '../../../src/access/index.ts';
 import { noQuota, PROPOSAL_WINDOW, PrincipalQuota, QUOTAS } from '../../../src/access/quota.ts';
 import {
   BYTES_PER_REQUEST,
@@ -10,7 +10,7 @@ import {
 import { createSystemClock, createSystemRandom, SILENT_LOGGER } from '../../../src/index.ts';
 import type { Connection } from '../../../src/platform/net/net.ts';
 import { inSeries } from '../../../src/platform/semaphore.ts';
-import { Ticket } from '../../../src/wire/rpc/limits/ticket.ts';
+import { Permit } from '../../../src/wire/rpc/limits/permit.ts';
 import { AnswerMemory } from '../../../src/wire/rpc/limits/answer-memory.ts';
 import {
   CallSlots,
@@ -27,7 +27,10 @@ import { until } from '../../support/processes/cluster.ts';
 
 const clock = { ...createSystemClock(), now: () => 0 };
 const quotaOf = (): PrincipalQuota => new PrincipalQuota('ann', { clock, perSecond: 1_000, onLimit() {} });
-const clientOf = (quota = noQuota()): Client => ({ pass: { quota } as Pass, subscriber: null });
+const clientOf = (quota = noQuota()): Client => ({
+  authorization: { quota } as Authorization,
+  subscriber: null,
+});
 
 /** Returns how often the action succeeds before it is refused as `overloaded`. */
 function untilOverloaded(action: () => unknown): number {
@@ -58,7 +61,7 @@ it("a principal's large answers do not queue ahead of another's", async () => {
   const [answers, greedy, order] = [new AnswerMemory(clock), quotaOf(), [] as number[]];
   await Promise.all(
     [greedy, greedy, greedy, greedy, quotaOf()].map(async ({ turns }, n) => {
-      const leave = await new Ticket().enter(inSeries(turns, answers.large));
+      const leave = await new Permit().enter(inSeries(turns, answers.large));
       order.push(n);
       leave();
     }),
@@ -148,7 +151,7 @@ it('a principal has few proposals under way, and one that waits past its deadlin
   });
   const certified = { name: 'cert:admin/ann', role: 'admin' as const, expiresAtMs: Infinity, tokenId: null };
   const client = {
-    pass: await guard.login({ address: 'a', token: null, certified }, () => {}),
+    authorization: await guard.login({ address: 'a', token: null, certified }, () => {}),
     subscriber: null,
   };
   const caller = new Caller({ node, clock, guard, onFault() {} });

@@ -4,7 +4,7 @@ import { createSystemClock } from '../../../src/platform/clock.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { findMethod } from '../../../src/wire/index.ts';
 import { MAX_LARGE_CALLS } from '../../../src/wire/rpc/limits/answer-memory.ts';
-import { Ticket } from '../../../src/wire/rpc/limits/ticket.ts';
+import { Permit } from '../../../src/wire/rpc/limits/permit.ts';
 import { Caller } from '../../../src/wire/rpc/call.ts';
 import { countSpreads } from '../../../src/views/levels.ts';
 import { perRevisionInSlices } from '../../../src/views/per-revision.ts';
@@ -36,7 +36,7 @@ function callerOf(node: HarnessNode, clock: Caller['clock']) {
     throw error;
   };
   const guard = openGuard(node, clock);
-  const client = { pass: guard.waive(guard.credentialsOf('test')), subscriber: null };
+  const client = { authorization: guard.waive(guard.credentialsOf('test')), subscriber: null };
   return { caller: new Caller({ node, clock, guard, onFault }), client };
 }
 
@@ -126,7 +126,7 @@ describe('work in slices', () => {
   ])('waits while the maximum number of large responses is under way: %s', async (name, params) => {
     const { caller, client } = callerOf(new HarnessNode(), createSystemClock());
     const inside = [];
-    for (let i = 0; i < MAX_LARGE_CALLS; i++) inside.push(await new Ticket().enter(caller.answers.large));
+    for (let i = 0; i < MAX_LARGE_CALLS; i++) inside.push(await new Permit().enter(caller.answers.large));
     let isAnswered = false;
     const answer = caller.call(findMethod(name)!, params, { client }).finally(() => (isAnswered = true));
     for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));

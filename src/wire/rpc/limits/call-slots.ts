@@ -1,4 +1,4 @@
-import type { Pass } from '../../../access/index.ts';
+import type { Authorization } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { Subscriber } from '../method.ts';
 
@@ -15,7 +15,7 @@ const HEALTH_METHODS = /^(?:cluster|raft)\./;
 
 /** One WebSocket, or one HTTP request. */
 export interface Client {
-  readonly pass: Pass;
+  readonly authorization: Authorization;
   /** `null` if the surface cannot push notifications. */
   readonly subscriber: Subscriber | null;
   /** Called when one of its calls is refused as `overloaded`. */
@@ -36,12 +36,11 @@ export class CallSlots {
     if (own >= MAX_CALLS_PER_CLIENT) {
       throw new EvenkeelError('overloaded', `this connection already runs ${own} calls; retry later`);
     }
-    const reserve = RESERVE_FOR_QUIET + (HEALTH_METHODS.test(method) ? RESERVE_FOR_HEALTH : 0);
-    if (this.#total >= MAX_CALLS + (own < FEW_CALLS ? reserve : 0)) {
+    if (this.#total >= MAX_CALLS && this.#total >= MAX_CALLS + reserveFor(own, method)) {
       const message = `this node already runs ${this.#total} calls; retry later, or ask another node`;
       throw new EvenkeelError('overloaded', message);
     }
-    const release = client.pass.quota.take('calls');
+    const release = client.authorization.quota.take('calls');
     this.#count(client, 1);
     return () => {
       release();
@@ -53,4 +52,9 @@ export class CallSlots {
     this.#total += change;
     this.#running.set(client, (this.#running.get(client) ?? 0) + change);
   }
+}
+
+function reserveFor(running: number, method: string): number {
+  if (running >= FEW_CALLS) return 0;
+  return RESERVE_FOR_QUIET + (HEALTH_METHODS.test(method) ? RESERVE_FOR_HEALTH : 0);
 }

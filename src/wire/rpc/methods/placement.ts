@@ -190,7 +190,7 @@ async function tryPolicy(
   patch: Partial<Policy>,
   expectedRevision: number | null,
 ): Promise<{ policy: Policy }> {
-  await context.pass.readBarrier(context.remainingMs());
+  await context.authorization.readBarrier(context.remainingMs());
   await context.admitLarge();
   const command = { type: 'setPolicy', expectedRevision, patch } as const;
   const policy = commandProblem(command) ?? changedPolicy(context.node.state, command);

@@ -99,7 +99,7 @@ const apply = defineWrite({
       );
     }
     if (params.prune && !params.dryRun)
-      context.pass.require('admin', { method: 'resources.apply with prune' });
+      context.authorization.require('admin', { method: 'resources.apply with prune' });
     const [prune, unchangedSince] = [
       params.prune ? selectionIn(params) : null,
       params.unchangedSince ?? null,

@@ -51,7 +51,7 @@ const watch = defineRead({
     stamp: z.string().optional().describe('the stamp of `revision`'),
   },
   http: null,
-  async handler({ node, clock, subscriber, pass }, { fromRevision, stamp, history }) {
+  async handler({ node, clock, subscriber, authorization }, { fromRevision, stamp, history }) {
     if (subscriber === null) {
       throw new EvenkeelError(
         'refused',
@@ -67,8 +67,8 @@ const watch = defineRead({
     }
     const { revision } = node.state;
     const watchId = subscriber.nextWatchId();
-    const release = pass.quota.take('watches');
-    pass.quota.throttle?.chargeReplay(revision - (fromRevision ?? revision));
+    const release = authorization.quota.take('watches');
+    authorization.quota.throttle?.chargeReplay(revision - (fromRevision ?? revision));
     const running = new Watch(node, clock, subscriber, { watchId, history });
     subscriber.watches.set(watchId, () => {
       release();

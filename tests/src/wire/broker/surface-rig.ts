@@ -1,4 +1,4 @@
-import type { Pass } from '../../../../src/access/index.ts';
+import type { Authorization } from '../../../../src/access/index.ts';
 import { noQuota, type Quota } from '../../../../src/access/quota.ts';
 import { JSON_SUBPROTOCOL } from '../../../../src/protocol/index.ts';
 import { createBrokerSurface } from '../../../../src/wire/index.ts';
@@ -11,13 +11,13 @@ export function surfaceRig() {
   const [node, clock] = [new HarnessNode(), new TimerClock()];
   const [leader, barrier] = [new Latch(), new Latch()];
   const asked: Message[] = [];
-  node.onBarrier = () => barrier.pass();
+  node.onBarrier = () => barrier.authorization();
   for (const name of ['register', 'heartbeat', 'report', 'confirm', 'leave', 'shutdown', 'disconnected']) {
     node.serve(`broker.${name}`, async (params: Message) => {
       asked.push({ name, ...params });
       const id = (params['broker'] as { id: string }).id;
       const registered = name === 'register' && { ...node.harness.register(id), session: 77, revision: 40 };
-      await leader.pass();
+      await leader.authorization();
       return { ...registered };
     });
   }
@@ -44,7 +44,7 @@ export function surfaceRig() {
   };
   const guard = openGuard(node, clock);
   const waive = guard.waive.bind(guard);
-  guard.waive = (credentials): Pass => ({
+  guard.waive = (credentials): Authorization => ({
     ...waive(credentials),
     quota,
     mayBeRevoked: () => usage.mayBeRevoked,

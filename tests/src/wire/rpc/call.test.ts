@@ -45,7 +45,7 @@ describe('a call', () => {
   });
 
   it('frees its slot however it ends', async () => {
-    const { quota } = c.client.pass;
+    const { quota } = c.client.authorization;
     quota.take('calls', 511);
     await c.call(read());
     await expect(c.call(read(), { unknown: 1 })).rejects.toMatchObject({ code: 'invalid_argument' });
@@ -128,7 +128,7 @@ describe('a call that reads the whole state', () => {
     const inside: string[] = [];
     const large = (name: string) =>
       read(({ admitLarge }) => admitLarge().then(() => (inside.push(name), never())));
-    const other = { client: { ...c.client, pass: { ...c.client.pass, quota: noQuota() } } };
+    const other = { client: { ...c.client, authorization: { ...c.client.authorization, quota: noQuota() } } };
     outcomeOf(c.call(large('ann 1'), { deadlineMs: 5 }));
     outcomeOf(c.call(large('ann 2')));
     outcomeOf(c.call(large('bob 1'), {}, other));

@@ -1,8 +1,8 @@
-import type { Pass } from '../../../../src/access/index.ts';
+import type { Authorization } from '../../../../src/access/index.ts';
 import { PrincipalQuota } from '../../../../src/access/quota.ts';
 import type { EvenkeelError } from '../../../../src/errors.ts';
 import type { Reply } from '../../../../src/wire/rpc/limits/answer-memory.ts';
-import { Caller, type CallOptions } from '../../../../src/wire/rpc/call.ts';
+import { Caller } from '../../../../src/wire/rpc/call.ts';
 import type { Client } from '../../../../src/wire/rpc/limits/call-slots.ts';
 import type { RpcMethod } from '../../../../src/wire/rpc/method.ts';
 import { findMethod } from '../../../../src/wire/rpc/registry.ts';
@@ -10,6 +10,7 @@ import { HarnessNode } from '../../../support/fakes/admin-node.ts';
 import type { HandState } from '../../../support/fakes/hand-state.ts';
 import { openGuard } from '../../../support/fakes/open-guard.ts';
 import { ThoroughClock } from '../../../support/fakes/thorough-clock.ts';
+import type { CallOptions } from '../../../../src/wire/rpc/context.ts';
 
 export function parsed<T = Record<string, unknown>>({ pieces }: Reply): T {
   return JSON.parse(pieces.join('')) as T;
@@ -34,7 +35,7 @@ export class Callers {
     if (state) Object.defineProperties(node, { state: { value: state.view }, feed: { value: state.ring } });
     const onFault = (_error: unknown, where: string): void => void this.faults.push(where);
     this.caller = new Caller({ node, clock, guard: openGuard(node, clock), onFault });
-    const pass: Pass = {
+    const authorization: Authorization = {
       principal: { name: 'ann', role: 'admin', tokenId: null, expiresAtMs: null },
       quota: new PrincipalQuota('ann', { clock, perSecond: 1_000_000, onLimit() {} }),
       refusal: () => this.lapse,
@@ -44,7 +45,7 @@ export class Callers {
       require() {},
       close() {},
     };
-    this.client = { pass, subscriber: null, onOverload: () => void this.overloads++ };
+    this.client = { authorization, subscriber: null, onOverload: () => void this.overloads++ };
   }
 
   async call<T = Record<string, unknown>>(

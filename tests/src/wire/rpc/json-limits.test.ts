@@ -14,7 +14,7 @@ async function answered(c: Callers, message: unknown): Promise<unknown> {
 
 it('a batch may have 100 requests, and each but the first is charged to its principal', async () => {
   const [c, charged] = [new Callers(), [] as number[]];
-  c.client.pass.quota.throttle!.charge = (count) => void charged.push(count);
+  c.client.authorization.quota.throttle!.charge = (count) => void charged.push(count);
   expect(await answered(c, Array(100).fill(request(1)))).toMatchObject(
     Array.from({ length: 100 }, () => ({ result: {} })),
   );

@@ -3,7 +3,11 @@ import { z } from 'zod';
 import { defineRead } from '../../../../src/wire/rpc/method.ts';
 
 const method = defineRead({
-  ...{ role: 'view', name: 'test', summary: '', answer: {}, http: null },
+  role: 'view',
+  name: 'test',
+  summary: '',
+  answer: {},
+  http: null,
   params: { n: z.int().min(1).max(9).optional(), inner: z.strictObject({}).optional() },
   handler: () => ({}),
 });
@@ -17,6 +21,6 @@ it.each([
   [keys('abcde'), /.d., .e.; this method takes n, inner, deadlineMs, consistency$/],
   [keys('abcdef'), /.e., and 1 more; this method takes/],
   [7, /^test: params: /],
-])('the parameters %j are refused with a message like %s', async (params, message) => {
-  await expect(method.run(params, () => expect.unreachable())).rejects.toThrow(message);
+])('the parameters %j are refused with a message like %s', (params, message) => {
+  expect(() => method.parse(params)).toThrow(message);
 });

@@ -3,7 +3,8 @@ import { noQuota } from '../../../../src/access/quota.ts';
 import type { Connection } from '../../../../src/platform/net/net.ts';
 import { MAX_OUTBOUND_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
 import { READ_WINDOW_MS } from '../../../../src/wire/rpc/limits/read-pace.ts';
-import { MAX_MESSAGES_IN_FLIGHT, MAX_UNREAD_BYTES, RpcSockets } from '../../../../src/wire/rpc/socket.ts';
+import { MAX_UNREAD_BYTES, RpcSockets } from '../../../../src/wire/rpc/socket.ts';
+import { MAX_CALLS_PER_CLIENT } from '../../../../src/wire/rpc/limits/call-slots.ts';
 import { Callers } from './callers.ts';
 
 let c: Callers;
@@ -48,12 +49,12 @@ class Peer implements Connection {
   resume = (): void => void (this.isPaused = false);
 }
 
-/** A connection with as many messages without a response as it may have. */
+/** A connection with as many calls without a response as it may have. */
 function busyPeer(): Peer {
   const peer = new Peer();
-  c.caller.call = () => new Promise(() => {});
+  c.node.onBarrier = () => new Promise(() => {});
   const message = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'broker.list' });
-  for (let n = 0; n < MAX_MESSAGES_IN_FLIGHT; n++) peer.onMessage(message);
+  for (let n = 0; n < MAX_CALLS_PER_CLIENT; n++) peer.onMessage(message);
   return peer;
 }
 
@@ -117,7 +118,7 @@ describe('an admin connection', () => {
     expect([peer.closedWith, c.faults]).toEqual([[1011], ['/rpc']]);
   });
 
-  it('is not read for 50 ms after one message too many', async () => {
+  it('is not read for 50 ms after one call too many', async () => {
     const peer = busyPeer();
     expect(peer.isPaused).toBe(false);
     await peer.request('broker.list');
@@ -127,8 +128,8 @@ describe('an admin connection', () => {
     expect(peer.isPaused).toBe(false);
   });
 
-  it('has a write in the audit log that was refused as one message too many, but not a read', async () => {
-    c.caller.guard.waive = () => ({ ...c.client.pass, quota: noQuota() });
+  it('has a write in the audit log that was refused as one call too many, but not a read', async () => {
+    c.caller.guard.waive = () => ({ ...c.client.authorization, quota: noQuota() });
     const peer = busyPeer();
     await peer.request('broker.list');
     await peer.request('broker.drain', { id: 'b1' });

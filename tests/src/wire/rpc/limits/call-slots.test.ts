@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { noQuota } from '../../../../../src/access/quota.ts';
 import { CallSlots, type Client } from '../../../../../src/wire/rpc/limits/call-slots.ts';
 
-const newClient = (): Client => ({ pass: { quota: noQuota() }, subscriber: null }) as Client;
+const newClient = (): Client => ({ authorization: { quota: noQuota() }, subscriber: null }) as Client;
 
 /** Takes slots until one is refused. Returns the functions that free them. */
 function fill(slots: CallSlots, client: () => Client, method = 'broker.list'): (() => void)[] {
@@ -34,7 +34,7 @@ it('a full node runs four calls of each quiet client up to 256, and then 64 that
 
 it('a call that the quota of its principal refuses takes no slot', () => {
   const [slots, client] = [new CallSlots(), newClient()];
-  const { quota } = client.pass;
+  const { quota } = client.authorization;
   quota.take = () => expect.unreachable('over its quota');
   expect(() => slots.take(client, 'broker.list')).toThrow('over its quota');
   quota.take = () => () => {};

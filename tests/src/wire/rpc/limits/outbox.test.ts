@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Clock } from '../../../../../raft/index.ts';
 import type { Connection } from '../../../../../src/platform/net/net.ts';
 import { AnswerMemory, textOf } from '../../../../../src/wire/rpc/limits/answer-memory.ts';
-import { Ticket } from '../../../../../src/wire/rpc/limits/ticket.ts';
+import { Permit } from '../../../../../src/wire/rpc/limits/permit.ts';
 import { Outbox } from '../../../../../src/wire/rpc/limits/outbox.ts';
 import { READ_WINDOW_MS } from '../../../../../src/wire/rpc/limits/read-pace.ts';
 import { StepClock } from '../../../../support/fakes/step-clock.ts';
@@ -59,7 +59,7 @@ function world() {
       await steps.run();
     },
     /** The client reads, and then time passes. */
-    async pass(ms: number, read: number): Promise<void> {
+    async authorization(ms: number, read: number): Promise<void> {
       buffered = Math.max(0, buffered - read);
       nowMs += ms;
       const due = timers;
@@ -83,7 +83,7 @@ test('the outbox sends only as much as the client reads, each message whole and 
   expect(w.buffered).toBeLessThan(400_000);
   expect(w.answers.bytes).toBe(4_000_009);
   for (let i = 0; i < 100 && w.answers.bytes > 0; i += 1) {
-    await w.pass(5, 100_000);
+    await w.authorization(5, 100_000);
     expect(w.buffered).toBeLessThan(400_000);
   }
   expect(w.sent.map((text) => `${text[0]}${text.length}`)).toEqual(['a2000000', '"9', 'b2000000']);
@@ -94,12 +94,12 @@ test('the outbox sends only as much as the client reads, each message whole and 
 test('the outbox reports a client that reads nothing in time, but not one that keeps reading', async () => {
   const w = world();
   w.outbox.send(w.answers.keep(long('a')));
-  await w.pass(READ_WINDOW_MS - 1, 0);
+  await w.authorization(READ_WINDOW_MS - 1, 0);
   expect(w.stuck).toBe(0);
-  await w.pass(0, 70_000);
-  await w.pass(READ_WINDOW_MS - 1, 0);
+  await w.authorization(0, 70_000);
+  await w.authorization(READ_WINDOW_MS - 1, 0);
   expect(w.stuck).toBe(0);
-  await w.pass(1, 10_000);
+  await w.authorization(1, 10_000);
   expect(w.stuck).toBe(1);
 });
 
@@ -107,12 +107,12 @@ test('the unread bytes of a closed connection no longer count', async () => {
   const w = world();
   w.outbox.send(w.answers.keep(long('a')));
   w.outbox.send(w.answers.keep(textOf('more')));
-  await w.pass(5, 300_000);
+  await w.authorization(5, 300_000);
   w.outbox.end();
   expect(w.answers.bytes).toBe(0);
   w.outbox.send(w.answers.keep(textOf('late')));
   expect(w.answers.bytes).toBe(0);
-  await w.pass(READ_WINDOW_MS, 0);
+  await w.authorization(READ_WINDOW_MS, 0);
   expect(w.stuck).toBe(0);
 });
 
@@ -139,9 +139,9 @@ test('a node whose clients leave too much unread refuses long results but return
 test('two results of the whole state are built at once, and others wait in the order of their calls', async () => {
   const { answers } = world();
   const order: number[] = [];
-  const leaves = await Promise.all([new Ticket().enter(answers.large), new Ticket().enter(answers.large)]);
+  const leaves = await Promise.all([new Permit().enter(answers.large), new Permit().enter(answers.large)]);
   const waiting = [1, 2, 3].map(async (n) => {
-    const leave = await new Ticket().enter(answers.large);
+    const leave = await new Permit().enter(answers.large);
     order.push(n);
     leave();
   });
@@ -155,10 +155,10 @@ test('two results of the whole state are built at once, and others wait in the o
 
 test('a call that leaves twice makes room for one other, not for two', async () => {
   const { answers } = world();
-  const first = await new Ticket().enter(answers.large);
-  await new Ticket().enter(answers.large);
+  const first = await new Permit().enter(answers.large);
+  await new Permit().enter(answers.large);
   let entered = 0;
-  for (let calls = 0; calls < 2; calls++) void new Ticket().enter(answers.large).then(() => (entered += 1));
+  for (let calls = 0; calls < 2; calls++) void new Permit().enter(answers.large).then(() => (entered += 1));
   first();
   first();
   await new Promise((resolve) => setImmediate(resolve));
@@ -169,9 +169,9 @@ test('the waiting bytes of an outbox are all that its client has not read, in by
   const w = world();
   w.outbox.send(w.answers.keep(long('a')));
   w.outbox.send(w.answers.keep(textOf('é')));
-  await w.pass(5, 150_000);
+  await w.authorization(5, 150_000);
   expect(w.outbox.waitingBytes).toBe(1_850_004);
-  for (let i = 0; i < 10; i += 1) await w.pass(5, Infinity);
+  for (let i = 0; i < 10; i += 1) await w.authorization(5, Infinity);
   expect([w.outbox.waitingBytes, w.answers.bytes]).toEqual([0, 0]);
 });
 
@@ -180,7 +180,7 @@ test('a message counts as unread until its last byte is read, and no longer', as
   for (const text of ['one', 'two']) w.outbox.send(w.answers.keep(textOf(text)));
   const unread = [];
   for (const read of [0, 4, 1, 4, 1]) {
-    await w.pass(5, read);
+    await w.authorization(5, read);
     unread.push(w.answers.bytes);
   }
   expect(unread).toEqual([10, 10, 5, 5, 0]);
@@ -195,24 +195,24 @@ test('the outbox stops at 256 KiB in the connection', () => {
 test('a client that had read everything gets its next message at once, and the full time to read it', async () => {
   const w = world();
   w.outbox.send(w.answers.keep(textOf('first')));
-  await w.pass(5, Infinity);
-  await w.pass(2 * READ_WINDOW_MS, 0);
+  await w.authorization(5, Infinity);
+  await w.authorization(2 * READ_WINDOW_MS, 0);
   w.outbox.send(w.answers.keep(textOf('second')));
   expect(w.sent).toHaveLength(2);
-  await w.pass(READ_WINDOW_MS - 1, 0);
+  await w.authorization(READ_WINDOW_MS - 1, 0);
   expect(w.stuck).toBe(0);
-  await w.pass(1, 0);
+  await w.authorization(1, 0);
   w.outbox.send(w.answers.keep(textOf('third')));
-  await w.pass(READ_WINDOW_MS, 0);
+  await w.authorization(READ_WINDOW_MS, 0);
   expect(w.stuck).toBe(1);
 });
 
 test('what a client read earlier gives it no more time for a later message', async () => {
   const w = world();
   w.outbox.send(w.answers.keep(textOf('x'.repeat(100_000))));
-  await w.pass(5, Infinity);
+  await w.authorization(5, Infinity);
   w.outbox.send(w.answers.keep(textOf('second')));
-  await w.pass(READ_WINDOW_MS, 0);
+  await w.authorization(READ_WINDOW_MS, 0);
   expect(w.stuck).toBe(1);
 });
 

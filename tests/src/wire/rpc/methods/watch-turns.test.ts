@@ -122,8 +122,8 @@ describe('a revision with many changes', () => {
       nextWatchId: () => 1,
     };
     const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-    const context = { node: nodeOf(ring), clock, subscriber, pass: { quota: noQuota() } } as never;
-    await watch?.run({ consistency: 'local' }, () => context);
+    const context = { node: nodeOf(ring), clock, subscriber, authorization: { quota: noQuota() } } as never;
+    await watch?.handle(context, watch.parse({ consistency: 'local' }));
     await clock.run();
     ring.push({ revision: 1, changes: new Looked().changes(2 * ROWS_PER_NOTIFICATION + 1) });
     ring.push({ revision: 2, changes: new Looked().changes(1) });
@@ -152,8 +152,8 @@ describe('a revision with many changes', () => {
     ring.push({ revision: 1, changes: new Looked().changes(ROWS_PER_NOTIFICATION + 1) });
     ring.push({ revision: 2, changes: new Looked().changes(1) });
     const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-    const context = { node: nodeOf(ring), clock, subscriber, pass: { quota: noQuota() } } as never;
-    await watch?.run({ consistency: 'local', fromRevision: 0 }, () => context);
+    const context = { node: nodeOf(ring), clock, subscriber, authorization: { quota: noQuota() } } as never;
+    await watch?.handle(context, watch.parse({ consistency: 'local', fromRevision: 0 }));
     await clock.turn();
     ring.push({ revision: 3, changes: new Looked().changes(1) });
     await clock.run();
@@ -188,8 +188,8 @@ describe('a revision with many changes', () => {
     const node = nodeOf(ring);
     Object.assign(node.state, { revision: 20, policy: {} });
     const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-    const context = { node, clock, subscriber, pass: { quota: noQuota() } } as never;
-    await watch?.run({ consistency: 'local', fromRevision: 0 }, () => context);
+    const context = { node, clock, subscriber, authorization: { quota: noQuota() } } as never;
+    await watch?.handle(context, watch.parse({ consistency: 'local', fromRevision: 0 }));
     await clock.run();
     expect(notified).toEqual(['watch.changes', 'watch.changes', 'watch.changes']);
     ring.push({ revision: 21, changes: new Looked().changes(1) });
@@ -215,8 +215,13 @@ it('an admin watch that has ended leaves no timer behind', async () => {
     ...{ bufferedBytes: () => 0, nextWatchId: () => 1 },
   };
   const watch = WATCH_METHODS.find(({ name }) => name === 'watch');
-  const context = { node: nodeOf(new ChangeRing()), clock, subscriber, pass: { quota: noQuota() } } as never;
-  await watch?.run({ consistency: 'local' }, () => context);
+  const context = {
+    node: nodeOf(new ChangeRing()),
+    clock,
+    subscriber,
+    authorization: { quota: noQuota() },
+  } as never;
+  await watch?.handle(context, watch.parse({ consistency: 'local' }));
   await clock.run();
   expect(clock.pending).toBe(1);
   for (const end of subscriber.watches.values()) end();
@@ -243,8 +248,11 @@ describe.each(['admin', 'broker'])('a backlog of short revisions at a %s watch',
       } else {
         const notify = (_method: string, params: object): void => push(params);
         const subscriber = { watches: new Map(), notify, bufferedBytes: () => 0, nextWatchId: () => 1 };
-        const context = { node, clock, subscriber, pass: { quota: noQuota() } } as never;
-        await WATCH_METHODS[0]?.run({ consistency: 'local', fromRevision: 0 }, () => context);
+        const context = { node, clock, subscriber, authorization: { quota: noQuota() } } as never;
+        await WATCH_METHODS[0]?.handle(
+          context,
+          WATCH_METHODS[0].parse({ consistency: 'local', fromRevision: 0 }),
+        );
       }
       for (let turn = 0; turn < 12; turn++) {
         const before = sent.length;

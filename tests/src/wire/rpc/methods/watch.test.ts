@@ -58,7 +58,7 @@ describe('an admin watch', () => {
 
   it('charges its principal for the revisions that it replays', async () => {
     const charged: number[] = [];
-    c.client.pass.quota.throttle!.chargeReplay = (revisions) => void charged.push(revisions);
+    c.client.authorization.quota.throttle!.chargeReplay = (revisions) => void charged.push(revisions);
     for (const id of ['b2', 'b3']) state.broker(id);
     await call('watch', { fromRevision: 1 });
     await call('watch');
@@ -97,7 +97,7 @@ describe('an admin watch', () => {
   });
 
   it('counts against its principal until it is ended, which can be done once', async () => {
-    c.client.pass.quota.take('watches', QUOTAS.watches.limit - 1);
+    c.client.authorization.quota.take('watches', QUOTAS.watches.limit - 1);
     await call('watch');
     await expect(call('watch')).rejects.toMatchObject({ code: 'limit_exceeded' });
     await call('unwatch', { watchId: 1 });

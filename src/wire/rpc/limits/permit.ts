@@ -2,7 +2,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import type { Gate } from '../../../platform/semaphore.ts';
 
 /** The places of one call in gates and their queues. A call that is past its deadline keeps none. */
-export class Ticket {
+export class Permit {
   #exits: (() => void)[] | null = [];
 
   /** Resolves once the call is inside, with a function to leave early. Rejects if the call ends before. */

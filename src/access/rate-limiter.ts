@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 
 /** A leaky bucket that may go into debt: the generic cell rate algorithm (ITU-T I.371). */
-export class Pace {
+export class RateLimiter {
   readonly #clock: Clock;
   readonly #unitMs: number;
   readonly #burstMs: number;

@@ -1,36 +1,42 @@
-import { RaftError } from '../../raft/index.ts';
-import type { Timer } from '../platform/clock.ts';
+import type { RaftNode } from '../../raft/index.ts';
+import {
+  CAN_WAIT,
+  COMMAND_VERSION,
+  commandProblem,
+  decodeCommand,
+  encodeCommand,
+  entryLimit,
+  MAX_STATE_BYTES,
+  readEntry,
+  type Command,
+  type CommandEnvelope,
+  type Proposed,
+  type ProposeOptions,
+} from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import { Backoff } from '../platform/backoff.ts';
+import type { Timer } from '../platform/clock.ts';
 import { decodeFrame, encodeStored } from '../platform/encoding/msgpack.ts';
 import { containsToken } from '../platform/text/secrets.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
-import { decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
-import { MAX_STATE_BYTES } from './limits.ts';
-import type { Proposed, ProposeOptions } from './proposal.ts';
-import { SilentLeader, unlessSilent, type LeaderNews } from './silent-leader.ts';
-import { CAN_WAIT, COMMAND_VERSION, type Command, type CommandEnvelope } from './types.ts';
-import { commandProblem } from './validate.ts';
+import type { ControlNode } from './control-node.ts';
+import type { DiskGuard } from './disk/guard.ts';
+import { fromRaft, NO_LEADER } from './errors.ts';
+import type { PeerCaller } from './peer-caller.ts';
+import { SilentLeader, unlessSilent, type LeadershipSource } from './silent-leader.ts';
 
-/** What the proposer needs from the node. All durations are in ms from now. */
-export interface ProposalPath extends LeaderNews {
-  readonly nodeId: string;
-  /** The limit on the size of the state while this node leads. `MAX_STATE_BYTES` by default. */
-  readonly maxStateBytes?: number;
-  clusterTimeMs(): number;
-  /** Returns the reason why this leader refuses commands that can wait (`CAN_WAIT`), or null. */
-  refusal(): EvenkeelError | null;
-  /**
-   * Appends an entry to the log and resolves with the result of applying exactly this entry. Rejects with a
-   * RaftError.
-   */
-  proposeHere(data: Uint8Array, deadlineMs: number): Promise<{ readonly result: unknown }>;
-  /** Runs `accept` on the leader. Rejects with an EvenkeelError; `unavailable` means that nothing was sent. */
-  forward(leaderId: string, data: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
+/** The call by which a follower passes an entry to the leader's `accept`. */
+export const PROPOSE_METHOD = 'command.propose';
+/** The waits after a leader refused or was unreachable. */
+const BACKOFF = { firstMs: 50, maxMs: 1_000 };
+
+export interface ProposerParts {
+  readonly node: LeadershipSource &
+    Pick<ControlNode, 'nodeId' | 'maxStateBytes' | 'clusterTimeMs' | 'activity'>;
+  readonly raft: Pick<RaftNode, 'propose'>;
+  readonly peers: Pick<PeerCaller, 'call'>;
+  readonly disks: Pick<DiskGuard, 'refusal'>;
 }
-
-/** The first wait after a leader refused or was unreachable. It doubles with each try. */
-const FIRST_BACK_OFF_MS = 50;
-const MAX_BACK_OFF_MS = 1_000;
 
 /**
  * Takes commands on any member, checks them, passes them to the leader and resolves once they are applied.
@@ -38,24 +44,31 @@ const MAX_BACK_OFF_MS = 1_000;
  * take effect once (hazard 34).
  */
 export class Proposer {
-  readonly #path: ProposalPath;
+  readonly #node: ProposerParts['node'];
+  readonly #raft: ProposerParts['raft'];
+  readonly #peers: ProposerParts['peers'];
+  readonly #disks: ProposerParts['disks'];
   readonly #limit: Pick<CommandEnvelope, 'maxStateBytes'>;
 
-  constructor(path: ProposalPath) {
-    this.#path = path;
-    const { maxStateBytes = MAX_STATE_BYTES } = path;
-    this.#limit = maxStateBytes < MAX_STATE_BYTES ? { maxStateBytes } : {};
+  constructor({ node, raft, peers, disks }: ProposerParts) {
+    this.#node = node;
+    this.#raft = raft;
+    this.#peers = peers;
+    this.#disks = disks;
+    this.#limit = node.maxStateBytes < MAX_STATE_BYTES ? { maxStateBytes: node.maxStateBytes } : {};
   }
 
   /** Implements `ControlNode.propose`. */
   async propose(command: Command, options: ProposeOptions): Promise<Proposed> {
-    const { nodeId, clock } = this.#path;
+    const { nodeId, clock } = this.#node;
     const endMs = clock.now() + options.deadlineMs;
+    checkCommand(command);
     let data = this.#encode(command, options);
     /** Why the outcome is unknown: an earlier attempt may still take effect. */
     let unknown: SilentLeader | null = null;
-    for (let backOffMs = FIRST_BACK_OFF_MS; ; backOffMs = Math.min(2 * backOffMs, MAX_BACK_OFF_MS)) {
-      const tried = this.#path.leadership();
+    let backoff: Backoff | undefined;
+    for (;;) {
+      const tried = this.#node.leadership();
       const { leaderId } = tried;
       const local = leaderId === nodeId;
       if (options.inTerm !== undefined && (!local || tried.term !== options.inTerm)) {
@@ -77,15 +90,17 @@ export class Proposer {
         if (result !== null) return proposed(result, unknown);
       }
       const leftMs = endMs - clock.now();
-      await this.#leadershipAfter(tried, leaderId === null ? leftMs : Math.min(backOffMs, leftMs));
+      backoff ??= new Backoff(BACKOFF);
+      const delayMs = backoff.next();
+      await this.#leadershipAfter(tried, leaderId === null ? leftMs : Math.min(delayMs, leftMs));
       data = this.#encode(command, options);
     }
   }
 
   /** Proposes a command that another member forwarded. Leader only. Checks the bytes like those of any caller. */
   async accept(data: Uint8Array, deadlineMs: number): Promise<Uint8Array> {
-    const { leaderId } = this.#path.leadership();
-    if (leaderId !== this.#path.nodeId) throw noLeader(leaderId);
+    const { leaderId } = this.#node.leadership();
+    if (leaderId !== this.#node.nodeId) throw noLeader(leaderId);
     const { maxStateBytes: _ofFollower, ...envelope } = decodeForwarded(data);
     if (envelope.inTerm !== null) {
       throw new EvenkeelError('protocol_error', 'a command bound to one term must not be forwarded');
@@ -103,13 +118,12 @@ export class Proposer {
   }
 
   #checkSpace({ type }: Command): void {
-    const refusal = CAN_WAIT.has(type) ? this.#path.refusal() : null;
+    const refusal = CAN_WAIT.has(type) ? this.#disks.refusal() : null;
     if (refusal !== null) throw refusal;
   }
 
   /** Encodes the entry with this member's cluster time. */
   #encode(command: Command, options: ProposeOptions): Uint8Array {
-    checkCommand(command);
     const data = encodeCommand({
       version: COMMAND_VERSION,
       timeMs: this.#timeMs(),
@@ -127,6 +141,7 @@ export class Proposer {
         'a name or label contains a token, which every reader would see: remove it',
       );
     }
+    // An entry that cannot be read would stop every member.
     try {
       decodeCommand(data);
     } catch (error) {
@@ -136,30 +151,35 @@ export class Proposer {
   }
 
   #timeMs(): number {
-    return Math.max(0, Math.floor(this.#path.clusterTimeMs()));
+    return Math.max(0, Math.floor(this.#node.clusterTimeMs()));
   }
 
   #wallMs(): number {
-    return Math.max(0, Math.floor(this.#path.clock.wallNow()));
+    return Math.max(0, Math.floor(this.#node.clock.wallNow()));
   }
 
   async #proposeHere(entry: Uint8Array, deadlineMs: number): Promise<CommandResult> {
+    const { clock, activity } = this.#node;
+    const beganAtMs = clock.now();
     try {
-      const { result } = await this.#path.proposeHere(entry, deadlineMs);
-      return readResult(result, 'result');
+      const { result } = await this.#raft.propose(entry, beganAtMs + deadlineMs);
+      activity.emit('committed', clock.now() - beganAtMs);
+      // It comes from this member's own state machine.
+      return result as CommandResult;
     } catch (error) {
       throw fromRaft(error);
     }
   }
 
   async #forward(leaderId: string, data: Uint8Array, deadlineMs: number): Promise<CommandResult> {
-    const response = await unlessSilent(this.#path, leaderId, this.#path.forward(leaderId, data, deadlineMs));
+    const call = this.#peers.call(leaderId, PROPOSE_METHOD, data, deadlineMs);
+    const response = await unlessSilent(this.#node, leaderId, call);
     return readResult(decodeFrame(response), 'result');
   }
 
   /** Resolves once there is a leader other than the one tried, or one in a new term, or after the delay. */
   #leadershipAfter(tried: { leaderId: string | null; term: number }, delayMs: number): Promise<void> {
-    const { clock } = this.#path;
+    const { clock } = this.#node;
     return new Promise((resolve) => {
       let timer: Timer | null = null;
       const finish = (): void => {
@@ -167,8 +187,8 @@ export class Proposer {
         if (timer !== null) clock.clearTimeout(timer);
         resolve();
       };
-      const unsubscribe = this.#path.onLeadership(() => {
-        const { leaderId, term } = this.#path.leadership();
+      const unsubscribe = this.#node.onLeadership(() => {
+        const { leaderId, term } = this.#node.leadership();
         if (leaderId !== null && (leaderId !== tried.leaderId || term !== tried.term)) finish();
       });
       timer = clock.setTimeout(finish, Math.max(0, delayMs));
@@ -216,31 +236,6 @@ function isCertainlyUnproposed(error: unknown): boolean {
 }
 
 function noLeader(leaderId: string | null): EvenkeelError {
-  const message =
-    leaderId === null
-      ? 'no leader is known: a quorum of members must be up and reach each other'
-      : `the leader ${leaderId} did not accept the command`;
+  const message = leaderId === null ? NO_LEADER : `the leader ${leaderId} did not accept the command`;
   return new EvenkeelError('no_leader', message, { leader: leaderId });
-}
-
-/** Translates a RaftError into the error codes that callers know. */
-export function fromRaft(error: unknown): unknown {
-  if (!(error instanceof RaftError)) return error;
-  const open = { outcome: 'unknown' };
-  switch (error.code) {
-    case 'notLeader':
-      return new EvenkeelError('no_leader', error.message, { leader: error.leaderId });
-    case 'notCommitted':
-    case 'stopped':
-    case 'refused':
-      return new EvenkeelError('unavailable', error.message);
-    case 'overloaded':
-      return new EvenkeelError('overloaded', error.message);
-    case 'tooLarge':
-      return new EvenkeelError('limit_exceeded', error.message);
-    case 'deadlineExceeded':
-      return new EvenkeelError('deadline_exceeded', error.message, open);
-    case 'outcomeUnknown':
-      return new EvenkeelError('outcome_unknown', error.message, open);
-  }
 }

@@ -12,7 +12,7 @@ import type { TokenKeeper } from './token-keeper.ts';
 const DENIAL_COST = 20;
 
 /** The outcome of a login, for one WebSocket or one HTTP request. Every request goes through `require`. */
-export interface Pass {
+export interface Authorization {
   /** `null` if the login failed. */
   readonly principal: Principal | null;
   readonly quota: Quota;
@@ -33,8 +33,8 @@ export interface Pass {
   close(): void;
 }
 
-/** What the passes of one node share. */
-export interface PassHost {
+/** What the authorizations of one node share. */
+export interface AuthorizationHost {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly tokens: TokenKeeper;
@@ -43,23 +43,23 @@ export interface PassHost {
 }
 
 /** Returns the error for a principal whose credentials were revoked or have expired, or `null`. */
-export function lapseOf({ tokenId, expiresAtMs }: Principal, host: PassHost): EvenkeelError | null {
+export function lapseOf({ tokenId, expiresAtMs }: Principal, host: AuthorizationHost): EvenkeelError | null {
   if (tokenId !== null && host.tokens.isRevoked(tokenId)) return unauthenticated('the token was revoked');
   if (expiresAtMs === null || host.clock.wallNow() < expiresAtMs) return null;
   return unauthenticated(`the credentials expired at ${new Date(expiresAtMs).toISOString()}: get new ones`);
 }
 
-export function grantedPass(
-  host: PassHost,
+export function grantedAuthorization(
+  host: AuthorizationHost,
   {
     principal,
     address,
     quota,
     close,
   }: { principal: Principal; address: string; quota: Quota; close: () => void },
-): Pass {
+): Authorization {
   const { node, tokens, audit } = host;
-  const record: Pass['record'] = (request, result, revision = node.state.revision) =>
+  const record: Authorization['record'] = (request, result, revision = node.state.revision) =>
     audit.record({
       ...request,
       principal: principal.name,
@@ -93,15 +93,15 @@ export function grantedPass(
   };
 }
 
-/** A pass that refuses everything. It records the method of its first request, or that it had none. */
-export function refusedPass(
-  { node, audit }: PassHost,
+/** An authorization that refuses everything. It records the method of its first request, or that it had none. */
+export function refusedAuthorization(
+  { node, audit }: AuthorizationHost,
   {
     error,
     isAudited,
     ...caller
   }: { error: EvenkeelError; principal: string | null; address: string } & Failure,
-): Pass {
+): Authorization {
   let isDue = isAudited;
   const record = ({ method }: AuditedRequest): void => {
     if (isDue) audit.record({ method, result: error.code, revision: node.state.revision, ...caller });

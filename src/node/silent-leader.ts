@@ -5,7 +5,7 @@ import { EvenkeelError } from '../errors.ts';
 export const SILENT_LEADER_MS = 1_000;
 
 /** How a member learns of a new leader. */
-export interface LeaderNews {
+export interface LeadershipSource {
   readonly clock: Clock;
   leadership(): { readonly leaderId: string | null; readonly term: number };
   /** Calls the listener after each change of `leadership()`. Returns the unsubscriber. */
@@ -21,8 +21,12 @@ export class SilentLeader extends EvenkeelError {
 }
 
 /** Passes the response on, or rejects with `SilentLeader`. A suspended leader keeps its connections. */
-export function unlessSilent<T>(news: LeaderNews, leaderId: string, response: Promise<T>): Promise<T> {
-  const { clock } = news;
+export function unlessSilent<T>(
+  source: LeadershipSource,
+  leaderId: string,
+  response: Promise<T>,
+): Promise<T> {
+  const { clock } = source;
   return new Promise((resolve, reject) => {
     let timer: Timer | null = null;
     const stopTimer = (): void => {
@@ -35,8 +39,8 @@ export function unlessSilent<T>(news: LeaderNews, leaderId: string, response: Pr
       end();
     };
     const giveUp = (): void => finish(() => reject(new SilentLeader(leaderId)));
-    const unsubscribe = news.onLeadership(() => {
-      const now = news.leadership().leaderId;
+    const unsubscribe = source.onLeadership(() => {
+      const now = source.leadership().leaderId;
       if (now === null || now === leaderId) stopTimer();
       else timer ??= clock.setTimeout(giveUp, SILENT_LEADER_MS);
     });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SILENT_LEADER_MS, unlessSilent } from '../../../src/command/silent-leader.ts';
-import { ManualClock } from './manual-clock.ts';
+import { SILENT_LEADER_MS, unlessSilent } from '../../../src/node/silent-leader.ts';
+import { ManualClock } from '../command/manual-clock.ts';
 
 const STEP_MS = SILENT_LEADER_MS / 4;
 

@@ -1,17 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { RaftError } from '../../../raft/index.ts';
-import {
-  decodeCommand,
-  encodeCommand,
-  Proposer,
-  type Command,
-  type ProposalPath,
-} from '../../../src/command/index.ts';
-import { MAX_LABELS_BYTES } from '../../../src/command/limits.ts';
-import { SILENT_LEADER_MS } from '../../../src/command/silent-leader.ts';
+import { decodeCommand, encodeCommand, type Command } from '../../../src/command/index.ts';
+import { MAX_LABELS_BYTES, MAX_STATE_BYTES } from '../../../src/command/limits.ts';
+import { SILENT_LEADER_MS } from '../../../src/node/silent-leader.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { assignment, resource } from '../../support/rows.ts';
-import { ManualClock } from './manual-clock.ts';
+import { ManualClock } from '../command/manual-clock.ts';
+import { Proposer } from '../../../src/node/proposer.ts';
+import { Activity } from '../../../src/node/activity.ts';
 
 const OPEN: Command = { type: 'openSession' };
 const applied = { ok: true, revision: 7, value: { session: 7 } };
@@ -27,28 +23,35 @@ let answerThere: (data: Uint8Array, deadlineMs: number) => Promise<Uint8Array>;
 function proposerOf(
   nodeId: string,
   clusterTimeMs: () => number = () => 1_234.9,
-  over: Partial<ProposalPath> = {},
+  { refusal = (): EvenkeelError | null => null, maxStateBytes = MAX_STATE_BYTES } = {},
 ): Proposer {
-  const path: ProposalPath = {
-    nodeId,
-    clock,
-    leadership: () => leadership,
-    onLeadership(listener) {
-      listeners.add(listener);
-      return () => listeners.delete(listener);
+  return new Proposer({
+    node: {
+      nodeId,
+      clock,
+      maxStateBytes,
+      activity: new Activity(),
+      leadership: () => leadership,
+      onLeadership(listener) {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
+      },
+      clusterTimeMs,
     },
-    clusterTimeMs,
-    refusal: () => null,
-    async proposeHere(data, deadlineMs) {
-      here.push({ data, deadlineMs });
-      return { result: await answerHere() };
+    disks: { refusal },
+    raft: {
+      async propose(data, endMs) {
+        here.push({ data, deadlineMs: endMs - clock.now() });
+        return { index: 1, term: 1, result: await answerHere() };
+      },
     },
-    forward(leaderId, data, deadlineMs) {
-      there.push({ leaderId, deadlineMs });
-      return answerThere(data, deadlineMs);
+    peers: {
+      call(leaderId, _method, data, deadlineMs) {
+        there.push({ leaderId, deadlineMs });
+        return answerThere(data, deadlineMs);
+      },
     },
-  };
-  return new Proposer({ ...path, ...over });
+  });
 }
 
 function lead(leaderId: string | null, term: number): void {

@@ -1,0 +1,118 @@
+import { ANONYMOUS, type Guard, type Authorization } from '../../access/index.ts';
+import { parseRequestId, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { inSeries, type Gate } from '../../platform/semaphore.ts';
+import type { AnswerMemory } from './limits/answer-memory.ts';
+import type { Client } from './limits/call-slots.ts';
+import { Permit } from './limits/permit.ts';
+import type { Params, RpcContext, Subscriber } from './method.ts';
+
+/**
+ * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive
+ * first.
+ */
+const ANSWER_MS = 10;
+
+export interface CallOptions {
+  readonly client: Client;
+  /** Returns how many bytes the result may have. Called when the result is ready to be written. */
+  readonly maxBytes?: () => number;
+}
+
+/** What all calls of a node share. */
+interface Host {
+  readonly node: ControlNode;
+  readonly clock: Clock;
+  readonly guard: Guard;
+  readonly answers: AnswerMemory;
+}
+
+/** One running call, as its handler sees it. */
+export class CallContext implements RpcContext {
+  readonly node: ControlNode;
+  readonly clock: Clock;
+  readonly authorization: Authorization;
+  readonly subscriber: Subscriber | null;
+  readonly principal: string | null;
+  readonly by: string;
+  readonly request: RequestRef | null = null;
+  /** The deadline, on the clock. */
+  readonly endMs: number;
+  readonly #host: Host;
+  readonly #maxBytes: CallOptions['maxBytes'];
+  /** Made when the call first joins a queue. Most calls join none. */
+  #permit: Permit | null = null;
+  #hasEnded = false;
+
+  constructor(host: Host, { client, maxBytes }: CallOptions, { deadlineMs, requestId }: Params) {
+    const { principal } = client.authorization;
+    this.#host = host;
+    this.#maxBytes = maxBytes;
+    this.node = host.node;
+    this.clock = host.clock;
+    this.authorization = client.authorization;
+    this.subscriber = client.subscriber;
+    this.principal = principal === ANONYMOUS ? null : (principal?.name ?? null);
+    this.by = this.principal ?? ANONYMOUS.name;
+    this.endMs = host.clock.now() + deadlineMs;
+    if (requestId !== undefined) {
+      const request = parseRequestId(requestId);
+      this.request = this.principal === null ? request : { ...request, principal: this.principal };
+    }
+  }
+
+  remainingMs(): number {
+    return Math.max(1, Math.floor(this.endMs - ANSWER_MS - this.clock.now()));
+  }
+
+  mintToken(): ReturnType<Guard['mintToken']> {
+    return this.#host.guard.mintToken();
+  }
+
+  /** Bound, because handlers take it out of the context. */
+  get admitLarge(): () => Promise<void> {
+    return async () => {
+      await this.#enter(inSeries(this.authorization.quota.turns, this.#host.answers.large));
+      if ((this.#maxBytes?.() ?? 1) > 0) return;
+      throw new EvenkeelError(
+        'limit_exceeded',
+        'earlier results fill the batch: send this request on its own',
+      );
+    };
+  }
+
+  async propose(command: Command): Promise<Proposed> {
+    const { authorization, by, request } = this;
+    const leave =
+      authorization.quota.proposals === null ? null : await this.#enter(authorization.quota.proposals);
+    try {
+      const lapse = authorization.refusal();
+      if (lapse !== null) throw lapse;
+      const deadlineMs = this.remainingMs();
+      return await this.node.propose(
+        command,
+        request === null ? { deadlineMs, by } : { deadlineMs, by, request },
+      );
+    } finally {
+      leave?.();
+    }
+  }
+
+  askLeader<K extends keyof LeaderServices>(service: K, params: ParamsOf<K>): Promise<AnswerOf<K>> {
+    return this.node.askLeader(service, params, this.remainingMs());
+  }
+
+  /** Gives up the call's places in all queues. A handler that is still running gets no new one. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#permit?.leave();
+  }
+
+  #enter(gate: Gate): Promise<() => void> {
+    this.#permit ??= new Permit();
+    if (this.#hasEnded) this.#permit.leave();
+    return this.#permit.enter(gate);
+  }
+}
