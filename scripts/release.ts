@@ -1,4 +1,4 @@
-// Makes a release of the project in the current folder: `npm run release -- VERSION [--dry-run]` (docs/releasing.md).
+// Makes a release of the project in the current folder: `npm run release -- VERSION [--dry-run]` (CONTRIBUTING.md).
 // It writes, commits and tags on this machine only. Pushing and publishing stay with the person who releases.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -84,7 +84,7 @@ try {
     );
   } else {
     release(version);
-    console.log(`released ${version} on this machine; docs/releasing.md says how to publish it`);
+    console.log(`released ${version} on this machine; CONTRIBUTING.md says how to publish it`);
   }
 } catch (error) {
   if (!(error instanceof Refused)) throw error;

@@ -6,7 +6,7 @@ interface Retired {
   readonly inProse?: true;
 }
 
-/** One word for one thing, and the field's word where it has one (docs/glossary.md). */
+/** One word for one thing, and the field's word where it has one (docs/concepts/how-it-works.md). */
 export const RETIRED: readonly Retired[] = [
   { pattern: /(?:\*\*?|\.) Answers\b/, instead: 'Returns' },
   { pattern: /\bmade good\b/i, instead: 'reverted, undone' },
@@ -21,7 +21,10 @@ export const RETIRED: readonly Retired[] = [
   { pattern: /(?<!control |control-|data |data-)\bplanes?\b/i, instead: 'node' },
   { pattern: /\btalks nonsense\b/i, instead: 'sent a malformed frame' },
   { pattern: /\b(?:fault|error)s? of (?:ours|our own)\b|\bown faults?\b/i, instead: 'internal error' },
-  { pattern: /\((?:the )?contract,/, instead: 'the page of this repository, as in docs/protocol.md' },
+  {
+    pattern: /\((?:the )?contract,/,
+    instead: 'the page of this repository, as in docs/reference/protocol.md',
+  },
   { pattern: /\b[Ww]hoever\b/, instead: 'the caller, the client: name the actor' },
   {
     pattern: /(?<!promises? ha(?:s|ve) )\bsettled\b/i,

@@ -11,7 +11,7 @@ interface Condition {
 
 /**
  * Wraps a state machine and checks that a command which names a generation changes only a row of that
- * generation (`docs/guarantees.md`). Calls `fail` at a breach.
+ * generation (`docs/concepts/guarantees.md`). Calls `fail` at a breach.
  */
 export function checkConditions(
   machine: StateMachine,

@@ -23,7 +23,7 @@ const UNHEARD_MS = DEFAULT_BROKER_TIMINGS.leaseMs + DEFAULT_BROKER_TIMINGS.heart
 export type StoredCopies = ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
 
 /**
- * Checks copies from outside (`docs/guarantees.md`): two brokers never serve one shard at the same time, and
+ * Checks copies from outside (`docs/concepts/guarantees.md`): two brokers never serve one shard at the same time, and
  * every copy in sync has all acknowledged records on disk.
  */
 export class CopyChecks {

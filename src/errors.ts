@@ -57,7 +57,7 @@ export type ErrorCode = keyof typeof ERRORS;
 /** An error for users. The message says what is wrong and what to do. */
 export class EvenkeelError extends Error {
   readonly code: ErrorCode;
-  /** Facts for programs, as the interface sends them (docs/api.md lists them). */
+  /** Facts for programs, as the interface sends them (docs/reference/api.md lists them). */
   readonly data: Readonly<Record<string, unknown>>;
 
   constructor(code: ErrorCode, message: string, data: Readonly<Record<string, unknown>> = {}) {

@@ -1,65 +1,12 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import {
-  aimFields,
-  assignmentFields,
-  brokerFields,
-  failureFields,
-  layoutFields,
-  moveFields,
-  policyFields,
-  resourceFields,
-  stopFields,
-} from '../placement/model/index.ts';
-import { parseClusterFile } from '../src/cluster-file/index.ts';
 import { layers } from '../scripts/import-rules.ts';
 import { FAULTS } from '../sim/index.ts';
-import { allCommands } from './support/worlds/cli.ts';
-import { tableOf } from './support/field-docs.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const root = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
 const doc = (name: string): string => root(join('docs', name));
-
-describe('docs/cli.md', async () => {
-  it.each((await allCommands()).filter(([path]) => !/^(stream|cache) /.test(path)))('has %s', (path) => {
-    expect(doc('cli.md')).toContain(`evenkeel ${path}`);
-  });
-});
-
-describe('docs/cluster-file.md', () => {
-  const NOUNS = [
-    ['Brokers', brokerFields],
-    ['Resources', resourceFields],
-    ['Assignments', assignmentFields],
-    ['Moves', moveFields],
-    ['Failures', failureFields],
-    ['Aims', aimFields],
-    ['Layout', layoutFields],
-    ['Stops', stopFields],
-    ['Policy', policyFields],
-  ] as const;
-
-  // `UPDATE=1` writes the tables as the sources have them.
-  it.each(NOUNS)('describes the fields under "%s" as the sources do', (heading, fields) => {
-    const section = new RegExp(`(\\*\\*${heading}\\.\\*\\*[^|]*)((?:\\|.*\n)+)`);
-    const [, , table] = section.exec(doc('cluster-file.md')) ?? [];
-    if (process.env['UPDATE'] === '1') {
-      const path = join(import.meta.dirname, '..', 'docs', 'cluster-file.md');
-      const text = doc('cluster-file.md').replace(
-        section,
-        (_all, before: string) => before + tableOf(fields),
-      );
-      writeFileSync(path, text);
-    } else expect(table).toBe(tableOf(fields));
-  });
-
-  it('begins with a file that is read', () => {
-    const [first = ''] = /^\{\n[^]*?^\}/m.exec(doc('cluster-file.md')) ?? [];
-    expect(parseClusterFile(first).brokers).toHaveLength(2);
-  });
-});
 
 describe('docs/simulation.md', () => {
   it('names every kind of fault', () => {
@@ -90,21 +37,13 @@ describe('ARCHITECTURE.md', () => {
   });
 });
 
-describe('docs/glossary.md', () => {
-  it('has each word once', () => {
-    const words = [...doc('glossary.md').matchAll(/^\| (?!word|-)(.+?) +\|/gm)].map((match) => match[1]);
-    expect(words.length).toBeGreaterThan(40);
-    expect(new Set(words).size).toBe(words.length);
-  });
-});
-
 describe('comments in the sources', () => {
   it('cite only pages of this repository', () => {
     const missing: string[] = [];
     for (const top of ['raft', 'placement', 'src', 'tests', 'bench', 'scripts', 'examples']) {
       for (const name of readdirSync(join(ROOT, top), { recursive: true, encoding: 'utf8' })) {
         // LevelDB's formats are described in LevelDB's own pages.
-        if (!/\.(ts|mjs)$/.test(name) || name === 'platform/leveldb-tables.ts') continue;
+        if (!/\.(ts|mjs)$/.test(name) || name === 'platform/disk/leveldb-tables.ts') continue;
         if (name.includes('node_modules')) continue;
         const file = join(top, name);
         for (const [, page = ''] of root(file).matchAll(/^ *(?:\/\/|\/?\*).*?([\w/-]+\.md)\b/gm)) {

@@ -1,5 +1,5 @@
 /**
- * A cluster of three real processes with 100,000 shards. Prints the table of docs/benchmarks.md. For each phase it shows the
+ * A cluster of three real processes with 100,000 shards. Prints the table of docs/reference/benchmarks.md. For each phase it shows the
  * duration, the term before and after, and for each node the delay of its event loop (p99.9 and longest) and its memory.
  *   npm run bench -- size [--brokers 100] [--streams 8000] [--caches 4000] [--election-timeout-ms 1000] [--join-s 400]
  */

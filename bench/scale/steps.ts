@@ -1,6 +1,6 @@
 /**
  * The CPU time of each turn of a node's event loop, for each kind of work, at 100,000 shards on 100 brokers. Raft runs in the
- * same thread. Prints the table of docs/benchmarks.md. Linux only.
+ * same thread. Prints the table of docs/reference/benchmarks.md. Linux only.
  *   npm run bench -- steps [--layout 1] [--rounds 3] [--match 'export|snapshot']
  */
 import { setImmediate as endOfTurn } from 'node:timers/promises';

@@ -11,7 +11,7 @@ export interface Places {
   readonly copies: Sets;
 }
 
-/** Measures parts 1 to 7 of the objective (`placement/README.md`). */
+/** Measures parts 1 to 7 of the objective (`docs/concepts/placement.md`). */
 export function objectiveOf(cluster: Cluster, targets: Targets, { leader, copies }: Places): Objective {
   const { brokers, shards } = cluster;
   const spread = new Spread(cluster);

@@ -1,7 +1,7 @@
 import type { AimRow, Findings, LayoutHeader } from '../model/index.ts';
 import type { Reasons } from './reasons.ts';
 
-/** Parts 1 to 7 of the objective (`placement/README.md`). Lower is better, and earlier parts count first. */
+/** Parts 1 to 7 of the objective (`docs/concepts/placement.md`). Lower is better, and earlier parts count first. */
 export type Objective = readonly [number, number, number, number, number, number, number];
 
 /**

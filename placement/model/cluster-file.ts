@@ -11,7 +11,7 @@ import type { Snapshot } from './snapshot.ts';
 import { stopRow, type Stop } from './layout/stop.ts';
 
 /**
- * A whole cluster as one JSON document, with every field present and in a fixed order (docs/cluster-file.md).
+ * A whole cluster as one JSON document, with every field present and in a fixed order (docs/reference/cluster-file.md).
  */
 export interface ClusterFile {
   readonly version: 1;

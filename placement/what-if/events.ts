@@ -58,7 +58,7 @@ export interface SimRows {
 }
 
 /**
- * An event that changes a simulated cluster from outside (docs/cluster-file.md, "Events"). `stream:x/*` names
+ * An event that changes a simulated cluster from outside (docs/reference/cluster-file.md, "Events"). `stream:x/*` names
  * every shard of a resource.
  */
 export type SimAction =

@@ -82,7 +82,7 @@ export interface Simulation {
 
 /**
  * Runs passes over a cluster and carries out each step at once. When a pass wants nothing, the next event
- * happens (`docs/cluster-file.md`). A pass takes no virtual time: the clock moves to the next deadline only
+ * happens (`docs/reference/cluster-file.md`). A pass takes no virtual time: the clock moves to the next deadline only
  * when a pass writes nothing.
  *
  * @param file The cluster to start from. `parseClusterFile` of `evenkeel/cluster-file` reads one.

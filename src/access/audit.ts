@@ -45,7 +45,7 @@ interface AuditOptions {
   readonly sink: AuditSink | null;
 }
 
-/** The record of who did what through this node, a JSON line for each event (docs/security.md). */
+/** The record of who did what through this node, a JSON line for each event (docs/guides/secure.md). */
 export class AuditLog {
   /** Lines that the sink did not take. */
   lost = 0;

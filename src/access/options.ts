@@ -1,7 +1,7 @@
 /** `accept` checks credentials, but lets a caller without any do everything. It is a step of a rolling change. */
 export const AUTH_MODES = ['off', 'accept', 'require'] as const;
 
-/** Who may call a node, and how much (docs/security.md). */
+/** Who may call a node, and how much (docs/guides/secure.md). */
 export interface AccessConfig {
   readonly mode: (typeof AUTH_MODES)[number];
   /** The file with the salted hash of the first admin token. */

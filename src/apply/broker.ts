@@ -18,7 +18,7 @@ import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from './row.ts';
 import { noneNamed } from '../errors.ts';
 
-/** Registers a broker as a new incarnation (`docs/protocol.md`). */
+/** Registers a broker as a new incarnation (`docs/reference/protocol.md`). */
 export function* registerBroker(
   state: ClusterState,
   { broker, lineage }: CommandOf<'registerBroker'>,

@@ -1,7 +1,7 @@
 import type { AdminMethods } from '../wire/index.ts';
 import type { AdminAnswer } from './admin-link.ts';
 
-/** The name of an admin method: `broker.drain`. `docs/api.md` lists them. */
+/** The name of an admin method: `broker.drain`. `docs/reference/api.md` lists them. */
 export type AdminMethod = keyof AdminMethods;
 
 /** The params of an admin method. The client adds `deadlineMs` and `requestId` itself. */

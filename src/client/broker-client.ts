@@ -367,7 +367,7 @@ export class BrokerClient {
     const error = new EvenkeelError(
       'wrong_cluster',
       `broker ${registration.id} has seen revision ${this.#seen.revision}, but this cluster is at revision ${revision}: ` +
-        'the cluster went back in time, so the broker keeps its records and stops (docs/recovery.md)',
+        'the cluster went back in time, so the broker keeps its records and stops (docs/guides/backup.md)',
     );
     this.stop();
     handlers.onRefused?.(error);

@@ -42,7 +42,7 @@ interface Session {
   hasLease(): boolean;
 }
 
-/** The two waits of a controlled shutdown (docs/protocol.md). Each repeats its request, and has a time limit. */
+/** The two waits of a controlled shutdown (docs/reference/protocol.md). Each repeats its request, and has a time limit. */
 export class Shutdown {
   /** An error for each wait that was given up. */
   readonly gaveUp: EvenkeelError[] = [];

@@ -31,7 +31,7 @@ interface Found {
 }
 
 /**
- * Corrects an export of any age by what the stopped brokers have (docs/recovery.md).
+ * Corrects an export of any age by what the stopped brokers have (docs/guides/backup.md).
  *
  * @param lost the brokers of the file whose directories are gone
  * @throws EvenkeelError `invalid_argument` if the reports are incomplete or of two clusters, or if the file has no shard
@@ -171,7 +171,7 @@ function lineageOf(reports: readonly StoreReport[]): number {
   if (other === undefined) return first?.content.lineage ?? 0;
   throw invalid(
     `brokers ${first?.id} and ${other.id} last belonged to different clusters: check that each report is of the right directory. ` +
-      'If one never joined after an earlier recovery, it may have the last copy of a record: see docs/recovery.md',
+      'If one never joined after an earlier recovery, it may have the last copy of a record: see docs/guides/backup.md',
   );
 }
 

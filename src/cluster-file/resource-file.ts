@@ -30,7 +30,7 @@ export interface ListedResource {
 }
 
 /**
- * Reads the file of `evenkeel apply` (docs/resources.md): JSON, or YAML with any number of documents.
+ * Reads the file of `evenkeel apply` (docs/guides/resources.md): JSON, or YAML with any number of documents.
  *
  * @param name how error messages call the file
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`, with the line of the first problem

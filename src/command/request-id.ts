@@ -2,7 +2,7 @@ import { EvenkeelError } from '../errors.ts';
 import { quote } from './names.ts';
 
 /**
- * Parses a request id `<session>:<n>` (`docs/api.md`).
+ * Parses a request id `<session>:<n>` (`docs/reference/api.md`).
  * @throws EvenkeelError `invalid_argument`
  */
 export function parseRequestId(text: string): { session: number; n: number } {

@@ -8,7 +8,7 @@ export type Labels = Readonly<Record<string, string>>;
 /** One number, or numbers with their labels. Numbers with the same labels are added up. */
 export type Reading = number | readonly (readonly [Labels, number])[];
 
-/** What docs/metrics.md says of a metric. */
+/** What docs/reference/metrics.md says of a metric. */
 export interface Described {
   /** Without `evenkeel_`. */
   readonly name: string;

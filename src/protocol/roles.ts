@@ -1,4 +1,4 @@
-/** The roles of operators, the weakest first. Each includes those before it (docs/security.md). */
+/** The roles of operators, the weakest first. Each includes those before it (docs/guides/secure.md). */
 export const OPERATOR_ROLES = ['view', 'operate', 'admin'] as const;
 export type OperatorRole = (typeof OPERATOR_ROLES)[number];
 

@@ -49,8 +49,8 @@ function fields(owner: string, head: string, schema: JsonSchema): string[] {
 
 export function methodTable(): string {
   return table(
-    ['method', 'HTTP', 'what'],
-    RPC_METHODS.map((method) => [link(method.name), route(method), method.summary]),
+    ['method', 'role', 'HTTP', 'what'],
+    RPC_METHODS.map((method) => [link(method.name), method.role, route(method), method.summary]),
   );
 }
 

@@ -1,64 +1,56 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { LOOP_DELAY, METRICS, type Described } from '../../src/metrics/index.ts';
+import * as model from '../../placement/model/index.ts';
+import { tableOf } from '../support/field-docs.ts';
 import { methodReference, methodTable } from './api-reference.ts';
-import { readPage, ROOT, table } from './pages.ts';
+import { commandReference, connectionOptions, serveOptions } from './command-reference.ts';
+import { historyEvents, layoutEvents } from './event-reference.ts';
+import { LIMITS, limitTable } from './limit-reference.ts';
+import { alerts, metrics } from './metric-reference.ts';
+import { readPage, ROOT } from './pages.ts';
 import { roleTables } from './roles.ts';
 
-/** A label with more values than this is shown by its name alone. */
-const MAX_VALUES_SHOWN = 4;
+type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
 
-function metricRow({ name, type, help, labels = {} }: Described): string[] {
-  const shown = Object.entries(labels).map(([label, values]) =>
-    values.length === 0 || values.length > MAX_VALUES_SHOWN
-      ? `\`${label}\``
-      : `\`${label}\` (${values.join(', ')})`,
-  );
-  return [`\`evenkeel_${name}\``, type, shown.join(', ') || '-', help];
-}
+const ROWS = {
+  brokers: model.brokerFields,
+  resources: model.resourceFields,
+  assignments: model.assignmentFields,
+  moves: model.moveFields,
+  failures: model.failureFields,
+  aims: model.aimFields,
+  layout: model.layoutFields,
+  stops: model.stopFields,
+};
 
-function metrics(): string {
-  return Object.entries<readonly Described[]>({ ...METRICS, Process: [LOOP_DELAY] })
-    .map(
-      ([topic, list]) =>
-        `### ${topic}\n\n${table(['name', 'type', 'labels', 'meaning'], list.map(metricRow))}`,
-    )
-    .join('\n\n');
-}
+const SECTIONS: readonly Section[] = [
+  ['api.md', 'methods', methodTable],
+  ['api.md', 'roles', roleTables],
+  ['api.md', 'reference', methodReference],
+  ['cli.md', 'connection', connectionOptions],
+  ['cli.md', 'commands', commandReference],
+  ['configuration.md', 'options', serveOptions],
+  ['configuration.md', 'policy', () => tableOf(model.policyFields)],
+  ['events.md', 'layout events', layoutEvents],
+  ['events.md', 'history events', historyEvents],
+  ['metrics.md', 'metrics', metrics],
+  ['metrics.md', 'alerts', alerts],
+  ...Object.entries(ROWS).map(([name, fields]): Section => ['cluster-file.md', name, () => tableOf(fields)]),
+  ...Object.entries(LIMITS).map(([name, limits]): Section => ['limits.md', name, () => limitTable(limits)]),
+];
 
-interface Rule {
-  readonly alert: string;
-  readonly for: string;
-  readonly labels: { readonly severity: string };
-  readonly annotations: { readonly summary: string; readonly description: string };
-}
-
-function alerts(): string {
-  const { groups } = parse(readPage('deploy/prometheus/alerts.yml')) as { groups: { rules: Rule[] }[] };
-  const rows = groups
-    .flatMap(({ rules }) => rules)
-    .map(({ alert, for: after, labels, annotations }) => {
-      const summary = annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, '`<$1>`');
-      return [`\`${alert}\``, labels.severity, after, summary, annotations.description];
-    });
-  return table(['alert', 'severity', 'after', 'meaning', 'what to do'], rows);
-}
-
-it.each([
-  ['docs/api.md', 'methods', methodTable],
-  ['docs/api.md', 'reference', methodReference],
-  ['docs/metrics.md', 'metrics', metrics],
-  ['docs/metrics.md', 'alerts', alerts],
-  ['docs/security.md', 'roles', roleTables],
-])('%s has the %s of the sources (UPDATE=1 writes them)', (page, name, generate) => {
-  const section = new RegExp(`(?<=<!-- generated: ${name} -->\n)[^]*?(?=<!-- end -->)`);
-  const wanted = `\n${generate()}\n\n`;
-  if (process.env['UPDATE'] === '1')
-    writeFileSync(
-      join(ROOT, page),
-      readPage(page).replace(section, () => wanted),
-    );
-  expect(section.exec(readPage(page))?.[0]).toBe(wanted);
-});
+it.each(SECTIONS)(
+  '%s has the %s of the sources (npm run generate writes them)',
+  async (file, name, generate) => {
+    const page = join('docs/reference', file);
+    const section = new RegExp(`(?<=<!-- generated: ${name} -->\n)[^]*?(?=<!-- end -->)`);
+    const wanted = `\n${(await generate()).trimEnd()}\n\n`;
+    if (process.env['UPDATE'] === '1')
+      writeFileSync(
+        join(ROOT, page),
+        readPage(page).replace(section, () => wanted),
+      );
+    expect(section.exec(readPage(page))?.[0]).toBe(wanted);
+  },
+);

@@ -4,10 +4,15 @@ import { blocksOf, commandsOf } from './blocks.ts';
 import { readPage } from './pages.ts';
 import { Shell } from './shell.ts';
 
-// The blocks of docs/operating.md that need more than the one cluster of `commands.test.ts`.
-const [[serve = ''] = [], [drain = '', remove = ''] = [], copy = []] = blocksOf(readPage('docs/operating.md'))
-  .filter(({ mayRun }) => !mayRun)
-  .map((block) => commandsOf(block).map(({ line }) => line));
+/** Returns the lines of a block that needs more than the one cluster of `commands.test.ts`. */
+function linesOf(page: string, words: string): string[] {
+  const block = blocksOf(readPage(page)).find(({ mayRun, text }) => !mayRun && text.includes(words));
+  return commandsOf(block!).map(({ line }) => line);
+}
+
+const [serve = ''] = linesOf('docs/guides/deploy.md', 'evenkeel serve');
+const [drain = '', remove = ''] = linesOf('docs/guides/brokers.md', 'broker remove');
+const copy = linesOf('docs/guides/backup.md', 'old:7401');
 const ports = await freePorts(8);
 const client = (n: number): string => `127.0.0.1:${ports[n - 1]}`;
 const peer = (n: number): string => `127.0.0.1:${ports[n + 3]}`;
@@ -43,7 +48,7 @@ beforeAll(async () => {
   for (const n of [1, 4]) await run(`evenkeel cluster health --wait --endpoints ${client(n)}`);
 });
 
-it('the commands of docs/operating.md remove a broker from a secured cluster', async () => {
+it('the commands of docs/guides/brokers.md remove a broker from a secured cluster', async () => {
   await run('certificate=$(evenkeel security issue broker/b2 --dir secrets)');
   await run('exec evenkeel broker run --id b2 --cluster-id demo --data-dir b2 $certificate', true);
   await run('until evenkeel broker show b2; do :; done');
@@ -53,7 +58,7 @@ it('the commands of docs/operating.md remove a broker from a secured cluster', a
   expect(await run('evenkeel broker list')).not.toContain('b2');
 });
 
-it('the commands of docs/operating.md copy a secured cluster to another', async () => {
+it('the commands of docs/guides/backup.md copy a secured cluster to another', async () => {
   await run('evenkeel stream create orders --shards 2');
   for (const line of copy) await run(line.replace('old:7401', client(1)).replace('new:7401', client(4)));
   expect(await run(`evenkeel resource list --endpoints ${client(4)}`)).toContain('orders');

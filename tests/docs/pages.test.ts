@@ -61,12 +61,6 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
-it('the README links to every page of docs/', () => {
-  expect(
-    PAGES.filter((page) => page.startsWith('docs/') && !readPage('README.md').includes(`(${page}`)),
-  ).toEqual([]);
-});
-
 describe('the checks of pages', () => {
   it.each([
     ['evenkeel broker drain b2 --wait --slowly', '--slowly'],

@@ -5,6 +5,8 @@ export const ROOT = join(import.meta.dirname, '../..');
 
 export const readPage = (page: string): string => readFileSync(join(ROOT, page), 'utf8');
 
+export const code = (text: string): string => `\`${text}\``;
+
 /** Returns a Markdown table. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string =>

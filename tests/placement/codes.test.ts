@@ -11,7 +11,7 @@ import { SEED } from './support/seed.ts';
 
 /** The codes in the tables of the README, by heading. Scripts may rely on this closed set. */
 function documented(): Map<string, Set<string>> {
-  const text = readFileSync(new URL('../../placement/README.md', import.meta.url), 'utf8');
+  const text = readFileSync(new URL('../../docs/concepts/placement.md', import.meta.url), 'utf8');
   const section = text.split('\n## Codes\n')[1]?.split('\n## ')[0] ?? '';
   const codes = new Map<string, Set<string>>();
   for (const line of section.split('\n')) {

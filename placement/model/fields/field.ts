@@ -6,7 +6,7 @@ export type FieldTable = Readonly<Record<string, Field>>;
 
 /** One field of a row: its type, and how it may be left out. */
 export type Field = Shape & {
-  /** What the field means, for the tables of docs/cluster-file.md. */
+  /** What the field means, for the tables of docs/reference/cluster-file.md. */
   readonly meaning?: string;
   readonly nullable?: true;
   /** The value if a cluster file leaves the field out. */

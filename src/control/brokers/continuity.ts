@@ -50,13 +50,13 @@ function mayHaveRecords(state: StateView, { broker, hasRecords }: RegisterParams
 const ADVICE: Readonly<Record<Break['reason'], string>> = {
   went_back:
     ': the cluster went back in time, so the broker keeps its records and serves nothing. Give the nodes their newest ' +
-    'data directories, or recover from those of the brokers with `evenkeel import --stores` (docs/recovery.md)',
+    'data directories, or recover from those of the brokers with `evenkeel import --stores` (docs/guides/backup.md)',
   other_lineage:
-    ', and this one does not know its records: take them over with `evenkeel import --stores` (docs/recovery.md), ' +
+    ', and this one does not know its records: take them over with `evenkeel import --stores` (docs/guides/backup.md), ' +
     'or give the broker an empty data directory',
   unknown_store:
     ', and this cluster does not know its store: take the records over with `evenkeel import --stores` ' +
-    '(docs/recovery.md). If it has none that you need, import with --overwrite --discard-records and give it an empty data directory',
+    '(docs/guides/backup.md). If it has none that you need, import with --overwrite --discard-records and give it an empty data directory',
 };
 
 /** Returns the error that refuses the broker. */

@@ -22,7 +22,7 @@ const REPLACED = { replaced: true } as const;
 const ADOPT_MS = WRITE_DEADLINE_MS - 1_000;
 
 /**
- * Registers a broker, or resumes the registration that the broker names (`docs/protocol.md`).
+ * Registers a broker, or resumes the registration that the broker names (`docs/reference/protocol.md`).
  *
  * @throws EvenkeelError `broker_connected` if another process is connected under this id, `wrong_cluster` if the
  *   cluster does not continue the broker's history

@@ -10,7 +10,7 @@ import { PLANNER_METRICS } from './planner.ts';
 import { RAFT_METRICS } from './raft.ts';
 import { STORAGE_METRICS } from './storage.ts';
 
-/** Every metric of a node, by topic. `/metrics` and docs/metrics.md are made from this list. */
+/** Every metric of a node, by topic. `/metrics` and docs/reference/metrics.md are made from this list. */
 export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Raft: RAFT_METRICS,
   'Disk and state': STORAGE_METRICS,

@@ -26,7 +26,7 @@ function stream(
 const setsOf = ({ aims }: Layout): string[] => aims.map(({ replicas }) => replicas.join(' '));
 
 describe('a layout', () => {
-  it('matches the worked example of docs/layout.md', () => {
+  it('matches the worked example of docs/internals/solver.md', () => {
     const leaders = { orders: '11123', billing: '11', audit: '1233' };
     const made = layout(
       snapshot({

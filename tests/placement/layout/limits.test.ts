@@ -116,7 +116,7 @@ describe('where leaders and copies compete, a layout', () => {
   });
 });
 
-describe('the known limits (docs/layout.md)', () => {
+describe('the known limits (docs/internals/solver.md)', () => {
   it('a new single copy reaches a full broker only with the next layout', () => {
     const file = cluster(capped(1, null), [1, '0'], [1, '- -']);
     expect(endOf(file)).toMatch(/^02/);

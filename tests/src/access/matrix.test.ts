@@ -29,15 +29,20 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
 
-/** Returns the rows of the table of docs/security.md whose first column has this head. */
+/** Returns the rows of the table of docs/reference/api.md whose first column has this head. */
 function rowsOf(head: string): string[][] {
-  const found = read('docs/security.md')
+  const found = read('docs/reference/api.md')
     .split('\n\n')
     .find((block) => block.startsWith(`| ${head} | role |`));
   return found!
     .split('\n')
     .slice(2)
-    .map((row) => row.replaceAll('`', '').slice(2, -2).split(' | '));
+    .map((row) =>
+      row
+        .replaceAll(/`|\[(?=`)|\]\(#\w+\)/g, '')
+        .slice(2, -2)
+        .split(' | '),
+    );
 }
 
 const BROKER_FIELDS: Readonly<Record<string, object>> = {
@@ -143,7 +148,7 @@ function problemOf({ what, need, passed }: Probe, role: string, said: Said): str
   return verdict === 'permission_denied' && missing === needed ? null : `${verdict}, missing ${missing}`;
 }
 
-it('every principal gets for every request on every surface what docs/security.md says', async ({
+it('every principal gets for every request on every surface what docs/reference/api.md says', async ({
   annotate,
 }) => {
   const all = probes(cluster.address());
@@ -187,7 +192,7 @@ it('every command of the CLI is denied to the role below its own, and names the 
       .replace(/^(?:stream|cache) /, 'resource ')
       .replace(/ (un)?protect$/, ' alter')
       .replaceAll(' ', '.');
-    const role = methods.find(([name]) => name === method)?.[1] ?? 'missing in docs/security.md';
+    const role = methods.find(([name]) => name === method)?.[1] ?? 'missing in docs/reference/api.md';
     lines.push([`${examples[0]?.split(/ >| --endpoints| --watch/)[0]}${has('--yes') ? ' --yes' : ''}`, role]);
   }
   const below: Record<string, string> = { operate: 'view', admin: 'operate' };

@@ -77,8 +77,8 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
     z.object({
       settled: z.boolean(),
       passes: count,
-      phases: z.array(z.looseObject({})).describe('see docs/cluster-file.md'),
-      history: z.array(z.looseObject({})).optional().describe('with --history; see docs/history.md'),
+      phases: z.array(z.looseObject({})).describe('see docs/reference/cluster-file.md'),
+      history: z.array(z.looseObject({})).optional().describe('with --history; see docs/reference/events.md'),
     }),
   ],
   version: [

@@ -10,8 +10,8 @@ describe('shardOfKey', () => {
     expect(fnv1a64('foobar').toString(16)).toBe('85944171f73967e8');
   });
 
-  it('matches the vectors in docs/protocol.md', () => {
-    const page = readFileSync(join(import.meta.dirname, '../../../docs/protocol.md'), 'utf8');
+  it('matches the vectors in docs/reference/protocol.md', () => {
+    const page = readFileSync(join(import.meta.dirname, '../../../docs/reference/protocol.md'), 'utf8');
     const rows = [...page.matchAll(/^\| (`[^`]*`|\(empty\)) \|((?: +\d+ +\|){6})$/gm)];
     expect(rows).toHaveLength(5);
     for (const [, name = '', cells = ''] of rows) {

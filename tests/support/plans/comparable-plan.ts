@@ -20,7 +20,7 @@ export function comparable(plan: Plan, file: ClusterFile, live = plan): unknown 
 }
 
 /**
- * Whether a new layout improves on a finished one that could not reach balance (`docs/guarantees.md`). The cluster
+ * Whether a new layout improves on a finished one that could not reach balance (`docs/concepts/guarantees.md`). The cluster
  * waits for an event then, while its export gets that layout at once. With the finished layout added, they agree.
  */
 export function improvesOn(live: Plan, offline: Plan, file: ClusterFile): boolean {

@@ -39,7 +39,7 @@ interface SimulateOptions {
   readonly maxPasses?: number;
 }
 
-/** Defines `plan`, which runs the planner without a cluster (`docs/cluster-file.md`). */
+/** Defines `plan`, which runs the planner without a cluster (`docs/reference/cluster-file.md`). */
 export function definePlan(command: CliCommand, environment: CliEnvironment): void {
   command
     .example('plan -f cluster.json')

@@ -20,7 +20,7 @@ interface ApplyOptions extends TargetOptions {
   readonly prune?: true;
 }
 
-/** Defines `apply` (docs/resources.md). */
+/** Defines `apply` (docs/guides/resources.md). */
 export function defineApply(command: CliCommand, environment: CliEnvironment): void {
   command
     .example(

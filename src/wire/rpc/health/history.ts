@@ -17,7 +17,7 @@ export async function historyChecks(
   const detail =
     `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${parts.join('; ')}. ` +
     'They have deleted nothing. Give the nodes their newest data directories, or recover with ' +
-    '`evenkeel import --stores` (docs/recovery.md)';
+    '`evenkeel import --stores` (docs/guides/backup.md)';
   return [{ name: 'history', ok: false, detail }];
 }
 

@@ -106,7 +106,7 @@ function whyNoQuorum(node: ControlNode, members: readonly MemberRow[]): string |
     return leaderId === null ? `${noLeader}; if no election ends soon, read the logs of the members` : null;
   return (
     `${leaderId === null ? noLeader : 'no quorum'}: ${node.nodeId} reaches ${reached} of ${voters.length} voters, and a quorum is ${needed}; ` +
-    'start or reconnect the others with their data directories; if those are lost, follow docs/recovery.md'
+    'start or reconnect the others with their data directories; if those are lost, follow docs/guides/backup.md'
   );
 }
 

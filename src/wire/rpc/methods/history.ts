@@ -25,7 +25,10 @@ const list = defineRead({
       .describe('only events of this resource, such as `orders` or `cache:kv`'),
     broker: idSchema.optional().describe('only events that concern this broker'),
     event: z
-      .enum(HISTORY_EVENTS, 'give the name of an event, such as broker_down; docs/history.md lists them')
+      .enum(
+        HISTORY_EVENTS,
+        'give the name of an event, such as broker_down; docs/reference/events.md lists them',
+      )
       .optional()
       .describe('only events with this name'),
     by: z.string().min(1).max(1_024).optional().describe('only what this principal asked for'),

@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { HISTORY_EVENTS } from '../../../../src/state/index.ts';
 import { worded } from '../../../../src/views/index.ts';
 import { decided, layoutHeader, replicated, staged } from '../../../support/rows.ts';
 import { Harness } from '../harness.ts';
@@ -127,9 +125,4 @@ it('the life of a shard is told in these words', () => {
     leader_promoted | b2,b1 | stream:s | 0 | leader b2 -> b1 | by the test
     copy_dropped | b2 | stream:s | 0 | b2 drops its copy | surplus, layout 1: by the test"
   `);
-});
-
-it('docs/history.md names every event', () => {
-  const page = readFileSync(new URL('../../../../docs/history.md', import.meta.url), 'utf8');
-  expect(HISTORY_EVENTS.filter((event) => !page.includes(`\`${event}\``))).toEqual([]);
 });
