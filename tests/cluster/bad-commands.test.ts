@@ -11,6 +11,7 @@ const LONG = 'x'.repeat(5_000);
 const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = [
   // Wrong.
   ['broker show nobody', 3, /no broker named nobody; .* \(not_found\)/],
+  ['broker can-stop nobody', 3, /no broker named nobody/],
   ['broker drain nobody', 3, /nobody.*\(not_found\)/],
   ['broker undrain nobody', 3, /nobody.*\(not_found\)/],
   ['broker set nobody --weight 2', 3, /nobody.*\(not_found\)/],

@@ -56,7 +56,7 @@ describe('a drain on a real quorum', () => {
     await stage.set(clusterFile(three, [small]), { caps: { b1: 5, b3: 5 } });
     const drain = stage.cluster.run(['broker', 'drain', 'b2', '--wait']);
     // b1 and b3 have 4 copies each and may have 5, so two of b2's four copies can move.
-    await until('the reasons', async () => /waiting/.test(drain.stderr));
+    await until('the reasons', async () => /lack capacity/.test(drain.stderr));
     await until('two left', async () => held('b2') === 2);
     const { waiting } = await rpc<Planned>(await address(), 'placement.plan');
     expect(waiting).toHaveLength(2);

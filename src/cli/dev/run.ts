@@ -173,6 +173,7 @@ function notLevel({ frame }: Seen): Unfinished {
     ...(state === 'no quorum' ? [state] : []),
     ...troubles,
     `leaders ${pairsText(levels.leadersTotal)}`,
+    `spread of a resource up to ${levels.actual.maxLeaderSpreadPerResource}`,
   ];
   return { ...wait, undone: `the cluster is not level (${facts.join('; ')})` };
 }

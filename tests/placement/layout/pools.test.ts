@@ -86,6 +86,14 @@ describe('constraints', () => {
     ]);
   });
 
+  it('compare no figure with itself', () => {
+    const [a, b] = [{ zone: 'a' }, { zone: 'b' }];
+    const rules = { shards: 1, constraints: { notZones: ['b'] } };
+    expect(details(cluster([a, a, a, b], rules))).toEqual([
+      expect.stringMatching(/hold 0 to 1 of its copies$/),
+    ]);
+  });
+
   it('get the capacity that other resources can do without', () => {
     const start = cluster([{ ...SSD, maxShards: 12 }, { maxShards: 12 }], {});
     const { end } = place({ ...start, resources: [resource('any', 12), resource('fast', 12, ON_SSD)] });

@@ -11,6 +11,7 @@ import {
   type Failure,
 } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
+import { firstOf } from '../../../platform/give-up.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
 import {
   countLoads,
@@ -126,7 +127,7 @@ function leadersCheck(
     parts.push(
       missing.length === 0
         ? 'evenkeel placement plan says what they wait for'
-        : `start the brokers that have their copies: ${someOf(missing)}`,
+        : `start the brokers that have their copies: ${firstOf(missing)}`,
     );
   }
   return { name, ok: unserved === 0 && longest === null, detail: parts.join('; ') };
@@ -137,7 +138,7 @@ function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string,
   if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
   const behind = brokersWith(state, ({ id }) => (loads.get(id)?.outOfSync ?? 0) > 0);
   const parts = [`${shardsText(short)} with too few in-sync copies`];
-  if (behind.length > 0) parts.push(someOf(behind.map(absenceText)));
+  if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
   if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');
   return { name, ok: false, detail: parts.join('; ') };
@@ -157,11 +158,6 @@ function maintenanceText(row: BrokerRow | undefined): string {
   if (row?.maintenance === undefined) return '';
   const { reason } = row.maintenance;
   return ` during planned maintenance${reason === '' ? '' : ` (${reason})`}`;
-}
-
-function someOf(texts: readonly string[]): string {
-  const more = texts.length > MAX_NAMED ? ` and ${texts.length - MAX_NAMED} more` : '';
-  return texts.slice(0, MAX_NAMED).join(', ') + more;
 }
 
 const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${count} shards`);
