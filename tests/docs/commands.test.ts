@@ -13,9 +13,9 @@ const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
 const runnable = (block: Block): Command[] =>
   block.mayRun ? commandsOf(block).filter((command) => !isProjectTask(command)) : [];
 
-/** The README comes last, because the broker that it starts ends with its shell. */
+/** The tutorial comes last, because it kills a broker. */
 const WITH_COMMANDS = PAGES.filter((page) => blocksOf(readPage(page)).flatMap(runnable).length > 0).sort(
-  (a, b) => Number(a === 'README.md') - Number(b === 'README.md'),
+  (a, b) => Number(a === 'docs/tutorial.md') - Number(b === 'docs/tutorial.md'),
 );
 
 let cluster: DevCluster;
