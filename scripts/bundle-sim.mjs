@@ -8,7 +8,7 @@ const BUILT = join(ROOT, 'dist-sim');
 
 rmSync(BUILT, { recursive: true, force: true });
 await build({
-  input: ['main', 'worker'].map((entry) => join(ROOT, 'tests', 'sim', `${entry}.ts`)),
+  input: ['main', 'worker'].map((entry) => join(ROOT, 'sim', `${entry}.ts`)),
   platform: 'node',
   external: (id, importer, isResolved) => importer !== undefined && !isResolved && !id.startsWith('.'),
   output: { dir: BUILT, sourcemap: true, comments: false },

@@ -1,23 +1,20 @@
+import type { Message } from '../raft/index.ts';
 import { COPY_PATH } from '../src/broker/index.ts';
 import { EvenkeelError } from '../src/errors.ts';
-import type { Message } from '../raft/index.ts';
-import { AppendChecks } from './append-checks.ts';
-import { RaftChecks } from './checks.ts';
-import { quietLine, type BrokerLine } from './broker-net.ts';
-import { CopyChecks, type RunningBroker, type StoredCopies } from './copy-checks.ts';
-import { HEALTHY_DISK, isSimulatedFailure, type SimDisk } from './disk.ts';
-import { newHost, type Host } from './host.ts';
-import { HEALTHY_LINK, SimNetwork } from './net.ts';
-import type { BootContext, Member, PlacementView, SimKit } from './kit.ts';
-import { hasQuorum } from './member-checks.ts';
-import { ANY_FOLLOWER, ANY_LEADER, type SimPlan, type Target } from './plan.ts';
-import type { SimRandom } from './random.ts';
-import { RecordChecks } from './record-checks.ts';
-import { replaceMember } from './replacement.ts';
-import type { CrashPoint, Tap } from './taps.ts';
-import { ServiceChecks } from './service-checks.ts';
-import { guarded, SimProcess, type SimWorld } from './world.ts';
-import { minInSyncOf } from './draw-departures.ts';
+import { AppendChecks } from './checks/appends.ts';
+import { CopyChecks, type RunningBroker, type StoredCopies } from './checks/copies.ts';
+import { hasQuorum } from './checks/members.ts';
+import { RaftChecks } from './checks/raft.ts';
+import { RecordChecks } from './checks/records.ts';
+import { ServiceChecks } from './checks/service.ts';
+import { ANY_FOLLOWER, ANY_LEADER, minInSyncOf, type HostSelector, type Scenario } from './scenario.ts';
+import type { CrashPoint, Tap } from './targets/taps.ts';
+import type { BootContext, Member, PlacementView, SimTarget } from './targets/target.ts';
+import { quietLine, type BrokerLine } from './world/broker-net.ts';
+import { HEALTHY_DISK, isSimulatedFailure, SimDisk } from './world/disk.ts';
+import { HEALTHY_LINK, SimNetwork } from './world/net.ts';
+import type { SimRandom } from './world/random.ts';
+import { guarded, SimProcess, type SimWorld } from './world/world.ts';
 
 /** On these paths between nodes frames may be lost, doubled and reordered. */
 const LOSSY_PATHS = ['/peer', '/peer/log'];
@@ -26,9 +23,9 @@ const PEER_PATHS = [...LOSSY_PATHS, '/peer/calls', '/peer/brokers', '/peer/snaps
 const SUPERVISOR_MS = 500;
 
 /** The hosts of one run, and everything that can be done to them. */
-export class SimCluster {
+export class VirtualCluster {
   readonly world: SimWorld;
-  readonly plan: SimPlan;
+  readonly plan: Scenario;
   readonly network: SimNetwork;
   readonly checks: RaftChecks;
   readonly records = new RecordChecks();
@@ -39,16 +36,16 @@ export class SimCluster {
   /** By host: handles an exit of its process, and returns whether that was the expected one. */
   readonly expectedExits = new Map<string, (error: Error) => boolean>();
   readonly #appends = new AppendChecks((from, to) => this.network.keepsOrder(from, to));
-  /** A node that lost its disk and does not vote yet. */
-  #lostMember: string | null = null;
+  /** A node that lost its disk and does not vote yet. Only one at a time may be without its data. */
+  lostMember: string | null = null;
   readonly #hosts = new Map<string, Host>();
-  readonly #kit: SimKit;
+  readonly #target: SimTarget;
   readonly #random: SimRandom;
 
-  constructor(world: SimWorld, plan: SimPlan, kit: SimKit) {
+  constructor(world: SimWorld, plan: Scenario, target: SimTarget) {
     this.world = world;
     this.plan = plan;
-    this.#kit = kit;
+    this.#target = target;
     this.#random = world.random('cluster');
     this.network = new SimNetwork(world, { lossyPaths: LOSSY_PATHS });
     this.checks = new RaftChecks(plan.members, this.#founders);
@@ -108,7 +105,7 @@ export class SimCluster {
   }
 
   /** Resolves a target to a host. Without a leader, any member stands for it. */
-  resolve(target: Target): string {
+  resolve(target: HostSelector): string {
     const { members } = this.plan;
     if (target !== ANY_LEADER && target !== ANY_FOLLOWER) return target;
     const { leader } = this;
@@ -128,20 +125,6 @@ export class SimCluster {
     host.broker = null;
     host.armed = null;
     this.world.schedule(options.downMs, `start ${id}`, () => this.start(id));
-  }
-
-  /**
-   * A node loses its disk and restarts with an empty one, and an operator replaces it. Only one node at a time may be
-   * without its data.
-   */
-  loseMember(id: string, downMs: number): void {
-    const directory = this.newestPlacement?.memberOf(id)?.directory;
-    if (this.#lostMember !== null || directory === undefined || this.process(id) === null) return;
-    this.#lostMember = id;
-    this.kill(id, { powerCut: false, downMs });
-    this.disk(id).wipe();
-    this.checks.wiped(id);
-    replaceMember(this, { id, lost: directory }, () => (this.#lostMember = null));
   }
 
   /** Starts a host that is down. */
@@ -179,7 +162,7 @@ export class SimCluster {
     if (leader === null || member === null || !this.#runs(leader)) return false;
     return hasQuorum(
       member.configuration,
-      (id) => id !== this.#lostMember && this.#runs(id) && this.#isLinked(leader, id) && this.disk(id).isWell,
+      (id) => id !== this.lostMember && this.#runs(id) && this.#isLinked(leader, id) && this.disk(id).isWell,
     );
   }
 
@@ -286,7 +269,7 @@ export class SimCluster {
     for (const id of this.plan.brokers) {
       this.ban(id);
       const host = this.#host(id);
-      const values = await this.#kit.broker?.stored(this.#context(host, this.#process(host)));
+      const values = await this.#target.broker?.stored(this.#context(host, this.#process(host)));
       if (values !== undefined) stored.set(id, values);
     }
     return stored;
@@ -335,10 +318,10 @@ export class SimCluster {
 
   async #boot(host: Host, context: BootContext): Promise<void> {
     if (!this.plan.brokers.includes(host.id)) {
-      const member = await this.#kit.member(context);
+      const member = await this.#target.member(context);
       if (context.process.alive) host.member = member;
-    } else if (this.#kit.broker !== null) {
-      const broker = await this.#kit.broker.boot(context);
+    } else if (this.#target.broker !== null) {
+      const broker = await this.#target.broker.boot(context);
       if (context.process.alive) host.broker = broker;
     }
   }
@@ -393,4 +376,39 @@ export class SimCluster {
     if (host === undefined) throw new Error(`no host ${id}`);
     return host;
   }
+}
+
+/** A machine with one disk, on which a node or a broker runs. */
+interface Host {
+  readonly id: string;
+  readonly disk: SimDisk;
+  readonly line: BrokerLine;
+  lives: number;
+  process: SimProcess | null;
+  member: Member | null;
+  broker: RunningBroker | null;
+  /** The process is killed after passing the point `skip` more times. */
+  armed: { point: CrashPoint; skip: number; powerCut: boolean; downMs: number } | null;
+  /** Chunks of snapshots that it sends have a wrong bit. */
+  lies: boolean;
+  /** A bit of its disk was flipped, so it may refuse to start. */
+  rotten: boolean;
+  /** It must stay down. */
+  banned: boolean;
+}
+
+function newHost(world: SimWorld, id: string): Host {
+  return {
+    id,
+    disk: new SimDisk(world, id),
+    line: quietLine(),
+    lives: 0,
+    process: null,
+    member: null,
+    broker: null,
+    armed: null,
+    lies: false,
+    rotten: false,
+    banned: false,
+  };
 }

@@ -1,20 +1,23 @@
-import { Caretaker } from './caretaker.ts';
-import { SimClient } from './client.ts';
-import type { StoredCopies } from './copy-checks.ts';
-import { SimCluster } from './cluster.ts';
-import type { Member, SimKit } from './kit.ts';
-import { KEYS } from './draw-actions.ts';
-import { FaultInjector } from './faults.ts';
-import { disksHealedAtMs, leaderStaysFromMs } from './healing.ts';
-import { History, type SimOperationRecord } from './history.ts';
+import { LOOK_EVERY_MS } from '../src/node/index.ts';
+import type { StoredCopies } from './checks/copies.ts';
+import { judge } from './checks/register.ts';
+import { watchMembers } from './checks/watch-members.ts';
+import { watchService } from './checks/watch-service.ts';
+import { VirtualCluster } from './cluster.ts';
+import { scheduleFaults } from './faults/families.ts';
+import { Injector } from './faults/injector.ts';
+import { revertsOf } from './faults/operator.ts';
 import type { SimPlan } from './plan.ts';
-import type { SimRandom } from './random.ts';
-import { RecordClient } from './record-client.ts';
-import { IMPORT_MS } from './reimport.ts';
-import { watchMembers } from './watch-members.ts';
-import { watchService } from './watch-service.ts';
-import { PROBE, Witness } from './witness.ts';
-import { SimWorld } from './world.ts';
+import { KEYS } from './scenario.ts';
+import { IMPORT_MS } from './targets/server-operations.ts';
+import type { Member, SimTarget } from './targets/target.ts';
+import { SimClient } from './workload/client.ts';
+import { CallHistory } from './workload/history.ts';
+import { Operator } from './workload/operator.ts';
+import { RecordClient } from './workload/record-client.ts';
+import { PROBE, Witness } from './workload/witness.ts';
+import type { SimRandom } from './world/random.ts';
+import { SimWorld } from './world/world.ts';
 
 /** The shortest run. */
 const LEAST_MS = 60_000;
@@ -42,12 +45,6 @@ const AIMED_READ_EACH = 4;
 /** How often the checks look for two leaders of one shard. */
 const SERVING_EVERY_MS = 50;
 
-export interface SimOptions {
-  readonly kit: SimKit;
-  /** Says what is wrong with a history of registers. `null`: it is linearizable. */
-  readonly judge: (records: readonly SimOperationRecord[]) => string | null;
-}
-
 export interface SimResult {
   /** `null`: no safety check failed, and the cluster recovered after healing. */
   readonly failure: string | null;
@@ -64,8 +61,8 @@ export interface SimResult {
 }
 
 /** Runs a whole plan. The same plan and code give the same result, including the hash. */
-export async function runPlan(plan: SimPlan, options: SimOptions): Promise<SimResult> {
-  const run = new Run(plan, options);
+export async function runPlan(plan: SimPlan, target: SimTarget): Promise<SimResult> {
+  const run = new Run(plan, target);
   let failure: string | null = null;
   try {
     await run.play();
@@ -77,21 +74,19 @@ export async function runPlan(plan: SimPlan, options: SimOptions): Promise<SimRe
 
 class Run {
   readonly #plan: SimPlan;
-  readonly #options: SimOptions;
   readonly #world: SimWorld;
-  readonly #cluster: SimCluster;
-  readonly #history = new History();
+  readonly #cluster: VirtualCluster;
+  readonly #history = new CallHistory();
   #recoveryMs = 0;
   readonly #random: SimRandom;
   #strandings = 0;
   #aimed = 0;
   #settled = false;
 
-  constructor(plan: SimPlan, options: SimOptions) {
+  constructor(plan: SimPlan, target: SimTarget) {
     this.#plan = plan;
-    this.#options = options;
     this.#world = new SimWorld(plan.seed);
-    this.#cluster = new SimCluster(this.#world, plan, options.kit);
+    this.#cluster = new VirtualCluster(this.#world, plan, target);
     this.#random = this.#world.random('run');
   }
 
@@ -99,11 +94,12 @@ class Run {
     const { faultsEndMs } = this.#plan;
     const world = this.#world;
     const witness = new Witness(this.#cluster, this.#history);
-    const faults = new FaultInjector(this.#cluster, {
+    const faults = new Injector(this.#cluster, {
       onStranded: (leader) => this.#askStranded(leader),
       onSucceeded: (old, next) => this.#world.guard(witness.compare(old, next)),
       onBroker: (broker) => this.#appendAt(broker),
     });
+    scheduleFaults(this.#plan.actions, faults);
     this.#cluster.startAll();
     this.#watch();
     this.#world.guard(witness.prepare());
@@ -116,20 +112,20 @@ class Run {
     await this.#progress();
     await world.run({ untilMs: leaderStaysFromMs(this.#cluster) });
     const leaders = this.#cluster.checks.leaderCount;
-    const caretaker = new Caretaker(this.#cluster, faults.toTakeBack);
-    if (this.#plan.brokers.length > 0) this.#world.guard(caretaker.run(() => this.#settled));
+    const operator = new Operator(this.#cluster, revertsOf(faults));
+    if (this.#plan.brokers.length > 0) this.#world.guard(operator.run(() => this.#settled));
     const idle = (): boolean => clients.every((client) => client.done);
     const busy = (): string => clients.flatMap(({ name, done }) => (done ? [] : [name])).join(', ');
     await this.#within(REST_MS, () => `every client is done, and ${busy()} is not,`, idle);
     await world.run({ untilMs: Math.max(LEAST_MS, world.nowMs) });
-    if (this.#plan.brokers.length > 0) await this.#settle(caretaker);
+    if (this.#plan.brokers.length > 0) await this.#settle(operator);
     await this.#converge();
     await this.#compareCopies();
     const since = this.#cluster.checks.leaderCount - leaders;
     if (since > 0) throw new Error(`unstable: the leader changed ${since} more times after healing`);
     // An import restores the registers to their values at the export.
     if (faults.hasImported) return;
-    const wrong = this.#options.judge(this.#history.records);
+    const wrong = judge(this.#history.records);
     if (wrong !== null) throw new Error(`unsafe: ${wrong}`);
   }
 
@@ -235,8 +231,8 @@ class Run {
    * Without faults, all copies must come in sync, all resources must become level, and every acknowledged
    * record must be readable.
    */
-  async #settle(caretaker: Caretaker): Promise<void> {
-    caretaker.clientsDone();
+  async #settle(operator: Operator): Promise<void> {
+    operator.clientsDone();
     let unbalanced: string | null = null;
     await this.#within(
       SETTLE_MS,
@@ -244,7 +240,7 @@ class Run {
       () => {
         const view = this.#cluster.member(this.#plan.core[0] as string)?.placement;
         unbalanced = view?.unbalanced() ?? (view === undefined ? 'no view' : null);
-        return unbalanced === null && caretaker.hasReverted;
+        return unbalanced === null && operator.hasReverted;
       },
     );
     this.#settled = true;
@@ -303,4 +299,17 @@ function describe(error: unknown): string {
   const cause = error.cause instanceof Error ? `\n${error.cause.stack ?? error.cause.message}` : '';
   const ours = /^(unsafe|unserved)/.test(error.message) || /^no (progress|rest|leader)/.test(error.message);
   return `${ours ? error.message : (error.stack ?? error.message)}${cause}`;
+}
+
+/** When the last slow or failing write of a member ends. Healing does not change a write that has begun. */
+function disksHealedAtMs(cluster: VirtualCluster): number {
+  return Math.max(...cluster.plan.members.map((id) => cluster.disk(id).faultyUntilMs));
+}
+
+/**
+ * From when the leader must stay. It sees its last slow sync at the next look at its disk, and may then rightly hand
+ * over, which takes at most an election timeout.
+ */
+function leaderStaysFromMs(cluster: VirtualCluster): number {
+  return disksHealedAtMs(cluster) + LOOK_EVERY_MS + cluster.plan.settings.electionTimeoutMs;
 }

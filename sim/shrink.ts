@@ -1,4 +1,5 @@
-import type { SimAction, SimPlan } from './plan.ts';
+import type { FaultAction } from './faults/families.ts';
+import type { SimPlan } from './plan.ts';
 
 /** A fault this short is not shortened further. */
 const SHORTEST_MS = 50;
@@ -52,13 +53,13 @@ async function shrinkList<T>(
 
 /** Halves the duration of each fault. */
 async function shrinkTimes(
-  given: readonly SimAction[],
-  take: (actions: readonly SimAction[]) => Promise<boolean>,
+  given: readonly FaultAction[],
+  take: (actions: readonly FaultAction[]) => Promise<boolean>,
 ): Promise<void> {
   let actions = given;
   for (let at = 0; at < actions.length; at++) {
     for (;;) {
-      const action = actions[at] as SimAction;
+      const action = actions[at] as FaultAction;
       if (!('forMs' in action) || action.forMs < SHORTEST_MS) break;
       const shorter = actions.with(at, { ...action, forMs: Math.round(action.forMs / 2) });
       if (!(await take(shorter))) break;

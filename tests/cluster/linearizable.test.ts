@@ -8,11 +8,11 @@ import { ChangeRing } from '../../src/watch/index.ts';
 import type { Entry } from '../../raft/index.ts';
 import { Cluster, until } from '../support/processes/cluster.ts';
 import { leaderOf } from '../support/processes/leaders.ts';
-import { checkLinearizable } from '../support/linearizability.ts';
+import { checkLinearizable } from '../../sim/checks/linearizability.ts';
 import { memberLog } from '../support/processes/member-log.ts';
 import { AdminRegisters, RepeatingRegisters } from '../support/clients/register-client.ts';
 import { RegisterLoad } from '../support/clients/register-load.ts';
-import { registerModel } from '../support/register.ts';
+import { registerModel } from '../../sim/checks/register.ts';
 import { valueOf } from './matrix/register-log.ts';
 
 const NODES = [0, 1, 2];

@@ -2,10 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { drawPlan, RAFT_KIT, SERVER_KIT } from '../../sim/index.ts';
-import { play } from './judge.ts';
-import { playInWorkers, type SeedTask } from './workers.ts';
 import { scaled } from '../support/scale.ts';
+import { drawPlan, RAFT_TARGET, runPlan, SERVER_TARGET } from '../../sim/index.ts';
+import { playInWorkers, type SeedTask } from '../../sim/workers.ts';
 
 /** Consensus alone is three times as fast, and finds its faults within as many seeds. */
 const SEEDS = { raft: scaled(140), system: scaled(60) };
@@ -40,13 +39,13 @@ describe('the simulated world', () => {
   }, 900_000);
 
   it('gives the same history for the same seed', async () => {
-    for (const [kit, brokers] of [
-      [SERVER_KIT, true],
-      [RAFT_KIT, false],
+    for (const [target, brokers] of [
+      [SERVER_TARGET, true],
+      [RAFT_TARGET, false],
     ] as const) {
       const plan = drawPlan(4, { brokers });
-      const first = await play(plan, kit);
-      expect(await play(plan, kit)).toEqual(first);
+      const first = await runPlan(plan, target);
+      expect(await runPlan(plan, target)).toEqual(first);
       expect(first.failure).toBeNull();
       expect(first.virtualMs).toBeGreaterThanOrEqual(60_000);
     }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { drawPlan, FAULTS, shrinkPlan, type SimAction, type SimPlan } from '../../sim/index.ts';
+import { drawPlan, FAULTS, shrinkPlan, type FaultAction, type SimPlan } from '../../sim/index.ts';
 
 describe('drawPlan', () => {
   it('draws the same plan for the same seed, and different ones for others', () => {
@@ -46,7 +46,7 @@ describe('drawPlan', () => {
 
 describe('shrinkPlan', () => {
   const stall = { type: 'stall', atMs: 9_000, target: 'n1', timersFirst: true, forMs: 1_270 } as const;
-  const others = Array.from({ length: 30 }, (_, i): SimAction => ({
+  const others = Array.from({ length: 30 }, (_, i): FaultAction => ({
     type: 'transfer',
     atMs: 300 * i,
     to: 'n2',

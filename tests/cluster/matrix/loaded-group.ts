@@ -4,12 +4,12 @@ import { createSystemClock } from '../../../src/platform/clock.ts';
 import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
 import { Cluster, until } from '../../support/processes/cluster.ts';
 import { leaderOf } from '../../support/processes/leaders.ts';
-import { checkLinearizable } from '../../support/linearizability.ts';
+import { checkLinearizable } from '../../../sim/checks/linearizability.ts';
 import { Link, throughLinks } from '../../support/processes/link.ts';
 import { memberLog } from '../../support/processes/member-log.ts';
 import { AdminRegisters } from '../../support/clients/register-client.ts';
 import { RegisterLoad } from '../../support/clients/register-load.ts';
-import { registerModel } from '../../support/register.ts';
+import { registerModel } from '../../../sim/checks/register.ts';
 import { valueOf } from './register-log.ts';
 
 const KEYS = ['r0', 'r1', 'r2'];

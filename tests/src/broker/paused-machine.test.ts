@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { SimClock } from '../../../sim/clock.ts';
+import type { SimClock } from '../../../sim/world/world.ts';
 import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { DataClient } from '../../support/worlds/data-client.ts';
 import { replicated } from '../../support/rows.ts';

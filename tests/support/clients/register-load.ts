@@ -1,7 +1,7 @@
 import { Dice } from '../fuzz/dice.ts';
-import type { Operation } from '../linearizability.ts';
+import type { Operation } from '../../../sim/checks/linearizability.ts';
 import { NotDone, OutcomeUnknown, type RegisterClient, type Seen } from './register-client.ts';
-import type { RegisterInput, RegisterOutput } from '../register.ts';
+import type { RegisterInput, RegisterOutput } from '../../../sim/checks/register.ts';
 
 /** The pause between two operations of a client, ms. It keeps the history small enough to check. */
 const PACE_MS = 15;

@@ -1,6 +1,6 @@
 import type { Policy, Resource } from '../../../placement/index.ts';
-import { brokerNet, quietLine, type BrokerLine } from '../../../sim/broker-net.ts';
-import { RecordChecks, type SeenRecord } from '../../../sim/record-checks.ts';
+import { brokerNet, quietLine, type BrokerLine } from '../../../sim/world/broker-net.ts';
+import { RecordChecks, type SeenRecord } from '../../../sim/checks/records.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../../src/state/index.ts';
 import { BrokerWorld, type WorldBroker } from './broker-world.ts';
 import { DataClient } from './data-client.ts';

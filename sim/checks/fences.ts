@@ -1,0 +1,84 @@
+import type { AssignmentRow } from '../../src/state/index.ts';
+
+/**
+ * A destination is fenced only if it will be in sync within half of `fenceTimeoutMs`. This allows some more.
+ */
+const FENCE_BOUND_MS = 8_000;
+/** The planner uses measurements of this period. Nothing may have changed during it. */
+const SETTLED_MS = 4_000;
+
+/** The facts that these checks need, collected about once a second. */
+export interface FenceView {
+  readonly nowMs: number;
+  /** The row of every shard in the newest state. `null`: no leader reaches a quorum. */
+  readonly shards: readonly AssignmentRow[] | null;
+  /** Whether a broker runs, is registered, has a healthy disk and reaches the nodes. */
+  readonly isWell: (broker: string) => boolean;
+  /** Describes the speed and health of a link. Changes when either does. */
+  readonly linkOf: (from: string, to: string) => string;
+}
+
+interface Fence {
+  readonly sinceMs: number;
+  /**
+   * The destination was in sync when the fence was first seen, or at the look before: the fence began between the two.
+   * The planner cannot know that such a copy lags.
+   */
+  readonly wasInSync: boolean;
+}
+
+interface Path {
+  readonly link: string;
+  readonly sinceMs: number;
+}
+
+/**
+ * Checks that a shard is fenced only if its destination will be in sync soon. A fenced shard has no service.
+ */
+export class FenceChecks {
+  /** By `from>to`. */
+  readonly #paths = new Map<string, Path>();
+  /** By shard and generation of the fence. */
+  readonly #fenced = new Map<string, Fence>();
+  /** By shard: the copies in sync at the last look. */
+  #inSyncBefore = new Map<string, readonly string[]>();
+
+  look({ nowMs, shards, isWell, linkOf }: FenceView): void {
+    const fenced = (shards ?? []).filter(({ move }) => move?.step === 'fenced');
+    const known = new Set(fenced.map(keyOf));
+    for (const key of this.#fenced.keys()) if (!known.has(key)) this.#fenced.delete(key);
+    const brokers = new Set((shards ?? []).flatMap(({ replicas }) => replicas));
+    for (const from of brokers) {
+      for (const to of brokers) {
+        const link = isWell(from) && isWell(to) ? linkOf(from, to) : 'broken';
+        const path = this.#paths.get(`${from}>${to}`);
+        if (path?.link !== link) this.#paths.set(`${from}>${to}`, { link, sinceMs: nowMs });
+      }
+    }
+    for (const row of fenced) this.#judge(row, nowMs);
+    this.#inSyncBefore = new Map(shards?.map(({ shard, inSync }) => [shard, inSync]));
+  }
+
+  #judge(row: AssignmentRow, nowMs: number): void {
+    const { shard, leader, move } = row;
+    const key = keyOf(row);
+    const to = move?.to ?? leader;
+    const lately = [...row.inSync, ...(this.#inSyncBefore.get(shard) ?? [])];
+    const fence = this.#fenced.get(key) ?? { sinceMs: nowMs, wasInSync: lately.includes(to) };
+    this.#fenced.set(key, fence);
+    const { sinceMs, wasInSync } = fence;
+    if (wasInSync) return;
+    const paths = [`${leader}>${to}`, `${to}>${leader}`].map((id) => this.#paths.get(id));
+    const isAsBefore = paths.every(
+      (path) => path !== undefined && path.link !== 'broken' && path.sinceMs <= sinceMs - SETTLED_MS,
+    );
+    if (!isAsBefore || nowMs - sinceMs <= FENCE_BOUND_MS) return;
+    throw new Error(
+      `unserved: ${shard} has been fenced for ${Math.round(nowMs - sinceMs)} ms, though ${leader} and ${to} are healthy and their links have not changed`,
+    );
+  }
+}
+
+function keyOf({ shard, epoch }: AssignmentRow): string {
+  return `${shard} ${epoch}`;
+}

@@ -1,0 +1,620 @@
+import { EvenkeelError } from '../../src/errors.ts';
+import type { Connection, ConnectOptions, Listener, ListenOptions, Net } from '../../src/platform/net/net.ts';
+import { Liveness, PING_EVERY_MS } from '../../src/platform/net/silence.ts';
+import { copyOf } from './bytes.ts';
+import type { SimRandom } from './random.ts';
+import type { SimProcess, SimWorld } from './world.ts';
+
+/** One direction between two hosts. The fields named `…Part` are probabilities for each frame. */
+export interface Link {
+  /** Nothing gets through. TCP keeps the data and retries. */
+  cut: boolean;
+  delayMinMs: number;
+  delayMaxMs: number;
+  /** 0: unlimited. A low rate makes a congested link. */
+  bytesPerMs: number;
+  /**
+   * How long each frame of more than 1 KiB takes, whatever its size. Small frames of other connections are
+   * not delayed. 0: use `bytesPerMs`.
+   */
+  bulkFrameMs: number;
+  /** The connection breaks and loses what is on its way. */
+  resetPart: number;
+  /** The next three apply only to lossy paths, whose protocol tolerates them. */
+  lossPart: number;
+  duplicatePart: number;
+  reorderPart: number;
+  /** The largest extra delay of a reordered or doubled frame, ms. */
+  lateMs: number;
+}
+
+export const HEALTHY_LINK: Readonly<Link> = {
+  cut: false,
+  delayMinMs: 0.2,
+  delayMaxMs: 2,
+  bytesPerMs: 0,
+  bulkFrameMs: 0,
+  resetPart: 0,
+  lossPart: 0,
+  duplicatePart: 0,
+  reorderPart: 0,
+  lateMs: 0,
+};
+
+interface Binding {
+  readonly process: SimProcess;
+  readonly options: ListenOptions;
+}
+
+/** How long a kernel retries unacknowledged data before it closes the connection. */
+const TCP_TIMEOUT_MS = 20_000;
+/**
+ * The longest pause between retries. When a host is back, the sender learns after at most this time that its
+ * connection is gone.
+ */
+const RETRANSMIT_MS = 1_000;
+/** A link at most this slow counts as healthy. */
+const WELL_MS = 50;
+const FIRST_EPHEMERAL_PORT = 40_000;
+
+/**
+ * The network of the simulated world. Hosts have names; an address is `host:port`. On a lossy path, frames
+ * after the first of a connection may also be lost, doubled and reordered, which is more than TCP does but
+ * what the peer transport must tolerate.
+ */
+export class SimNetwork {
+  readonly world: SimWorld;
+  readonly random: SimRandom;
+  /** Bytes of all frames since the start, by sending host. */
+  readonly sentBytes = new Map<string, number>();
+  readonly tcpTimeoutMs = TCP_TIMEOUT_MS;
+  /** By sender, then by receiver. */
+  readonly #links = new Map<string, Map<string, Link>>();
+  readonly #bindings = new Map<string, Binding>();
+  readonly #sockets = new Set<SimSocket>();
+  readonly #downHosts = new Set<string>();
+  /** `host path` of listeners that refuse all connections. */
+  readonly #refused = new Set<string>();
+  readonly #lossyPaths: ReadonlySet<string>;
+  #nextPort = FIRST_EPHEMERAL_PORT;
+  /** No frame that keeps its order arrives later. */
+  #busyUntilMs = 0;
+
+  constructor(world: SimWorld, options: { lossyPaths: readonly string[] }) {
+    this.world = world;
+    this.random = world.random('network');
+    this.#lossyPaths = new Set(options.lossyPaths);
+  }
+
+  /** The `Net` that a process gets. */
+  netOf(process: SimProcess): Net {
+    return {
+      connect: (address, options) => this.#connect(process, address, options),
+      listen: (address, options) => this.#listen(process, address, options),
+    };
+  }
+
+  /** The link from one host to another. Change its fields directly, but use `setCut` to cut and heal it. */
+  link(from: string, to: string): Link {
+    let links = this.#links.get(from);
+    if (links === undefined) this.#links.set(from, (links = new Map()));
+    let link = links.get(to);
+    if (link === undefined) links.set(to, (link = { ...HEALTHY_LINK }));
+    return link;
+  }
+
+  setCut(from: string, to: string, cut: boolean): void {
+    const link = this.link(from, to);
+    if (link.cut === cut) return;
+    link.cut = cut;
+    if (cut) return;
+    for (const socket of this.#between(from, to)) socket.healed();
+  }
+
+  /** Whether frames on this link arrive, and soon. */
+  isWell(from: string, to: string): boolean {
+    const { cut, delayMaxMs, bytesPerMs, bulkFrameMs, lossPart, resetPart } = this.link(from, to);
+    const isFast = delayMaxMs <= WELL_MS && bytesPerMs === 0 && bulkFrameMs === 0;
+    const isSafe = !cut && lossPart === 0 && resetPart === 0;
+    // What was sent while the link was slow is still on its way, and everything after it waits.
+    const soonMs = this.world.nowMs + WELL_MS;
+    if (!isFast || !isSafe) return false;
+    if (this.#busyUntilMs <= soonMs) return true;
+    for (const { busyUntilMs, process, peer } of this.#sockets)
+      if (busyUntilMs > soonMs && process.host === from && peer.process.host === to) return false;
+    return true;
+  }
+
+  /** A socket has sent a frame that holds up all later ones until this time. */
+  busyUntil(arrivalMs: number): void {
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, arrivalMs);
+  }
+
+  /** Bytes that the sockets of a host have sent, and that have not arrived. */
+  unreadBytes(host: string): number {
+    let bytes = 0;
+    for (const socket of this.#sockets) if (socket.process.host === host) bytes += socket.inFlightBytes;
+    return bytes;
+  }
+
+  /** Whether this link neither reorders nor doubles frames. */
+  keepsOrder(from: string, to: string): boolean {
+    const { reorderPart, duplicatePart } = this.link(from, to);
+    return reorderPart === 0 && duplicatePart === 0;
+  }
+
+  /** Breaks every connection between two hosts. */
+  breakConnections(a: string, b: string): void {
+    for (const socket of this.#between(a, b)) socket.break();
+  }
+
+  /**
+   * Breaks connections whose frames would still be on their way at that time, so that a healed link has no
+   * queue.
+   */
+  breakHeldUp(untilMs: number): void {
+    for (const socket of [...this.#sockets]) if (socket.busyUntilMs > untilMs) socket.break();
+  }
+
+  /** Makes a path of a host unreachable: its connections break and new ones are refused. */
+  setRefused(host: string, path: string, refused: boolean): void {
+    if (!refused) {
+      this.#refused.delete(`${host} ${path}`);
+      return;
+    }
+    this.#refused.add(`${host} ${path}`);
+    for (const socket of [...this.#sockets]) {
+      if (socket.process.host === host && socket.path === path) socket.break();
+    }
+  }
+
+  isRefused(host: string, path: string): boolean {
+    return this.#refused.has(`${host} ${path}`);
+  }
+
+  isLossy(path: string): boolean {
+    return this.#lossyPaths.has(path);
+  }
+
+  isUp(host: string): boolean {
+    return !this.#downHosts.has(host);
+  }
+
+  /** Switch the power off before you kill the host's processes, and on before you start new ones. */
+  setPower(host: string, on: boolean): void {
+    if (on) this.#downHosts.delete(host);
+    else this.#downHosts.add(host);
+  }
+
+  /**
+   * For sockets: data reached a host without power. The sender's kernel retries until it gets an answer or
+   * gives up.
+   */
+  lostAtDeadHost(socket: SimSocket): void {
+    const host = socket.peer.process.host;
+    const givesUpMs = this.world.nowMs + this.tcpTimeoutMs;
+    const repeat = (): void => {
+      if (this.isUp(host)) this.reset(socket);
+      else if (this.world.nowMs >= givesUpMs) socket.kernelClosed();
+      else this.world.schedule(RETRANSMIT_MS, 'retransmit', repeat);
+    };
+    this.world.schedule(RETRANSMIT_MS, 'retransmit', repeat);
+  }
+
+  /** For sockets: the other kernel does not know the connection and resets it, if its answer gets through. */
+  reset(socket: SimSocket): void {
+    const back = this.link(socket.peer.process.host, socket.process.host);
+    if (back.cut) return;
+    this.world.schedule(this.random.between(back.delayMinMs, back.delayMaxMs), 'rst', () =>
+      socket.kernelClosed(),
+    );
+  }
+
+  forget(socket: SimSocket): void {
+    this.#sockets.delete(socket);
+  }
+
+  /** All open sockets, for limits on memory. */
+  get sockets(): ReadonlySet<SimSocket> {
+    return this.#sockets;
+  }
+
+  #between(from: string, to: string): SimSocket[] {
+    return [...this.#sockets].filter((s) => s.process.host === from && s.peer.process.host === to);
+  }
+
+  #listen(process: SimProcess, address: string, options: ListenOptions): Promise<Listener> {
+    const bound = address.endsWith(':0') ? `${address.slice(0, -1)}${this.#nextPort++}` : address;
+    if (this.#bindings.get(bound)?.process.alive === true) {
+      return Promise.reject(new EvenkeelError('address_in_use', `${bound} is in use`));
+    }
+    this.#bindings.set(bound, { process, options });
+    return Promise.resolve({
+      address: bound,
+      close: () => {
+        if (this.#bindings.get(bound)?.process === process) this.#bindings.delete(bound);
+        return Promise.resolve();
+      },
+    });
+  }
+
+  #connect(process: SimProcess, address: string, options: ConnectOptions): Promise<Connection> {
+    return new Promise((resolve, reject) => {
+      if (!process.alive) return;
+      const host = address.slice(0, address.lastIndexOf(':'));
+      const attempt: Attempt = { process, host, address, options, settled: false, resolve, reject };
+      const timer = process.clock.setTimeout(
+        () => refuse(attempt, `${address} did not answer within ${options.timeoutMs} ms`),
+        options.timeoutMs,
+      );
+      attempt.timer = timer;
+      const there = this.link(process.host, host);
+      if (there.cut) return;
+      this.world.schedule(this.random.between(there.delayMinMs, there.delayMaxMs), 'syn', () =>
+        this.#accept(attempt),
+      );
+    });
+  }
+
+  /** Runs in the kernel of the host that was called. */
+  #accept(attempt: Attempt): void {
+    const { host, address, process } = attempt;
+    if (!this.isUp(host)) return;
+    const binding = this.#bindings.get(address);
+    const isRefused = this.isRefused(host, attempt.options.path);
+    if (binding === undefined || !binding.process.alive || isRefused) {
+      this.#answer(attempt, () => refuse(attempt, `${address} refused the connection`));
+      return;
+    }
+    binding.process.deliver(() => {
+      const { path, subprotocol = '' } = attempt.options;
+      const route = binding.options.routes[path];
+      if (route === undefined) {
+        this.#answer(attempt, () => refuse(attempt, `${address} answered 404 for ${path}`));
+        return;
+      }
+      if (route.subprotocols.length > 0 && !route.subprotocols.includes(subprotocol)) {
+        this.#answer(attempt, () => refuse(attempt, `${address} answered 400: subprotocol ${subprotocol}`));
+        return;
+      }
+      const remoteAddress = `${process.host}:${this.#nextPort++}`;
+      const far = new SimSocket(this, binding.process, {
+        path,
+        subprotocol,
+        remoteAddress,
+        maxPayloadBytes: route.maxPayloadBytes,
+      });
+      const near = new SimSocket(this, process, {
+        path,
+        subprotocol,
+        remoteAddress: address,
+        maxPayloadBytes: attempt.options.maxPayloadBytes,
+      });
+      near.peer = far;
+      far.peer = near;
+      this.#sockets.add(far);
+      this.#sockets.add(near);
+      far.accept(() => settle(attempt, near));
+      route.onConnection(far);
+    });
+  }
+
+  /** Sends a refusal back. */
+  #answer(attempt: Attempt, run: () => void): void {
+    const back = this.link(attempt.host, attempt.process.host);
+    if (back.cut) return;
+    const delayMs = this.random.between(back.delayMinMs, back.delayMaxMs);
+    this.world.schedule(delayMs, 'refusal', () => attempt.process.deliver(run));
+  }
+}
+
+interface Attempt {
+  readonly process: SimProcess;
+  readonly host: string;
+  readonly address: string;
+  readonly options: ConnectOptions;
+  settled: boolean;
+  timer?: object;
+  readonly resolve: (connection: Connection) => void;
+  readonly reject: (error: Error) => void;
+}
+
+function refuse(attempt: Attempt, message: string): void {
+  if (attempt.settled) return;
+  attempt.settled = true;
+  if (attempt.timer !== undefined) attempt.process.clock.clearTimeout(attempt.timer);
+  attempt.reject(new EvenkeelError('unreachable', message));
+}
+
+/** The answer to the upgrade has arrived. A caller that has given up closes the connection. */
+function settle(attempt: Attempt, connection: SimSocket): void {
+  if (attempt.settled) {
+    connection.terminate();
+    return;
+  }
+  attempt.settled = true;
+  if (attempt.timer !== undefined) attempt.process.clock.clearTimeout(attempt.timer);
+  attempt.resolve(connection);
+}
+
+/** What the kernel buffers before `bufferedBytes` starts to count. */
+const KERNEL_BUFFER_BYTES = 256 * 1024;
+/** How long a closing handshake waits for the other end, as in `ws`. */
+const CLOSE_TIMEOUT_MS = 30_000;
+/** As in `net-ws.ts`: a ping every 5 s, and the connection ends if nothing arrives until the next one. */
+const SILENCE_MS = 10_000;
+/** The close code of a connection that ended without a close frame. */
+export const ABNORMAL = 1006;
+const TOO_LARGE = 1009;
+/** A larger frame counts as bulk. */
+const BULK_BYTES = 1024;
+
+type Frame =
+  | { readonly type: 'data'; readonly data: string | Uint8Array; readonly bytes: number }
+  | { readonly type: 'close'; readonly code: number; readonly reason: string }
+  /** The answer to the upgrade, sent before all other frames. */
+  | { readonly type: 'accepted'; readonly run: () => void }
+  /** The kernel reports the end of the connection. */
+  | { readonly type: 'end' };
+
+/**
+ * One end of a virtual TCP connection with WebSocket frames. Frames arrive whole and in order, or the
+ * connection breaks. A cut link keeps frames until it heals or the sender's kernel gives up.
+ */
+export class SimSocket implements Connection {
+  readonly subprotocol: string;
+  readonly remoteAddress: string;
+  onMessage: (data: string | Uint8Array) => void = () => {};
+  onClose: (code: number, reason: string) => void = () => {};
+  /** Set once, when both ends exist. */
+  peer: SimSocket;
+  readonly process: SimProcess;
+  readonly path: string;
+  readonly #network: SimNetwork;
+  readonly #maxPayloadBytes: number;
+  #arrivalLabel = '';
+  #linkThere: Link | null = null;
+  #state: 'open' | 'closing' | 'closed' = 'open';
+  #inFlightBytes = 0;
+  #framesSent = 0;
+  #broken = false;
+  /** When the last sent frame arrives. The next frame may not arrive earlier. */
+  #lastArrivalMs = 0;
+  #lineFreeMs = 0;
+  /** Counts only complete frames. */
+  #bytesRead = 0;
+  readonly #liveness = new Liveness();
+  /** Frames that wait for a cut link, in order. */
+  #waiting: Frame[] = [];
+  /** The received parts of a text whose last part is still missing. */
+  #parts = '';
+
+  constructor(
+    network: SimNetwork,
+    process: SimProcess,
+    options: { path: string; subprotocol: string; remoteAddress: string; maxPayloadBytes: number },
+  ) {
+    this.#network = network;
+    this.process = process;
+    this.path = options.path;
+    this.subprotocol = options.subprotocol;
+    this.remoteAddress = options.remoteAddress;
+    this.#maxPayloadBytes = options.maxPayloadBytes;
+    this.peer = this;
+    process.onEnd(() => this.#processEnded());
+  }
+
+  /** The listening end answers the upgrade. */
+  accept(run: () => void): void {
+    this.#transmit({ type: 'accepted', run }, false);
+  }
+
+  get inFlightBytes(): number {
+    return this.#inFlightBytes;
+  }
+
+  get bufferedBytes(): number {
+    return Math.max(0, this.#inFlightBytes - KERNEL_BUFFER_BYTES);
+  }
+
+  send(part: string | Uint8Array, more = false): void {
+    if (this.#state !== 'open' || !this.process.alive) return;
+    if (more) {
+      this.#parts += String(part);
+      return;
+    }
+    const data = this.#parts === '' ? part : this.#parts + String(part);
+    this.#parts = '';
+    const bytes = typeof data === 'string' ? Buffer.byteLength(data) : data.length;
+    this.#inFlightBytes += bytes;
+    this.#framesSent++;
+    const { sentBytes } = this.#network;
+    sentBytes.set(this.process.host, (sentBytes.get(this.process.host) ?? 0) + bytes);
+    const frame: Frame = { type: 'data', data: typeof data === 'string' ? data : copyOf(data), bytes };
+    const link = this.#link;
+    const random = this.#network.random;
+    const lossy = this.#framesSent > 1 && this.#network.isLossy(this.path);
+    if (link.resetPart > 0 && random.chance(link.resetPart)) {
+      this.break();
+      return;
+    }
+    if (lossy && link.lossPart > 0 && random.chance(link.lossPart)) {
+      this.#inFlightBytes -= bytes;
+      return;
+    }
+    const loose = lossy && link.reorderPart > 0 && random.chance(link.reorderPart);
+    this.#transmit(frame, loose);
+    if (lossy && link.duplicatePart > 0 && random.chance(link.duplicatePart)) {
+      this.#inFlightBytes += bytes;
+      // Each receiver of a frame owns its bytes.
+      this.#transmit({ ...frame, data: typeof data === 'string' ? data : copyOf(data) }, true);
+    }
+  }
+
+  close(code: number, reason: string): void {
+    if (this.#state !== 'open' || !this.process.alive) return;
+    this.#state = 'closing';
+    this.#transmit({ type: 'close', code, reason }, false);
+    this.process.clock.setTimeout(() => this.#closed(ABNORMAL, ''), CLOSE_TIMEOUT_MS);
+  }
+
+  terminate(): void {
+    if (this.#state === 'closed' || !this.process.alive) return;
+    this.#transmit({ type: 'end' }, false);
+    this.process.clock.defer(() => this.#closed(ABNORMAL, ''));
+    this.#state = 'closing';
+  }
+
+  /**
+   * The network breaks the connection. Frames on their way are lost, and each end learns of it separately.
+   */
+  break(): void {
+    for (const end of [this, this.peer]) {
+      end.#waiting = [];
+      const delayMs = this.#network.random.between(0, this.#link.delayMaxMs * 2);
+      end.#broken = true;
+      this.#network.world.schedule(delayMs, 'reset', () => end.kernelClosed());
+    }
+  }
+
+  /**
+   * The kernel found the connection dead. The other end may have nothing to send, and notices by missing
+   * pongs.
+   */
+  kernelClosed(): void {
+    this.process.deliver(() => this.#closed(ABNORMAL, ''));
+    const { peer } = this;
+    if (peer.#state === 'open') {
+      this.#network.world.schedule(SILENCE_MS, 'silence', () => {
+        peer.process.deliver(() => peer.#closed(ABNORMAL, ''));
+      });
+    }
+  }
+
+  /** The link works again, and TCP sends what it kept. */
+  healed(): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const frame of waiting) this.#transmit(frame, false);
+  }
+
+  /** Until when sent frames are on their way, delayed by a slow or congested link. */
+  get busyUntilMs(): number {
+    return this.#lastArrivalMs;
+  }
+
+  get #link(): Link {
+    return (this.#linkThere ??= this.#network.link(this.process.host, this.peer.process.host));
+  }
+
+  #transmit(frame: Frame, loose: boolean): void {
+    if (this.#broken) return;
+    const { world, random, tcpTimeoutMs } = this.#network;
+    const link = this.#link;
+    if (link.cut || this.#waiting.length > 0) {
+      if (this.#waiting.length === 0) {
+        world.schedule(tcpTimeoutMs, 'tcp timeout', () => {
+          // No waiting frame has been sent since.
+          if (this.#waiting[0] === frame) {
+            this.#waiting = [];
+            this.#broken = true;
+            this.kernelClosed();
+          }
+        });
+      }
+      this.#waiting.push(frame);
+      return;
+    }
+    const beginsMs = Math.max(this.#lineFreeMs, world.nowMs);
+    const takesMs = lineTimeMs(frame.type === 'data' ? frame.bytes : 0, link);
+    this.#lineFreeMs = beginsMs + takesMs;
+    if (takesMs > PING_EVERY_MS) this.#trickle(frame, beginsMs, takesMs);
+    let arrivalMs = this.#lineFreeMs + random.between(link.delayMinMs, link.delayMaxMs);
+    if (loose) arrivalMs += random.between(0, Math.max(link.delayMaxMs * 4, link.lateMs));
+    else this.#lastArrivalMs = arrivalMs = Math.max(arrivalMs, this.#lastArrivalMs);
+    this.#network.busyUntil(this.#lastArrivalMs);
+    this.#arrivalLabel ||= `${this.process.host}>${this.peer.process.host} ${this.path}`;
+    world.schedule(arrivalMs - world.nowMs, this.#arrivalLabel, () => this.#arrive(frame));
+  }
+
+  /**
+   * While a large frame arrives slowly, the receiver checks repeatedly whether the sender lives, as
+   * `net-ws.ts` does.
+   */
+  #trickle(frame: Frame, beginsMs: number, takesMs: number): void {
+    const { peer } = this;
+    const { world } = this.#network;
+    const bytes = frame.type === 'data' ? frame.bytes : 0;
+    for (let afterMs = PING_EVERY_MS; afterMs < takesMs; afterMs += PING_EVERY_MS) {
+      const partBytes = Math.floor((bytes * afterMs) / takesMs);
+      world.schedule(beginsMs + afterMs - world.nowMs, 'ping', () =>
+        peer.process.deliver(() => {
+          if (!this.#broken && peer.#liveness.isSilent(peer.#bytesRead + partBytes)) peer.terminate();
+        }),
+      );
+    }
+  }
+
+  /** Runs in the other end's kernel. */
+  #arrive(frame: Frame): void {
+    if (this.#broken) return;
+    const { peer } = this;
+    if (!this.#network.isUp(peer.process.host)) {
+      this.#network.lostAtDeadHost(this);
+      return;
+    }
+    if (!peer.process.alive || peer.#state === 'closed') {
+      if (frame.type === 'data' || frame.type === 'accepted') this.#network.reset(this);
+      return;
+    }
+    peer.process.deliver(() => peer.#take(frame, this));
+  }
+
+  #take(frame: Frame, from: SimSocket): void {
+    if (frame.type === 'data') {
+      from.#inFlightBytes -= frame.bytes;
+      this.#bytesRead += frame.bytes;
+    }
+    if (this.#state === 'closed') return;
+    if (frame.type === 'accepted') {
+      frame.run();
+    } else if (frame.type === 'end') {
+      this.#closed(ABNORMAL, '');
+    } else if (frame.type === 'close') {
+      if (this.#state === 'open') this.#transmit(frame, false);
+      this.#closed(frame.code, frame.reason);
+    } else if (frame.bytes > this.#maxPayloadBytes) {
+      this.#transmit({ type: 'close', code: TOO_LARGE, reason: 'message too large' }, false);
+      this.#closed(TOO_LARGE, 'message too large');
+    } else {
+      const { trace } = this.#network.world;
+      if (typeof frame.data === 'string') trace.text(frame.data);
+      else trace.bytes(frame.data);
+      this.onMessage(frame.data);
+    }
+  }
+
+  #closed(code: number, reason: string): void {
+    if (this.#state === 'closed') return;
+    this.#state = 'closed';
+    this.#network.forget(this);
+    this.onClose(code, reason);
+  }
+
+  /**
+   * After kill -9 the kernel ends the connection behind what was already sent. After a power cut it sends
+   * nothing.
+   */
+  #processEnded(): void {
+    if (this.#state === 'closed') return;
+    this.#state = 'closed';
+    if (this.#network.isUp(this.process.host)) this.#transmit({ type: 'end' }, false);
+    this.#network.forget(this);
+  }
+}
+
+/** How long a frame occupies its connection's link. */
+function lineTimeMs(bytes: number, { bytesPerMs, bulkFrameMs }: Link): number {
+  if (bulkFrameMs > 0 && bytes > BULK_BYTES) return bulkFrameMs;
+  return bytesPerMs > 0 ? bytes / bytesPerMs : 0;
+}
