@@ -3,7 +3,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
 import { withoutSecrets } from '../platform/text/secrets.ts';
 import type { AuditedRequest, AuditLog } from './audit.ts';
-import type { Failure } from './failed-logins.ts';
+import type { FailedLogin } from './failed-logins.ts';
 import { ANONYMOUS, grants, unauthenticated, type Need, type Principal } from './principal.ts';
 import { noQuota, type Quota } from './quota.ts';
 import type { TokenKeeper } from './token-keeper.ts';
@@ -100,7 +100,7 @@ export function refusedAuthorization(
     error,
     isAudited,
     ...caller
-  }: { error: EvenkeelError; principal: string | null; address: string } & Failure,
+  }: { error: EvenkeelError; principal: string | null; address: string } & FailedLogin,
 ): Authorization {
   let isDue = isAudited;
   const record = ({ method }: AuditedRequest): void => {

@@ -13,7 +13,7 @@ export const MAX_DELAYED = 1_024;
 /** The most failures of a window in the audit log, so that strangers cannot rotate the history away quickly. */
 export const AUDITED_FAILURES = { perAddress: 20, perNode: 100 };
 
-export interface Failure {
+export interface FailedLogin {
   /** How many the address has had in this window. */
   readonly failures: number;
   readonly isAudited: boolean;
@@ -35,7 +35,7 @@ export class FailedLogins {
   }
 
   /** Counts a failure. Resolves after its delay. */
-  async add(address: string): Promise<Failure> {
+  async add(address: string): Promise<FailedLogin> {
     if (this.#clock.now() - this.#sinceMs >= FAILURE_WINDOW_MS) {
       this.#failures.clear();
       this.#audited = 0;

@@ -4,7 +4,7 @@ export { Guard } from './guard.ts';
 export { OPEN_ACCESS, type AccessConfig } from './options.ts';
 export type { Authorization } from './authorization.ts';
 export { ANONYMOUS, isRole, type Need } from './principal.ts';
-export { QUOTAS, type Quota, type Reader } from './quota.ts';
+export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';
 export { BYTES_PER_REQUEST } from './throttle.ts';
 export { mintToken } from './token.ts';
 export { prepareAccess, type PreparedAccess } from './prepare.ts';

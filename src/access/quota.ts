@@ -19,7 +19,7 @@ export const REGISTRATIONS = { perSecond: 0.5, burst: 10 };
 export const PROPOSAL_WINDOW = 16;
 
 /** A connection to which the node has written. */
-export interface Reader {
+export interface ClientConnection {
   unreadBytes(): number;
   /** Ends the connection and frees those bytes at once. */
   drop(): void;
@@ -41,7 +41,7 @@ export interface Quota {
   /** Work on the whole state passes here before it joins the node's queue, so that principals take turns. */
   readonly turns: Semaphore;
   /** Each adds and removes itself. */
-  readonly readers: Set<Reader>;
+  readonly readers: Set<ClientConnection>;
 }
 
 function releaseNothing(): void {}
@@ -60,7 +60,7 @@ export function noQuota(): Quota {
 
 export class PrincipalQuota implements Quota {
   readonly turns = new Semaphore(1);
-  readonly readers = new Set<Reader>();
+  readonly readers = new Set<ClientConnection>();
   readonly throttle: Throttle | null;
   readonly proposals: Semaphore | null;
   readonly #name: string;

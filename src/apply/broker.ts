@@ -13,8 +13,9 @@ import {
 } from '../../placement/model/index.ts';
 import { evictionProblem, MAX_BROKERS, MAX_STORE_ID_BYTES, type CommandOf } from '../command/index.ts';
 import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
+import { firstOf } from '../platform/text/lists.ts';
 import { bytesOf, growthProblem } from './growth.ts';
-import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
+import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from './row.ts';
 import { noneNamed } from '../errors.ts';
 
@@ -193,7 +194,7 @@ export function* removeBroker(state: ClusterState, command: CommandOf<'removeBro
   if (shards.length > 0) {
     return refuse(
       'refused',
-      `broker ${broker} still holds ${shards.length} shards (${someOf(shards)}): drain it first, and remove it when it has none`,
+      `broker ${broker} still holds ${shards.length} shards (${firstOf(shards, MAX_LISTED)}): drain it first, and remove it when it has none`,
     );
   }
   state.deleteBroker(broker);

@@ -1,7 +1,8 @@
 import { compareStrings, resourceKey, splitShard, type Resource } from '../../placement/model/index.ts';
 import { MAX_BROKERS, type ClusterRows } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
-import { refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
+import { firstOf } from '../platform/text/lists.ts';
+import { MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 
 /**
  * Returns the keys of the resources that may have records: a copy is on a broker whose process or store is known. Only
@@ -35,7 +36,7 @@ export function keptProblem(
   if (lost.length > 0) {
     return refuse(
       'refused',
-      `the import would delete records of ${someOf(lost)}: the file must have each with the same name, id and durability, ` +
+      `the import would delete records of ${firstOf(lost, MAX_LISTED)}: the file must have each with the same name, id and durability, ` +
         'and no fewer shards. Export again, delete them first, or give --discard-records to delete all records',
     );
   }

@@ -16,8 +16,5 @@ export function refuse(code: ErrorCode, message: string): Outcome {
   return { ok: false, code, message };
 }
 
-/** Returns the first ten names of a list, for a message. */
-export function someOf(names: readonly string[]): string {
-  const shown = names.slice(0, 10).join(', ');
-  return names.length > 10 ? `${shown} and ${names.length - 10} more` : shown;
-}
+/** The most names that a refusal lists. */
+export const MAX_LISTED = 10;

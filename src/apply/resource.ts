@@ -11,8 +11,9 @@ import {
   type ResourceCommand,
 } from '../command/index.ts';
 import type { ClusterState, ResourceRow } from '../state/index.ts';
+import { firstOf } from '../platform/text/lists.ts';
 import { bytesOf, growthProblem } from './growth.ts';
-import { done, refuse, someOf, type Outcome, type Sliced } from './outcome.ts';
+import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
 
 /** Creates, alters and deletes resources. All checks come before the first write, so it writes all or nothing. */
@@ -25,7 +26,7 @@ export function* changeResources(state: ClusterState, command: ResourceCommand):
     bytes += growthOf(change);
   }
   const keys = changes.map(keyOfChange);
-  const full = growthProblem(state, someOf(keys), bytes);
+  const full = growthProblem(state, firstOf(keys, MAX_LISTED), bytes);
   if (full !== null) return full;
   for (const [i, change] of changes.entries()) {
     if (i > 0) yield;

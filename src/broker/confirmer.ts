@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import type { BrokerClient } from '../client/index.ts';
 import type { LedShard } from './led-shard.ts';
-import { Outbox } from './send-queue.ts';
+import { SendQueue } from './send-queue.ts';
 
 interface Confirmed {
   readonly shard: string;
@@ -12,7 +12,7 @@ interface Confirmed {
 export class Confirmer {
   readonly #client: BrokerClient;
   readonly #led: ReadonlyMap<string, LedShard>;
-  readonly #outbox: Outbox;
+  readonly #queue: SendQueue;
   readonly #waiting = new Set<string>();
   /** By shard: the generation in a request that has no result yet. */
   readonly #underWay = new Map<string, number>();
@@ -20,16 +20,16 @@ export class Confirmer {
   constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
     this.#client = client;
     this.#led = led;
-    this.#outbox = new Outbox(client, clock, (shards) => this.#send(shards));
+    this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
   }
 
   opened(shard: string): void {
     this.#waiting.add(shard);
-    this.#outbox.add(shard);
+    this.#queue.add(shard);
   }
 
   beat(): void {
-    for (const shard of this.#waiting) this.#outbox.add(shard);
+    for (const shard of this.#waiting) this.#queue.add(shard);
   }
 
   #send(shards: readonly string[]): Promise<void> | null {

@@ -2,7 +2,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { ShardReportMessage } from '../protocol/index.ts';
 import type { BrokerClient } from '../client/index.ts';
 import type { LedShard } from './led-shard.ts';
-import { Outbox } from './send-queue.ts';
+import { SendQueue } from './send-queue.ts';
 
 interface SentReport {
   readonly led: LedShard;
@@ -17,26 +17,26 @@ interface SentReport {
 export class Reporter {
   readonly #client: BrokerClient;
   readonly #led: ReadonlyMap<string, LedShard>;
-  readonly #outbox: Outbox;
+  readonly #queue: SendQueue;
   /** Shards whose offsets the Raft leader still needs. */
   readonly #offsetsDue = new WeakSet<LedShard>();
 
   constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
     this.#client = client;
     this.#led = led;
-    this.#outbox = new Outbox(client, clock, (shards) => this.#send(shards));
+    this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
   }
 
   /** The shard may have something to report. */
   changed(shard: string): void {
-    this.#outbox.add(shard);
+    this.#queue.add(shard);
   }
 
   /** Called with every heartbeat that got a response. */
   beat(isNewTerm: boolean): void {
     for (const [shard, led] of this.#led) {
       if (isNewTerm || led.needsOffsetReports) this.#offsetsDue.add(led);
-      this.#outbox.add(shard);
+      this.#queue.add(shard);
     }
   }
 

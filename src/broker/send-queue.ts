@@ -11,7 +11,7 @@ const MAX_REQUESTS = 8;
  * Gathers shards that have something to tell the control plane and sends them in batches while the client is connected.
  * It repeats nothing: after a failed request the caller adds the shards again.
  */
-export class Outbox {
+export class SendQueue {
   readonly #client: BrokerClient;
   readonly #clock: Clock;
   /** Sends one request for the shards; returns `null` if they have nothing to send. Never rejects. */

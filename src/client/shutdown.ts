@@ -1,7 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 import { delaysShutdown, MAX_STOPPING_MS } from '../../placement/model/broker/shutdown.ts';
 import { EvenkeelError } from '../errors.ts';
-import { firstOf, timedOut } from '../platform/give-up.ts';
+import { timedOut } from '../platform/give-up.ts';
+import { firstOf } from '../platform/text/lists.ts';
 import type { BrokerView } from './broker-view.ts';
 
 /** Below the 30 s after which Kubernetes kills a process, ms. */

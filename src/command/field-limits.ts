@@ -1,5 +1,7 @@
 import { MAX_COUNTER, type Field, type FieldTable, type Shape } from '../../placement/model/index.ts';
-import { over, type Problem } from './problem.ts';
+import { over, type Problem, invalid } from './problem.ts';
+import { MAX_MODE_REASON_BYTES } from './limits.ts';
+import { textProblem } from './names.ts';
 
 /**
  * Finds the first number in a row, or in a record inside it, that exceeds the limits of its field. Skips
@@ -33,4 +35,13 @@ function valueProblem(what: string, shape: Shape, value: unknown): Problem | nul
     if (problem !== null) return problem;
   }
   return null;
+}
+
+/** Checks the reason that an operator gives for a mode or a pause. */
+export function reasonProblem(what: string, reason = ''): Problem | null {
+  const bytes = Buffer.byteLength(reason);
+  if (bytes > MAX_MODE_REASON_BYTES)
+    return over(`${what} bytes of the reason: ${bytes}, at most ${MAX_MODE_REASON_BYTES}`);
+  const unprintable = textProblem(`${what} reason`, reason);
+  return unprintable === null ? null : invalid(unprintable);
 }

@@ -14,8 +14,8 @@ export { changedPolicy, idlePolicyRefusal } from './policy-change.ts';
 export type { Problem } from './problem.ts';
 export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
 export { UnknownCommand } from './read-command.ts';
-export { parseRequestId } from './request-id.ts';
-export { countChanges, keyOfChange, protectionRefusal, type ResourceChange } from './resource-change.ts';
+export { parseRequestId } from './proposal.ts';
+export { countChanges, keyOfChange, protectionRefusal, type ResourceChange } from './resource-changes.ts';
 export { namedResource, resourceChanges, type ResourceCommand } from './resource-changes.ts';
 export { selectorProblem, selects } from './selector.ts';
 export * from './types.ts';
@@ -30,3 +30,4 @@ export {
 export { evictionProblem } from './eviction.ts';
 export { pauseProblem, stopsProblem } from './stops.ts';
 export { ADOPTED, adoptionProblem } from './adoption.ts';
+export { firstOf } from '../platform/text/lists.ts';

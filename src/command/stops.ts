@@ -3,14 +3,14 @@ import {
   resourceKey,
   stopFields,
   tooManyStops,
+  type Broker,
   type PauseChange,
+  type Resource,
   type Stop,
 } from '../../placement/model/index.ts';
-import type { ClusterRows } from './cluster-rows.ts';
-import { fieldLimitProblem } from './field-limits.ts';
+import { fieldLimitProblem, reasonProblem } from './field-limits.ts';
 import { parseShard, quote } from './names.ts';
 import { invalid, over, type Problem } from './problem.ts';
-import { reasonProblem } from './reason.ts';
 
 export function pauseProblem(change: PauseChange): Problem | null {
   return fieldLimitProblem('pause:', pauseFields, change) ?? reasonProblem('pause:', change.reason);
@@ -18,7 +18,7 @@ export function pauseProblem(change: PauseChange): Problem | null {
 
 /** Checks the stops of a cluster file against its rows. Returns null if they are valid. */
 export function stopsProblem(
-  { brokers, resources }: ClusterRows,
+  { brokers, resources }: { readonly brokers: readonly Broker[]; readonly resources: readonly Resource[] },
   stops: readonly Stop[] = [],
 ): Problem | null {
   if (stops.length === 0) return null;

@@ -18,12 +18,11 @@ import {
   type Policy,
   type Resource,
 } from '../../placement/model/index.ts';
-import { fieldLimitProblem } from './field-limits.ts';
+import { fieldLimitProblem, reasonProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
 import { idProblem, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';
 import { rulesProblem } from './placement-rules.ts';
 import { invalid, over, type Problem } from './problem.ts';
-import { reasonProblem } from './reason.ts';
 import { selectorProblem } from './selector.ts';
 import { pauseProblem } from './stops.ts';
 import type { Command, Selection } from './types.ts';

@@ -14,12 +14,12 @@ export interface ControlNode {
   readonly activity: Activity;
   /** The size of the state above which this node, as leader, lets nothing enlarge it. */
   readonly maxStateBytes: number;
-  leadership(): Leadership;
+  leadership(): LeaderStatus;
   /**
    * Calls `listener` with each change of `leadership()`.
    * @returns a function that unsubscribes
    */
-  onLeadership(listener: (leadership: Leadership) => void): () => void;
+  onLeadership(listener: (leadership: LeaderStatus) => void): () => void;
   /**
    * Passes a command to the leader and waits until it is applied. Works on any node.
    * @throws EvenkeelError the refusal of the command, `no_leader`, `overloaded`, `limit_exceeded`, `deadline_exceeded` or
@@ -53,7 +53,7 @@ export interface ControlNode {
   raftStatus(): RaftStatusView;
 }
 
-export interface Leadership {
+export interface LeaderStatus {
   readonly term: number;
   readonly leaderId: string | null;
   /** This node is the leader and has applied the first entry of its term. */

@@ -3,7 +3,13 @@ export type * from './operator-services.ts';
 export type * from './services.ts';
 export { findGroup, readGroup } from './members/bootstrap.ts';
 export { ClusterTime } from './cluster-time.ts';
-export type { ControlNode, GroupMember, Leadership, RaftStatusView, WaitingMember } from './control-node.ts';
+export type {
+  ControlNode,
+  GroupMember,
+  LeaderStatus,
+  RaftStatusView,
+  WaitingMember,
+} from './control-node.ts';
 export { DiskWatch, LOOK_EVERY_MS, type DiskStatus } from './disk/watch.ts';
 export { FrontDoor, type Surfaces } from './front-door.ts';
 export { LocalNode } from './local-node.ts';
@@ -13,8 +19,6 @@ export {
   rejoinLostMembers,
   serveMembership,
   type Applicant,
-  type MemberChange,
-  type MemberChanged,
 } from './members/membership.ts';
 export { serveSnapshot } from './members/member-snapshot.ts';
 export { askPeer, MAX_CALL_BYTES, serveToPeers, type PeerCaller } from './peer-caller.ts';

@@ -4,7 +4,7 @@ import { MAX_STATE_BYTES, type Command, type Proposed, type ProposeOptions } fro
 import { Activity, reported } from './activity.ts';
 import { ClusterTime } from './cluster-time.ts';
 import { DiskGuard } from './disk/guard.ts';
-import type { ControlNode, Leadership, RaftStatusView } from './control-node.ts';
+import type { ControlNode, LeaderStatus, RaftStatusView } from './control-node.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { StateView } from '../state/index.ts';
@@ -39,8 +39,8 @@ export class LocalNode implements ControlNode {
   readonly #options: LocalNodeOptions;
   readonly #proposer: Proposer;
   readonly #services: Partial<Services> = {};
-  #leadership: Leadership = { term: 0, leaderId: null, established: false };
-  readonly #listeners = new Set<(leadership: Leadership) => void>();
+  #leadership: LeaderStatus = { term: 0, leaderId: null, established: false };
+  readonly #listeners = new Set<(leadership: LeaderStatus) => void>();
   readonly #time: ClusterTime;
 
   constructor(options: LocalNodeOptions) {
@@ -59,11 +59,11 @@ export class LocalNode implements ControlNode {
     raft.onState((raftState) => this.#follow(raftState));
   }
 
-  leadership(): Leadership {
+  leadership(): LeaderStatus {
     return this.#leadership;
   }
 
-  onLeadership(listener: (leadership: Leadership) => void): () => void {
+  onLeadership(listener: (leadership: LeaderStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }

@@ -113,7 +113,7 @@ export interface Intent {
 }
 
 /** The layout that would follow a change, and what it could not do. */
-export interface Price extends Pick<Plan, 'layout' | 'conflicts'> {
+export interface Preview extends Pick<Plan, 'layout' | 'conflicts'> {
   readonly unplaceable: readonly (Plan['unplaceable'][number] & { readonly count: number })[];
 }
 
@@ -191,7 +191,7 @@ export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
   'placement.plan': (params: NoParams) => Promise<Plan & { readonly revision: number }>;
-  'placement.price': (params: Intent) => Promise<Price>;
+  'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */
   'cluster.time': (params: NoParams) => Promise<number>;

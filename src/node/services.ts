@@ -1,9 +1,34 @@
 import type { BootstrapAnswer } from './members/bootstrap.ts';
 import type { BrokerServices } from './broker-services.ts';
-import type { DiskReport } from './disk/guard.ts';
 import type { DiskStatus } from './disk/watch.ts';
-import type { MemberChange, MemberChanged } from './members/membership.ts';
 import type { NoParams, OperatorServices } from './operator-services.ts';
+
+/** What an operator may do with one member. `by` is the principal, for the history. */
+export type MemberChange = { readonly by?: string } & (
+  | {
+      readonly action: 'add';
+      readonly id: string;
+      /** `null`: the address that the new member gives itself. */
+      readonly address: string | null;
+      /** Whether it becomes a voter as soon as it has caught up. */
+      readonly promote: boolean;
+    }
+  | { readonly action: 'promote' | 'remove' | 'replace'; readonly id: string }
+  | { readonly action: 'update'; readonly id: string; readonly address: string }
+);
+
+export interface MemberChanged {
+  readonly id: string;
+  /** False if the group was like that already, as after a retry. */
+  readonly changed: boolean;
+  /** What to know of the new group, for people; `null`: nothing. */
+  readonly warning: string | null;
+}
+
+export interface DiskReport {
+  readonly member: string;
+  readonly disk: DiskStatus;
+}
 
 export interface TransferParams {
   /** `null`: the voter that has the most of the log. */

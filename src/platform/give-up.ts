@@ -32,8 +32,3 @@ export function cutShort(wait: Unfinished, cause: string): EvenkeelError {
 export function logGiveUp(log: Pick<Logger, 'warn'>, { code, data, message }: EvenkeelError): void {
   log.warn({ code, ...data }, message);
 }
-
-/** Returns `a, b, c and 7 more`. */
-export function firstOf(names: readonly string[], most = 5): string {
-  return names.slice(0, most).join(', ') + (names.length > most ? ` and ${names.length - most} more` : '');
-}

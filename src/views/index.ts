@@ -14,4 +14,3 @@ export { countRules, type RulesRow } from './rules.ts';
 export { worded } from './history-text.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';
 export { findZoneBreaches, type ZoneBreach } from './zones.ts';
-export { inSlices } from '../platform/slices.ts';

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../platform/clock.ts';
-import type { Credentials, Guard, Authorization, Reader } from '../access/index.ts';
+import type { Credentials, Guard, Authorization, ClientConnection } from '../access/index.ts';
 import type { EvenkeelError } from '../errors.ts';
 import type { Connection } from '../platform/net/net.ts';
 import { unawaited } from '../platform/unawaited.ts';
@@ -28,7 +28,7 @@ export interface GuardedHandlers {
  * of its principal, and closes it when the credentials lapse. While a message waits, the socket is not read, so a
  * flood stays in the sender's buffers. A client whose login fails gets the reason in the answer to its first message.
  */
-export class GuardedConnection implements Reader {
+export class GuardedConnection implements ClientConnection {
   readonly #connection: Connection;
   readonly #guard: Guard;
   readonly #clock: Clock;

@@ -14,4 +14,4 @@ export type { MoveItem } from './rpc/methods/move.ts';
 export type { StagedImportItem } from './rpc/methods/import.ts';
 export { prepareListeners, type ListenerConfig, type ListenerSettings, type TlsConfig } from './listeners.ts';
 export type { ResourceChangeItem } from './rpc/resource-writes.ts';
-export type { PriceItem } from './rpc/price.ts';
+export type { PreviewItem } from './rpc/preview.ts';

@@ -62,7 +62,9 @@ export async function prepareListeners(options: {
 
   const names = new MemberNames(config.clusterId, tls.peerNames);
   const keys = await WatchedKeys.open({
-    ...{ clock, logger, directory: tls.directory },
+    clock,
+    logger,
+    directory: tls.directory,
     check: (certificate) => names.problem(certificate, nodeId),
   });
   if (tls.peers === 'accept' || tls.clients === 'accept')

@@ -1,4 +1,4 @@
-import { BROKER_REQUEST_ROLES } from '../../src/wire/broker/roles.ts';
+import { BROKER_REQUEST_ROLES } from '../../src/wire/broker/guarded.ts';
 import { PATH_ROLES } from '../../src/wire/http/admit.ts';
 import { code, table } from './pages.ts';
 

@@ -1,9 +1,10 @@
 import { delaysShutdown } from '../../../placement/model/index.ts';
 import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
-import { firstOf, logGiveUp, timedOut } from '../../platform/give-up.ts';
+import { logGiveUp, timedOut } from '../../platform/give-up.ts';
 import type { StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlLog } from '../control-log.ts';
+import { firstOf } from '../../platform/text/lists.ts';
 import { recordContact, shutdown } from './session-service.ts';
 
 /** How long a `leave` waits for its hand-overs, ms: half the time after which the calling node gives up. */

@@ -11,7 +11,7 @@ import {
 } from '../../../placement/walk/index.ts';
 import { explainShard, plan, Planner, type Explanation } from '../../../placement/index.ts';
 import type { AimRow, Plan, Reports, Scope, Snapshot, Step } from '../../../placement/model/index.ts';
-import type { Intent, Price } from '../../node/index.ts';
+import type { Intent, Preview } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summaryOf, type PlanSummary } from './plan-summary.ts';
 import { priceOf } from './price.ts';
@@ -45,7 +45,7 @@ export interface PlannerAnswers {
   abandon: string | null;
   /** `null` if the shard does not exist. */
   explain: Explanation | null;
-  price: Price;
+  price: Preview;
 }
 
 /** The subject of each question: a requested move, or a shard. */

@@ -6,10 +6,10 @@ import {
   type Reports,
   type Snapshot,
 } from '../../../placement/model/index.ts';
-import type { Intent, Price } from '../../node/index.ts';
+import type { Intent, Preview } from '../../node/index.ts';
 
 /** Lays the cluster out as it would be after changes that are not written. */
-export function priceOf(snapshot: Snapshot, reports: Reports, intent: Intent): Price {
+export function priceOf(snapshot: Snapshot, reports: Reports, intent: Intent): Preview {
   const { changes = [], policy = snapshot.policy, broker } = intent;
   const resources = new Map(snapshot.resources.map((row) => [resourceKey(row), row]));
   for (const { resource, after } of changes) {
@@ -26,7 +26,7 @@ export function priceOf(snapshot: Snapshot, reports: Reports, intent: Intent): P
   // A new cluster would otherwise wait for more brokers, and say nothing about new shards.
   const facts = { policy: { ...policy, settleMs: 0 }, layout: null, events: [] };
   const made = plan({ ...snapshot, ...rows, ...facts }, reports);
-  const unplaceable = new Map<string, Price['unplaceable'][number]>();
+  const unplaceable = new Map<string, Preview['unplaceable'][number]>();
   for (const row of made.unplaceable) {
     const key = `${splitShard(row.shard).resource} ${row.reason}`;
     const first = unplaceable.get(key) ?? { ...row, count: 0 };

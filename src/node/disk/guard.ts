@@ -5,6 +5,7 @@ import { bytesText } from '../../platform/text/byte-sizes.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlNode } from '../control-node.ts';
+import type { DiskReport } from '../services.ts';
 import { LOOK_EVERY_MS, type DiskStatus } from './watch.ts';
 import { handOver, successors } from '../members/transfer.ts';
 
@@ -17,11 +18,6 @@ const REPORT_MS = 3 * LOOK_EVERY_MS;
 const PATIENCE_MS = 2 * LOOK_EVERY_MS;
 /** Pause after an attempt to hand over, ms. Writes wait during an attempt. */
 const RETRY_MS = 30_000;
-
-export interface DiskReport {
-  readonly member: string;
-  readonly disk: DiskStatus;
-}
 
 /**
  * The leader's view of the members' disks. Members report while their disk is nearly full or slow.

@@ -12,6 +12,7 @@ import type { ControlNode } from '../control-node.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { fromRaft } from '../errors.ts';
+import type { MemberChange, MemberChanged } from '../services.ts';
 import { recordInHistory } from './group-history.ts';
 import { transfer } from './transfer.ts';
 
@@ -25,20 +26,6 @@ export interface Applicant {
   readonly sinceMs: number;
 }
 
-/** What an operator may do with one member. `by` is the principal, for the history. */
-export type MemberChange = { readonly by?: string } & (
-  | {
-      readonly action: 'add';
-      readonly id: string;
-      /** `null`: the address that the new member gives itself. */
-      readonly address: string | null;
-      /** Whether it becomes a voter as soon as it has caught up. */
-      readonly promote: boolean;
-    }
-  | { readonly action: 'promote' | 'remove' | 'replace'; readonly id: string }
-  | { readonly action: 'update'; readonly id: string; readonly address: string }
-);
-
 const EVENTS = {
   add: 'member_added',
   promote: 'member_promoted',
@@ -46,14 +33,6 @@ const EVENTS = {
   replace: 'member_replaced',
   update: 'member_updated',
 } as const;
-
-export interface MemberChanged {
-  readonly id: string;
-  /** False if the group was like that already, as after a retry. */
-  readonly changed: boolean;
-  /** What to know of the new group, for people; `null`: nothing. */
-  readonly warning: string | null;
-}
 
 /** The most members of a group. Each one more costs every write. */
 export const MAX_GROUP_MEMBERS = 15;

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { BROWSER_HEADERS } from './browser-rules.ts';
 
 /** Why a listener turns a request away before any handler sees it. */
-export interface Refusal {
+export interface ListenerRefusal {
   readonly status: number;
   readonly reason: string;
 }
@@ -14,13 +14,13 @@ const MAX_REASON_LENGTH = 300;
 /** How long a refused client may take to read the response, ms. */
 const LINGER_MS = 1_000;
 
-export function refuseRequest(response: ServerResponse, refusal: Refusal): void {
+export function refuseRequest(response: ServerResponse, refusal: ListenerRefusal): void {
   const { headers, body } = responseTo(refusal);
   response.writeHead(refusal.status, headers).end(body);
 }
 
 /** Responds on a socket that the HTTP server does not own, and closes it even if the client does not. */
-export function refuseSocket(socket: Duplex, refusal: Refusal): void {
+export function refuseSocket(socket: Duplex, refusal: ListenerRefusal): void {
   const { headers, body } = responseTo(refusal);
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   const drop = setTimeout(() => socket.destroy(), LINGER_MS).unref();
@@ -41,7 +41,7 @@ export function adviceFor(status: number): Record<string, string> {
   return status === 429 || status === 503 ? { 'retry-after': '1' } : {};
 }
 
-function responseTo({ status, reason }: Refusal): { headers: Record<string, string>; body: string } {
+function responseTo({ status, reason }: ListenerRefusal): { headers: Record<string, string>; body: string } {
   const body = `${plain(reason)}\n`;
   const headers = {
     ...BROWSER_HEADERS,

@@ -22,7 +22,8 @@ export function readTlsFiles(paths: TlsPaths): TlsKeys {
   if (paths.cert === undefined && paths.key === undefined) return { ca };
   if (paths.cert === undefined || paths.key === undefined)
     throw new EvenkeelError('invalid_argument', 'give a certificate and its key together');
-  const [cert, key] = [readPublicFile(paths.cert), readPrivateFile(paths.key)];
+  const cert = readPublicFile(paths.cert);
+  const key = readPrivateFile(paths.key);
   const [own] = parse(`${paths.cert} is not a PEM certificate`, () => certificatesIn(cert));
   const privateKey = parse(`${paths.key} is not a PEM key without a passphrase`, () =>
     createPrivateKey({ key, passphrase: '' }),

@@ -1,7 +1,7 @@
-import type { Guard, Authorization } from '../../access/index.ts';
+import type { Guard, Authorization, Need } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { readRequest, type BrokerRequest } from './requests.ts';
-import { needOf } from './roles.ts';
+import type { BrokerRequestType, Role } from '../../protocol/index.ts';
 
 /** For the pace, this many shards of a report or a confirmation count as one more request. */
 const SHARDS_PER_REQUEST = 20;
@@ -54,4 +54,35 @@ export function isAudited(type: string): boolean {
 /** A registration's fields stand alone, so that long labels do not hide the id. */
 function flat(request: BrokerRequest, params: object): object {
   return request.type === 'register' ? { ...request.broker, incarnation: request.incarnation } : params;
+}
+
+/** The role that each request needs. `broker` is the role of the broker that the request is about. */
+export const BROKER_REQUEST_ROLES = {
+  register: 'broker',
+  lastStart: 'broker',
+  heartbeat: 'broker',
+  report: 'broker',
+  confirm: 'broker',
+  leave: 'broker',
+  shutdown: 'broker',
+  watch: 'view',
+  'watch (own shards)': 'broker',
+  unwatch: 'any',
+  resolve: 'any',
+} as const satisfies Record<BrokerRequestType | 'watch (own shards)', Need>;
+
+/**
+ * Returns what a request needs from a sender with this role. Requests that name no broker act for the one that has
+ * registered on their connection, and a connection never changes its principal.
+ */
+export function needOf(request: BrokerRequest, role: Role | null): Need {
+  if (request.type === 'register') return brokerRole(request.broker.id);
+  if (request.type === 'lastStart') return brokerRole(request.broker);
+  const isOwn = request.type === 'watch' && request.broker !== null && role === brokerRole(request.broker);
+  return BROKER_REQUEST_ROLES[isOwn ? 'watch (own shards)' : request.type];
+}
+
+/** The id is not checked yet. One that is cut here is still too long to be valid. */
+function brokerRole(id: string): Role {
+  return `broker:${id.slice(0, 200)}`;
 }

@@ -25,7 +25,6 @@ import { checkWatchStart } from '../watch-start.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
-import { lastStart } from './last-start.ts';
 import { resolve } from './resolve.ts';
 import { BrokerWatch } from './watch.ts';
 
@@ -321,4 +320,17 @@ function errorBody(error: unknown): BrokerErrorBody {
     retriable,
     ...(Object.keys(data).length === 0 ? {} : { data }),
   };
+}
+
+/** How long the linearizable read may take, ms. */
+const WAIT_MS = 5_000;
+
+/** Returns the count of starts with which a store last registered, so that an older copy of it can tell that it is one. */
+async function lastStart(
+  node: ControlNode,
+  { broker, storeId }: Extract<BrokerRequest, { type: 'lastStart' }>,
+): Promise<BrokerAnswers['lastStart']> {
+  await node.readBarrier(WAIT_MS);
+  const row = node.state.brokers.get(broker);
+  return { starts: row?.storeId === storeId ? (row.starts ?? 0) : 0 };
 }

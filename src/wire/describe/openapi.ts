@@ -1,4 +1,4 @@
-import type { Answer, HttpRoute, RpcMethod } from '../rpc/method.ts';
+import type { MethodResult, HttpRoute, RpcMethod } from '../rpc/method.ts';
 import {
   API_INFO,
   fieldsOf,
@@ -9,7 +9,7 @@ import {
 } from './schema-book.ts';
 
 /** Returns the OpenAPI 3.1 document of the methods that have a path under `/v1`. */
-export function openApi(methods: readonly RpcMethod[]): Answer {
+export function openApi(methods: readonly RpcMethod[]): MethodResult {
   const book = new SchemaBook();
   const paths: Record<string, Record<string, object>> = {};
   for (const method of methods) {

@@ -1,10 +1,10 @@
 import { ERRORS } from '../../errors.ts';
 import { CALL_ERRORS } from '../rpc/call-errors.ts';
-import type { Answer, RpcMethod } from '../rpc/method.ts';
+import type { MethodResult, RpcMethod } from '../rpc/method.ts';
 import { API_INFO, fieldsOf, SchemaBook } from './schema-book.ts';
 
 /** Returns the OpenRPC 1.3 document of the methods. */
-export function openRpc(methods: readonly RpcMethod[]): Answer {
+export function openRpc(methods: readonly RpcMethod[]): MethodResult {
   const book = new SchemaBook();
   return {
     openrpc: '1.3.2',

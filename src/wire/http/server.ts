@@ -15,10 +15,10 @@ import {
   sendWrongVerb,
   verbOf,
 } from './respond.ts';
-import { closeWithConnection } from './pipelined.ts';
 import { serveV1 } from './v1.ts';
 import type { Caller } from '../rpc/call.ts';
 import { answerJsonRpc } from '../rpc/json.ts';
+import type { Socket } from 'node:net';
 
 /** The source of the text of `/metrics`. */
 export interface MetricsSource {
@@ -153,4 +153,23 @@ async function respondToPost(
   const reader = { unreadBytes: () => reply.bytes, drop: () => void response.req.socket.destroy() };
   authorization.quota.readers.add(reader);
   await sendReply(response, reply, caller.clock).finally(() => authorization.quota.readers.delete(reader));
+}
+
+const queued = new WeakMap<Socket, Set<ServerResponse>>();
+
+/**
+ * Node tells only the current response that its connection has closed. This tells those of pipelined requests too,
+ * which would else keep their memory and their principal's quota for ever.
+ */
+function closeWithConnection({ socket }: IncomingMessage, response: ServerResponse): void {
+  if (response.socket !== null) return;
+  const waiting = queued.get(socket) ?? new Set();
+  if (!queued.has(socket)) {
+    queued.set(socket, waiting);
+    socket.once('close', () => {
+      for (const each of waiting) each.destroy().emit('close');
+    });
+  }
+  waiting.add(response);
+  response.once('socket', () => waiting.delete(response));
 }

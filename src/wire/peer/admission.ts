@@ -140,7 +140,8 @@ export class Admission {
 
   /** By this member's own log, or by the roster. Before either is known, everyone in `--members` is. */
   isMember(id: MemberId, directory: string): boolean {
-    const [own, agreed] = [this.#own, this.#roster?.configuration ?? null];
+    const own = this.#own;
+    const agreed = this.#roster?.configuration ?? null;
     if (own === null && agreed === null) return this.#initial.has(id);
     return own?.members[id]?.directory === directory || agreed?.members[id]?.directory === directory;
   }

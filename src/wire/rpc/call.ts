@@ -7,7 +7,7 @@ import { within } from '../../platform/waits.ts';
 import { CallContext, type CallOptions } from './context.ts';
 import { AnswerMemory, type Reply } from './limits/answer-memory.ts';
 import { CallSlots } from './limits/call-slots.ts';
-import type { Answer, Params, RpcContext, RpcMethod } from './method.ts';
+import type { MethodResult, Params, RpcContext, RpcMethod } from './method.ts';
 
 /** An error in the form in which every surface sends it. */
 export interface WireError {
@@ -116,14 +116,18 @@ export class Caller {
     return new EvenkeelError('internal', text);
   }
 
-  #withEnvelope(answer: Answer): Answer {
+  #withEnvelope(answer: MethodResult): MethodResult {
     const { term, leaderId } = this.node.leadership();
     return { revision: this.node.state.revision, term, leaderId, ...answer };
   }
 }
 
 /** Runs the handler. A linearizable read first catches up with the leader, as does a write that may be revoked. */
-function handle(method: RpcMethod, context: RpcContext, params: Params): Answer | Promise<Answer> {
+function handle(
+  method: RpcMethod,
+  context: RpcContext,
+  params: Params,
+): MethodResult | Promise<MethodResult> {
   const { authorization } = context;
   const mustCatchUp =
     method.kind === 'read'

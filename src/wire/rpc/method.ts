@@ -64,7 +64,7 @@ export interface HttpRoute {
 }
 
 /** What a handler returns. It gives `revision` if the result is not of this node's current state, as after a write. */
-export type Answer = Readonly<Record<string, unknown>> & { readonly revision?: number };
+export type MethodResult = Readonly<Record<string, unknown>> & { readonly revision?: number };
 
 /** One method of the registry. All three surfaces use it. */
 export interface RpcMethod {
@@ -87,7 +87,7 @@ export interface RpcMethod {
    */
   parse(raw: unknown): Params;
   /** Runs the method with what `parse` returned. Fails with an EvenkeelError. */
-  handle(context: RpcContext, params: Params): Answer | Promise<Answer>;
+  handle(context: RpcContext, params: Params): MethodResult | Promise<MethodResult>;
 }
 
 /** The checked parameters of a call: those of its method, and those that every method of its kind takes. */
@@ -149,7 +149,7 @@ interface Definition<N extends string, P extends z.ZodRawShape, A extends z.ZodR
   readonly answer: A;
   readonly isDocument?: true;
   readonly http: HttpRoute | null;
-  handler(context: RpcContext, params: z.output<z.ZodObject<P>>): Answer | Promise<Answer>;
+  handler(context: RpcContext, params: z.output<z.ZodObject<P>>): MethodResult | Promise<MethodResult>;
 }
 
 export function defineRead<const N extends string, P extends z.ZodRawShape, A extends z.ZodRawShape>(
@@ -203,7 +203,7 @@ function parseParams(method: string, schema: z.ZodObject, raw: unknown): Record<
   if (result.success) return result.data;
   const { issues } = result.error;
   const known = Object.keys(schema.shape);
-  const message = someOf(issues, '; ', (issue) => describeIssue(issue, known));
+  const message = joinIssues(issues, '; ', (issue) => describeIssue(issue, known));
   const problems = issues.slice(0, MAX_ISSUES_SHOWN).flatMap(paramProblems).slice(0, MAX_ISSUES_SHOWN);
   throw new EvenkeelError('invalid_argument', `${method}: ${message}`, { problems });
 }
@@ -232,7 +232,7 @@ function boundProblem(issue: z.core.$ZodRawIssue): string | undefined {
 }
 
 /** Joins the first few texts and counts the rest. */
-function someOf<T>(all: readonly T[], separator: string, text: (each: T) => string): string {
+function joinIssues<T>(all: readonly T[], separator: string, text: (each: T) => string): string {
   const shown = all.slice(0, MAX_ISSUES_SHOWN).map(text);
   return [...shown, ...(all.length > shown.length ? [andMore(all.length, shown.length)] : [])].join(
     separator,
@@ -242,7 +242,7 @@ function someOf<T>(all: readonly T[], separator: string, text: (each: T) => stri
 function describeIssue(issue: z.core.$ZodIssue, known: readonly string[]): string {
   const where = issue.path.map(String).join('.');
   if (issue.code === 'unrecognized_keys') {
-    const keys = someOf(issue.keys, ', ', (key) => quote(where === '' ? key : `${where}.${key}`));
+    const keys = joinIssues(issue.keys, ', ', (key) => quote(where === '' ? key : `${where}.${key}`));
     const takes = where === '' ? `; this method takes ${known.join(', ')}` : '';
     return `unknown parameter ${keys}${takes}`;
   }

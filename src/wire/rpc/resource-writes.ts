@@ -11,8 +11,8 @@ import {
 import { EvenkeelError } from '../../errors.ts';
 import { errorOf } from '../../state/index.ts';
 import { inTurns } from '../../platform/slices.ts';
-import type { Answer, RpcContext } from './method.ts';
-import { isDryRun, priceIfAsked, type Trial } from './price.ts';
+import type { MethodResult, RpcContext } from './method.ts';
+import { isDryRun, previewIfAsked, type DryRunParams } from './preview.ts';
 import { resourcePatchParams, resourceRowSchema } from './schemas/common.ts';
 
 const RESOURCES_PER_TURN = 200;
@@ -33,10 +33,10 @@ export const changes = z.array(changeItem).optional().describe('only in a dry ru
 export async function writeResources(
   context: RpcContext,
   command: ResourceCommand,
-  trial: Trial,
-): Promise<Answer> {
+  asked: DryRunParams,
+): Promise<MethodResult> {
   const isOfMany = 'unchangedSince' in command;
-  if (!isDryRun(trial)) {
+  if (!isDryRun(asked)) {
     const { revision, value } = await context.propose(command);
     return { revision, ...(isOfMany && (value as object)) };
   }
@@ -56,8 +56,8 @@ export async function writeResources(
   const placing = items
     .filter(({ before, after }) => after === null || resourceEvent(before ?? undefined, after) !== null)
     .map(({ resource, after }) => ({ resource, after: after && { ...after, labels: {} } }));
-  const priced = placing.length > 0 && (await priceIfAsked(context, trial, { changes: placing }));
-  return { revision, ...(isOfMany && countChanges(found)), changes: items, ...priced };
+  const preview = placing.length > 0 && (await previewIfAsked(context, asked, { changes: placing }));
+  return { revision, ...(isOfMany && countChanges(found)), changes: items, ...preview };
 }
 
 /** Returns the settings among the parameters of a call. Throws `invalid_argument` if there is none. */

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { Outbox } from '../../../src/broker/send-queue.ts';
+import { SendQueue } from '../../../src/broker/send-queue.ts';
 import type { BrokerClient } from '../../../src/client/index.ts';
 import { TimerClock } from '../../support/fakes/scripted-net.ts';
 
 function queue(reply: (shards: readonly string[]) => Promise<void> | null) {
   const [clock, client] = [new TimerClock(), { isReady: true }];
   const requests: (readonly string[])[] = [];
-  const outbox = new Outbox(client as BrokerClient, clock, (shards) => {
+  const queue = new SendQueue(client as BrokerClient, clock, (shards) => {
     requests.push(shards);
     return reply(shards);
   });
   const add = (...shards: string[]): Promise<void> => {
-    for (const shard of shards) outbox.add(shard);
+    for (const shard of shards) queue.add(shard);
     return clock.settle();
   };
   return { client, requests, add };

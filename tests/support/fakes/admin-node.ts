@@ -3,7 +3,7 @@ import {
   Activity,
   type ControlNode,
   type DiskStatus,
-  type Leadership,
+  type LeaderStatus,
   type RaftStatusView,
 } from '../../../src/node/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
@@ -64,7 +64,7 @@ export class HarnessNode implements ControlNode {
     return this.harness.state;
   }
 
-  leadership(): Leadership {
+  leadership(): LeaderStatus {
     return { term: this.term, leaderId: this.leaderId, established: this.leaderId === this.nodeId };
   }
 

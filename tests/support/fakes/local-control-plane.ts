@@ -13,7 +13,7 @@ import {
   Activity,
   ClusterTime,
   type ControlNode,
-  type Leadership,
+  type LeaderStatus,
   type RaftStatusView,
 } from '../../../src/node/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
@@ -147,7 +147,7 @@ export class LocalMember implements ControlNode {
   readonly time: ClusterTime;
   readonly #quorum: LocalQuorum;
   readonly #services = new Map<string, (params: never) => Promise<unknown>>();
-  readonly #listeners = new Set<(leadership: Leadership) => void>();
+  readonly #listeners = new Set<(leadership: LeaderStatus) => void>();
 
   constructor(quorum: LocalQuorum, nodeId: string, clock: Clock) {
     this.#quorum = quorum;
@@ -165,12 +165,12 @@ export class LocalMember implements ControlNode {
     return this.#quorum.ring;
   }
 
-  leadership(): Leadership {
+  leadership(): LeaderStatus {
     const { term, leaderId } = this.#quorum;
     return { term, leaderId, established: leaderId === this.nodeId };
   }
 
-  onLeadership(listener: (leadership: Leadership) => void): () => void {
+  onLeadership(listener: (leadership: LeaderStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }

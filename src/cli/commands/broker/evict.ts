@@ -1,4 +1,3 @@
-import { firstOf } from '../../../platform/give-up.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -6,6 +5,7 @@ import { counted } from '../../framework/output/output.ts';
 import { listShards } from '../shard/command.ts';
 import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
 
 /** Adds `broker evict` and `broker readmit`. */
 export function addEviction(noun: CliCommand, environment: CliEnvironment): void {

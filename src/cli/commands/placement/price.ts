@@ -1,4 +1,4 @@
-import type { PriceItem, ResourceChangeItem } from '../../../wire/index.ts';
+import type { PreviewItem, ResourceChangeItem } from '../../../wire/index.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import { knownResources } from '../../framework/known-names.ts';
 import { findingsLines, layoutText } from './plan-text.ts';
@@ -10,9 +10,11 @@ const MAX_SHARDS_UNASKED = 20_000;
 export const PRICED = { dryRun: true, price: true } as const;
 
 /** Calls a method with these parameters added. */
-export type Trial<Answer = object> = (how: typeof PRICED) => Promise<Answer & { readonly price?: PriceItem }>;
+export type Trial<Answer = object> = (
+  how: typeof PRICED,
+) => Promise<Answer & { readonly price?: PreviewItem }>;
 
-export function priceLines(price: PriceItem): string[] {
+export function priceLines(price: PreviewItem): string[] {
   if (price === undefined) return [];
   const moves =
     price.layout === null ? [] : [layoutText({ ...price.layout, because: [] }, 'the next layout')];

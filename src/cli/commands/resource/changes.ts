@@ -1,9 +1,9 @@
 import type { Resource } from '../../../../placement/model/index.ts';
-import { firstOf } from '../../../platform/give-up.ts';
 import type { ResourceChangeItem } from '../../../wire/index.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 import { PRICED, priceLines, statePrice, type Trial } from '../placement/price.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
 
 /** What a field means that a row lacks, if not `null`. */
 const IF_ABSENT: Partial<Resource> = { protected: false, minInSync: 1 };

@@ -1,8 +1,8 @@
 import { splitShard } from '../../../../placement/model/fields/names.ts';
 import type { AdminResult } from '../../../client/index.ts';
-import { firstOf } from '../../../platform/give-up.ts';
 import type { Session } from '../cluster-command.ts';
 import { resourceText } from '../output/output.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
 import { waitUntil, type WaitOptions } from './wait.ts';
 import { waitingReasons } from './reasons.ts';
 

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { verifiedCertificate, verifiedChain } from '../handshake.ts';
 import type { ListenOptions, ListenTls, RefusalKind, TlsKeys } from '../net.ts';
-import { refuseSocket, type Refusal } from '../refusal.ts';
+import { refuseSocket, type ListenerRefusal } from '../refusal.ts';
 import { SocketShares } from './socket-shares.ts';
 import { TrustAnchors } from '../../tls/anchors.ts';
 import { certificateProblem, serverOptions, UNTRUSTED } from '../../tls/tls.ts';
@@ -20,7 +20,7 @@ const CHECKS_PER_TURN = 32;
 const TLS_HANDSHAKE = 22;
 
 /** A socket with a restriction may only ask for the listener's probes. */
-export type Restriction = Refusal & { readonly kind: RefusalKind };
+export type Restriction = ListenerRefusal & { readonly kind: RefusalKind };
 
 const NEEDS_TLS: Restriction = {
   kind: 'plain',

@@ -1,4 +1,5 @@
-import type { RulesRow } from '../../../views/index.ts';
+import type { RulesRow, ZoneBreach } from '../../../views/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 
 const MAX_NAMED = 3;
 
@@ -11,8 +12,7 @@ export function rulesChecks(rows: readonly RulesRow[]): { name: string; ok: bool
   const problems = rows.flatMap(problemsOf);
   const ok = problems.length === 0;
   const ledElsewhere = rows.reduce((sum, row) => sum + row.ledElsewhere, 0);
-  const lines = ok ? ['every copy is where its constraints allow'] : problems.slice(0, MAX_NAMED);
-  if (problems.length > MAX_NAMED) lines.push(`and ${problems.length - MAX_NAMED} more`);
+  const lines = ok ? ['every copy is where its constraints allow'] : firstLines(problems, MAX_NAMED);
   if (ledElsewhere > 0) lines.push(`leaders outside their first zone: ${ledElsewhere}`);
   return [{ name: 'constraints', ok, detail: lines.join('; ') }];
 }
@@ -28,4 +28,21 @@ function problemsOf({ resource, brokersLacking, misplaced }: RulesRow): string[]
   return misplaced === 0
     ? []
     : [`${resource} has ${copies} where its constraints allow none: see evenkeel placement status`];
+}
+
+/** Returns the check of the zone policies `majority` and `zone`; none if no resource has one. */
+export function zoneChecks(
+  breaches: readonly ZoneBreach[] | null,
+): { name: string; ok: boolean; detail: string }[] {
+  if (breaches === null) return [];
+  const detail = breaches.map(breachText).sort().join('; ');
+  return [{ name: 'zones', ok: detail === '', detail: detail || 'every shard keeps its zone policy' }];
+}
+
+function breachText({ policy, shards, first: { shard, zone, inZone, copies } }: ZoneBreach): string {
+  const count = shards === 1 ? '1 shard breaks' : `${shards} shards break`;
+  const example = `${shard} has ${inZone} of its ${copies} copies in zone ${zone}`;
+  return policy === 'majority'
+    ? `${count} the zone policy majority: ${example}, and loses its majority with that zone; run brokers in enough zones, or choose another policy`
+    : `${count} the zone policy ${policy}: ${example}, and none in another zone that has brokers; see evenkeel placement plan`;
 }

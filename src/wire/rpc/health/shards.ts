@@ -11,20 +11,20 @@ import {
   type Failure,
 } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
-import { firstOf } from '../../../platform/give-up.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
 import {
   countLoads,
   countReplication,
   countSpreads,
   durationText,
-  inSlices,
   listDue,
   perRevisionInSlices,
   sumReplication,
   unservedReason,
   type Load,
 } from '../../../views/index.ts';
+import { firstLines, firstOf } from '../../../platform/text/lists.ts';
+import { inSlices } from '../../../platform/slices.ts';
 import { modeChecks } from './modes.ts';
 import { conditionChecks } from './conditions.ts';
 import { stopChecks } from './stops.ts';
@@ -185,8 +185,7 @@ function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly
     const others = gone.length === 0 ? '' : `; ${gone.length} without copies are gone`;
     return { name: 'brokers', ok: true, detail: `no broker with copies is missing${others}` };
   }
-  const more = lines.length > MAX_NAMED ? [`and ${lines.length - MAX_NAMED} more`] : [];
-  return { name: 'brokers', ok: false, detail: [...lines.slice(0, MAX_NAMED), ...more].join('; ') };
+  return { name: 'brokers', ok: false, detail: firstLines(lines, MAX_NAMED).join('; ') };
 }
 
 function goneText(row: BrokerRow, state: StateView, nowMs: number): string {

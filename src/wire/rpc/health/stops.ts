@@ -1,5 +1,6 @@
 import { stopText } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 
 const MAX_NAMED = 5;
 
@@ -7,13 +8,14 @@ const MAX_NAMED = 5;
 export function stopChecks(concerns: Concerns | null): { name: string; ok: boolean; detail: string }[] {
   const stops = concerns?.stops?.toSorted((a, b) => b.needed - a.needed) ?? [];
   if (stops.length === 0) return [];
-  const lines = stops
-    .slice(0, MAX_NAMED)
-    .map((stop) =>
-      stop.needed === 0
-        ? stopText(stop)
-        : `drains or restores (${stop.needed}) wait because ${stopText(stop)}`,
-    );
-  if (stops.length > MAX_NAMED) lines.push(`and ${stops.length - MAX_NAMED} more`);
-  return [{ name: 'stops', ok: stops.every(({ needed }) => needed === 0), detail: lines.join('; ') }];
+  const lines = stops.map((stop) =>
+    stop.needed === 0 ? stopText(stop) : `drains or restores (${stop.needed}) wait because ${stopText(stop)}`,
+  );
+  return [
+    {
+      name: 'stops',
+      ok: stops.every(({ needed }) => needed === 0),
+      detail: firstLines(lines, MAX_NAMED).join('; '),
+    },
+  ];
 }

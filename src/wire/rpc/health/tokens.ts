@@ -1,8 +1,8 @@
 import type { StateView, TokenRow } from '../../../state/index.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
 
 /** A token counts as ending in this last part of its lifetime. */
 const LAST_PART = 0.1;
-const MAX_NAMED = 5;
 
 /** A broker whose token expires loses its shards, and after the last admin token nobody can make another. */
 export function tokenChecks(
@@ -20,10 +20,9 @@ export function tokenChecks(
   ];
   if (ofBrokers.length + ending.length === 0) return [];
   const names = ending.map(({ name }) => name).sort();
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
   const detail =
     names.length === 0
       ? "no broker's token is about to expire"
-      : `tokens of brokers, or the last admin tokens, expire soon or have expired (${names.slice(0, MAX_NAMED).join(', ')}${more}): replace and revoke them`;
+      : `tokens of brokers, or the last admin tokens, expire soon or have expired (${firstOf(names)}): replace and revoke them`;
   return [{ name: 'tokens', ok: names.length === 0, detail }];
 }

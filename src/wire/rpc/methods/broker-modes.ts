@@ -10,8 +10,8 @@ import {
 } from '../../../../placement/model/index.ts';
 import { commandProblem, labelsProblem, MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
-import { defineWrite, type Answer, type RpcContext } from '../method.ts';
-import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
+import { defineWrite, type MethodResult, type RpcContext } from '../method.ts';
+import { dryRunParams, isDryRun, previewIfAsked, previewSchema } from '../preview.ts';
 import { labelPatchSchema, overrideSchema } from '../schemas/common.ts';
 import { byId } from './broker.ts';
 
@@ -42,7 +42,7 @@ async function setMode(
   context: RpcContext,
   mode: Mode,
   { id, forMs, reason = '' }: { id: string; forMs?: number; reason?: string | undefined },
-): Promise<Answer> {
+): Promise<MethodResult> {
   const { revision, value } = await context.propose({
     type: 'setMode',
     broker: id,
@@ -91,9 +91,9 @@ const set = defineWrite({
     ...byId,
     ...overrideSchema.shape,
     labels: labelPatchSchema.describe(overrideFields.labels.meaning).exactOptional(),
-    ...trialParams,
+    ...dryRunParams,
   },
-  answer: { price },
+  answer: { price: previewSchema },
   http: { verb: 'PATCH', path: '/brokers/{id}' },
   async handler(context, params) {
     const command = { type: 'overrideBroker', broker: params.id, change: changeIn(params) } as const;
@@ -105,7 +105,7 @@ const set = defineWrite({
     const broker = withOverride(row, command.change);
     const problem = commandProblem(command) ?? labelsProblem(`broker ${row.id}`, broker.labels);
     if (problem !== null) throw new EvenkeelError(problem.code, problem.message);
-    return priceIfAsked(context, params, { broker });
+    return previewIfAsked(context, params, { broker });
   },
 });
 

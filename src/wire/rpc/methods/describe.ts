@@ -1,11 +1,11 @@
 import { openApi } from '../../describe/openapi.ts';
 import { openRpc } from '../../describe/openrpc.ts';
-import { defineRead, type Answer, type RpcMethod } from '../method.ts';
+import { defineRead, type MethodResult, type RpcMethod } from '../method.ts';
 
 /** Returns the two methods that describe all others. Each builds its document at its first call. */
 export function describing(methods: readonly RpcMethod[]): RpcMethod[] {
   const serve = (name: string, format: string, build: typeof openApi): RpcMethod => {
-    let document: Answer | undefined;
+    let document: MethodResult | undefined;
     return defineRead({
       role: 'view',
       name,

@@ -7,9 +7,8 @@ import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
 import { historyChecks } from '../health/history.ts';
-import { rulesChecks } from '../health/rules.ts';
+import { rulesChecks, zoneChecks } from '../health/rules.ts';
 import { tokenChecks } from '../health/tokens.ts';
-import { zoneChecks } from '../health/zones.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
 /** The check of the state's size fails above this, %. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { askForChange, type MemberChange } from '../../../node/index.ts';
 import { parseAddress } from '../../../platform/net/address.ts';
-import { defineRead, defineWrite, type Answer, type RpcContext } from '../method.ts';
+import { defineRead, defineWrite, type MethodResult, type RpcContext } from '../method.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
 
 export const configuredSchema = z
@@ -104,7 +104,7 @@ const update = defineWrite({
   handler: (context, { id, address }) => change(context, { action: 'update', id, address }),
 });
 
-async function change(context: RpcContext, wanted: MemberChange): Promise<Answer> {
+async function change(context: RpcContext, wanted: MemberChange): Promise<MethodResult> {
   return { ...(await askForChange(context, { ...wanted, by: context.by }, context.remainingMs())) };
 }
 

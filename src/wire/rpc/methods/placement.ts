@@ -15,7 +15,7 @@ import {
   unspreadRowSchema,
   waitingRowSchema,
 } from '../schemas/plan.ts';
-import { isDryRun, price, priceIfAsked, trialParams } from '../price.ts';
+import { dryRunParams, isDryRun, previewIfAsked, previewSchema } from '../preview.ts';
 import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { STOP_METHODS } from './stop.ts';
@@ -230,9 +230,9 @@ const changePolicy = defineWrite({
     expectedRevision: counterSchema
       .optional()
       .describe('refuse with `conflict` unless this is the `policyRevision`'),
-    ...trialParams,
+    ...dryRunParams,
   },
-  answer: { policy: policySchema.optional().describe('only in a dry run'), price },
+  answer: { policy: policySchema.optional().describe('only in a dry run'), price: previewSchema },
   http: { verb: 'PATCH', path: '/placement/policy' },
   async handler(context, { expectedRevision = null, ...given }) {
     const entries = Object.keys(changeable).flatMap((key) => {
@@ -249,7 +249,7 @@ const changePolicy = defineWrite({
     const patch = Object.fromEntries(entries);
     if (!isDryRun(given)) return setPolicy(context, patch, expectedRevision);
     const tried = await tryPolicy(context, patch, expectedRevision);
-    return { ...tried, ...(await priceIfAsked(context, given, tried)) };
+    return { ...tried, ...(await previewIfAsked(context, given, tried)) };
   },
 });
 

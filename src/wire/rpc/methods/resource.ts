@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { compareStrings, resourceKey, resourceRow } from '../../../../placement/model/index.ts';
-import { selects } from '../../../command/index.ts';
-import { notFound } from '../../../errors.ts';
+import { selects, type Selection } from '../../../command/index.ts';
+import { notFound, EvenkeelError } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
-import { price, trialParams } from '../price.ts';
+import { dryRunParams, previewSchema } from '../preview.ts';
 import { changes, patchIn, writeResources } from '../resource-writes.ts';
 import {
   counterSchema,
@@ -16,7 +16,6 @@ import {
 } from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { mapInSlices } from '../../../platform/slices.ts';
-import { MANY_RESOURCE_METHODS } from './resources.ts';
 
 const resourceItem = resourceRowSchema
   .extend({ resourceRevision: counterSchema.describe('the revision of its last change') })
@@ -71,8 +70,8 @@ const create = defineWrite({
   role: 'operate',
   name: 'resource.create',
   summary: 'Creates a stream or cache; the next pass places its shards',
-  params: { ...newResourceParams, ...trialParams },
-  answer: { changes, price },
+  params: { ...newResourceParams, ...dryRunParams },
+  answer: { changes, price: previewSchema },
   http: { verb: 'POST', path: '/resources' },
   handler: (context, params) =>
     writeResources(context, { type: 'createResource', resource: resourceRow(params) }, params),
@@ -82,8 +81,8 @@ const alter = defineWrite({
   role: 'operate',
   name: 'resource.alter',
   summary: 'Changes the given fields and keeps the others; the number of shards can only grow',
-  params: { ...byName, expectedRevision, ...resourcePatchParams, ...trialParams },
-  answer: { changes, price },
+  params: { ...byName, expectedRevision, ...resourcePatchParams, ...dryRunParams },
+  answer: { changes, price: previewSchema },
   http: { verb: 'PATCH', path: '/resources/{kind}/{name}' },
   handler(context, { kind, name, ...params }) {
     const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
@@ -114,8 +113,8 @@ const remove = defineWrite({
   role: 'admin',
   name: 'resource.delete',
   summary: 'Deletes a stream or cache and all its assignments, unless it is protected',
-  params: { ...byName, expectedRevision, ...trialParams },
-  answer: { changes, price },
+  params: { ...byName, expectedRevision, ...dryRunParams },
+  answer: { changes, price: previewSchema },
   http: { verb: 'DELETE', path: '/resources/{kind}/{name}' },
   handler(context, { kind, name, ...params }) {
     const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
@@ -123,4 +122,100 @@ const remove = defineWrite({
   },
 });
 
-export const RESOURCE_METHODS = [list, show, create, alter, rename, remove, ...MANY_RESOURCE_METHODS];
+const manyParams = {
+  kind: kindSchema.optional().describe('only resources of this kind'),
+  selector: selectorSchema.optional(),
+  all: z.boolean().default(false).describe('resources with any labels, in place of `selector`'),
+  ...dryRunParams,
+  unchangedSince: counterSchema
+    .optional()
+    .describe(
+      'the `revision` of a dry run: refuse with `conflict` to alter or delete a resource written after it',
+    ),
+};
+
+const manyAnswer = {
+  created: counterSchema.describe('resources created'),
+  altered: counterSchema.describe('resources altered; those that already have the settings do not count'),
+  deleted: counterSchema.describe('resources deleted'),
+  changes,
+  price: previewSchema,
+};
+
+function selectionIn({ kind, selector, all }: z.output<z.ZodObject<typeof manyParams>>): Selection {
+  if (all === (selector === undefined)) return { kind: kind ?? null, selector: selector ?? null };
+  throw new EvenkeelError(
+    'invalid_argument',
+    `to say which resources are meant, give "selector" or "all"${all ? ', not both' : ''}`,
+    { params: ['selector', 'all'] },
+  );
+}
+
+const alterMany = defineWrite({
+  role: 'operate',
+  name: 'resources.alter',
+  summary: 'Changes the given fields of all selected resources, or of none',
+  params: { ...manyParams, ...resourcePatchParams },
+  answer: manyAnswer,
+  http: { verb: 'PATCH', path: '/resources' },
+  handler(context, params) {
+    const selection = selectionIn(params);
+    const unchangedSince = params.unchangedSince ?? null;
+    return writeResources(
+      context,
+      { type: 'alterResources', selection, patch: patchIn(params), unchangedSince },
+      params,
+    );
+  },
+});
+
+const deleteMany = defineWrite({
+  role: 'admin',
+  name: 'resources.delete',
+  summary: 'Deletes all selected resources, or none if one is protected',
+  params: manyParams,
+  answer: manyAnswer,
+  http: { verb: 'DELETE', path: '/resources' },
+  handler(context, params) {
+    const selection = selectionIn(params);
+    const unchangedSince = params.unchangedSince ?? null;
+    return writeResources(context, { type: 'deleteResources', selection, unchangedSince }, params);
+  },
+});
+
+const apply = defineWrite({
+  role: 'operate',
+  name: 'resources.apply',
+  summary: 'Creates and alters the resources that differ from a list: all of them, or none',
+  params: {
+    resources: z
+      .array(z.strictObject(newResourceParams))
+      .readonly()
+      .describe(
+        'the resources as they should be; a field that is left out gets its default, except `protected`',
+      ),
+    prune: z
+      .boolean()
+      .default(false)
+      .describe('also delete the selected resources that the list lacks; needs the role `admin`'),
+    ...manyParams,
+  },
+  answer: manyAnswer,
+  http: { verb: 'PUT', path: '/resources' },
+  handler(context, { resources, ...params }) {
+    if (!params.prune && (params.all || (params.selector ?? params.kind) !== undefined)) {
+      throw new EvenkeelError(
+        'invalid_argument',
+        'a selection only says what may be deleted: give "prune" too, or leave it out',
+        { params: ['prune'] },
+      );
+    }
+    if (params.prune && !params.dryRun)
+      context.authorization.require('admin', { method: 'resources.apply with prune' });
+    const prune = params.prune ? selectionIn(params) : null;
+    const unchangedSince = params.unchangedSince ?? null;
+    return writeResources(context, { type: 'applyResources', resources, prune, unchangedSince }, params);
+  },
+});
+
+export const RESOURCE_METHODS = [list, show, create, alter, rename, remove, alterMany, deleteMany, apply];

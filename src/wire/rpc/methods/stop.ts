@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { DEFAULT_PAUSE_MS, pauseFields, type PauseChange } from '../../../../placement/model/index.ts';
 import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { defineWrite, type Answer, type RpcContext } from '../method.ts';
+import { defineWrite, type MethodResult, type RpcContext } from '../method.ts';
 import { idSchema, resourceKeySchema, shardSchema } from '../schemas/common.ts';
 
 const scopeParams = {
@@ -26,7 +26,7 @@ async function setPause(
   params: ScopeParams,
   forMs: number | null,
   reason = '',
-): Promise<Answer> {
+): Promise<MethodResult> {
   const scope = scopeOf(params);
   const { revision } = await context.propose(
     scope === null

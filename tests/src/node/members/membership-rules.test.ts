@@ -8,12 +8,12 @@ import {
   REJOIN_AFTER_MS,
   rejoinLostMembers,
   serveMembership,
-  type MemberChange,
 } from '../../../../src/node/members/membership.ts';
 import { groupOf, recordOf } from '../../../raft/support/core-cluster.ts';
 import { outcomeOf } from '../../../raft/support/outcome.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 import { peerOf, ScriptedLeader } from '../../../support/fakes/scripted-raft.ts';
+import type { MemberChange } from '../../../../src/node/services.ts';
 
 const add = (id: string, promote = true, address: string | null = null): MemberChange => ({
   action: 'add',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { readRequest } from '../../../../src/wire/broker/requests.ts';
-import { needOf } from '../../../../src/wire/broker/roles.ts';
+import { needOf } from '../../../../src/wire/broker/guarded.ts';
 
 it.each([
   ['register', { clusterId: 'c', broker: { id: 'b2', addresses: {} } }, 'broker:b2'],

@@ -1,19 +1,20 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../../errors.ts';
-import type { Intent, Price } from '../../node/index.ts';
+import type { Intent, Preview } from '../../node/index.ts';
 import type { RpcContext } from './method.ts';
 import { conflictRowSchema, waitingRowSchema } from './schemas/plan.ts';
 import { counterSchema, layoutSchema } from './schemas/common.ts';
 
 /** The parameters of a write that can be tried first. */
-export const trialParams = {
+export const dryRunParams = {
   dryRun: z.boolean().default(false).describe('return the result, or the refusal, and write nothing'),
   price: z.boolean().default(false).describe('with `dryRun`: also return the `price`, which takes a layout'),
 };
 
-export type Trial = z.output<z.ZodObject<typeof trialParams>>;
+export type DryRunParams = z.output<z.ZodObject<typeof dryRunParams>>;
 
-export const price = z
+/** The field `price` of a result. */
+export const previewSchema = z
   .object({
     layout: layoutSchema.nullable().describe('the layout that would follow, with its moves and copies'),
     unplaceable: z
@@ -26,11 +27,11 @@ export const price = z
   .optional()
   .describe('only if it was asked for, and the change concerns placement');
 
-export type PriceItem = z.output<typeof price>;
+export type PreviewItem = z.output<typeof previewSchema>;
 
 /** Whether to write nothing. Throws if the caller asks for a price but would get a write. */
-export function isDryRun(trial: Trial): boolean {
-  if (trial.dryRun || !trial.price) return trial.dryRun;
+export function isDryRun(asked: DryRunParams): boolean {
+  if (asked.dryRun || !asked.price) return asked.dryRun;
   throw new EvenkeelError(
     'invalid_argument',
     'only a dry run has a price: give "dryRun" too, or leave "price" out',
@@ -39,10 +40,10 @@ export function isDryRun(trial: Trial): boolean {
 }
 
 /** Asks the leader what the changes would cost, if the caller wants to know. */
-export async function priceIfAsked(
+export async function previewIfAsked(
   context: RpcContext,
-  trial: Trial,
+  asked: DryRunParams,
   intent: Intent,
-): Promise<{ price?: Price }> {
-  return trial.price ? { price: await context.askLeader('placement.price', intent) } : {};
+): Promise<{ price?: Preview }> {
+  return asked.price ? { price: await context.askLeader('placement.price', intent) } : {};
 }
