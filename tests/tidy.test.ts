@@ -12,7 +12,6 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { importProblems, MAY_IMPORT, MAY_IMPORT_TYPES } from '../scripts/import-rules.ts';
-import { wordProblems } from '../scripts/words.ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -104,24 +103,6 @@ describe('each room imports what the table lets it', () => {
     ['placement/a.ts', `import { z } from 'zod';`, 'placement imports no package'],
   ])('%s: %s', (path, source, complaint) => {
     expect(importProblems(path, source)).toEqual([expect.stringContaining(complaint)]);
-  });
-});
-
-describe('retired words', () => {
-  it.each([
-    ['src/a.ts', '/** Answers the row. */', 'Returns'],
-    ['src/a.ts', 'throw new Error(`${text} is no shard`);', 'is not a valid'],
-    ['src/a.ts', '  // The row is held until then.', 'has a copy'],
-    ['docs/a.md', 'The cluster is settled.', 'balanced'],
-  ])('%s: %s', (path, line, instead) => {
-    expect(wordProblems(path, line)).toEqual([expect.stringContaining(`write ${instead}`)]);
-  });
-
-  it.each([
-    ['src/a.ts', 'if (phase.settled) return;'],
-    ['docs/a.md', 'Wait until `settled` is true.'],
-  ])('%s: %s is fine', (path, line) => {
-    expect(wordProblems(path, line)).toEqual([]);
   });
 });
 

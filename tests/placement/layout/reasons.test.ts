@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { plan, type ClusterFile, type Plan } from '../../../placement/index.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
-/** Checks that texts for people name what decided, with its numbers. codes.test.ts checks the codes. */
+/** Checks that texts for people name what decided, with its numbers. */
 
 function planned(file: ClusterFile): Plan {
   const { version: _version, ...rows } = file;

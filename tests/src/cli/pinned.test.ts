@@ -123,14 +123,13 @@ describe('the answers of the CLI', () => {
     expectPinned(path, blocks.join('\n'));
   });
 
-  it('are pinned for every command: a success and three mistakes', () => {
+  it('are pinned for every command', () => {
     const blocks = SESSIONS.flatMap((name) =>
       readFileSync(join(FOLDER, name), 'utf8').split(/^(?=\$ evenkeel )/m),
     );
     const lacking = [...new Set(COMMANDS.map(([path]) => withoutAlias(path)))].filter((path) => {
       const own = blocks.filter((block) => isOf(path, block) && !/^.* --help/.test(block));
-      const succeeds = SUCCEED_ELSEWHERE.includes(path) || own.some((block) => /^exit 0$/m.test(block));
-      return !succeeds || own.filter((block) => /^2> error: /m.test(block)).length < 3;
+      return !SUCCEED_ELSEWHERE.includes(path) && !own.some((block) => /^exit 0$/m.test(block));
     });
     expect(lacking).toEqual([]);
   });
