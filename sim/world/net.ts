@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../../src/errors.ts';
 import type { Connection, ConnectOptions, Listener, ListenOptions, Net } from '../../src/platform/net/net.ts';
-import { Liveness, PING_EVERY_MS } from '../../src/platform/net/silence.ts';
+import { SilenceDetector, PING_EVERY_MS } from '../../src/platform/net/silence.ts';
 import { copyOf } from './bytes.ts';
 import type { SimRandom } from './random.ts';
 import type { SimProcess, SimWorld } from './world.ts';
@@ -383,7 +383,7 @@ export class SimSocket implements Connection {
   #lineFreeMs = 0;
   /** Counts only complete frames. */
   #bytesRead = 0;
-  readonly #liveness = new Liveness();
+  readonly #liveness = new SilenceDetector();
   /** Frames that wait for a cut link, in order. */
   #waiting: Frame[] = [];
   /** The received parts of a text whose last part is still missing. */

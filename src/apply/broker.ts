@@ -11,9 +11,14 @@ import {
   withoutCondition,
   withoutCopy,
 } from '../../placement/model/index.ts';
-import { evictionProblem, MAX_BROKERS, MAX_STORE_ID_BYTES, type CommandOf } from '../command/index.ts';
+import {
+  evictionProblem,
+  firstOf,
+  MAX_BROKERS,
+  MAX_STORE_ID_BYTES,
+  type CommandOf,
+} from '../command/index.ts';
 import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
-import { firstOf } from '../platform/text/lists.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from './row.ts';

@@ -1,7 +1,6 @@
 import { compareStrings, resourceKey, splitShard, type Resource } from '../../placement/model/index.ts';
-import { MAX_BROKERS, type ClusterRows } from '../command/index.ts';
+import { firstOf, MAX_BROKERS, type ClusterRows } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
-import { firstOf } from '../platform/text/lists.ts';
 import { MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 
 /**

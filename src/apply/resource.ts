@@ -1,6 +1,7 @@
 import { resourceKey, resourceRow, shardKey, splitShard, withFreeId } from '../../placement/model/index.ts';
 import {
   countChanges,
+  firstOf,
   keyOfChange,
   notAShard,
   parseShard,
@@ -11,7 +12,6 @@ import {
   type ResourceCommand,
 } from '../command/index.ts';
 import type { ClusterState, ResourceRow } from '../state/index.ts';
-import { firstOf } from '../platform/text/lists.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';

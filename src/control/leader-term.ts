@@ -2,6 +2,7 @@ import type { Command, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AssignmentRow, Change, ChangeSet, Served } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import { sleep, within } from '../platform/waits.ts';
 import { Confirmations } from './brokers/confirmations.ts';
 import { InactiveShards } from './brokers/inactive-shards.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
@@ -139,21 +140,13 @@ export class LeaderTerm {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#options.clock.setTimeout(resolve, ms));
+    return sleep(this.#options.clock, ms);
   }
 
   /** Returns whether the promise resolves within `ms`. The promise must not reject. */
-  async within(promise: Promise<void>, ms: number): Promise<boolean> {
-    const { clock } = this.#options;
-    return await new Promise((resolve) => {
-      const timer = clock.setTimeout(() => resolve(false), ms);
-      unawaited(
-        promise.then(() => {
-          clock.clearTimeout(timer);
-          resolve(true);
-        }),
-      );
-    });
+  within(promise: Promise<void>, ms: number): Promise<boolean> {
+    const resolved = promise.then(() => true);
+    return within(this.#options.clock, ms, resolved, () => false);
   }
 
   /**

@@ -1,11 +1,11 @@
-import type { Command } from '../../command/index.ts';
+import type { CommandOf } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlNode } from '../control-node.ts';
 
 const DEADLINE_MS = 10_000;
 
-type GroupEvent = Extract<Command, { type: 'noteGroup' }>['event'];
+type GroupEvent = CommandOf<'noteGroup'>['event'];
 
 /** Adds an event of the Raft group to the history, on the leader. Nothing waits for it: it is lost if the term ends first. */
 export function recordInHistory(node: ControlNode, event: GroupEvent, member: string, by?: string): void {

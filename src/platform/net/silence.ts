@@ -5,7 +5,7 @@ export const PING_EVERY_MS = 5_000;
  * Detects a dead connection. Any byte read since the last check proves that the other end is alive, even one
  * of an unfinished message.
  */
-export class Liveness {
+export class SilenceDetector {
   #readBefore = 0;
 
   /**

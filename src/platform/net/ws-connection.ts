@@ -4,7 +4,7 @@ import type { RawData, WebSocket } from 'ws';
 import { handshakeOf } from './handshake.ts';
 import type { Connection, Handshake } from './net.ts';
 import type { ReadTurns } from './limits/read-turns.ts';
-import { Liveness, PING_EVERY_MS } from './silence.ts';
+import { SilenceDetector, PING_EVERY_MS } from './silence.ts';
 import { CLOSE } from './close-codes.ts';
 
 /** How long a peer may take to reply to a close before its socket is dropped. */
@@ -29,7 +29,7 @@ export class WebSocketConnection implements Connection {
   readonly #stream: Socket;
   readonly #pings: NodeJS.Timeout;
   #early: (() => void)[] | null = [];
-  readonly #liveness = new Liveness();
+  readonly #silence = new SilenceDetector();
   readonly #maxSilenceMs: number | undefined;
   #silentMs = 0;
   #gathering = false;
@@ -134,7 +134,7 @@ export class WebSocketConnection implements Connection {
    */
   #ping(): void {
     setImmediate(() => {
-      this.#silentMs = this.#liveness.isSilent(this.#stream.bytesRead) ? this.#silentMs + PING_EVERY_MS : 0;
+      this.#silentMs = this.#silence.isSilent(this.#stream.bytesRead) ? this.#silentMs + PING_EVERY_MS : 0;
       if (this.#silentMs < (this.#maxSilenceMs ?? PING_EVERY_MS)) {
         if (this.#socket.readyState === this.#socket.OPEN) this.#socket.ping();
       } else if (this.#maxSilenceMs === undefined) {

@@ -4,6 +4,7 @@ import { evictionProblem } from '../../../command/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { countBelowMinInSync } from '../../../views/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
@@ -41,8 +42,9 @@ export async function conditionChecks(
   };
   return Object.entries(found)
     .filter(([, lines]) => lines.length > 0)
-    .map(([name, lines]) => {
-      const more = lines.length > MAX_NAMED ? `; and ${lines.length - MAX_NAMED} more` : '';
-      return { name, ok: name === 'stopping', detail: lines.slice(0, MAX_NAMED).join('; ') + more };
-    });
+    .map(([name, lines]) => ({
+      name,
+      ok: name === 'stopping',
+      detail: firstLines(lines, MAX_NAMED).join('; '),
+    }));
 }

@@ -1,6 +1,7 @@
 import { compareStrings } from '../../../../placement/model/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { ControlNode, RefusedBroker } from '../../../node/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 
 /** The most brokers named in the line. */
 const MAX_NAMED = 3;
@@ -12,10 +13,9 @@ export async function historyChecks(
 ): Promise<{ name: string; ok: boolean; detail: string }[]> {
   const refused = (await askRefused(node, timeoutMs)).toSorted((a, b) => compareStrings(a.broker, b.broker));
   if (refused.length === 0) return [];
-  const parts = refused.slice(0, MAX_NAMED).map(({ broker, why }) => `${broker} ${why}`);
-  if (refused.length > MAX_NAMED) parts.push(`and ${refused.length - MAX_NAMED} more`);
+  const lines = refused.map(({ broker, why }) => `${broker} ${why}`);
   const detail =
-    `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${parts.join('; ')}. ` +
+    `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${firstLines(lines, MAX_NAMED).join('; ')}. ` +
     'They have deleted nothing. Give the nodes their newest data directories, or recover with ' +
     '`evenkeel import --stores` (docs/guides/backup.md)';
   return [{ name: 'history', ok: false, detail }];

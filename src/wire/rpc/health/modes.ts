@@ -3,6 +3,7 @@ import { compareStrings, isServing } from '../../../../placement/model/index.ts'
 import type { Concerns } from '../../../node/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../../../views/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 
 /** The most findings in one check. */
 const MAX_LINES = 5;
@@ -57,6 +58,5 @@ export async function modeChecks(
 
 function joined(findings: readonly Finding[]): Finding {
   const lines = findings.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
-  const more = lines.length > MAX_LINES ? [`and ${lines.length - MAX_LINES} more`] : [];
-  return { ok: findings.every(({ ok }) => ok), detail: [...lines.slice(0, MAX_LINES), ...more].join('; ') };
+  return { ok: findings.every(({ ok }) => ok), detail: firstLines(lines, MAX_LINES).join('; ') };
 }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Liveness } from '../../../../src/platform/net/silence.ts';
+import { SilenceDetector } from '../../../../src/platform/net/silence.ts';
 
 it('a connection is silent if it read no byte since the last check', () => {
-  const liveness = new Liveness();
+  const liveness = new SilenceDetector();
   expect([1, 1, 2, 2, 2, 3].map((bytesRead) => liveness.isSilent(bytesRead))).toEqual([
     false,
     true,
@@ -11,5 +11,5 @@ it('a connection is silent if it read no byte since the last check', () => {
     true,
     false,
   ]);
-  expect(new Liveness().isSilent(0)).toBe(true);
+  expect(new SilenceDetector().isSilent(0)).toBe(true);
 });
