@@ -10,7 +10,7 @@ import { pairsOf } from './network.ts';
 const RESTART_TAKES_MS = 100;
 
 /** A broker leaves while clients append. A deaf broker learns nothing of what the cluster does next. */
-export type DepartureAction = { readonly atMs: number; readonly target: HostSelector } &
+export type BrokerExitAction = { readonly atMs: number; readonly target: HostSelector } &
   /** It ends every `everyMs`, before it can confirm or report anything. `isClean`: only the first end is a kill. */
   (
     | {
@@ -31,7 +31,7 @@ export type DepartureAction = { readonly atMs: number; readonly target: HostSele
   );
 
 /** Shutdowns, evictions, restart loops, disks that their brokers report, and copies that fall below `minInSync`. */
-const KINDS: Kinds<DepartureAction | HostAction | BrokerLinkAction> = {
+const KINDS: Kinds<BrokerExitAction | HostAction | BrokerLinkAction> = {
   brokerShutsDown: ({ random, atMs, brokers }) => ({
     type: 'shutDown',
     atMs,
@@ -71,7 +71,7 @@ const KINDS: Kinds<DepartureAction | HostAction | BrokerLinkAction> = {
   }),
 };
 
-export const DEPARTURES: Family<DepartureAction> = {
+export const DEPARTURES: Family<BrokerExitAction> = {
   pools: { departures: KINDS },
   lasting: ['brokerRestartLoop'],
   inject: {
