@@ -9,9 +9,8 @@ export {
 export { RaftError, RaftInvariantError, type RaftErrorCode } from './errors.ts';
 export { DEFAULT_LIMITS, checkedLimits, type RaftLimits } from './limits.ts';
 export { MemoryStorage } from './memory-storage.ts';
-export { RaftNode } from './node/node.ts';
+export { RaftNode, type RaftNodeOptions } from './node/node.ts';
 export { isQuorum } from './core/quorum.ts';
-export type { RaftNodeOptions } from './node/options.ts';
 export type { Applied } from './node/proposals.ts';
 export type { RestoreSteps, StateMachine } from './state-machine.ts';
 export type { ProgressState, ProgressStatus, RaftState, RaftStatus } from './status.ts';

@@ -1,3 +1,4 @@
+import type { Clock, Timer } from '../clock.ts';
 /** An item with a deadline. */
 export interface Timed {
   readonly deadlineMs: number;
@@ -100,9 +101,39 @@ export class Deadlines<T extends Timed> {
 
   /** An index past the end compares as false. */
   #isBefore(one: number, other: number): boolean {
-    const [a, b] = [this.#heap[one], this.#heap[other]];
+    const a = this.#heap[one];
+    const b = this.#heap[other];
     if (a === undefined || b === undefined) return false;
     if (a.deadlineMs < b.deadlineMs) return true;
     return !(a.deadlineMs > b.deadlineMs) && a.sequence < b.sequence;
+  }
+}
+
+/** A single timer. `arm` can only move it to an earlier time. */
+export class WakeUp {
+  readonly #clock: Clock;
+  readonly #callback: () => void;
+  #timer: { readonly handle: Timer; readonly atMs: number } | null = null;
+
+  constructor(clock: Clock, callback: () => void) {
+    this.#clock = clock;
+    this.#callback = callback;
+  }
+
+  /** Fires at `atMs` or earlier, but not within the next millisecond. */
+  arm(atMs: number): void {
+    if (this.#timer !== null && this.#timer.atMs <= atMs) return;
+    this.cancel();
+    const delayMs = Math.max(1, atMs - this.#clock.now());
+    const handle = this.#clock.setTimeout(() => {
+      this.#timer = null;
+      this.#callback();
+    }, delayMs);
+    this.#timer = { handle, atMs };
+  }
+
+  cancel(): void {
+    if (this.#timer !== null) this.#clock.clearTimeout(this.#timer.handle);
+    this.#timer = null;
   }
 }

@@ -4,16 +4,41 @@ import { RaftCore, type Work } from '../core/core.ts';
 import { notLeader, RaftError } from '../errors.ts';
 import { LeaderRequests } from './requests.ts';
 import { checkedLimits, type RaftLimits } from '../limits.ts';
-import { MemberNews } from './member-news.ts';
-import type { RaftNodeOptions } from './options.ts';
+import { TransportMembers, StateListeners } from './listeners.ts';
 import { PendingProposals, type Applied } from './proposals.ts';
 import { ReadBarriers } from './read-barriers.ts';
 import { Snapshots } from './snapshots.ts';
-import { StateListeners } from './state-listeners.ts';
 import type { RaftState, RaftStatus } from '../status.ts';
-import type { StoredState } from '../storage.ts';
+import type { StoredState, RaftStorage } from '../storage.ts';
 import type { Configuration, MemberId, Message } from '../types.ts';
-import { WakeUp } from './wake-up.ts';
+import { WakeUp } from './deadlines.ts';
+import type { Clock, Random } from '../clock.ts';
+import type { StateMachine } from '../state-machine.ts';
+import type { Transport } from '../transport.ts';
+
+/** What one member is built from. The node owns the storage, the transport and the state machine from its start on. */
+export interface RaftNodeOptions {
+  readonly id: MemberId;
+  /**
+   * The id of the data directory behind `storage`: random, and created with it. A configuration names it, so
+   * that a member which lost its data is not taken for the one before.
+   */
+  readonly directory: string;
+  /**
+   * The initial members (`newGroup`). Used only if the storage has no configuration. A member that joins later
+   * starts without voters; `members` then says where the group is.
+   */
+  readonly configuration: Configuration;
+  /** The node loads it at start and closes it at stop. */
+  readonly storage: RaftStorage;
+  /** The node binds, starts and stops it. */
+  readonly transport: Transport;
+  /** Must be empty at start: the node restores the snapshot and replays the log. */
+  readonly stateMachine: StateMachine;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly limits?: Partial<RaftLimits>;
+}
 
 /**
  * One member of a Raft group: the loop that carries out the core's work.
@@ -26,7 +51,7 @@ import { WakeUp } from './wake-up.ts';
  *
  * @example
  * const node = await RaftNode.start({
- *   ...{ id: 'n1', directory, configuration, storage, transport, stateMachine, clock, random },
+ *   id: 'n1', directory, configuration, storage, transport, stateMachine, clock, random,
  * });
  * const { index, result } = await node.propose(data, clock.now() + 1_000);
  */
@@ -42,7 +67,7 @@ export class RaftNode {
   readonly #fatalListeners = new Set<(error: Error) => void>();
   readonly #snapshots: Snapshots;
   readonly #wakeUp: WakeUp;
-  readonly #news: MemberNews;
+  readonly #transportMembers: TransportMembers;
   #lastSeenMs: number;
   #turnIsDue = false;
   #writing: Promise<void> = Promise.resolve();
@@ -57,7 +82,7 @@ export class RaftNode {
     const stored = await options.storage.load();
     const node = new RaftNode(options, limits, stored);
     if (stored.snapshot !== null) await node.#applier.restore(stored.snapshot);
-    node.#news.tell(node.#core.log);
+    node.#transportMembers.update(node.#core.log);
     options.transport.bind({
       onMessages: (messages) => node.#input(() => node.#step(messages)),
       onPeerUp: (peer, bootId) => node.#input(() => node.#core.peerUp(peer, bootId)),
@@ -80,19 +105,27 @@ export class RaftNode {
     this.#core = new RaftCore({ id, directory, configuration, random, limits, stored });
     this.#applier = new Applier({
       core: this.#core,
-      ...{ stateMachine, storage, clock, limits },
+      stateMachine,
+      storage,
+      clock,
+      limits,
       onApplied: (entry, result) => {
         this.#proposals.applied(entry, result);
         this.#requests.applied(entry);
       },
     });
     this.#snapshots = new Snapshots({
-      ...{ core: this.#core, applier: this.#applier, storage, transport, clock, limits },
+      core: this.#core,
+      applier: this.#applier,
+      storage,
+      transport,
+      clock,
+      limits,
       durableIndex: stored.snapshot?.meta.index ?? 0,
       input: (change) => this.#input(change),
       onFailed: (error) => this.#fail(error),
     });
-    this.#news = new MemberNews(transport);
+    this.#transportMembers = new TransportMembers(transport);
     this.#wakeUp = new WakeUp(clock, () => this.#input(() => this.#barriers.retry()));
     this.#lastSeenMs = clock.now();
     this.#stateListeners = new StateListeners(this.state);
@@ -145,7 +178,7 @@ export class RaftNode {
     if (refusal !== null) return Promise.reject(refusal);
     try {
       const index = this.#core.proposeConfiguration(changes);
-      this.#news.tell(this.#core.log);
+      this.#transportMembers.update(this.#core.log);
       this.#schedule();
       return this.#requests.addChange({ index, term: this.#core.term }, deadlineMs);
     } catch (error) {
@@ -265,7 +298,7 @@ export class RaftNode {
     try {
       this.#observeTime();
       change();
-      this.#news.tell(this.#core.log);
+      this.#transportMembers.update(this.#core.log);
     } catch (error) {
       this.#fail(error);
       return;
@@ -314,7 +347,7 @@ export class RaftNode {
     this.#expire();
     this.#submitWaiting();
     const work = this.#core.takeWork();
-    this.#news.tell(this.#core.log);
+    this.#transportMembers.update(this.#core.log);
     this.#carryOut(work);
     this.#applier.applySlice();
     this.#barriers.applied(this.#applier.appliedIndex);

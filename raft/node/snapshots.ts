@@ -5,10 +5,10 @@ import type { SnapshotOffer } from '../core/state.ts';
 import type { RaftLimits } from '../limits.ts';
 import { inChunks } from '../snapshot-data.ts';
 import { SnapshotFetcher } from './snapshot-fetcher.ts';
-import { SnapshotWaiters } from './snapshot-waiters.ts';
 import type { RaftStorage } from '../storage.ts';
 import type { Transport } from '../transport.ts';
 import type { MemberId, Snapshot } from '../types.ts';
+import { RaftError } from '../errors.ts';
 
 interface SnapshotsParts {
   readonly core: RaftCore;
@@ -38,7 +38,10 @@ export class Snapshots {
     this.#parts = parts;
     this.#waiters = new SnapshotWaiters(parts.durableIndex);
     this.#fetcher = new SnapshotFetcher({
-      ...{ storage, transport, limits, onFailed },
+      storage,
+      transport,
+      limits,
+      onFailed,
       isNeeded: (snapshot) => core.needsSnapshot(snapshot),
       onFetched: (snapshot) => input(() => core.snapshotFetched(snapshot)),
     });
@@ -119,5 +122,44 @@ export class Snapshots {
     this.#isTaking = false;
     if (snapshot !== null && isOfUse()) input(() => core.compact(snapshot));
     else if (!this.#hasStopped) await writer.discard();
+  }
+}
+
+interface Waiter {
+  readonly index: number;
+  readonly resolve: (index: number) => void;
+  readonly reject: (error: RaftError) => void;
+}
+
+/** Callers that wait until a snapshot is on disk. */
+export class SnapshotWaiters {
+  #waiters: Waiter[] = [];
+  durableIndex: number;
+
+  constructor(durableIndex: number) {
+    this.durableIndex = durableIndex;
+  }
+
+  /**
+   * Resolves once a snapshot at `index` or later is on disk.
+   * @returns the index of that snapshot
+   */
+  reach(index: number): Promise<number> {
+    if (index <= this.durableIndex) return Promise.resolve(this.durableIndex);
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ index, resolve, reject });
+    });
+  }
+
+  written(index: number): void {
+    this.durableIndex = index;
+    const ready = this.#waiters.filter((waiter) => waiter.index <= index);
+    this.#waiters = this.#waiters.filter((waiter) => waiter.index > index);
+    for (const waiter of ready) waiter.resolve(index);
+  }
+
+  failAll(): void {
+    for (const waiter of this.#waiters) waiter.reject(new RaftError('stopped', 'the node has stopped'));
+    this.#waiters = [];
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SnapshotWaiters } from '../../../raft/node/snapshot-waiters.ts';
+import { SnapshotWaiters } from '../../../raft/node/snapshots.ts';
 
 test('who waits for a snapshot is answered by the first on disk that reaches so far', async () => {
   const snapshots = new SnapshotWaiters(3);

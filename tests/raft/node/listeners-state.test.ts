@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { StateListeners } from '../../../raft/node/state-listeners.ts';
+import { StateListeners } from '../../../raft/node/listeners.ts';
 import type { RaftState } from '../../../raft/status.ts';
 
 const follower: RaftState = { role: 'follower', term: 1, leaderId: 'n2', noopApplied: false };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { encodeConfiguration, type Transport } from '../../../raft/index.ts';
 import { RaftLog } from '../../../raft/core/log.ts';
-import { MemberNews } from '../../../raft/node/member-news.ts';
+import { TransportMembers } from '../../../raft/node/listeners.ts';
 import { EMPTY_DISK } from '../support/disk.ts';
 import { FIVE, THREE } from '../support/one-core.ts';
 
@@ -9,7 +9,7 @@ test('the transport is told once of each configuration, and once more when that 
   const told: unknown[] = [];
   const configure: Transport['configure'] = ({ voters }, { index, isCommitted }) =>
     void told.push([voters.length, index, isCommitted]);
-  const news = new MemberNews({ configure } as Transport);
+  const members = new TransportMembers({ configure } as Transport);
   const log = new RaftLog(EMPTY_DISK, THREE);
   const change = (index: number) =>
     log.append([{ index, term: 1, kind: 'config', data: encodeConfiguration(FIVE) }]);
@@ -21,8 +21,8 @@ test('the transport is told once of each configuration, and once more when that 
     () => log.commitTo(2),
   ]) {
     step();
-    news.tell(log);
-    news.tell(log);
+    members.update(log);
+    members.update(log);
   }
   expect(told).toEqual([
     [3, 0, true],

@@ -1,6 +1,6 @@
 import { NO_MEMBERS } from '../../../raft/index.ts';
 import { describe, expect, it } from 'vitest';
-import { ConfigurationHistory } from '../../../raft/core/configuration-history.ts';
+import { ConfigurationHistory } from '../../../raft/core/log.ts';
 import { encodeConfiguration } from '../../../raft/core/configuration.ts';
 import type { Configuration, Entry } from '../../../raft/types.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { WakeUp } from '../../../raft/node/wake-up.ts';
+import { WakeUp } from '../../../raft/node/deadlines.ts';
 import { VirtualClock } from '../support/virtual-clock.ts';
 
 it('a timer moves only to an earlier time, and fires once', async () => {
