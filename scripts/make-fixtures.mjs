@@ -1,0 +1,119 @@
+// Makes tests/fixtures/RELEASE with the code of that release: `npx tsx scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
+// RELEASE is a commit. CHECKOUT is a tree of it with node_modules; without one, the script takes it from git history.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { randomLogs } from './fixtures/random-logs.mjs';
+import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
+
+const ROOT = join(import.meta.dirname, '..');
+const ORDERS = ['stream:orders/0', 'stream:orders/1', 'stream:orders/2'];
+/** LevelDB's own diary, and the locks. */
+const LEFT_OUT = /(^|\/)(LOG|LOG\.old|LOCK|lock\/.*)$/;
+
+const [release, given] = process.argv.slice(2);
+if (release === undefined) throw new Error('usage: make-fixtures.mjs RELEASE [CHECKOUT]');
+const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-fixtures-'));
+const target = join(ROOT, 'tests', 'fixtures', release);
+const data = join(scratch, 'data');
+
+function checkOut() {
+  const tree = join(scratch, 'release');
+  mkdirSync(tree);
+  const archive = execFileSync('git', ['archive', release], { cwd: ROOT, maxBuffer: 2 ** 30 });
+  execFileSync('tar', ['-x', '-C', tree], { input: archive });
+  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: tree, stdio: 'inherit' });
+  return tree;
+}
+
+function write(name, value) {
+  writeFileSync(join(target, `${name}.json.gz`), gzipSync(JSON.stringify(value), { level: 9 }));
+}
+
+/** Stops the cluster, and writes its directories with the rows and records that they must open with. */
+async function save(name, cluster) {
+  const rows = await cluster.stop();
+  const paths = readdirSync(data, { recursive: true }).filter(
+    (path) => !LEFT_OUT.test(path) && statSync(join(data, path)).isFile(),
+  );
+  const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(data, path), 'base64')]));
+  write(name, { ...rows, records: cluster.records, files });
+}
+
+async function logOnly(cluster) {
+  await cluster.startNodes(NODES);
+  await cluster.call('placement.policy.set', {
+    settleMs: 300,
+    maxConcurrentMoves: 2,
+    restoreAfterMs: 3_600_000,
+  });
+  for (const id of BROKERS) await cluster.startBroker(id);
+  await cluster.call('resource.create', { name: 'orders', shards: 1 });
+  await cluster.call('resource.delete', { name: 'orders' });
+  await cluster.call('resource.create', {
+    name: 'orders',
+    shards: 3,
+    replicationFactor: 2,
+    labels: { team: 'büro' },
+  });
+  await cluster.call('resource.create', { kind: 'cache', name: 'web/carts', shards: 1, durable: false });
+  await cluster.settle(4);
+  for (const shard of ORDERS) await cluster.append(shard, 5);
+}
+
+/** Two members have different snapshots. The third has an entry that was never committed, and lacks some that were. */
+async function withSnapshot(cluster) {
+  await cluster.startNodes(NODES);
+  for (const id of BROKERS) await cluster.startBroker(id);
+  await cluster.settle(4);
+  for (const shard of ORDERS) await cluster.append(shard, 3);
+  const leader = await cluster.leader();
+  const followers = NODES.filter((id) => id !== leader);
+  for (const member of followers) {
+    await cluster.call('resource.alter', { name: 'orders', labels: { [`seen-by-${member}`]: 'yes' } });
+    await cluster.call('raft.snapshot', { member });
+  }
+  const resource = { ...cluster.resource('stream:orders'), name: 'never-committed' };
+  await cluster.proposeAlone(leader, { type: 'createResource', resource });
+  await Promise.all(NODES.map((id) => cluster.stopNode(id)));
+  await cluster.startNodes(followers);
+  await cluster.call('resource.create', { name: 'late', shards: 1, replicationFactor: 2 });
+  await cluster.settle(5);
+  await cluster.append('stream:late/0', 2);
+  await cluster.call('resource.alter', { name: 'late', labels: { last: 'entry' } });
+}
+
+/** The destination of a leader move has a part of the records. */
+async function midMove(cluster) {
+  const [shard] = ORDERS;
+  await cluster.startNodes(NODES);
+  for (const id of BROKERS) await cluster.startBroker(id, { copyRate: 5 });
+  await cluster.settle(5);
+  await cluster.append(shard, 100);
+  const { replicas } = cluster.state.assignments.get(shard);
+  const to = BROKERS.find((id) => !replicas.includes(id));
+  await cluster.call('move.start', { shard, to });
+  await until('the first copied records', () => cluster.brokers.get(to).offsets(shard)?.end > 0);
+  const { cluster: file } = await cluster.call('export', {});
+  writeFileSync(join(target, 'export.json'), `${JSON.stringify(file, null, 2)}\n`);
+}
+
+try {
+  const tree = given === undefined ? checkOut() : resolve(given);
+  mkdirSync(target, { recursive: true });
+  const cluster = await ReleaseCluster.load(tree, data);
+  // Each scene continues on the directories of the one before.
+  for (const [name, scene] of Object.entries({
+    'log-only': logOnly,
+    snapshot: withSnapshot,
+    'mid-move': midMove,
+  })) {
+    await scene(cluster);
+    await save(name, cluster);
+  }
+  if (release === '3a7cf9e') write('random-logs', await randomLogs(tree));
+} finally {
+  rmSync(scratch, { recursive: true, force: true });
+}
