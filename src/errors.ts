@@ -37,6 +37,7 @@ export const ERRORS = {
   directory_in_use: { retriable: false, rpc: -32030, http: 500, exit: 4 },
   wrong_directory: { retriable: false, rpc: -32031, http: 500, exit: 4 },
   old_directory: { retriable: false, rpc: -32038, http: 500, exit: 70 },
+  newer_format: { retriable: false, rpc: -32039, http: 500, exit: 4 },
   corrupt: { retriable: false, rpc: -32032, http: 500, exit: 70 },
   disk_failed: { retriable: false, rpc: -32033, http: 500, exit: 70 },
   address_in_use: { retriable: false, rpc: -32034, http: 500, exit: 1 },
@@ -70,6 +71,12 @@ export class EvenkeelError extends Error {
   get retriable(): boolean {
     return ERRORS[this.code].retriable;
   }
+}
+
+/** Returns `newer_format` for data that a later release has written (docs/reference/formats.md). */
+export function newerFormat(what: string, format: number, newest: number): EvenkeelError {
+  const message = `${what} has format ${format}, which a newer release wrote; this one reads up to ${newest}. Use the newer release`;
+  return new EvenkeelError('newer_format', message, { format, newest });
 }
 
 export const NAMED_THINGS = ['broker', 'member', 'stream', 'cache', 'shard', 'token'] as const;

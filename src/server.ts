@@ -39,6 +39,7 @@ import { onePerTurn } from './platform/net/limits/one-per-turn.ts';
 import { waitingForOwnName } from './platform/net/own-name.ts';
 import { unawaited } from './platform/unawaited.ts';
 import type { StateView } from './state/index.ts';
+import { upgradeNodeDirectory } from './upgrade/index.ts';
 import { VERSION } from './version.ts';
 import { ChangeRing, type ChangeFeed } from './watch/index.ts';
 import {
@@ -133,7 +134,16 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   const access = await prepareAccess(config.access ?? OPEN_ACCESS, options);
   stoppers.add(() => access.auditSink?.close());
   const { dataDir } = config;
-  const directory = await openDataDirectory({ disk, random, directory: dataDir, clusterId, memberId, syncs });
+  const directory = await openDataDirectory({
+    disk,
+    random,
+    directory: dataDir,
+    clusterId,
+    memberId,
+    syncs,
+    upgrade: upgradeNodeDirectory,
+  });
+  if (directory.wasMigrated) logger.info({ dataDir }, 'migrated the data directory of release 3a7cf9e');
   let storage: RaftStorage | null = directory.storage;
   // The storage must be closed here until Raft owns it.
   stoppers.add(() => storage?.close());

@@ -12,6 +12,7 @@ import {
   type CommandResult,
   type StateView,
 } from '../state/index.ts';
+import { applyCarriedEntry, isCarriedEntry } from '../upgrade/3a7cf9e/entry.ts';
 import { adoptShard } from './adopt.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
 import { endModes, overrideBroker, setMode } from './broker-modes.ts';
@@ -126,6 +127,11 @@ export class Machine implements StateMachine {
       // A term begins with a no-op: no leader will finish what the last one has begun.
       if (entry.kind === 'noop') state.dropLayoutParts();
       state.end();
+      return null;
+    }
+    if (isCarriedEntry(entry.data)) {
+      const changes = applyCarriedEntry(state, entry.index, entry.data);
+      if (changes !== null) this.#sink.push(changes);
       return null;
     }
     const envelope = decodeCommand(entry.data);

@@ -1,12 +1,12 @@
 import type { z } from 'zod';
 import { clusterFile, type ClusterFile } from '../../placement/model/index.ts';
 import { clusterProblem, endedModeProblem, policyProblem, quote, stopsProblem } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
+import { EvenkeelError, newerFormat } from '../errors.ts';
 import { parseDocument } from '../platform/encoding/document.ts';
 import { didYouMean, similar } from '../platform/text/similar.ts';
 import { aimsProblem } from './aims.ts';
 import { andMore, parseBounded } from './bounded.ts';
-import { clusterFileSchema, IGNORED_KEYS } from './schema.ts';
+import { clusterFileSchema, FILE_VERSION, IGNORED_KEYS } from './schema.ts';
 import { inUsualForm, isDuration } from './usual-forms.ts';
 
 /** The most problems that one message lists. */
@@ -34,7 +34,11 @@ export function readClusterFile(
   name = 'the cluster file',
   { fresh = false } = {},
 ): ClusterFile {
-  const given = checked(clusterFileSchema, withoutEnvelope(json, name), name);
+  const cluster = withoutEnvelope(json, name);
+  const version = (cluster as { version?: unknown } | null)?.version;
+  if (Number.isInteger(version) && Number(version) > FILE_VERSION)
+    throw newerFormat(name, Number(version), FILE_VERSION);
+  const given = checked(clusterFileSchema, cluster, name);
   const file = fresh ? clusterFile({ ...given, layout: undefined }) : given;
   const problem =
     clusterProblem(file) ??

@@ -100,8 +100,11 @@ export const policyPatchSchema = z
 
 const counter = z.int().min(0).max(MAX_COUNTER);
 
+/** The format of the file (docs/reference/formats.md). */
+export const FILE_VERSION = 1;
+
 export const clusterFileSchema = z.strictObject({
-  version: z.literal(1),
+  version: z.literal(FILE_VERSION),
   timeMs: counter.optional(),
   brokers: z.array(brokerSchema).max(MAX_BROKERS),
   resources: z.array(resourceSchema).max(MAX_RESOURCES),

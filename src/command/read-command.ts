@@ -1,3 +1,4 @@
+import { EvenkeelError } from '../errors.ts';
 import { asMap, asString, readerOf } from '../state/index.ts';
 import { COMMANDS, type Command } from './types.ts';
 
@@ -11,9 +12,9 @@ const READERS: ReadonlyMap<string, Reader> = new Map(
  * The command has a type that this version does not know. The member must stop applying, never skip the
  * command (hazard 36).
  */
-export class UnknownCommand extends Error {
+export class UnknownCommand extends EvenkeelError {
   constructor(message: string) {
-    super(message);
+    super('newer_format', message);
     this.name = 'UnknownCommand';
   }
 }

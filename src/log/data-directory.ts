@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import type { Random } from '../platform/random.ts';
 import type { Disk, KeyValueStore } from '../platform/disk/disk.ts';
-import { EvenkeelError } from '../errors.ts';
+import { EvenkeelError, newerFormat } from '../errors.ts';
 import type { SyncTimes } from '../platform/disk/sync-times.ts';
 import { damaged } from './damage.ts';
 import { BOOT_KEY, END_KEY, ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
@@ -11,8 +11,8 @@ import { LogStorage } from './log-storage.ts';
 import { Mark } from './mark.ts';
 import { decodeBootCount, encodeBootCount } from './records.ts';
 
-/** Increases when the layout changes. A directory of a newer format is refused. */
-const FORMAT_VERSION = 1;
+/** Increases when anything in the directory changes its form (docs/reference/formats.md). */
+const FORMAT_VERSION = 2;
 const VOID = 'void';
 
 const identitySchema = z.strictObject({
@@ -22,7 +22,7 @@ const identitySchema = z.strictObject({
   directoryId: z.string(),
 });
 const identityFileSchema = z.strictObject({
-  formatVersion: z.literal(FORMAT_VERSION),
+  formatVersion: z.int().min(1),
   identity: identitySchema,
   /** CRC-32 of the identity's JSON. */
   crc32: z.number(),
@@ -30,7 +30,20 @@ const identityFileSchema = z.strictObject({
 
 export type Identity = Readonly<z.infer<typeof identitySchema>>;
 
-interface DataDirectoryOptions {
+type IdentityFile = z.infer<typeof identityFileSchema>;
+
+/** A locked directory whose log has not been read yet. */
+export interface UpgradeParts {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly store: KeyValueStore;
+  readonly mark: Mark;
+  readonly formatVersion: number;
+  /** Gives the directory today's number, so that earlier releases refuse it. */
+  raiseFormat(): Promise<void>;
+}
+
+export interface DataDirectoryOptions {
   readonly disk: Disk;
   readonly random: Random;
   readonly directory: string;
@@ -38,6 +51,8 @@ interface DataDirectoryOptions {
   readonly memberId: string;
   /** Measures the writes of the store. */
   readonly syncs?: SyncTimes;
+  /** Migrates the directory if an earlier release wrote it, and returns whether it did. */
+  readonly upgrade?: (parts: UpgradeParts) => Promise<boolean>;
 }
 
 /** A member's data directory, open and locked. Closing `storage` also closes and unlocks the directory. */
@@ -47,6 +62,8 @@ export interface DataDirectory {
   readonly bootCount: number;
   /** Whether the directory had a term, a log or a snapshot when it was opened. */
   readonly hasState: boolean;
+  /** Whether this start has migrated it. */
+  readonly wasMigrated: boolean;
   readonly storage: LogStorage;
   /**
    * Reads the files of the open store.
@@ -66,8 +83,8 @@ export interface DataDirectory {
  *   store/          LevelDB: log, term and vote, snapshot, boot count
  *   void            only if the directory must not be used any more: the reason
  *
- * @throws EvenkeelError `directory_in_use`; `wrong_directory` if it belongs to another cluster or member or has a
- *   newer format; `old_directory` if it was made void; `corrupt`; `disk_failed`
+ * @throws EvenkeelError `directory_in_use`; `wrong_directory` if it belongs to another cluster or member;
+ *   `newer_format`; `old_directory` if it was made void; `corrupt`; `disk_failed`
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { disk, directory } = options;
@@ -117,7 +134,7 @@ async function checkStore(disk: Disk, directory: string): Promise<void> {
 
 async function openParts(
   options: DataDirectoryOptions,
-  found: Identity | null,
+  found: IdentityFile | null,
   store: KeyValueStore,
   unlock: () => Promise<void>,
 ): Promise<DataDirectory> {
@@ -129,17 +146,29 @@ async function openParts(
   const mark = await Mark.open(disk, join(directory, 'mark'), found === null);
   if (mark === null) throw damaged(directory, 'the file `mark` is missing or its checksum is wrong');
   try {
+    const wasMigrated = found !== null && (await upgrade(options, found, store, mark));
     const bootCount = await countBoot(store, mark, directory);
-    const identity = found ?? (await writeIdentity(options));
+    const identity = found?.identity ?? (await writeIdentity(options, newIdentity(options)));
     const storage = new LogStorage({ store, mark, directory, onClosed: unlock });
     const check = (): Promise<void> => checkStore(disk, directory);
     const makeVoid = (reason: string): Promise<void> =>
       disk.replaceFile(join(directory, VOID), Buffer.from(reason));
-    return { identity, bootCount, hasState, storage, check, makeVoid };
+    return { identity, bootCount, hasState, wasMigrated, storage, check, makeVoid };
   } catch (error) {
     await mark.close();
     throw error;
   }
+}
+
+async function upgrade(
+  options: DataDirectoryOptions,
+  { formatVersion, identity }: IdentityFile,
+  store: KeyValueStore,
+  mark: Mark,
+): Promise<boolean> {
+  const { disk, directory } = options;
+  const raiseFormat = async (): Promise<void> => void (await writeIdentity(options, identity));
+  return (await options.upgrade?.({ disk, directory, store, mark, formatVersion, raiseFormat })) ?? false;
 }
 
 /** Whether the store has a row in `[gte, lt)`. */
@@ -161,25 +190,26 @@ async function countBoot(store: KeyValueStore, mark: Mark, directory: string): P
 }
 
 /** Returns null if the directory has no identity: it is new, or not a member's. */
-export async function loadIdentity(disk: Disk, directory: string): Promise<Identity | null> {
+export async function loadIdentity(disk: Disk, directory: string): Promise<IdentityFile | null> {
   const bytes = await disk.readFile(join(directory, 'identity.json'));
   return bytes === null ? null : parseIdentity(bytes, directory);
 }
 
-async function readIdentity(options: DataDirectoryOptions): Promise<Identity | null> {
+async function readIdentity(options: DataDirectoryOptions): Promise<IdentityFile | null> {
   const { disk, directory, clusterId, memberId } = options;
-  const identity = await loadIdentity(disk, directory);
-  if (identity === null) return null;
+  const file = await loadIdentity(disk, directory);
+  if (file === null) return null;
+  const { identity } = file;
   if (identity.clusterId !== clusterId) {
     throw wrongDirectory(directory, `cluster ${identity.clusterId}, not to ${clusterId}`);
   }
   if (identity.memberId !== memberId) {
     throw wrongDirectory(directory, `member ${identity.memberId}, not to ${memberId}`);
   }
-  return identity;
+  return file;
 }
 
-function parseIdentity(bytes: Uint8Array, directory: string): Identity {
+function parseIdentity(bytes: Uint8Array, directory: string): IdentityFile {
   let json: unknown;
   try {
     json = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
@@ -187,24 +217,24 @@ function parseIdentity(bytes: Uint8Array, directory: string): Identity {
     throw damaged(directory, 'identity.json is not valid JSON');
   }
   const version = z.looseObject({ formatVersion: z.number().int() }).safeParse(json);
-  if (version.success && version.data.formatVersion > FORMAT_VERSION) {
-    throw new EvenkeelError(
-      'wrong_directory',
-      `the data directory ${directory} has format ${version.data.formatVersion}; this release reads up to ` +
-        `${FORMAT_VERSION}. Use a newer release`,
-    );
-  }
+  if (version.success && version.data.formatVersion > FORMAT_VERSION)
+    throw newerFormat(`the data directory ${directory}`, version.data.formatVersion, FORMAT_VERSION);
   const file = identityFileSchema.safeParse(json);
   if (!file.success || file.data.crc32 !== identityCrc(file.data.identity)) {
     throw damaged(directory, 'the checksum of identity.json is wrong');
   }
-  return file.data.identity;
+  return file.data;
 }
 
-async function writeIdentity(options: DataDirectoryOptions): Promise<Identity> {
-  const { disk, directory, clusterId, memberId, random } = options;
+function newIdentity({ clusterId, memberId, random }: DataDirectoryOptions): Identity {
   const words = Array.from({ length: 4 }, () => random.nextUint32().toString(16).padStart(8, '0'));
-  const identity: Identity = { clusterId, memberId, directoryId: words.join('') };
+  return { clusterId, memberId, directoryId: words.join('') };
+}
+
+async function writeIdentity(
+  { disk, directory }: DataDirectoryOptions,
+  identity: Identity,
+): Promise<Identity> {
   const file = { formatVersion: FORMAT_VERSION, identity, crc32: identityCrc(identity) };
   const text = `${JSON.stringify(file, null, 2)}\n`;
   await disk.replaceFile(join(directory, 'identity.json'), new TextEncoder().encode(text));

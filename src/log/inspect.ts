@@ -1,9 +1,12 @@
 import { crc32 } from 'node:zlib';
-import type { Random } from '../platform/random.ts';
 import type { RaftStorage, Snapshot } from '../../raft/index.ts';
-import type { Disk } from '../platform/disk/disk.ts';
 import { damaged } from './damage.ts';
-import { loadIdentity, openDataDirectory, type Identity } from './data-directory.ts';
+import {
+  loadIdentity,
+  openDataDirectory,
+  type DataDirectoryOptions,
+  type Identity,
+} from './data-directory.ts';
 
 /** What a sound data directory of a member has. */
 export interface MemberContent {
@@ -16,6 +19,8 @@ export interface MemberContent {
   /** Entries after the snapshot. */
   readonly entries: number;
   readonly lastIndex: number;
+  /** An earlier release wrote it. Snapshot and entries are those that the migration at the next start leaves. */
+  readonly migrates?: true;
 }
 
 /** A member's data directory whose identity was read, and a function that checks all the rest. */
@@ -27,21 +32,21 @@ export interface MemberInspection {
 
 /**
  * Prepares to read everything in a member's data directory, as the member does when it starts.
- * @param disk a disk that drops the changes of a start
+ * @param options with a disk that drops the changes of a start
  * @returns null if the directory is not a member's
- * @throws EvenkeelError `corrupt` or `wrong_directory` if its identity cannot be read
+ * @throws EvenkeelError `corrupt` or `newer_format` if its identity cannot be read
  */
 export async function inspectDataDirectory(
-  disk: Disk,
-  directory: string,
-  random: Random,
+  options: Pick<DataDirectoryOptions, 'disk' | 'directory' | 'random' | 'upgrade'>,
 ): Promise<MemberInspection | null> {
-  const identity = await loadIdentity(disk, directory);
-  if (identity === null) return null;
+  const { disk, directory } = options;
+  const file = await loadIdentity(disk, directory);
+  if (file === null) return null;
+  const { identity } = file;
   return {
     identity,
     async check() {
-      const { storage, bootCount } = await openDataDirectory({ disk, directory, random, ...identity });
+      const { storage, bootCount, wasMigrated } = await openDataDirectory({ ...options, ...identity });
       try {
         const { hardState, snapshot, entries } = await storage.load();
         const index = snapshot?.meta.index ?? 0;
@@ -54,6 +59,7 @@ export async function inspectDataDirectory(
           snapshot: snapshot && { index, bytes: snapshot.bytes },
           entries: entries.length,
           lastIndex: index + entries.length,
+          ...(wasMigrated && { migrates: true }),
         };
       } finally {
         await storage.close();

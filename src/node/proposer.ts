@@ -216,10 +216,7 @@ function decodeForwarded(data: Uint8Array): CommandEnvelope {
     checkSize(envelope.command, data);
     return envelope;
   } catch (error) {
-    if (error instanceof EvenkeelError) throw error;
-    const message =
-      error instanceof Malformed ? error.message : 'the forwarded command has an unknown version';
-    throw new EvenkeelError('protocol_error', message);
+    throw error instanceof Malformed ? new EvenkeelError('protocol_error', error.message) : error;
   }
 }
 

@@ -2,6 +2,7 @@ export { ClusterState } from './cluster-state.ts';
 export { asMap, asString, Fields, Malformed } from './read/fields.ts';
 export { readerOf } from './read/table.ts';
 export { hashRow } from './hash/hash.ts';
+export { EMPTY_HEADER } from './header.ts';
 export {
   GROUP_EVENTS,
   HISTORY_EVENTS,
@@ -13,7 +14,7 @@ export {
 export { atOnce } from './snapshot/sequence-reader.ts';
 export { assignmentWithId, resourceWithId, shardIdOf } from './tables/resource-ids.ts';
 export { errorOf, readResult } from './read/result.ts';
-export { canonicalValue } from './hash/rows.ts';
+export { canonicalValue, hashAssignment } from './hash/rows.ts';
 export { MAX_SESSION_BYTES, MAX_SESSIONS, SESSION_WINDOW } from './tables/sessions.ts';
 export { decodeInSteps, decodeSnapshot, encodeSnapshot } from './snapshot/snapshot.ts';
 export { ShardMap, type ShardRows } from './tables/shard-map.ts';

@@ -2,6 +2,7 @@ import type { Random } from '../../platform/random.ts';
 import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StoreCount } from '../../client/index.ts';
+import { sealOldStore } from '../../upgrade/3a7cf9e/broker-directory.ts';
 import { RecordStore } from './record-store.ts';
 import { StoreIdentity } from './identity.ts';
 import { StoreMark } from './mark.ts';
@@ -17,7 +18,7 @@ export interface BrokerDirectory {
 /**
  * Opens a broker's data directory, and makes it if it does not exist.
  *
- * @throws `directory_in_use`, `wrong_directory` (it belongs to another broker or cluster) or `corrupt`.
+ * @throws `directory_in_use`, `wrong_directory` (it belongs to another broker or cluster), `newer_format` or `corrupt`.
  */
 export async function openBrokerDirectory(
   disk: Disk,
@@ -29,8 +30,8 @@ export async function openBrokerDirectory(
   const unlock = await disk.lock(`${path}/lock`);
   try {
     const identity = await StoreIdentity.open(disk, `${path}/broker.json`, options);
-    const store = await disk.openStore(`${path}/records`, { createIfMissing: true });
-    const { records, mark } = await openRecords(disk, path, syncs?.measured(store) ?? store).catch(
+    const store = await disk.openStore(`${path}/records`, { createIfMissing: !identity.isOld });
+    const { records, mark } = await openRecords(disk, path, identity, syncs?.measured(store) ?? store).catch(
       async (error: unknown) => {
         await store.close();
         throw error;
@@ -75,15 +76,21 @@ export function storeCountOf({ identity, records }: BrokerDirectory): StoreCount
   };
 }
 
-/** Checks every record, and that the store has not lost writes that the mark beside it counts. */
+/**
+ * Checks every record, and that the store has not lost writes that the mark beside it counts. A directory of 3a7cf9e gets
+ * today's format only then.
+ */
 async function openRecords(
   disk: Disk,
   path: string,
+  identity: StoreIdentity,
   store: KeyValueStore,
 ): Promise<{ readonly records: RecordStore; readonly mark: StoreMark }> {
   let records: RecordStore;
   try {
+    if (identity.isOld) await sealOldStore(store);
     records = await RecordStore.open(store);
+    if (identity.isOld) await identity.raiseFormat();
   } catch (error) {
     if (error instanceof EvenkeelError && error.code === 'corrupt') throw damaged(path, error.message);
     throw error;

@@ -1,8 +1,10 @@
 import type { Random } from '../../platform/random.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError, newerFormat } from '../../errors.ts';
+import { isOldBrokerIdentity } from '../../upgrade/3a7cf9e/broker-directory.ts';
 
-const FORMAT_VERSION = 1;
+/** Increases when anything in the directory changes its form (docs/reference/formats.md). */
+const FORMAT_VERSION = 2;
 const STORE_ID_WORDS = 4;
 
 export interface Identity {
@@ -15,6 +17,8 @@ export interface Identity {
   readonly starts: number;
   /** Of the cluster whose rows the records follow. Absent before the first registration. */
   readonly lineage?: number;
+  /** Never stored: 3a7cf9e wrote the directory, and it is not migrated yet. */
+  readonly isOld?: true;
 }
 
 interface Owner {
@@ -43,7 +47,7 @@ export class StoreIdentity {
     this.#identity = identity;
   }
 
-  /** @throws `wrong_directory` (it belongs to another broker or cluster) or `corrupt`. */
+  /** @throws `wrong_directory` (it belongs to another broker or cluster), `newer_format` or `corrupt`. */
   static async open(disk: Disk, file: string, owner: Owner): Promise<StoreIdentity> {
     const found = await disk.readFile(file);
     if (found !== null) return new StoreIdentity(disk, file, owner.random, read(file, found, owner));
@@ -66,6 +70,15 @@ export class StoreIdentity {
 
   get lineage(): number | null {
     return this.#identity.lineage ?? null;
+  }
+
+  get isOld(): boolean {
+    return this.#identity.isOld === true;
+  }
+
+  /** Gives the directory today's number, so that earlier releases refuse it. */
+  async raiseFormat(): Promise<void> {
+    await this.#replace(({ isOld: _isOld, ...was }) => ({ ...was, formatVersion: FORMAT_VERSION }));
   }
 
   /** Implements `StoreCount.join`. */
@@ -111,22 +124,26 @@ function newStoreId(random: Random): string {
   return words.join('');
 }
 
-/** @throws `corrupt`, or `wrong_directory` if it has another format. */
+/** @throws `corrupt` or `newer_format`. */
 export function parseIdentity(file: string, data: Uint8Array): Identity {
   let identity: Partial<Identity>;
   try {
-    identity = JSON.parse(Buffer.from(data).toString('utf8')) as Partial<Identity>;
+    identity = { ...(JSON.parse(Buffer.from(data).toString('utf8')) as Partial<Identity>) };
   } catch {
     throw new EvenkeelError(
       'corrupt',
       `${file} cannot be read as JSON: restore it, or start the broker with an empty data directory`,
     );
   }
-  const { formatVersion, clusterId, broker, storeId, starts, lineage } = identity;
-  if (formatVersion !== FORMAT_VERSION || typeof storeId !== 'string' || !isCount(starts)) {
+  const isOld = isOldBrokerIdentity(identity);
+  const { formatVersion, clusterId, broker, storeId, lineage } = identity;
+  const starts = isOld ? 0 : identity.starts;
+  if (isCount(formatVersion) && formatVersion > FORMAT_VERSION)
+    throw newerFormat(file, formatVersion, FORMAT_VERSION);
+  if (!isCount(formatVersion) || typeof storeId !== 'string' || !isCount(starts)) {
     throw new EvenkeelError(
-      'wrong_directory',
-      `${file} has format ${String(formatVersion)}; this version reads format ${FORMAT_VERSION}`,
+      'corrupt',
+      `${file} lacks its format, store id or count of starts: restore it, or start the broker with an empty data directory`,
     );
   }
   return {
@@ -136,6 +153,7 @@ export function parseIdentity(file: string, data: Uint8Array): Identity {
     storeId,
     starts,
     ...(isCount(lineage) && { lineage }),
+    ...(isOld && { isOld }),
   };
 }
 

@@ -16,6 +16,8 @@ export interface BrokerContent {
   readonly logs: readonly (LogPosition & { readonly shard: string; readonly resourceRevision: number })[];
   /** The copies that the cluster has taken away, and that the broker has not deleted yet. */
   readonly dropped: readonly DroppedLog[];
+  /** An earlier release wrote it, and the next start migrates it. */
+  readonly migrates?: true;
 }
 
 /** A broker's data directory whose identity was read, and a function that checks all the rest. */
@@ -30,7 +32,7 @@ export interface BrokerInspection {
  *
  * @param disk - a disk that drops the changes of a start.
  * @returns null if the directory is not a broker's.
- * @throws `corrupt` or `wrong_directory` if its identity cannot be read.
+ * @throws `corrupt` or `newer_format` if its identity cannot be read.
  */
 export async function inspectBrokerDirectory(
   disk: Disk,
@@ -55,7 +57,16 @@ export async function inspectBrokerDirectory(
           return [{ shard, resourceRevision, lastEpoch: log.epochBefore(end), end }];
         });
         const records = logs.reduce((sum, { end }) => sum + end, 0);
-        return { shards: shards.length, records, storeId, starts, lineage, logs, dropped };
+        return {
+          shards: shards.length,
+          records,
+          storeId,
+          starts,
+          lineage,
+          logs,
+          dropped,
+          ...(identity.isOld && { migrates: true }),
+        };
       } finally {
         await directory.close();
       }

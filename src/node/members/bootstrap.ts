@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { NO_MEMBERS, newGroup, type Configuration, type MemberRecord } from '../../../raft/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError, newerFormat } from '../../errors.ts';
 import type { Applicant } from './membership.ts';
 
 /** Pause between two rounds of questions to the other members, ms. */
@@ -125,6 +125,8 @@ export async function readGroup(disk: Disk, path: string): Promise<Group | null>
       `${path} is not valid JSON: restore it from another member's directory`,
     );
   }
+  const { version = 1 } = z.looseObject({ version: z.int() }).safeParse(json).data ?? {};
+  if (version > 1) throw newerFormat(path, version, 1);
   const parsed = groupSchema.safeParse(json);
   if (!parsed.success) {
     throw new EvenkeelError('corrupt', `${path} does not describe a group: ${z.prettifyError(parsed.error)}`);

@@ -13,20 +13,21 @@ const COPIED = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/;
 
 /**
  * The real disk for a program that must not change it. Whatever is written to a store stays in a temporary directory until
- * the store is closed. All other writes are dropped.
+ * the store is closed. Files that are replaced stay in memory, and all other writes are dropped.
  */
 export function createReadOnlyDisk(): Disk {
   const real = createLevelDisk();
+  const replaced = new Map<string, Uint8Array>();
   return {
     openStore: (directory) => openCopy(real, directory),
     checkStore: (directory) => real.checkStore(directory),
     openFixedFile: (path, sizeBytes) => openInMemory(real, path, sizeBytes),
     makeDirectory: async () => {},
-    replaceFile: async () => {},
+    replaceFile: async (path, data) => void replaced.set(path, data),
     // The store has the lock that matters.
     lock: async () => async () => {},
     list: (directory) => real.list(directory),
-    readFile: (path) => real.readFile(path),
+    readFile: async (path) => replaced.get(path) ?? real.readFile(path),
     freeBytes: (directory) => real.freeBytes(directory),
     usedBytes: (directory) => real.usedBytes(directory),
   };

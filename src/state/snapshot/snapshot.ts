@@ -1,4 +1,4 @@
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError, newerFormat } from '../../errors.ts';
 import { ClusterState } from '../cluster-state.ts';
 import { asInteger, Fields } from '../read/fields.ts';
 import type { Header } from '../header.ts';
@@ -43,7 +43,7 @@ export function encodeSnapshot(state: ClusterState): Uint8Array {
 /**
  * Decodes a snapshot at once.
  *
- * @throws EvenkeelError `corrupt` if the snapshot is damaged or of another version
+ * @throws EvenkeelError `corrupt` if the snapshot is damaged; `newer_format`
  */
 export function decodeSnapshot(data: Uint8Array): ClusterState {
   return atOnce(decodeInSteps(), data);
@@ -52,7 +52,7 @@ export function decodeSnapshot(data: Uint8Array): ClusterState {
 /**
  * Decodes a snapshot chunk by chunk, a few rows in each step.
  *
- * @throws EvenkeelError `corrupt` if the snapshot is damaged or of another version
+ * @throws EvenkeelError `corrupt` if the snapshot is damaged; `newer_format`
  */
 export function* decodeInSteps(): Steps<ClusterState> {
   try {
@@ -66,21 +66,14 @@ export function* decodeInSteps(): Steps<ClusterState> {
 
 function* decode(reader: SequenceReader): Steps<ClusterState> {
   const keys = yield* reader.mapHeader();
+  yield* key(reader, 'version');
+  const version = asInteger(yield* reader.value(), 'snapshot.version');
+  if (version > SNAPSHOT_VERSION) throw newerFormat('the snapshot', version, SNAPSHOT_VERSION);
+  if (version < OLDEST_VERSION)
+    throw new Error(`it has format ${version}, which only the migration of a directory reads`);
   const hasHistory = keys === SNAPSHOT_KEYS + 2;
   const hasTokens = hasHistory || keys === SNAPSHOT_KEYS + 1;
   if (keys !== SNAPSHOT_KEYS && !hasTokens) throw new Error(`it is not a map of ${SNAPSHOT_KEYS} keys`);
-  yield* key(reader, 'version');
-  const version = asInteger(yield* reader.value(), 'snapshot.version');
-  if (version < OLDEST_VERSION || version > SNAPSHOT_VERSION) {
-    const advice =
-      version > SNAPSHOT_VERSION
-        ? 'upgrade this member'
-        : 'export the cluster with the old version, and import it';
-    throw new EvenkeelError(
-      'corrupt',
-      `the snapshot has format version ${version}, this version reads ${OLDEST_VERSION} to ${SNAPSHOT_VERSION}: ${advice}`,
-    );
-  }
   const state = new ClusterState();
   yield* key(reader, 'header');
   const header = readHeader(new Fields(yield* reader.value(), 'snapshot.header'));

@@ -4,6 +4,7 @@ import type { MemberId, Message } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
+import { refusalOfOldPeer } from '../../upgrade/3a7cf9e/peer.ts';
 import { failureOf } from './calls.ts';
 import {
   LANES,
@@ -131,6 +132,8 @@ export class PeerAcceptor {
   /** @returns whether the peer is welcome */
   #greet(connection: Connection, lane: Lane, data: string | Uint8Array): boolean {
     const { self, admit, onHello, roster } = this.#options;
+    const old = refusalOfOldPeer(data);
+    if (old !== null) return this.#refuse(connection, old.peer, old.error, old.frame);
     const hello = decoded(data);
     if (hello.kind !== 'hello')
       throw new EvenkeelError('protocol_error', `the first frame must be a hello, not ${hello.kind}`);
@@ -138,13 +141,10 @@ export class PeerAcceptor {
       impostorRefusal(hello, this.#ownerOf(connection)) ?? refusalOf(hello, lane, self) ?? admit(hello);
     if (refusal !== null) {
       const { code, message } = refusal;
-      this.#logRefusal(hello.memberId, connection.remoteAddress, refusal);
       // Do not reveal this cluster's members to a node of another one.
       const told = hello.clusterId === self.clusterId ? roster() : null;
-      connection.send(encodePeerFrame({ kind: 'refused', code, message, roster: told }));
-      connection.close(CLOSE_REFUSED, code);
-      connection.limitInput?.(0);
-      return false;
+      const frame = encodePeerFrame({ kind: 'refused', code, message, roster: told });
+      return this.#refuse(connection, hello.memberId, refusal, frame);
     }
     this.#refusals.delete(hello.memberId);
     const key = `${hello.memberId} ${lane}`;
@@ -161,6 +161,14 @@ export class PeerAcceptor {
     connection.send(encodePeerFrame({ kind: 'welcome', ...self, protocol: PEER_PROTOCOL, roster: roster() }));
     onHello(hello);
     return true;
+  }
+
+  #refuse(connection: Connection, peer: MemberId, refusal: EvenkeelError, frame: Uint8Array): false {
+    this.#logRefusal(peer, connection.remoteAddress, refusal);
+    connection.send(frame);
+    connection.close(CLOSE_REFUSED, refusal.code);
+    connection.limitInput?.(0);
+    return false;
   }
 
   /** Logs each reason once, not for each attempt. */

@@ -102,10 +102,10 @@ test('a directory of another cluster, another member or a newer format is refuse
   });
   const path = join(directory.path, 'identity.json');
   const text = await readFile(path, 'utf8');
-  await writeFile(path, text.replace('"formatVersion": 1', '"formatVersion": 2'));
+  await writeFile(path, text.replace('"formatVersion": 2', '"formatVersion": 3'));
   await expect(open('test', 'n1')).rejects.toMatchObject({
-    code: 'wrong_directory',
-    message: expect.stringMatching(/format 2/),
+    code: 'newer_format',
+    message: expect.stringMatching(/format 3/),
   });
   await writeFile(path, text);
   await (await openTestDirectory(directory.path)).storage.close();

@@ -8,7 +8,8 @@ import { openTestDirectory } from '../../support/data-directories.ts';
 import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 import { wholeSnapshot, writeTo } from '../../support/snapshot-data.ts';
 
-const inspect = (disk: MemoryDisk) => inspectDataDirectory(disk, 'data', new SeededRandom(1));
+const inspect = (disk: MemoryDisk) =>
+  inspectDataDirectory({ disk, directory: 'data', random: new SeededRandom(1) });
 
 async function member(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();

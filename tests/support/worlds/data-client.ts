@@ -10,7 +10,7 @@ export class DataClient {
   readonly #pending = new Map<number, (answer: Answer) => void>();
   #lastId = 0;
 
-  constructor(world: BrokerWorld, address: string) {
+  constructor(world: Pick<BrokerWorld, 'network' | 'process'>, address: string) {
     const net = world.network.netOf(world.process('client'));
     this.#connection = net
       .connect(address, {

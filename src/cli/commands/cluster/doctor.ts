@@ -54,9 +54,10 @@ async function examine(directory: string): Promise<Diagnosis> {
   const { inspectDataDirectory } = await import('../../../log/index.ts');
   const { inspectBrokerDirectory } = await import('../../../broker/index.ts');
   const { readGroup } = await import('../../../node/index.ts');
+  const { upgradeNodeDirectory: upgrade } = await import('../../../upgrade/index.ts');
   const disk = createReadOnlyDisk();
   const random = createSystemRandom();
-  const member = await inspectDataDirectory(disk, directory, random);
+  const member = await inspectDataDirectory({ disk, directory, random, upgrade });
   if (member !== null) {
     const { clusterId, memberId: id } = member.identity;
     return diagnose({ kind: 'node', clusterId, id }, async () => {
@@ -97,6 +98,7 @@ function diagnosisText({ kind, clusterId, id, problem, content }: Diagnosis): st
   return [
     whose,
     ...('shards' in content ? brokerLines(content) : memberLines(content)),
+    ...(content.migrates ? ['release 3a7cf9e wrote it: the next start migrates it'] : []),
     'no damage found',
   ].join('\n');
 }

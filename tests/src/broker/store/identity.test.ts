@@ -69,7 +69,7 @@ describe("the identity of a broker's store", () => {
     { starts: 1.5 },
     { starts: 'x' },
     { starts: undefined },
-    { formatVersion: 2 },
+    { formatVersion: 'x' },
     { storeId: 7 },
   ])('refuses a file with %j', async (over) => {
     await open();
@@ -78,6 +78,6 @@ describe("the identity of a broker's store", () => {
       Buffer.from((await w.settled(raw.readFile('broker.json'))) ?? []).toString(),
     ) as object;
     await w.settled(raw.replaceFile('broker.json', Buffer.from(JSON.stringify({ ...known, ...over }))));
-    await expect(open()).rejects.toMatchObject({ code: 'wrong_directory' });
+    await expect(open()).rejects.toMatchObject({ code: 'corrupt' });
   });
 });

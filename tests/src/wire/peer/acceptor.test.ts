@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../../raft/index.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { MAX_CALL_BYTES } from '../../../../src/node/index.ts';
+import { decodeFrame, encodeFrame } from '../../../../src/platform/encoding/msgpack.ts';
 import {
   HELLO_TIMEOUT_MS,
   MAX_HELLO_BYTES,
@@ -68,6 +69,16 @@ function accepting(change: Partial<AcceptorOptions> = {}) {
 }
 
 describe('a connection from a peer', () => {
+  test('of 3a7cf9e is refused with the remedy, in a frame which that release reads', () => {
+    const { connect, heard, logged } = accepting();
+    const connection = connect();
+    const sent: unknown[] = [];
+    connection.send = (frame) => void sent.push(decodeFrame(frame as Uint8Array));
+    connection.onMessage(encodeFrame([1, 'test', 'b', 'directory', 'boot', 1, 1, 'a', 'control']));
+    expect(sent).toEqual([[3, 'protocol_error', expect.stringMatching(/^b runs release 3a7cf9e.*stop b/)]]);
+    expect([heard, logged.length]).toEqual([[], 1]);
+  });
+
   test('is limited in time and size until it is welcomed with the roster', async () => {
     const { clock, connect, greet, heard } = accepting();
     const [silent, greeted] = [connect(), greet()];

@@ -172,7 +172,7 @@ describe('an offline command refuses', () => {
     [
       'an invalid cluster on standard input',
       ['plan', '-f', '-'],
-      { '-': { ...lopsided, version: 2 } },
+      { '-': { ...lopsided, version: 0 } },
       3,
       /standard input: version/,
     ],
