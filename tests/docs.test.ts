@@ -8,9 +8,9 @@ const ROOT = join(import.meta.dirname, '..');
 const root = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
 const doc = (name: string): string => root(join('docs', name));
 
-describe('docs/simulation.md', () => {
+describe('docs/internals/testing.md', () => {
   it('names every kind of fault', () => {
-    const page = doc('simulation.md');
+    const page = doc('internals/testing.md');
     expect(FAULTS.filter((kind) => !page.includes(`\`${kind}\``))).toEqual([]);
   });
 });
@@ -28,7 +28,7 @@ describe('ARCHITECTURE.md', () => {
     let folder = '';
     const missing: string[] = [];
     for (const [, name = ''] of text.matchAll(/`([\w./-]+(?:\/|\.ts|\.md))`/g)) {
-      const isWhole = /^(src|raft|placement|scripts|tests|docs|examples)\//.test(name);
+      const isWhole = /^(src|raft|placement|sim|bench|deploy|scripts|tests|docs|examples)\//.test(name);
       const path = isWhole ? name : join(folder, name);
       if (isWhole && !name.endsWith('.md')) folder = name.endsWith('/') ? name : dirname(name);
       if (!existsSync(join(ROOT, path))) missing.push(path);
