@@ -13,7 +13,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   views: 'platform state raft placement',
   protocol: 'errors platform placement',
   log: 'errors platform raft',
-  command: 'errors platform raft placement state',
+  command: 'errors platform placement state',
   upgrade: 'errors platform raft placement state log',
   apply: 'errors raft placement state command upgrade',
   'cluster-file': 'errors platform placement state command',

@@ -11,11 +11,11 @@ import { Guard, OPEN_ACCESS, prepareAccess, type PreparedAccess } from './access
 import { Machine } from './apply/index.ts';
 import {
   askPeer,
-  DiskWatch,
+  ClientListener,
   findGroup,
-  FrontDoor,
   handOver,
   LocalNode,
+  logLeadership,
   recordElections,
   rejoinLostMembers,
   serveMembership,
@@ -24,13 +24,14 @@ import {
   serveTransfer,
   successors,
   timeApply,
+  watchDisk,
   type Surfaces,
 } from './node/index.ts';
 import type { ServeConfig } from './config.ts';
 import { Control, InlinePlanner, type PlannerHost } from './control/index.ts';
 import type { EvenkeelError } from './errors.ts';
 import type { Disk } from './platform/disk/disk.ts';
-import { openDataDirectory, type DataDirectory } from './log/index.ts';
+import { openDataDirectory, voidIfOld, type DataDirectory } from './log/index.ts';
 import type { Logger } from './platform/logging/logger.ts';
 import { createMetrics, type ProcessMetrics, type StorageFigures } from './metrics/index.ts';
 import type { Net } from './platform/net/net.ts';
@@ -93,9 +94,6 @@ export interface RunningNode {
   readonly gaveUp: EvenkeelError | null;
 }
 
-/** How long a report about the disk may take, ms. */
-const DISK_REPORT_MS = 1_000;
-
 /** The steps that undo a start, run in reverse. */
 class Stoppers {
   readonly #steps: (() => Promise<void> | void)[] = [];
@@ -147,17 +145,17 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   let storage: RaftStorage | null = directory.storage;
   // The storage must be closed here until Raft owns it.
   stoppers.add(() => storage?.close());
-  const doorNet = waitingForOwnName(options.net, clock, (reason) => logger.warn({}, reason));
-  const door = await FrontDoor.open(doorNet, config.listen, listeners.client);
-  stoppers.add(() => door.close());
+  const clientNet = waitingForOwnName(options.net, clock, (reason) => logger.warn({}, reason));
+  const clients = await ClientListener.open(clientNet, config.listen, listeners.client);
+  stoppers.add(() => clients.close());
   const peerNet = waitingForOwnName(options.net, clock, (reason) => {
     logger.warn({}, reason);
-    door.waitFor(reason);
+    clients.waitFor(reason);
   });
   const peers = createPeers({ ...options, net: peerNet }, directory, listeners);
   await peers.start();
   stoppers.add(() => peers.stop());
-  const configuration = await joinGroup(options, { directory, peers, door });
+  const configuration = await joinGroup(options, { directory, peers, clients });
 
   const feed = new ChangeRing();
   const machine = new Machine(feed);
@@ -180,7 +178,9 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   serveTransfer(node, { raft, clock });
   serveSnapshot(node, raft);
   const membership = {
-    ...{ node, raft, clock },
+    node,
+    raft,
+    clock,
     applicants: () => peers.applicants,
     newcomers: () => peers.newcomers,
     runsAt: (id: string) => peers.runsAt(id),
@@ -199,7 +199,17 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     options.onFatal(error);
   };
   raft.onFatal(stopItself);
-  const diskWatch = watchDisk(options, { node, syncs, directory, stopItself });
+  const diskWatch = watchDisk(node, {
+    disk,
+    clock,
+    logger,
+    syncs,
+    directory: dataDir,
+    reserveBytes: config.diskReserveBytes,
+    slowMs: config.raft.electionTimeoutMs,
+    check: () => directory.check(),
+    onDamage: (error) => stopItself(error instanceof Error ? error : new Error(String(error))),
+  });
   stoppers.add(() => diskWatch.stop());
   const figures: StorageFigures = {
     disk: () => diskWatch.status,
@@ -209,13 +219,13 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     onSync: (listener) => syncs.onSync(listener),
   };
 
-  door.serve(startSurfaces(options, { node, health, storage: figures, access, listeners }, stoppers));
+  clients.serve(startSurfaces(options, { node, health, storage: figures, access, listeners }, stoppers));
   logLeadership(node, logger);
   let gaveUp: EvenkeelError | null = null;
   return {
     node,
     raft,
-    address: door.address,
+    address: clients.address,
     peerAddress: peers.address,
     reloadKeys: async () => listeners.keys?.reload(),
     stop: async () => {
@@ -283,35 +293,6 @@ function startSurfaces(
   return { broker: brokers.route, rpc: admin.rpcRoute, http: admin.http };
 }
 
-/** Starts to look at this member's disk, and tells the leader while it is in trouble. */
-function watchDisk(
-  { config, clock, disk, logger }: NodeOptions,
-  parts: {
-    readonly node: LocalNode;
-    readonly syncs: SyncTimes;
-    readonly directory: DataDirectory;
-    stopItself(error: Error): void;
-  },
-): DiskWatch {
-  const { node, syncs, directory } = parts;
-  const watch: DiskWatch = new DiskWatch({
-    ...{ disk, clock, logger, syncs },
-    directory: config.dataDir,
-    reserveBytes: config.diskReserveBytes,
-    slowMs: config.raft.electionTimeoutMs,
-    check: () => directory.check(),
-    onDamage: (error) => parts.stopItself(error instanceof Error ? error : new Error(String(error))),
-    onTrouble: (status) => {
-      const report = { member: node.nodeId, disk: status };
-      // Without a leader nobody needs it, and the next look repeats it.
-      node.askLeader('disk.report', report, DISK_REPORT_MS).catch(() => {});
-    },
-  });
-  node.serve('node.disk', async () => watch.status);
-  watch.start();
-  return watch;
-}
-
 function createPeers(
   options: NodeOptions,
   directory: DataDirectory,
@@ -320,7 +301,10 @@ function createPeers(
   const { config, net, clock, random, logger } = options;
   const bootId = [0, 1].map(() => random.nextUint32().toString(16).padStart(8, '0')).join('');
   return new PeerTransport({
-    ...{ net, clock, random, logger },
+    net,
+    clock,
+    random,
+    logger,
     self: { ...directory.identity, bootId, bootCount: directory.bootCount },
     listen: config.peerListen,
     peers: config.members,
@@ -328,33 +312,20 @@ function createPeers(
     hasLog: directory.hasState,
     onExcluded: (error) => {
       logger.fatal({ code: error.code }, error.message);
-      unawaited(endExcluded(error, directory, options));
+      unawaited(voidIfOld(directory, error, logger).then(() => options.onFatal(error)));
     },
   });
 }
 
-/** Each start raises the boot count of an older copy, so after a few restarts it would pass for the newest. */
-async function endExcluded(
-  error: EvenkeelError,
-  directory: DataDirectory,
-  options: NodeOptions,
-): Promise<void> {
-  try {
-    if (error.code === 'old_directory') await directory.makeVoid(error.message);
-  } catch (failure) {
-    options.logger.error(
-      { error: String(failure) },
-      'could not mark the data directory as void: do not start it again',
-    );
-  }
-  options.onFatal(error);
-}
-
 async function joinGroup(
   { config, clock, disk, logger }: NodeOptions,
-  parts: { readonly directory: DataDirectory; readonly peers: PeerTransport; readonly door: FrontDoor },
+  parts: {
+    readonly directory: DataDirectory;
+    readonly peers: PeerTransport;
+    readonly clients: ClientListener;
+  },
 ): Promise<Configuration> {
-  const { directory, peers, door } = parts;
+  const { directory, peers, clients } = parts;
   const { configuration, roster } = await findGroup({
     disk,
     clock,
@@ -371,7 +342,7 @@ async function joinGroup(
     applicants: () => peers.applicants,
     onWaiting: (reason) => {
       logger.info({}, reason);
-      door.waitFor(reason);
+      clients.waitFor(reason);
     },
   });
   peers.joined(roster);
@@ -393,21 +364,5 @@ function startRaft(
     clock,
     random,
     limits: config.raft,
-  });
-}
-
-function logLeadership(node: LocalNode, logger: Logger): void {
-  let seen = '';
-  node.onLeadership(({ term, leaderId, established }) => {
-    const now = `${term} ${leaderId} ${established}`;
-    if (now === seen) return;
-    seen = now;
-    const index = node.state.appliedIndex;
-    if (established) logger.info({ term, index }, 'this node is the leader');
-    else
-      logger.info(
-        { term, index, leader: leaderId },
-        leaderId === null ? 'no leader is known' : `${leaderId} is the leader`,
-      );
   });
 }

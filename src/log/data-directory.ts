@@ -5,6 +5,7 @@ import type { Random } from '../platform/random.ts';
 import type { Disk, KeyValueStore } from '../platform/disk/disk.ts';
 import { EvenkeelError, newerFormat } from '../errors.ts';
 import type { SyncTimes } from '../platform/disk/sync-times.ts';
+import type { Logger } from '../platform/logging/logger.ts';
 import { damaged } from './damage.ts';
 import { BOOT_KEY, END_KEY, ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
 import { LogStorage } from './log-storage.ts';
@@ -250,4 +251,23 @@ function wrongDirectory(directory: string, belongsTo: string): EvenkeelError {
     'wrong_directory',
     `the data directory ${directory} belongs to ${belongsTo}: check --data-dir, --cluster-id and --node-id`,
   );
+}
+
+/**
+ * Makes the directory void if the group has excluded it as an older copy. Each start raises its boot count, so after a
+ * few restarts it would pass for the newest.
+ */
+export async function voidIfOld(
+  directory: DataDirectory,
+  exclusion: EvenkeelError,
+  logger: Logger,
+): Promise<void> {
+  try {
+    if (exclusion.code === 'old_directory') await directory.makeVoid(exclusion.message);
+  } catch (error) {
+    logger.error(
+      { error: String(error) },
+      'could not mark the data directory as void: do not start it again',
+    );
+  }
 }

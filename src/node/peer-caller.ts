@@ -1,8 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 import { jsonInSlices } from '../platform/encoding/json-in-slices.ts';
-import type { Applicant } from './members/membership.ts';
-import type { AnswerOf, ParamsOf, Services } from './services.ts';
+import type { AnswerOf, Applicant, ParamsOf, Services } from './services.ts';
 
 /** The most bytes of the parameters, or of the answer, of one call between members. */
 export const MAX_CALL_BYTES = 8 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import type { BootstrapAnswer } from './members/bootstrap.ts';
+import type { Configuration } from '../../raft/index.ts';
 import type { BrokerServices } from './broker-services.ts';
 import type { DiskStatus } from './disk/watch.ts';
 import type { NoParams, OperatorServices } from './operator-services.ts';
@@ -28,6 +28,29 @@ export interface MemberChanged {
 export interface DiskReport {
   readonly member: string;
   readonly disk: DiskStatus;
+}
+
+/** A process that tries to connect as a member, and that the group does not know with this data directory. */
+export interface Applicant {
+  readonly id: string;
+  readonly directory: string;
+  /** Where it listens for the other members, `host:port`. */
+  readonly address: string;
+  /** When this node first heard of it, on its monotonic clock. */
+  readonly sinceMs: number;
+}
+
+/** The newest committed configuration that a member knows, and its place in the log. */
+export interface KnownGroup {
+  readonly group: string;
+  readonly index: number;
+  readonly configuration: Configuration;
+}
+
+export interface BootstrapAnswer {
+  readonly directoryId: string;
+  /** `null` until the member knows a group. */
+  readonly roster: KnownGroup | null;
 }
 
 export interface TransferParams {

@@ -6,7 +6,7 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlNode } from '../control-node.ts';
 import type { DiskReport } from '../services.ts';
-import { LOOK_EVERY_MS, type DiskStatus } from './watch.ts';
+import { DiskWatch, LOOK_EVERY_MS, type DiskStatus, type DiskWatchOptions } from './watch.ts';
 import { handOver, successors } from '../members/transfer.ts';
 
 /** A report counts for this long, ms. A member in trouble repeats it after each look. */
@@ -18,6 +18,22 @@ const REPORT_MS = 3 * LOOK_EVERY_MS;
 const PATIENCE_MS = 2 * LOOK_EVERY_MS;
 /** Pause after an attempt to hand over, ms. Writes wait during an attempt. */
 const RETRY_MS = 30_000;
+/** How long sending a report may take, ms. */
+const REPORT_DEADLINE_MS = 1_000;
+
+/** Starts to watch this member's disk, and reports to the leader's `DiskGuard` while it is in trouble. */
+export function watchDisk(node: ControlNode, options: Omit<DiskWatchOptions, 'onTrouble'>): DiskWatch {
+  const watch = new DiskWatch({
+    ...options,
+    onTrouble: (disk) => {
+      // Without a leader nobody needs the report, and the next look repeats it.
+      node.askLeader('disk.report', { member: node.nodeId, disk }, REPORT_DEADLINE_MS).catch(() => {});
+    },
+  });
+  node.serve('node.disk', async () => watch.status);
+  watch.start();
+  return watch;
+}
 
 /**
  * The leader's view of the members' disks. Members report while their disk is nearly full or slow.

@@ -4,7 +4,7 @@ import { NO_MEMBERS, newGroup, type Configuration, type MemberRecord } from '../
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { EvenkeelError, newerFormat } from '../../errors.ts';
-import type { Applicant } from './membership.ts';
+import type { Applicant, BootstrapAnswer, KnownGroup } from '../services.ts';
 
 /** Pause between two rounds of questions to the other members, ms. */
 const ASK_EVERY_MS = 200;
@@ -28,22 +28,16 @@ const rosterSchema = z.strictObject({
   group: z.string(),
   index: z.int(),
   configuration: z.strictObject({
-    ...{ voters: ids, outgoing: ids, learners: ids, learnersNext: ids, removed: ids },
+    voters: ids,
+    outgoing: ids,
+    learners: ids,
+    learnersNext: ids,
+    removed: ids,
     members: z.record(z.string(), recordSchema),
   }),
 });
-/** The newest committed configuration that a member knows, and its place in the log. */
-type KnownGroup = z.infer<typeof rosterSchema>;
 
-/** The answer of `node.bootstrap`. `roster` is `null` until the member knows a group. */
 const answerSchema = z.strictObject({ directoryId: z.string(), roster: rosterSchema.nullable() });
-export type BootstrapAnswer = z.infer<typeof answerSchema>;
-
-interface Roster {
-  readonly group: string;
-  readonly index: number;
-  readonly configuration: Configuration;
-}
 
 export interface BootstrapOptions {
   readonly disk: Disk;
@@ -60,7 +54,7 @@ export interface BootstrapOptions {
   /** Serves `node.bootstrap` to the others. */
   serve(answer: () => Promise<BootstrapAnswer>): void;
   /** The newest committed configuration that members tell each other when they connect. */
-  readonly roster: () => Roster | null;
+  readonly roster: () => KnownGroup | null;
   /** Calls the listener when a peer has told a newer roster. Returns a function that ends this. */
   readonly onRoster: (listener: () => void) => () => void;
   /** Other members that the group does not let in either. */
@@ -82,7 +76,7 @@ export interface BootstrapOptions {
  */
 export async function findGroup(
   options: BootstrapOptions,
-): Promise<{ readonly configuration: Configuration; readonly roster: Roster }> {
+): Promise<{ readonly configuration: Configuration; readonly roster: KnownGroup }> {
   const { directoryId } = options;
   const path = join(options.directory, 'group.json');
   let group = await readGroup(options.disk, path);
@@ -103,7 +97,7 @@ export async function findGroup(
   return startOf(group);
 }
 
-function startOf({ id, joinedAt, members }: Group): { configuration: Configuration; roster: Roster } {
+function startOf({ id, joinedAt, members }: Group): { configuration: Configuration; roster: KnownGroup } {
   const records = members.map(({ id: member, address, directoryId }): [string, MemberRecord] => {
     return [member, { address, directory: directoryId, promote: true }];
   });

@@ -2,6 +2,7 @@ import type { CommandOf } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlNode } from '../control-node.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
 
 const DEADLINE_MS = 10_000;
 
@@ -32,4 +33,21 @@ export function recordElections(node: ControlNode): () => void {
   };
   look();
   return node.onLeadership(look);
+}
+
+/** Logs each change of the leader. */
+export function logLeadership(node: ControlNode, logger: Logger): void {
+  let seen = '';
+  node.onLeadership(({ term, leaderId, established }) => {
+    const now = `${term} ${leaderId} ${established}`;
+    if (now === seen) return;
+    seen = now;
+    const index = node.state.appliedIndex;
+    if (established) logger.info({ term, index }, 'this node is the leader');
+    else
+      logger.info(
+        { term, index, leader: leaderId },
+        leaderId === null ? 'no leader is known' : `${leaderId} is the leader`,
+      );
+  });
 }

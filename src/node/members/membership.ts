@@ -12,19 +12,9 @@ import type { ControlNode } from '../control-node.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { fromRaft } from '../errors.ts';
-import type { MemberChange, MemberChanged } from '../services.ts';
+import type { Applicant, MemberChange, MemberChanged } from '../services.ts';
 import { recordInHistory } from './group-history.ts';
 import { transfer } from './transfer.ts';
-
-/** A process that tries to connect as a member, and that the group does not know with this data directory. */
-export interface Applicant {
-  readonly id: string;
-  readonly directory: string;
-  /** Where it listens for the other members, `host:port`. */
-  readonly address: string;
-  /** When this node first heard of it, on its monotonic clock. */
-  readonly sinceMs: number;
-}
 
 const EVENTS = {
   add: 'member_added',

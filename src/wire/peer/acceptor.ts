@@ -5,6 +5,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { refusalOfOldPeer } from '../../upgrade/3a7cf9e/peer.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
 import { failureOf } from './calls.ts';
 import {
   LANES,
@@ -36,10 +37,6 @@ export const MAX_RUNNING_REQUESTS = 4_096;
 const MAX_UNREAD_ANSWER_BYTES = 32 * 1024 * 1024;
 /** How long the connections of a former peer stay open for answers, ms. */
 const FAREWELL_MS = 500;
-const CLOSE_PROTOCOL = 4002;
-const CLOSE_REPLACED = 4003;
-const CLOSE_REFUSED = 1008;
-const CLOSE_LATER = 1013;
 
 export interface AcceptorOptions {
   readonly clock: Clock;
@@ -100,14 +97,14 @@ export class PeerAcceptor {
     const owner = this.#ownerOf(connection);
     if ([...this.#ungreeted.values()].filter((other) => other === owner).length >= MAX_UNGREETED) {
       connection.limitInput?.(0);
-      connection.close(CLOSE_LATER, 'too many connections without a hello: retry later');
+      connection.close(CLOSE.tryLater, 'too many connections without a hello: retry later');
       return;
     }
     this.#ungreeted.set(connection, owner);
     const liftLimit = connection.limitInput?.(MAX_HELLO_BYTES);
     const { clock } = this.#options;
     const timer = clock.setTimeout(
-      () => connection.close(CLOSE_PROTOCOL, `no hello within ${HELLO_TIMEOUT_MS} ms`),
+      () => connection.close(CLOSE.protocol, `no hello within ${HELLO_TIMEOUT_MS} ms`),
       HELLO_TIMEOUT_MS,
     );
     const stopWaiting = (): void => {
@@ -148,7 +145,7 @@ export class PeerAcceptor {
     }
     this.#refusals.delete(hello.memberId);
     const key = `${hello.memberId} ${lane}`;
-    this.#greeted.get(key)?.connection.close(CLOSE_REPLACED, 'this member has opened a newer connection');
+    this.#greeted.get(key)?.connection.close(CLOSE.replaced, 'this member has opened a newer connection');
     this.#greeted.set(key, { connection, hello });
     const isCurrent = (): boolean => this.#greeted.get(key)?.connection === connection;
     connection.onClose = () => {
@@ -166,7 +163,7 @@ export class PeerAcceptor {
   #refuse(connection: Connection, peer: MemberId, refusal: EvenkeelError, frame: Uint8Array): false {
     this.#logRefusal(peer, connection.remoteAddress, refusal);
     connection.send(frame);
-    connection.close(CLOSE_REFUSED, refusal.code);
+    connection.close(CLOSE.refused, refusal.code);
     connection.limitInput?.(0);
     return false;
   }
@@ -191,7 +188,7 @@ export class PeerAcceptor {
         'a peer sent a malformed frame: closing its connection',
       );
       connection.onMessage = () => {};
-      connection.close(CLOSE_PROTOCOL, error.message);
+      connection.close(CLOSE.protocol, error.message);
     }
   }
 }

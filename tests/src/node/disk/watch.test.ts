@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DiskWatch, type DiskStatus } from '../../../../src/node/index.ts';
+import type { DiskStatus } from '../../../../src/node/index.ts';
 import type { Disk, KeyValueStore } from '../../../../src/platform/disk/disk.ts';
 import { diskError } from '../../../../src/platform/disk/errors.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
@@ -8,6 +8,7 @@ import { SimProcess, SimWorld } from '../../../../sim/index.ts';
 import { Gate } from '../../../raft/support/outcome.ts';
 import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 import { levelsInto } from '../../../support/fakes/scripted-raft.ts';
+import { DiskWatch } from '../../../../src/node/disk/watch.ts';
 
 it('a slow disk is reported though the system does not say how much space is free', async () => {
   const world = new SimWorld(1);

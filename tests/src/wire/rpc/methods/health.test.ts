@@ -106,7 +106,7 @@ describe('cluster.health', () => {
     const text = checks.map(({ detail }) => detail).join('\n');
     expect(checks[0]).toMatchObject({
       ok: false,
-      detail: expect.stringMatching(/1 of 2 voters.*recovery\.md/),
+      detail: expect.stringMatching(/1 of 2 voters.*backup\.md/),
     });
     expect(checks.filter(({ ok, unknown }) => !ok && unknown).map(({ name }) => name)).toEqual([
       'leaders',

@@ -8,6 +8,7 @@ import {
 } from '../protocol/index.ts';
 import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net/net.ts';
 import { adviceFor } from '../platform/net/refusal.ts';
+import { CLOSE } from '../platform/net/close-codes.ts';
 
 /** The handlers of a node that serves. */
 export interface Surfaces {
@@ -16,13 +17,12 @@ export interface Surfaces {
   readonly http: (request: IncomingMessage, response: ServerResponse) => void;
 }
 
-/** What is behind the door: the handlers once there are some, and until then the reason why not. */
-interface Behind {
+/** The handlers once there are some, and until then the reason why not. */
+interface Serving {
   surfaces: Surfaces | null;
   waitsFor: string;
 }
 
-const TRY_AGAIN_LATER = 1013;
 /** A synchronous WebSocket library replies to pings only inside a call. It gets as long as a slow reader. */
 const CLIENT_SILENCE_MS = 30_000;
 
@@ -30,13 +30,13 @@ const CLIENT_SILENCE_MS = 30_000;
  * The listener for brokers, RPC and HTTP. It opens before everything else. So a port in use is an error at once, and
  * `/livez` works while the node waits for its group. `serve` adds the handlers once they exist.
  */
-export class FrontDoor {
+export class ClientListener {
   readonly #listener: Listener;
-  readonly #behind: Behind;
+  readonly #serving: Serving;
 
-  private constructor(listener: Listener, behind: Behind) {
+  private constructor(listener: Listener, serving: Serving) {
     this.#listener = listener;
-    this.#behind = behind;
+    this.#serving = serving;
   }
 
   /** Rejects with `address_in_use`. */
@@ -44,11 +44,11 @@ export class FrontDoor {
     net: Net,
     address: string,
     settings: Omit<ListenOptions, 'routes'> = {},
-  ): Promise<FrontDoor> {
-    const behind: Behind = { surfaces: null, waitsFor: 'starting' };
+  ): Promise<ClientListener> {
+    const serving: Serving = { surfaces: null, waitsFor: 'starting' };
     const admit = (pick: 'broker' | 'rpc') => (connection: Connection) => {
-      if (behind.surfaces === null) connection.close(TRY_AGAIN_LATER, 'this node is starting');
-      else behind.surfaces[pick].onConnection(connection);
+      if (serving.surfaces === null) connection.close(CLOSE.tryLater, 'this node is starting');
+      else serving.surfaces[pick].onConnection(connection);
     };
     const listener = await net.listen(address, {
       ...settings,
@@ -69,11 +69,11 @@ export class FrontDoor {
         },
       },
       http: (request, response) => {
-        if (behind.surfaces !== null) behind.surfaces.http(request, response);
-        else starting(request, response, behind.waitsFor);
+        if (serving.surfaces !== null) serving.surfaces.http(request, response);
+        else starting(request, response, serving.waitsFor);
       },
     });
-    return new FrontDoor(listener, behind);
+    return new ClientListener(listener, serving);
   }
 
   /** As bound, `host:port`. */
@@ -83,11 +83,11 @@ export class FrontDoor {
 
   /** Says on `/readyz` why the node does not serve yet. */
   waitFor(reason: string): void {
-    this.#behind.waitsFor = reason;
+    this.#serving.waitsFor = reason;
   }
 
   serve(surfaces: Surfaces): void {
-    this.#behind.surfaces = surfaces;
+    this.#serving.surfaces = surfaces;
   }
 
   close(): Promise<void> {

@@ -1,16 +1,16 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { FrontDoor } from '../../../src/node/front-door.ts';
+import { ClientListener } from '../../../src/node/client-listener.ts';
 import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
 
-const doors: FrontDoor[] = [];
+const listeners: ClientListener[] = [];
 afterEach(async () => {
-  for (const door of doors.splice(0)) await door.close();
+  for (const listener of listeners.splice(0)) await listener.close();
 });
-async function open(address = '127.0.0.1:0'): Promise<FrontDoor> {
-  const door = await FrontDoor.open(createWebSocketNet(), address);
-  doors.push(door);
-  return door;
+async function open(address = '127.0.0.1:0'): Promise<ClientListener> {
+  const listener = await ClientListener.open(createWebSocketNet(), address);
+  listeners.push(listener);
+  return listener;
 }
 const closeOf = (url: string, protocol?: string): Promise<number> =>
   new Promise((resolve) => {
@@ -34,29 +34,29 @@ describe('FrontDoor', () => {
   });
 
   it('serves what is behind it from the moment it is told', async () => {
-    const door = await open();
+    const listener = await open();
     const seen: string[] = [];
-    door.serve({
+    listener.serve({
       broker: { onConnection: (connection) => (seen.push('broker'), connection.close(1000, '')) },
       rpc: { onConnection: (connection) => (seen.push('rpc'), connection.close(1000, '')) },
       http: (_request, response) => void response.end('behind'),
     });
-    expect(await (await fetch(`http://${door.address}/livez`)).text()).toBe('behind');
-    expect(await closeOf(`ws://${door.address}/broker`, 'evenkeel.broker.v1+json')).toBe(1000);
-    expect(await closeOf(`ws://${door.address}/rpc`)).toBe(1000);
+    expect(await (await fetch(`http://${listener.address}/livez`)).text()).toBe('behind');
+    expect(await closeOf(`ws://${listener.address}/broker`, 'evenkeel.broker.v1+json')).toBe(1000);
+    expect(await closeOf(`ws://${listener.address}/rpc`)).toBe(1000);
     expect(seen).toEqual(['broker', 'rpc']);
   });
 
   it('finds a busy port before anything else happens', async () => {
     const { address } = await open();
-    await expect(FrontDoor.open(createWebSocketNet(), address)).rejects.toMatchObject({
+    await expect(ClientListener.open(createWebSocketNet(), address)).rejects.toMatchObject({
       code: 'address_in_use',
     });
   });
 });
 
 it('a node that does not serve yet says on /readyz what it waits for', async () => {
-  const door = await open();
-  door.waitFor('waiting for n3');
-  expect(await (await fetch(`http://${door.address}/readyz`)).text()).toBe('not ok: waiting for n3\n');
+  const listener = await open();
+  listener.waitFor('waiting for n3');
+  expect(await (await fetch(`http://${listener.address}/readyz`)).text()).toBe('not ok: waiting for n3\n');
 });
