@@ -75,7 +75,9 @@ function probes(address: string): Probe[] {
         what: `post ${method}`,
         send: (login) => http(address, 'POST /rpc', login, { jsonrpc: '2.0', id: 1, method, params }),
       },
-      ...(route === '-' ? [] : [{ ...row, what: route, send: (login: Login) => http(address, line, login) }]),
+      ...(route.includes(' /v1')
+        ? [{ ...row, what: route, send: (login: Login) => http(address, line, login) }]
+        : []),
     ];
   });
   const paths = rowsOf('path').map(([what = '', need = '']): Probe => ({
@@ -191,6 +193,7 @@ it('every command of the CLI is denied to the role below its own, and names the 
     const method = path
       .replace(/^(?:stream|cache) /, 'resource ')
       .replace(/ (un)?protect$/, ' alter')
+      .replace('can-stop', 'canStop')
       .replaceAll(' ', '.');
     const role = methods.find(([name]) => name === method)?.[1] ?? 'missing in docs/reference/api.md';
     lines.push([`${examples[0]?.split(/ >| --endpoints| --watch/)[0]}${has('--yes') ? ' --yes' : ''}`, role]);
