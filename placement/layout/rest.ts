@@ -31,7 +31,9 @@ export function spareCopies(cluster: Cluster, targets: Targets, layOut: LayOut):
   const { layout, assignments } = cluster.snapshot;
   const last = cluster.homes.size > 0 ? 'resting' : layout?.sparesCopies;
   cluster.resting = restingBrokers(cluster);
-  if (cluster.resting.length > 0) {
+  if (cluster.keepsLeaders) {
+    cluster.sparesCopies = layout?.sparesCopies;
+  } else if (cluster.resting.length > 0) {
     if (!copiesAnyway(cluster, targets, layOut)) cluster.sparesCopies = 'resting';
   } else if (
     last === 'resting' ||

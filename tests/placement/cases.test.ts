@@ -164,14 +164,13 @@ describe('layouts that broke other systems', () => {
         expect(check(f, value as never), `phase ${i}: ${name} is not ${JSON.stringify(value)}`).toBe(true);
       }
     }
-  });
-
-  it.each(CASES.map((row) => [row.id, row] as const))('%s: the order of rows changes nothing', (_id, row) => {
     const reversed = (key: string): unknown =>
       [...((row.cluster[key] as unknown[] | undefined) ?? [])].reverse();
     const cluster = Object.fromEntries(
       Object.entries(row.cluster).map(([key, value]) => [key, Array.isArray(value) ? reversed(key) : value]),
     );
-    expect(JSON.stringify(run({ ...row, cluster }).phases)).toBe(JSON.stringify(run(row).phases));
+    expect(JSON.stringify(run({ ...row, cluster }).phases), 'with the rows reversed').toBe(
+      JSON.stringify(phases),
+    );
   });
 });

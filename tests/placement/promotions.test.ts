@@ -48,7 +48,7 @@ function split(file: ClusterFile): number[] {
 describe.each(Object.entries(STANDINGS))('two brokers that are %s', (_name, standing) => {
   const two = [broker('a', standing), broker('b', standing)];
 
-  it.each([20, 1_100])('get half of %i promotions each', (shards) => {
+  it.each([20, 2 * scaled(1_000)])('get half of %i promotions each', (shards) => {
     expect(split(afterLoss(two, [onBoth(shards)]))).toEqual([shards / 2, shards / 2]);
   });
 

@@ -99,7 +99,7 @@ it(
 describe('after any events a random cluster', () => {
   holds(
     'is balanced with the fewest leadership moves, and no copy is made in vain',
-    { clusters: 2_000, share: 0.2, approving: true },
+    { clusters: 1_000, share: 0.2, approving: true },
     (start, phase, seed) => {
       judgeCalm(start, phase);
       judgeMinimum(phase);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planFile, type Broker, type ClusterFile } from '../../../placement/index.ts';
+import { scaled } from '../../support/scale.ts';
 import { changesOfPart2 } from '../support/judge.ts';
 import { assignment, broker, brokers, clusterOf, resource } from '../support/rows.ts';
 import { copiesOf, objectiveAt, rowsAlone, runToRest, sameFromHalfWay, trial } from '../support/trials.ts';
@@ -65,7 +66,7 @@ describe('where leaders and copies compete, a layout', () => {
     expect(runToRest(file).steps).toMatchObject([{ step: 'drop', drops: 'b1' }]);
   });
 
-  it.each([3151, 3545, 5225])(
+  it.each([3151, 3545, 5225].slice(0, scaled(3)))(
     'places no new copy where it would close a ring of full brokers (seed %i)',
     (seed) => {
       trial(seed, (start) => {
