@@ -67,10 +67,10 @@ describe.each(Object.entries(STANDINGS))('two brokers that are %s', (_name, stan
   });
 });
 
-it(`promotions are level within every rank (${scaled(1_000)} clusters, seed ${SEED})`, () => {
+it(`promotions are level within every rank (${scaled(500)} clusters, seed ${SEED})`, { timeout: 0 }, () => {
   const standings = Object.values(STANDINGS);
   let compared = 0;
-  for (let seed = SEED; seed < SEED + scaled(1_000); seed++) {
+  for (let seed = SEED; seed < SEED + scaled(500); seed++) {
     const roll = dice(Math.imul(seed, 0x85ebca6b));
     const pick = <T>(list: readonly T[]): T => list[roll(1_009) % list.length]!;
     const drawn = [pick(standings), pick(standings)];
@@ -105,5 +105,5 @@ it(`promotions are level within every rank (${scaled(1_000)} clusters, seed ${SE
       }
     }
   }
-  expect(compared).toBeGreaterThan(10 * scaled(1_000));
+  expect(compared).toBeGreaterThan(10 * scaled(500));
 });

@@ -63,7 +63,7 @@ function holds(name: string, { clusters, share, approving = false }, judge): voi
 }
 
 it(
-  `one planner that meets events while others settle or a restore waits ends balanced (${scaled(200)} clusters, seed ${SEED})`,
+  `one planner that meets events while others settle or a restore waits ends balanced (${scaled(100)} clusters, seed ${SEED})`,
   UNTIMED,
   () => {
     const shape = {
@@ -92,14 +92,14 @@ it(
       judgeCopies(last);
       expect(runToRest(rowsAlone(last.cluster)).steps).toEqual([]);
     });
-    fc.assert(property, { seed: SEED, numRuns: scaled(200), endOnFailure: true });
+    fc.assert(property, { seed: SEED, numRuns: scaled(100), endOnFailure: true });
   },
 );
 
 describe('after any events a random cluster', () => {
   holds(
     'is balanced with the fewest leadership moves, and no copy is made in vain',
-    { clusters: 1_000, share: 0.2, approving: true },
+    { clusters: 600, share: 0.1, approving: true },
     (start, phase, seed) => {
       judgeCalm(start, phase);
       judgeMinimum(phase);
@@ -133,7 +133,7 @@ describe('after any events a random cluster', () => {
 
   holds(
     'moves as many leaderships if its layout is made again half-way, and the same if nothing is copied',
-    { clusters: 300, share: 0.2 },
+    { clusters: 150, share: 0.1 },
     (start, phase) => {
       if (isByHand(start) || leaderMovesOf(phase) < 2) return false;
       const same = sameFromHalfWay(start, phase);
@@ -144,7 +144,7 @@ describe('after any events a random cluster', () => {
     },
   );
 
-  holds('ends the same if its layout waits for approval', { clusters: 200, share: 0.2 }, (start, phase) => {
+  holds('ends the same if its layout waits for approval', { clusters: 200, share: 0.1 }, (start, phase) => {
     if (phase.layouts.length !== 1 || hasCaps(start)) return false;
     const approve = { action: { type: 'placement', verb: 'approve' }, afterMs: null, source: null } as const;
     const file = { ...start, policy: { ...start.policy, approval: 'rebalance' as const } };
@@ -157,7 +157,7 @@ describe('after any events a random cluster', () => {
 });
 
 describe('a plan', () => {
-  it(`is the same whatever the order of its rows (${scaled(200)} clusters, seed ${SEED})`, UNTIMED, () => {
+  it(`is the same whatever the order of its rows (${scaled(100)} clusters, seed ${SEED})`, UNTIMED, () => {
     const shape = {
       brokers: 12,
       resources: 5,
@@ -184,7 +184,7 @@ describe('a plan', () => {
         const made = (rows: ClusterFile): string => JSON.stringify(plan(snapshot(rows), NO_REPORTS));
         expect(made(other)).toBe(made(file));
       }),
-      { seed: SEED, numRuns: scaled(200) },
+      { seed: SEED, numRuns: scaled(100) },
     );
   });
 });

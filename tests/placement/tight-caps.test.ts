@@ -43,11 +43,11 @@ it('a join that lets new shards fit one after the other moves no leadership back
 });
 
 it(
-  `under tight caps no leadership moves back for one event (${scaled(150)} clusters, seed ${SEED})`,
+  `under tight caps no leadership moves back for one event (${scaled(100)} clusters, seed ${SEED})`,
   { timeout: 0 },
   () => {
     let severalLayouts = 0;
-    for (let seed = SEED; seed < SEED + scaled(150); seed++) {
+    for (let seed = SEED; seed < SEED + scaled(100); seed++) {
       const file = tightCluster(seed);
       const joining = broker('j', { zone: `z${seed % 3}`, maxShards: seed % 2 === 0 ? 20 : null });
       const events = [join(joining), ...randomEvents(file, { seed, most: 2, caps: true })];

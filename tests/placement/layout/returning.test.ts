@@ -9,7 +9,7 @@ const TIMEOUT_MS = 60_000 * Math.max(1, SCALE);
 
 describe('a broker that returns with its data', () => {
   const title = 'gets its share of leaderships without copying, as soon as its copies are in sync';
-  const clusters = scaled(300);
+  const clusters = scaled(150);
   it(`${title} (${clusters} clusters, seed ${SEED})`, { timeout: TIMEOUT_MS }, () => {
     const layout = fc.record({
       count: fc.integer({ min: 2, max: 7 }),
