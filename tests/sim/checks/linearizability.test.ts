@@ -188,7 +188,7 @@ describe('checkLinearizable, by property', () => {
       { numRuns: scaled(1_000) },
     );
     // A checker that accepts everything would pass unless some histories are wrong.
-    expect(refused).toBeGreaterThan(50);
+    expect(refused).toBeGreaterThan(scaled(50));
   });
 });
 
