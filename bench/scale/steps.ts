@@ -17,7 +17,7 @@ import type * as jsonModule from '../../src/platform/encoding/json-in-slices.ts'
 import { Semaphore } from '../../src/platform/semaphore.ts';
 import type * as turnsModule from '../../src/platform/net/limits/one-per-turn.ts';
 import type * as wireModule from '../../src/wire/index.ts';
-import { StepClock } from '../../tests/support/fakes/step-clock.ts';
+import { VirtualClock } from '../../tests/raft/support/virtual-clock.ts';
 import { built } from '../support/built.ts';
 import { threadCpuMs } from '../support/loop-stops.ts';
 import {
@@ -53,7 +53,7 @@ const { BrokerWatch, MAX_SNAPSHOTS_AT_ONCE } = await built<typeof watchModule>('
 const { RPC_METHODS } = await built<typeof wireModule>('src/wire/index.js');
 
 const REPORTED = 10_000;
-const clock = new StepClock();
+const clock = new VirtualClock();
 const shared = onePerTurn(clock);
 
 /**

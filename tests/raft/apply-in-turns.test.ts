@@ -49,14 +49,12 @@ class SlowMachine implements StateMachine {
   }
 }
 
-class CountingClock extends VirtualClock {
-  turns = 0;
+class WatchedClock extends VirtualClock {
   /** Runs at the start of each turn. */
   onTurn: () => void = () => {};
 
   override defer(callback: () => void): void {
     super.defer(() => {
-      this.turns += 1;
       this.onTurn();
       callback();
     });
@@ -72,7 +70,7 @@ function fixture(turnsOf: (index: number) => number, commitIndex: number, snapsh
       Array.from({ length: Math.min(log.commitIndex - after, maxEntries) }, (_, i) => entry(after + 1 + i)),
   };
   const stateMachine = new SlowMachine(turnsOf);
-  const clock = new CountingClock();
+  const clock = new WatchedClock();
   const applied: string[] = [];
   const applier = new Applier({
     core: core as unknown as RaftCore,

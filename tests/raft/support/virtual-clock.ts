@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Clock, Timer } from '../../../raft/index.ts';
 
 interface Due {
@@ -11,10 +12,24 @@ interface Due {
  * Time that only the test moves. Deferred callbacks run before the next timer; promises resolve in between.
  */
 export class VirtualClock implements Clock {
-  #nowMs = 1_000;
+  #nowMs: number;
   #order = 0;
   #timers: Due[] = [];
   #deferred: (() => void)[] = [];
+  readonly #isThorough: boolean;
+  /** How many deferred callbacks `settle` has run. */
+  turns = 0;
+
+  /** @param options.thorough as in a real event loop, promise chains of any length end before each callback. Slower. */
+  constructor(options: { startMs?: number; thorough?: boolean } = {}) {
+    this.#nowMs = options.startMs ?? 1_000;
+    this.#isThorough = options.thorough ?? false;
+  }
+
+  /** How many timers have neither fired nor been cleared. */
+  get timers(): number {
+    return this.#timers.length;
+  }
 
   now(): number {
     return this.#nowMs;
@@ -43,12 +58,36 @@ export class VirtualClock implements Clock {
   /** Runs everything that is due now, without letting time pass. */
   async settle(): Promise<void> {
     let quiet = 0;
-    while (quiet < 10) {
-      await Promise.resolve();
+    while (quiet < (this.#isThorough ? 1 : 10)) {
+      await (this.#isThorough ? setImmediate() : Promise.resolve());
       const callback = this.#deferred.shift();
       quiet = callback === undefined ? quiet + 1 : 0;
+      if (callback !== undefined) this.turns++;
       callback?.();
     }
+  }
+
+  get isIdle(): boolean {
+    return this.#deferred.length === 0;
+  }
+
+  /** Runs the callbacks deferred so far and their promise reactions, but not what they defer in turn. */
+  async turn(): Promise<void> {
+    const callbacks = this.#deferred;
+    this.#deferred = [];
+    for (const callback of callbacks) callback();
+    for (let i = 0; i < 20; i++) await Promise.resolve();
+  }
+
+  /**
+   * Runs turns until nothing is deferred.
+   * @returns the number of turns
+   */
+  async run(): Promise<number> {
+    let turns = 0;
+    for (let i = 0; i < 20; i++) await Promise.resolve();
+    for (; !this.isIdle; turns++) await this.turn();
+    return turns;
   }
 
   /** Lets time pass, timer by timer. */

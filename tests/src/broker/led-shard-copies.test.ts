@@ -5,7 +5,8 @@ import { RecordStore } from '../../../src/broker/store/record-store.ts';
 import type { WatchedAssignment } from '../../../src/protocol/index.ts';
 import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
 import { staged } from '../../support/rows.ts';
-import { outcomeOf, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { shownRow } from '../../support/fakes/scripted-node.ts';
 
 const ROW = shownRow('s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'] });
@@ -13,7 +14,7 @@ const FENCE = { state: 'draining', generation: 6, epoch: 6, move: staged({ step:
 
 /** The leader b1 at epoch 5, whose log opens with some records of epoch 4. */
 async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {}) {
-  const [clock, disk] = [new TimerClock(), new ManualStore()];
+  const [clock, disk] = [new VirtualClock({ thorough: true }), new ManualStore()];
   const log = await (await RecordStore.open(disk)).openShard(ROW.shard, 1);
   await log.append(someRecords(records, 4));
   const calls = { changes: 0, failures: [] as unknown[] };

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { SendQueue } from '../../../src/broker/send-queue.ts';
 import type { BrokerClient } from '../../../src/client/index.ts';
-import { TimerClock } from '../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 function queue(reply: (shards: readonly string[]) => Promise<void> | null) {
-  const [clock, client] = [new TimerClock(), { isReady: true }];
+  const [clock, client] = [new VirtualClock({ thorough: true }), { isReady: true }];
   const requests: (readonly string[])[] = [];
   const queue = new SendQueue(client as BrokerClient, clock, (shards) => {
     requests.push(shards);

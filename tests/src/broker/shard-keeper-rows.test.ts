@@ -4,7 +4,8 @@ import { ShardKeeper } from '../../../src/broker/shard-keeper.ts';
 import { BrokerView, type ViewUpdate } from '../../../src/client/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../../src/protocol/index.ts';
 import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
-import { outcomeOf, ScriptedNet, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { outcomeOf, ScriptedNet } from '../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 const LED = shownRow('s/0', ['b1', 'b2']);
@@ -15,7 +16,7 @@ const BROKERS = [shownBroker('b2'), shownBroker('b3')];
 
 /** The keeper of b1, which has seen a snapshot of these rows. */
 async function keeping(rows: WatchedAssignment[], { seedRecords = 0, brokers = BROKERS } = {}) {
-  const [clock, disk, view] = [new TimerClock(), new ManualStore(), new BrokerView('b1')];
+  const [clock, disk, view] = [new VirtualClock({ thorough: true }), new ManualStore(), new BrokerView('b1')];
   const net = new ScriptedNet(clock);
   const records = await RecordStore.open(disk);
   const state = { incarnation: 1 as number | null };

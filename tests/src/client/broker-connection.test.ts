@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
-import { outcomeOf, ScriptedConnection, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { outcomeOf, ScriptedConnection } from '../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 function connected() {
-  const [clock, socket] = [new TimerClock(), new ScriptedConnection()];
+  const [clock, socket] = [new VirtualClock({ thorough: true }), new ScriptedConnection()];
   const events: unknown[] = [];
   const connection = new BrokerConnection(socket, clock, {
     onPush: (push) => events.push(push),

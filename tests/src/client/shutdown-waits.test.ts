@@ -2,11 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { BrokerView } from '../../../src/client/index.ts';
 import { Shutdown } from '../../../src/client/shutdown.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../../src/protocol/index.ts';
-import { gapsOf, Latch, outcomeOf, TimerClock } from '../../support/fakes/scripted-net.ts';
+import { gapsOf, Latch, outcomeOf } from '../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 function stopping() {
-  const clock = new TimerClock();
+  const clock = new VirtualClock({ thorough: true });
   const view = new BrokerView('b1');
   const session = { view, incarnation: 1 as number | null, isReady: true, hasLease: () => lease.isValid };
   const lease = { isValid: true, giveUp: (): void => void (lease.isValid = false) };

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { withCancellation } from '../../../placement/index.ts';
 import { cancelAll } from '../../../src/control/cancel-all.ts';
 import { shardKeys } from '../../support/fakes/hand-state.ts';
-import { outcomeOf } from '../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../support/fakes/outcome.ts';
 import { HandLeader, resultsOf, stepOf } from './hand-leader.ts';
 
 const SCOPE = { scope: 'broker', name: 'b2' } as const;

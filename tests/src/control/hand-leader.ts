@@ -14,7 +14,7 @@ import { EvenkeelError } from '../../../src/errors.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../../src/node/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
 import { decided } from '../../support/rows.ts';
-import { ThoroughClock } from '../../support/fakes/thorough-clock.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 export const TERM = 3;
 export const NOTHING_LEFT = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };
@@ -59,7 +59,7 @@ async function* oneSlice<Row>(rows: readonly Row[]): AsyncGenerator<readonly Row
 
 /** A leader term for which the test plays the state, the log and the planner. Its proposals change no row. */
 export class HandLeader {
-  readonly clock = new ThoroughClock();
+  readonly clock = new VirtualClock({ thorough: true });
   readonly state: HandState;
   readonly stats = newPassStats();
   readonly options: ControlOptions;

@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../../src/errors.ts';
 import type { AssignmentRow } from '../../../src/state/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
 import { staged } from '../../support/rows.ts';
-import { outcomeOf } from '../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../support/fakes/outcome.ts';
 import { HandLeader, sessionOf, TERM, throwing, UNKNOWN_OUTCOME } from './hand-leader.ts';
 
 const [S0, S1] = ['stream:s/0', 'stream:s/1'];

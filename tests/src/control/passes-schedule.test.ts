@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { Passes } from '../../../src/control/passes.ts';
 import { shardKeys } from '../../support/fakes/hand-state.ts';
 import { layoutHeader, staged } from '../../support/rows.ts';
-import { outcomeOf } from '../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../support/fakes/outcome.ts';
 import { HandLeader, NOTHING_LEFT, resultsOf, stepOf, throwing, type HandPlan } from './hand-leader.ts';
 
 let l: HandLeader;

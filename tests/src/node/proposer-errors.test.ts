@@ -2,7 +2,7 @@ import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import type { Command } from '../../../src/command/index.ts';
 import { resource } from '../../support/rows.ts';
-import { ManualClock } from '../command/manual-clock.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { Proposer, type ProposerParts } from '../../../src/node/proposer.ts';
 import { Activity } from '../../../src/node/activity.ts';
 import { MAX_STATE_BYTES } from '../../../src/command/limits.ts';
@@ -16,7 +16,7 @@ function proposed(
   const proposer = new Proposer({
     node: {
       nodeId: 'n1',
-      clock: new ManualClock(),
+      clock: new VirtualClock({ startMs: 0 }),
       maxStateBytes: MAX_STATE_BYTES,
       activity: new Activity(),
       leadership: () => ({ leaderId, term: 1 }),

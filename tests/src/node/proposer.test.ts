@@ -5,14 +5,14 @@ import { MAX_LABELS_BYTES, MAX_STATE_BYTES } from '../../../src/command/limits.t
 import { SILENT_LEADER_MS } from '../../../src/node/silent-leader.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { assignment, resource } from '../../support/rows.ts';
-import { ManualClock } from '../command/manual-clock.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { Proposer } from '../../../src/node/proposer.ts';
 import { Activity } from '../../../src/node/activity.ts';
 
 const OPEN: Command = { type: 'openSession' };
 const applied = { ok: true, revision: 7, value: { session: 7 } };
 
-let clock: ManualClock;
+let clock: VirtualClock;
 let leadership: { leaderId: string | null; term: number };
 let listeners: Set<() => void>;
 let here: { data: Uint8Array; deadlineMs: number }[];
@@ -60,7 +60,7 @@ function lead(leaderId: string | null, term: number): void {
 }
 
 beforeEach(() => {
-  clock = new ManualClock();
+  clock = new VirtualClock({ startMs: 0 });
   leadership = { leaderId: 'n1', term: 3 };
   listeners = new Set();
   here = [];
@@ -119,7 +119,7 @@ describe('a proposer on the leader', () => {
     expect(error).toMatchObject({ code });
     expect((error as EvenkeelError).data['outcome']).toBe(outcome);
     expect(here).toHaveLength(1);
-    expect(clock.pending).toBe(0);
+    expect(clock.timers).toBe(0);
   });
 
   it('refuses an invalid command before it creates an entry', async () => {
@@ -191,7 +191,7 @@ describe('a proposer on another member', () => {
     await clock.advance(1_000);
     await expect(asked).resolves.toBe('no_leader');
     expect(there.map(({ deadlineMs }) => 1_000 - deadlineMs)).toEqual([0, 50, 150, 350, 750]);
-    expect(clock.pending).toBe(0);
+    expect(clock.timers).toBe(0);
     expect(listeners.size).toBe(0);
   });
 
@@ -212,7 +212,7 @@ describe('a proposer on another member', () => {
     lead('n1', 5);
     await expect(asked).resolves.toMatchObject({ revision: 7 });
     expect(there).toEqual([{ leaderId: 'n1', deadlineMs: 700 }]);
-    expect(clock.pending).toBe(0);
+    expect(clock.timers).toBe(0);
   });
 
   it('fails at the deadline without a leader', async () => {
@@ -246,7 +246,7 @@ describe('a leader that does not respond while another takes over', () => {
     await expect(Promise.race([error, Promise.resolve('waiting')])).resolves.toBe('waiting');
     await clock.advance(1);
     await expect(error).resolves.toMatchObject({ code: 'outcome_unknown', data: { outcome: 'unknown' } });
-    expect([there.length, clock.pending, listeners.size]).toEqual([1, 0, 0]);
+    expect([there.length, clock.timers, listeners.size]).toEqual([1, 0, 0]);
   });
 
   it('gets time to respond if it was only deposed', async () => {
@@ -260,7 +260,7 @@ describe('a leader that does not respond while another takes over', () => {
     await clock.advance(SILENT_LEADER_MS / 2);
     respond();
     await expect(asked).resolves.toMatchObject({ revision: 7 });
-    expect([there.length, clock.pending, listeners.size]).toEqual([1, 0, 0]);
+    expect([there.length, clock.timers, listeners.size]).toEqual([1, 0, 0]);
   });
 
   it('loses a request of a session to the next leader, which runs it once', async () => {

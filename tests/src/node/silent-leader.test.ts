@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SILENT_LEADER_MS, unlessSilent } from '../../../src/node/silent-leader.ts';
-import { ManualClock } from '../command/manual-clock.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 const STEP_MS = SILENT_LEADER_MS / 4;
 
@@ -13,7 +13,7 @@ it.each([
 ])(
   'a silent leader n1 is given up a second after others began to lead without a break: %s',
   async (leaders, steps) => {
-    const clock = new ManualClock();
+    const clock = new VirtualClock({ startMs: 0 });
     let [leaderId, listener]: [string | null, () => void] = ['n1', () => undefined];
     const onLeadership = (given: () => void) => {
       listener = given;
@@ -31,6 +31,6 @@ it.each([
       await clock.advance(STEP_MS);
     }
     await clock.advance(2 * SILENT_LEADER_MS);
-    expect([givenUpMs, clock.pending]).toEqual([steps && steps * STEP_MS, 0]);
+    expect([givenUpMs, clock.timers]).toEqual([steps && steps * STEP_MS, 0]);
   },
 );

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countBelowMinInSync } from '../../../src/views/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
-import { StepClock } from '../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 it('shards below a minInSync of more than one are counted, and the first in order is named', async () => {
   const state = new HandState();
@@ -12,5 +12,8 @@ it('shards below a minInSync of more than one are counted, and the first in orde
   state.shard('stream:a/0', ['b1'], { inSync: [] });
   state.shard('stream:s/0', ['b1', 'b2']);
   for (const n of [10, 9, 11]) state.shard(`stream:s/${n}`, ['b1', 'b2'], { inSync: ['b1'] });
-  expect(await countBelowMinInSync(state.view, new StepClock())).toEqual({ count: 4, first: 'stream:s/9' });
+  expect(await countBelowMinInSync(state.view, new VirtualClock())).toEqual({
+    count: 4,
+    first: 'stream:s/9',
+  });
 });

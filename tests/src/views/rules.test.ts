@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countRules } from '../../../src/views/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
-import { StepClock } from '../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 function cluster(): HandState {
   const state = new HandState();
@@ -15,7 +15,7 @@ function cluster(): HandState {
 
 /** For each resource: lacking brokers, misplaced copies, and leaders outside their first zone. */
 async function counted({ view }: HandState): Promise<string[]> {
-  return (await countRules(view, new StepClock())).map((row) => Object.values(row).join(' '));
+  return (await countRules(view, new VirtualClock())).map((row) => Object.values(row).join(' '));
 }
 
 it('a resource with constraints lacks brokers unless enough live ones meet them, and counts copies elsewhere', async () => {

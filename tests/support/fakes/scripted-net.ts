@@ -1,4 +1,3 @@
-import type { Timer } from '../../../raft/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import type {
   Connection,
@@ -7,50 +6,10 @@ import type {
   ListenOptions,
   Net,
 } from '../../../src/platform/net/net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import type { VirtualClock } from '../../raft/support/virtual-clock.ts';
 import { decode, encode } from '../clients/frames.ts';
 
 export type Message = Record<string, unknown>;
-
-/**
- * A virtual clock that knows how many timers are set. As in a real event loop, promise chains of any length end before
- * a deferred callback runs.
- */
-export class TimerClock extends VirtualClock {
-  readonly #set = new Set<Timer>();
-  readonly #deferred: (() => void)[] = [];
-
-  get timers(): number {
-    return this.#set.size;
-  }
-
-  override setTimeout(callback: () => void, delayMs: number): Timer {
-    const timer = super.setTimeout(() => {
-      this.#set.delete(timer);
-      callback();
-    }, delayMs);
-    this.#set.add(timer);
-    return timer;
-  }
-
-  override clearTimeout(timer: Timer): void {
-    this.#set.delete(timer);
-    super.clearTimeout(timer);
-  }
-
-  override defer(callback: () => void): void {
-    this.#deferred.push(callback);
-  }
-
-  override async settle(): Promise<void> {
-    for (;;) {
-      await new Promise((resolve) => setImmediate(resolve));
-      const callback = this.#deferred.shift();
-      if (callback === undefined) return;
-      callback();
-    }
-  }
-}
 
 /** A place where operations wait while the test blocks it, and fail while it has a failure. */
 export class Latch {

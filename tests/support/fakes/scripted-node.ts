@@ -1,7 +1,8 @@
 import type { ErrorCode } from '../../../src/errors.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../../src/protocol/index.ts';
 import { assignment, broker } from '../rows.ts';
-import { ScriptedNet, TimerClock, type Message, type ScriptedConnection } from './scripted-net.ts';
+import { ScriptedNet, type Message, type ScriptedConnection } from './scripted-net.ts';
+import { VirtualClock } from '../../raft/support/virtual-clock.ts';
 
 /** Fields that replace those of the usual answer, the code of an error, or no answer. */
 export type Reply = Message | ErrorCode | 'silence';
@@ -22,7 +23,7 @@ export function shownBroker(id: string, fields: Partial<WatchedBroker> = {}): Wa
 
 /** Stands for every node of a cluster. It accepts each request, unless the test has planned another reply. */
 export abstract class ScriptedNode {
-  readonly clock = new TimerClock();
+  readonly clock = new VirtualClock({ thorough: true });
   readonly net = new ScriptedNet(this.clock);
   readonly requests: (Message & { readonly atMs: number })[] = [];
   /** By the name of a request: the reply to all of them for which `next` has planned none. */

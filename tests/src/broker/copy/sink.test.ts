@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { CopySink } from '../../../../src/broker/copy/sink.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
-import { gapsOf, ScriptedNet, TimerClock } from '../../../support/fakes/scripted-net.ts';
+import { gapsOf, ScriptedNet } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 
 const shard = 's/0';
 const HELLO = { type: 'hello', clusterId: 'test', broker: 'b1', incarnation: 3 };
@@ -18,7 +19,7 @@ const REFUSED = { type: 'refused', shard, epoch: 5 };
 
 /** A follower with two records of epoch 4, which follows at epoch 5. */
 async function following(prepare = (_net: ScriptedNet): void => {}) {
-  const [clock, disk] = [new TimerClock(), new ManualStore()];
+  const [clock, disk] = [new VirtualClock({ thorough: true }), new ManualStore()];
   const net = new ScriptedNet(clock);
   const store = await RecordStore.open(disk);
   const log = await store.openShard(shard, 1);

@@ -4,11 +4,12 @@ import { inspectBrokerDirectory } from '../../../../src/broker/store/inspect.ts'
 import { recordKey } from '../../../../src/broker/store/record-codec.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { ManualDisk, someRecords } from '../../../support/fakes/manual-disk.ts';
-import { outcomeOf, TimerClock } from '../../../support/fakes/scripted-net.ts';
+import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 
 const random = { nextUint32: () => 10 };
 const open = (disk: ManualDisk) => openBrokerDirectory(disk, 'data', { random, clusterId: 'test', id: 'b1' });
-const settle = () => new TimerClock().settle();
+const settle = () => new VirtualClock({ thorough: true }).settle();
 
 async function opened() {
   const disk = new ManualDisk();

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { decodeMeta, encodeRecord, metaKey, recordKey } from '../../../../src/broker/store/record-codec.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
-import { outcomeOf, TimerClock } from '../../../support/fakes/scripted-net.ts';
+import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 
 async function stored(records: number) {
   const disk = new ManualStore();
@@ -11,7 +12,7 @@ async function stored(records: number) {
   store.onFailure = (error) => void failures.push(error);
   const log = await store.openShard('s/0', 1);
   await log.append(someRecords(records, 1));
-  return { disk, store, log, failures, settle: () => new TimerClock().settle() };
+  return { disk, store, log, failures, settle: () => new VirtualClock({ thorough: true }).settle() };
 }
 
 describe('a record store that is opened again', () => {

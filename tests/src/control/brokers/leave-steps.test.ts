@@ -3,7 +3,7 @@ import { leave } from '../../../../src/control/brokers/leave.ts';
 import type { LeaveParams } from '../../../../src/node/index.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { staged } from '../../../support/rows.ts';
-import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../../support/fakes/outcome.ts';
 import { HandLeader, sessionOf } from '../hand-leader.ts';
 
 const S0 = 'stream:s/0';

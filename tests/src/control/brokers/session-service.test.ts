@@ -5,7 +5,7 @@ import type { RegisterParams } from '../../../../src/node/index.ts';
 import type { BrokerRow } from '../../../../src/state/index.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { registration } from '../../../support/rows.ts';
-import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../../support/fakes/outcome.ts';
 import { HandLeader, sessionOf, TERM, UNKNOWN_OUTCOME } from '../hand-leader.ts';
 
 const STORE = { storeId: 's1', starts: 2 };

@@ -2,17 +2,18 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { WorkerPlanner } from '../../../../src/control/index.ts';
 import { QUIET } from '../../../support/worlds/broker-world.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
-import { outcomeOf, ThoroughClock } from '../../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../../support/fakes/outcome.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 import { input } from './fixture.ts';
 import { HandThread } from './hand-thread.ts';
 
 let state: HandState;
-let clock: ThoroughClock;
+let clock: VirtualClock;
 let threads: HandThread[];
 let planner: WorkerPlanner;
 
 beforeEach(() => {
-  [state, clock, threads] = [new HandState('b1'), new ThoroughClock(), []];
+  [state, clock, threads] = [new HandState('b1'), new VirtualClock({ thorough: true }), []];
   const spawn = () => threads[threads.push(new HandThread()) - 1]!.worker;
   planner = new WorkerPlanner(state.view, state.ring, { clock, log: QUIET, spawn });
   planner.start();

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { jsonInSlices } from '../../../../src/platform/encoding/json-in-slices.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { MAX_ANSWER_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
-import { StepClock } from '../../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 
 async function written(value: unknown): Promise<{ text: string; turns: number; longest: number }> {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const pieces = jsonInSlices(value, clock, 2 ** 30);
   const turns = await clock.run();
   const all = (await pieces).pieces;
@@ -46,7 +46,7 @@ test('jsonInSlices takes no turn for a short value, and one per slice for a long
 });
 
 test('the longest answer has fewer pieces than the 16,384 fragments of a message that `ws` accepts', async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const text = jsonInSlices(Array(1_000_000).fill(0), clock, MAX_ANSWER_BYTES);
   await clock.run();
   const { pieces, bytes } = await text;
@@ -54,7 +54,7 @@ test('the longest answer has fewer pieces than the 16,384 fragments of a message
 });
 
 test('jsonInSlices stops at its limit, counted in bytes of UTF-8', async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   expect(await jsonInSlices({ a: 'é' }, clock, 10)).toEqual({ pieces: ['{"a":"é"}'], bytes: 10 });
   await expect(jsonInSlices({ a: 'é' }, clock, 9)).rejects.toThrow(EvenkeelError);
 });

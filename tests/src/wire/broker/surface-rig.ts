@@ -4,11 +4,12 @@ import { JSON_SUBPROTOCOL } from '../../../../src/protocol/index.ts';
 import { createBrokerSurface } from '../../../../src/wire/index.ts';
 import { HarnessNode } from '../../../support/fakes/admin-node.ts';
 import { openGuard } from '../../../support/fakes/open-guard.ts';
-import { Latch, ScriptedConnection, TimerClock, type Message } from '../../../support/fakes/scripted-net.ts';
+import { Latch, ScriptedConnection, type Message } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 
 /** The surface for brokers of one node, with a leader that accepts everything and a principal that may do all. */
 export function surfaceRig() {
-  const [node, clock] = [new HarnessNode(), new TimerClock()];
+  const [node, clock] = [new HarnessNode(), new VirtualClock({ thorough: true })];
   const [leader, barrier] = [new Latch(), new Latch()];
   const asked: Message[] = [];
   node.onBarrier = () => barrier.authorization();

@@ -6,7 +6,7 @@ import { ClusterState, type AssignmentRow, type Change } from '../../../../src/s
 import { ChangeRing } from '../../../../src/watch/index.ts';
 import { BrokerWatch } from '../../../../src/wire/broker/watch.ts';
 import { assignmentRow, broker } from '../../../support/rows.ts';
-import { TimerClock } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 
 const FULL = 64 * 1024 + 1;
 const row = (n: number, owner = 'b1'): AssignmentRow => assignmentRow(`stream:s/${n}`, [owner]);
@@ -21,7 +21,7 @@ function brief(push: BrokerPush): string {
 
 /** A watch of b1 on a node with these rows, which sends one snapshot at a time and keeps 100 revisions. */
 function watched(rows: readonly AssignmentRow[] = [], brokers = 0) {
-  const [clock, gate, activity] = [new TimerClock(), new Semaphore(1), new Activity()];
+  const [clock, gate, activity] = [new VirtualClock({ thorough: true }), new Semaphore(1), new Activity()];
   const feed = new ChangeRing({ maxSets: 100, maxRows: 10_000 });
   const subscriptions = new Set<object>();
   const subscribe = feed.subscribe.bind(feed);

@@ -3,7 +3,7 @@ import { noQuota, PROPOSAL_WINDOW } from '../../../../src/access/quota.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { leaderHint } from '../../../../src/wire/rpc/leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../../../../src/wire/rpc/method.ts';
-import { outcomeOf } from '../../../support/fakes/thorough-clock.ts';
+import { outcomeOf } from '../../../support/fakes/outcome.ts';
 import { Callers } from './callers.ts';
 
 type Work = (context: RpcContext) => unknown;

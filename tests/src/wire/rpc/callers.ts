@@ -9,7 +9,7 @@ import { findMethod } from '../../../../src/wire/rpc/registry.ts';
 import { HarnessNode } from '../../../support/fakes/admin-node.ts';
 import type { HandState } from '../../../support/fakes/hand-state.ts';
 import { openGuard } from '../../../support/fakes/open-guard.ts';
-import { ThoroughClock } from '../../../support/fakes/thorough-clock.ts';
+import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
 import type { CallOptions } from '../../../../src/wire/rpc/context.ts';
 
 export function parsed<T = Record<string, unknown>>({ pieces }: Reply): T {
@@ -18,7 +18,7 @@ export function parsed<T = Record<string, unknown>>({ pieces }: Reply): T {
 
 /** The admin calls of a node in virtual time, without a socket, and a client that is logged in as ann. */
 export class Callers {
-  readonly clock = new ThoroughClock();
+  readonly clock = new VirtualClock({ thorough: true });
   readonly node = new HarnessNode();
   readonly faults: string[] = [];
   readonly caller: Caller;

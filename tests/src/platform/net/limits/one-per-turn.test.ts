@@ -2,10 +2,10 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { onePerTurn } from '../../../../../src/platform/net/limits/one-per-turn.ts';
-import { StepClock } from '../../../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
 
 test('the clock runs one deferred callback per turn, in order', async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const shared = onePerTurn(clock);
   const ran: string[] = [];
   for (const name of ['a', 'b', 'c']) {
@@ -25,7 +25,7 @@ test('the clock runs one deferred callback per turn, in order', async () => {
 });
 
 test('a callback that throws does not stop the later ones', async () => {
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const shared = onePerTurn(clock);
   let ran = false;
   shared.defer(() => {
@@ -40,7 +40,7 @@ test('a callback that throws does not stop the later ones', async () => {
 test('finished callbacks are released, even if others always wait', async () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
-  const clock = new StepClock();
+  const clock = new VirtualClock();
   const shared = onePerTurn(clock);
   const made: WeakRef<() => void>[] = [];
   const work = (): void => {

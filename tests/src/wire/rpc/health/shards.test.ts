@@ -4,7 +4,7 @@ import type { AssignmentRow, BrokerRow } from '../../../../../src/state/index.ts
 import { shardChecks } from '../../../../../src/wire/rpc/health/shards.ts';
 import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { staged } from '../../../../support/rows.ts';
-import { StepClock } from '../../../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
 
 const [S0, S1] = ['stream:s/0', 'stream:s/1'];
 const { nowMs: NOW_MS } = NO_CONCERNS;
@@ -20,7 +20,7 @@ beforeEach(() => {
   state.shard(S1, ['b2', 'b1']);
 });
 
-const checks = () => shardChecks(state.view, new StepClock(), concerns);
+const checks = () => shardChecks(state.view, new VirtualClock(), concerns);
 const s0 = (fields: Partial<AssignmentRow>) => state.shard(S0, ['b1', 'b2'], fields);
 const b1 = (fields: Partial<BrokerRow>) => state.broker('b1', fields);
 const gone = (fields: Partial<BrokerRow> = {}) =>

@@ -6,13 +6,13 @@ import {
   MAX_OUTBOUND_BYTES,
   textOf,
 } from '../../../../../src/wire/rpc/limits/answer-memory.ts';
-import { StepClock } from '../../../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
 
 const SMALL_BYTES = 16 * 1024;
 const ofBytes = (bytes: number): string => 'x'.repeat(bytes - 2);
 
 function withUnread(bytes: number): AnswerMemory {
-  const answers = new AnswerMemory(new StepClock());
+  const answers = new AnswerMemory(new VirtualClock());
   answers.keep({ pieces: [], bytes });
   return answers;
 }

@@ -5,11 +5,11 @@ import { AnswerMemory, textOf } from '../../../../../src/wire/rpc/limits/answer-
 import { Permit } from '../../../../../src/wire/rpc/limits/permit.ts';
 import { Outbox } from '../../../../../src/wire/rpc/limits/outbox.ts';
 import { READ_WINDOW_MS } from '../../../../../src/wire/rpc/limits/read-pace.ts';
-import { StepClock } from '../../../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
 
 /** A client that has read `read` bytes, and a clock that the test moves. */
 function world() {
-  const steps = new StepClock();
+  const steps = new VirtualClock();
   let nowMs = 0;
   let timers: (() => void)[] = [];
   const clock: Clock = {

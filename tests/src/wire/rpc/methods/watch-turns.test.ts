@@ -8,7 +8,7 @@ import { noQuota } from '../../../../../src/access/quota.ts';
 import { Semaphore } from '../../../../../src/platform/semaphore.ts';
 import { BrokerWatch, CHANGES_AT_ONCE } from '../../../../../src/wire/broker/watch.ts';
 import { ROWS_PER_NOTIFICATION, WATCH_METHODS } from '../../../../../src/wire/rpc/methods/watch.ts';
-import { StepClock } from '../../../../support/fakes/step-clock.ts';
+import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
 import { assignmentRow } from '../../../../support/rows.ts';
 
 interface Pushed {
@@ -39,7 +39,7 @@ class Looked {
 }
 
 /** A clock whose timers fire when the test says so. */
-class TimedClock extends StepClock {
+class TimedClock extends VirtualClock {
   #timers: { readonly callback: () => void; readonly delayMs: number }[] = [];
 
   override setTimeout(callback: () => void, delayMs: number): Timer {
@@ -79,7 +79,7 @@ function nodeOf(ring: ChangeRing): ControlNode {
 
 describe('a revision with many changes', () => {
   it('is filtered in parts, one each turn, by each broker watch, and arrives whole and in order', async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const ring = new ChangeRing();
     const pushed: Pushed[] = [];
     const host = {
@@ -112,7 +112,7 @@ describe('a revision with many changes', () => {
   });
 
   it('reaches an admin watch in parts of 1,000, one each turn, all but the last with `more`', async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const ring = new ChangeRing();
     const notified: Pushed[] = [];
     const subscriber = {
@@ -140,7 +140,7 @@ describe('a revision with many changes', () => {
   });
 
   it('that an admin watch reads from the ring arrives before later changes', async () => {
-    const clock = new StepClock();
+    const clock = new VirtualClock();
     const ring = new ChangeRing();
     const notified: Pushed[] = [];
     const subscriber = {
@@ -232,7 +232,7 @@ describe.each(['admin', 'broker'])('a backlog of short revisions at a %s watch',
   it.each([0, 3 * REPLAY_PER_TURN])(
     'is sent a part each turn, and ends though %i more come in each',
     async (news) => {
-      const clock = new StepClock();
+      const clock = new VirtualClock();
       const ring = new ChangeRing();
       const write = (count: number): void => {
         for (let n = 0; n < count; n++)
