@@ -18,5 +18,11 @@ async function playTask(task: SeedTask): Promise<PlayedSeed> {
 }
 
 process.on('message', (task: SeedTask) => {
-  void playTask(task).then((played) => process.send?.(played));
+  playTask(task).then(
+    (played) => process.send?.(played),
+    (error: unknown) => {
+      console.error(error);
+      process.exit(1);
+    },
+  );
 });
