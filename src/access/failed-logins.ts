@@ -1,4 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
+import { sleep } from '../platform/waits.ts';
 
 /** Failures are counted for this long, and then from 0 again. */
 export const FAILURE_WINDOW_MS = 60_000;
@@ -50,7 +51,7 @@ export class FailedLogins {
     if (count <= FREE_FAILURES || this.#delayed >= MAX_DELAYED) return failure;
     const delayMs = Math.min(FIRST_DELAY_MS * 2 ** (count - FREE_FAILURES - 1), MAX_DELAY_MS);
     this.#delayed += 1;
-    await new Promise<void>((resolve) => void this.#clock.setTimeout(resolve, delayMs));
+    await sleep(this.#clock, delayMs);
     this.#delayed -= 1;
     return failure;
   }

@@ -1,4 +1,6 @@
 import type { Scrape, Sources } from './sources.ts';
+import type { ControlNode } from '../node/index.ts';
+import type { ChangeSet } from '../state/index.ts';
 
 export const MS_PER_SECOND = 1_000;
 /** For work that takes between a fraction of a millisecond and a deadline. Seconds. */
@@ -72,5 +74,16 @@ export function knownSeries({ labels = {} }: Described): Labels[] {
   return Object.entries(labels).reduce<Labels[]>(
     (sets, [name, values]) => sets.flatMap((set) => values.map((value) => ({ ...set, [name]: value }))),
     [{}],
+  );
+}
+
+/** Passes on changes while this node leads, so that they count once in the cluster, and not when a log is replayed. */
+export function onLeaderChanges(node: ControlNode, listener: (set: ChangeSet) => void): void {
+  node.feed.subscribe(
+    node.feed.revision,
+    (set) => {
+      if (node.leadership().established) listener(set);
+    },
+    () => onLeaderChanges(node, listener),
   );
 }

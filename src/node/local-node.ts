@@ -74,19 +74,17 @@ export class LocalNode implements ControlNode {
     );
   }
 
-  async readBarrier(deadlineMs: number): Promise<void> {
-    const { raft, clock } = this.#options;
-    await this.#confirmed(raft.readBarrier(clock.now() + deadlineMs));
+  readBarrier(deadlineMs: number): Promise<void> {
+    return this.#confirm(deadlineMs, true);
   }
 
-  async confirmLeadership(deadlineMs: number): Promise<void> {
-    const { raft, clock } = this.#options;
-    await this.#confirmed(raft.readBarrier(clock.now() + deadlineMs, false));
+  confirmLeadership(deadlineMs: number): Promise<void> {
+    return this.#confirm(deadlineMs, false);
   }
 
-  async #confirmed(round: Promise<number>): Promise<void> {
+  async #confirm(deadlineMs: number, waitForApply: boolean): Promise<void> {
     try {
-      await round;
+      await this.#options.raft.readBarrier(this.clock.now() + deadlineMs, waitForApply);
     } catch (error) {
       // `outcome_unknown` is for writes. A read without a quorum has had no effect.
       if (error instanceof RaftError && error.code === 'deadlineExceeded') {
@@ -107,20 +105,18 @@ export class LocalNode implements ControlNode {
     deadlineMs: number,
   ): Promise<AnswerOf<K>> {
     const { leaderId } = this.#leadership;
-    if (leaderId === null) {
-      throw new EvenkeelError('no_leader', NO_LEADER);
-    }
+    if (leaderId === null) throw new EvenkeelError('no_leader', NO_LEADER);
     const answer = this.#ask(leaderId, service, params, deadlineMs);
     return await (leaderId === this.nodeId ? answer : unlessSilent(this, leaderId, answer));
   }
 
-  async askMember<K extends keyof MemberServices>(
+  askMember<K extends keyof MemberServices>(
     member: string,
     service: K,
     params: ParamsOf<K>,
     deadlineMs: number,
   ): Promise<AnswerOf<K>> {
-    return await this.#ask(member, service, params, deadlineMs);
+    return this.#ask(member, service, params, deadlineMs);
   }
 
   serve<K extends keyof Services>(service: K, run: Services[K]): void {

@@ -1,6 +1,7 @@
 import { CALL_ERRORS, RPC_METHODS } from '../../wire/index.ts';
-import { counter, gauge, histogram, type Reading } from '../metric.ts';
+import { counter, gauge, histogram, type Reading, total } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
+import { REFUSAL_KINDS } from '../../platform/net/net.ts';
 
 const METHODS = RPC_METHODS.map(({ name }) => name);
 const SURFACES = ['admin', 'broker'];
@@ -42,4 +43,23 @@ export const CLIENT_METRICS = [
   gauge('watch_lag_revisions', 'Revisions not yet sent to the slowest watch', watchLag, {
     surface: SURFACES,
   }),
+];
+
+const PORTS = ['client', 'peer'] as const;
+
+export const LISTENER_METRICS = [
+  gauge(
+    'certificate_expiry_timestamp_seconds',
+    'When the certificate of this node expires. 0 without TLS',
+    ({ listeners }) => (listeners.keys?.expiresAtMs ?? 0) / 1_000,
+  ),
+  total(
+    'connections_refused_total',
+    'Connections and requests that a port turned away before any handler saw them',
+    ({ listeners }) =>
+      PORTS.flatMap((port) =>
+        Array.from(listeners.refusals[port].counts, ([reason, count]) => [{ port, reason }, count] as const),
+      ),
+    { port: PORTS, reason: REFUSAL_KINDS },
+  ),
 ];

@@ -1,6 +1,5 @@
 import { HISTORY_EVENTS } from '../../state/index.ts';
-import { counter, gauge } from '../metric.ts';
-import { onLeaderChanges } from './leader-feed.ts';
+import { counter, gauge, onLeaderChanges } from '../metric.ts';
 
 export const HISTORY_METRICS = [
   counter({

@@ -1,9 +1,8 @@
 import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
-import { CLIENT_METRICS } from './clients.ts';
+import { CLIENT_METRICS, LISTENER_METRICS } from './clients.ts';
 import { HISTORY_METRICS } from './history.ts';
-import { LISTENER_METRICS } from './listeners.ts';
 import { MOVE_METRICS } from './moves.ts';
 import { PLACEMENT_METRICS } from './placement.ts';
 import { PLANNER_METRICS } from './planner.ts';

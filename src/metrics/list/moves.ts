@@ -1,8 +1,7 @@
 import { MOVE_ROLES, moveFields, REASONS, type Move } from '../../../placement/model/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { MOVE_RESULTS, moveResult, type MoveResult } from '../../views/index.ts';
-import { counter, gauge, histogram } from '../metric.ts';
-import { onLeaderChanges } from './leader-feed.ts';
+import { counter, gauge, histogram, onLeaderChanges } from '../metric.ts';
 
 /** From a hand-over between copies in sync to a copy of hours. Seconds. */
 const MOVE_BUCKETS = [0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];

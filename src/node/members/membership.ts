@@ -13,6 +13,7 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { fromRaft } from '../errors.ts';
 import type { Applicant, MemberChange, MemberChanged } from '../services.ts';
+import { sleep } from '../../platform/waits.ts';
 import { recordInHistory } from './group-history.ts';
 import { transfer } from './transfer.ts';
 
@@ -60,7 +61,7 @@ export async function askForChange(
       const isOver = !(error instanceof EvenkeelError) || error.code !== 'no_leader';
       if (isOver || clock.now() + RETRY_MS >= expiresAt) throw error;
     }
-    await new Promise<void>((resolve) => clock.setTimeout(resolve, RETRY_MS));
+    await sleep(clock, RETRY_MS);
   }
 }
 

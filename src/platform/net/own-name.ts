@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import type { Clock } from '../clock.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { sleep } from '../waits.ts';
 import { parseAddress } from './address.ts';
 import type { Net } from './net.ts';
 
@@ -29,7 +30,7 @@ export function waitingForOwnName(net: Net, clock: Clock, onWaiting: (reason: st
             onWaiting(`waiting for ${host} to resolve to this machine: ${error.message}`);
           told = error.message;
         }
-        await new Promise<void>((resolve) => clock.setTimeout(resolve, RETRY_MS));
+        await sleep(clock, RETRY_MS);
       }
     },
   };

@@ -1,14 +1,20 @@
 import * as z from 'zod';
-import { brokerRow, compareStrings, isServing, replacedAtMs } from '../../../../placement/model/index.ts';
-import { EvenkeelError, notFound } from '../../../errors.ts';
+import {
+  brokerRow,
+  compareStrings,
+  isServing,
+  replacedAtMs,
+  EvictionCost,
+  splitShard,
+} from '../../../../placement/model/index.ts';
+import { EvenkeelError, notFound, noneNamed } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
-import type { BrokerRow } from '../../../state/index.ts';
-import { countLoads, emptyLoad } from '../../../views/index.ts';
+import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
+import { countLoads, emptyLoad, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
-import { canStop } from './broker-can-stop.ts';
-import { EVICTION_METHODS } from './broker-evict.ts';
+import { inSlices, inTurns } from '../../../platform/slices.ts';
 
 const brokerItem = brokerRowSchema
   .extend({
@@ -171,4 +177,99 @@ async function refuseIfConnected(context: RpcContext, id: string): Promise<void>
   );
 }
 
-export const BROKER_METHODS = [list, show, canStop, drain, undrain, remove, ...EVICTION_METHODS];
+const obstacle = z.object({
+  reason: z
+    .enum(STOP_HARMS)
+    .describe(
+      '`last_copy`: no other copy in sync would be left; `min_in_sync`: the shards would refuse appends',
+    ),
+  permanent: z.boolean().describe('whether the replication factor is too low, so that waiting does not help'),
+  count: counterSchema.describe('how many shards'),
+  shards: z.array(z.string()).describe('up to five of them'),
+  detail: z.string().describe('the same for people, with the brokers that are missing'),
+});
+
+const canStop = defineRead({
+  role: 'view',
+  name: 'broker.canStop',
+  summary: 'Tells whether every shard keeps a copy in sync, and its minInSync, if the broker stops now',
+  params: byId,
+  answer: {
+    canStop: z.boolean().describe('whether there is no obstacle'),
+    obstacles: z.array(obstacle).describe('the shards that need the broker, by reason'),
+    leaders: counterSchema.describe('how many shards it leads; an orderly stop hands them over'),
+  },
+  http: { verb: 'GET', path: '/brokers/{id}/can-stop' },
+  async handler(context, { id }) {
+    const { node, clock } = context;
+    // A broker that has just died is in sync until it is declared down. Only the Raft leader knows better.
+    const [{ brokers }, { unheard }] = await Promise.all([
+      context.askLeader('broker.contacts', {}),
+      context.askLeader('cluster.concerns', {}),
+    ]);
+    const { state } = node;
+    const { revision } = state;
+    if (!state.brokers.has(id)) throw new EvenkeelError('not_found', noneNamed('broker', id));
+    const silent = new Set(state.brokers.keys());
+    for (const contact of brokers) if (contact.connected) silent.delete(contact.id);
+    for (const { broker } of unheard) silent.add(broker);
+    const [obstacles, loads] = await Promise.all([
+      stopObstacles(state, clock, id, silent),
+      countLoads(state, clock),
+    ]);
+    return { revision, canStop: obstacles.length === 0, obstacles, leaders: loads.get(id)?.leaders ?? 0 };
+  },
+});
+
+const evict = defineWrite({
+  role: 'admin',
+  name: 'broker.evict',
+  summary: 'Refuses a broker its lease, and treats it as lost once the last one has run out',
+  params: {
+    ...byId,
+    force: z
+      .boolean()
+      .default(false)
+      .describe('evict it even if it has the last copy in sync of a shard, or one that `minInSync` needs'),
+    dryRun: z.boolean().default(false).describe('return the `loss`, or the refusal, and write nothing'),
+  },
+  answer: {
+    loss: z
+      .string()
+      .nullable()
+      .describe('the shards that depend on the broker, for people; `null` if none does'),
+  },
+  http: { verb: 'POST', path: '/brokers/{id}/evict' },
+  async handler(context, { id: broker, force, dryRun }) {
+    const { node, clock, request, by } = context;
+    if (!dryRun) return context.askLeader('broker.evict', { broker, force, request, by });
+    const { unheard } = await context.askLeader('cluster.concerns', {});
+    await node.readBarrier(context.remainingMs());
+    const { state } = node;
+    const known = state.brokers.get(broker);
+    if (known === undefined) throw notFound('broker', broker);
+    const cost = new EvictionCost(broker, state.brokers, new Set(unheard.map((one) => one.broker)));
+    await inSlices(await inTurns(inShardOrder(state.assignments.list()), clock), clock, (row) => {
+      const resource = state.resources.get(splitShard(row.shard).resource);
+      if (resource !== undefined && row.served !== 'never') cost.add(row, resource);
+    });
+    if (cost.refusal !== null && !force && known.evicted !== 'operator')
+      throw new EvenkeelError('refused', cost.refusal, { params: ['force'] });
+    return { revision: state.revision, loss: cost.text };
+  },
+});
+
+const readmit = defineWrite({
+  role: 'admin',
+  name: 'broker.readmit',
+  summary: 'Ends an eviction, so that the broker may register again',
+  params: byId,
+  answer: {},
+  http: { verb: 'POST', path: '/brokers/{id}/readmit' },
+  async handler(context, { id: broker }) {
+    const { revision } = await context.propose({ type: 'readmitBroker', broker });
+    return { revision };
+  },
+});
+
+export const BROKER_METHODS = [list, show, canStop, drain, undrain, remove, evict, readmit];

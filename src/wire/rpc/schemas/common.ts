@@ -14,7 +14,7 @@ import {
   stepFields,
   stopFields,
 } from '../../../../placement/model/index.ts';
-import { importedBrokerFields, importedResourceFields } from '../../../state/index.ts';
+import { historyEventFields, importedBrokerFields, importedResourceFields } from '../../../state/index.ts';
 import { inputSchemas, rowSchema, type ValueSchemas } from '../../../cluster-file/index.ts';
 import {
   idProblem,
@@ -25,7 +25,6 @@ import {
   resourceNameProblem,
   selectorProblem,
 } from '../../../command/index.ts';
-import { historyEventFields } from '../../../state/index.ts';
 
 /** A string for which `problem` returns `null`. */
 function checked(problem: (text: string) => string | null): z.ZodString {
