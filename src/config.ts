@@ -11,6 +11,7 @@ import { MAX_GROUP_MEMBERS } from './node/index.ts';
 import { LOG_LEVELS, type LogLevel } from './platform/logging/levels.ts';
 import { DEFAULT_CONNECTIONS_PER_ADDRESS, MAX_CONNECTIONS } from './platform/net/limits/socket-shares.ts';
 import type { ListenerConfig, TlsConfig } from './wire/index.ts';
+import { CLUSTER_VERSIONS, rangeText } from './version.ts';
 
 /** The configuration of one node. Times are in ms. */
 export interface ServeConfig extends ListenerConfig {
@@ -28,6 +29,8 @@ export interface ServeConfig extends ListenerConfig {
   /** With less free space than this on its disk, a node reports trouble. */
   readonly diskReserveBytes: number;
   readonly initialClusterState: 'new' | 'existing';
+  /** Holds the cluster at this version from the node's start, as `cluster version hold` does. */
+  readonly holdClusterVersion?: number | undefined;
   readonly logLevel: LogLevel;
   readonly raft: { readonly heartbeatMs: number; readonly electionTimeoutMs: number };
   readonly broker: BrokerTimings;
@@ -89,6 +92,7 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
     '512MiB',
   ),
   option('initial-cluster-state', 'new|existing', 'used only if the data directory is empty', 'existing'),
+  option('hold-cluster-version', 'n', 'keep the cluster from rising above this version by itself', ''),
   option('insecure', null, 'allow addresses beyond loopback without TLS and credentials'),
   ...ACCESS_FLAGS.map((flag) => option(...flag)),
   option('log-level', 'level', LOG_LEVELS.join(', '), 'info'),
@@ -180,6 +184,8 @@ const peerNames = list
   .pipe(z.array(z.tuple([id, hostName], 'it must list id=name')))
   .refine((pairs) => new Set(new Map(pairs).values()).size === pairs.length, 'it has an id or a name twice');
 
+const HOLDABLE = `it must be a cluster version that this release speaks: ${rangeText(CLUSTER_VERSIONS)}`;
+
 const serveSchema = z.object({
   nodeId: id,
   clusterId: id,
@@ -198,6 +204,10 @@ const serveSchema = z.object({
   dataDir: z.string().min(1, 'it must name a directory'),
   diskReserve: size,
   initialClusterState: z.enum(['new', 'existing']),
+  holdClusterVersion: z
+    .string()
+    .transform((text) => (text === '' ? undefined : Number(text)))
+    .pipe(z.int(HOLDABLE).min(CLUSTER_VERSIONS.min, HOLDABLE).max(CLUSTER_VERSIONS.max, HOLDABLE).optional()),
   insecure: z.enum(['true', 'false', '1', '0', '']).transform((text) => text === 'true' || text === '1'),
   logLevel: z.enum(LOG_LEVELS),
   electionTimeoutMs: milliseconds,
@@ -240,6 +250,7 @@ export function readServeConfig(
     members,
     peerListen: peerListen === '' ? own : peerListen,
     diskReserveBytes: diskReserve,
+    holdClusterVersion: rest.holdClusterVersion,
     raft: { heartbeatMs: raftHeartbeatMs, electionTimeoutMs },
     broker: { heartbeatMs, leaseMs, expiryMs, marginMs },
     access: accessConfigOf(rest, rest.tlsDir !== ''),

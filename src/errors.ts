@@ -34,6 +34,7 @@ export const ERRORS = {
   member_removed: { retriable: false, rpc: -32026, http: 409, exit: 4 },
   evicted: { retriable: false, rpc: -32027, http: 409, exit: 4 },
   too_few_in_sync: { retriable: true, rpc: -32028, http: 503, exit: 5 },
+  upgrade_required: { retriable: false, rpc: -32029, http: 409, exit: 4 },
   directory_in_use: { retriable: false, rpc: -32030, http: 500, exit: 4 },
   wrong_directory: { retriable: false, rpc: -32031, http: 500, exit: 4 },
   old_directory: { retriable: false, rpc: -32038, http: 500, exit: 70 },

@@ -14,14 +14,17 @@ import {
   ClientListener,
   findGroup,
   handOver,
+  HoldFile,
   LocalNode,
   logLeadership,
+  raiseWhenPossible,
   recordElections,
   rejoinLostMembers,
   serveMembership,
   serveSnapshot,
   serveToPeers,
   serveTransfer,
+  serveVersion,
   successors,
   timeApply,
   watchDisk,
@@ -48,6 +51,7 @@ import {
   createBrokerSurface,
   PeerTransport,
   prepareListeners,
+  statingVersions,
   type ListenerSettings,
 } from './wire/index.ts';
 
@@ -152,13 +156,15 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     logger.warn({}, reason);
     clients.waitFor(reason);
   });
-  const peers = createPeers({ ...options, net: peerNet }, directory, listeners);
+  const holds = await HoldFile.open(disk, dataDir);
+  if (config.holdClusterVersion !== undefined) await holds.holdAt(config.holdClusterVersion, clock.wallNow());
+  const feed = new ChangeRing();
+  const machine = new Machine(feed);
+  const peers = createPeers({ ...options, net: peerNet }, { directory, listeners, state: machine.view });
   await peers.start();
   stoppers.add(() => peers.stop());
   const configuration = await joinGroup(options, { directory, peers, clients });
 
-  const feed = new ChangeRing();
-  const machine = new Machine(feed);
   const raft = await startRaft(options, { directory, peers, configuration, machine });
   storage = null;
   stoppers.add(() => raft.stop());
@@ -188,6 +194,8 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   serveMembership(membership);
   stoppers.add(rejoinLostMembers(membership, logger));
   stoppers.add(recordElections(node));
+  serveVersion(node, holds);
+  stoppers.add(raiseWhenPossible({ node, holds, clock, logger }));
 
   const health = { isStorageOpen: true, isDraining: false };
   const stopItself = (error: Error): void => {
@@ -295,9 +303,13 @@ function startSurfaces(
 
 function createPeers(
   options: NodeOptions,
-  directory: DataDirectory,
-  listeners: ListenerSettings,
+  parts: {
+    readonly directory: DataDirectory;
+    readonly listeners: ListenerSettings;
+    readonly state: StateView;
+  },
 ): PeerTransport {
+  const { directory, listeners, state } = parts;
   const { config, net, clock, random, logger } = options;
   const bootId = [0, 1].map(() => random.nextUint32().toString(16).padStart(8, '0')).join('');
   return new PeerTransport({
@@ -305,11 +317,12 @@ function createPeers(
     clock,
     random,
     logger,
-    self: { ...directory.identity, bootId, bootCount: directory.bootCount },
+    self: { ...directory.identity, bootId: statingVersions(bootId), bootCount: directory.bootCount },
     listen: config.peerListen,
     peers: config.members,
     ...listeners.peer,
     hasLog: directory.hasState,
+    clusterVersion: () => state.clusterVersion,
     onExcluded: (error) => {
       logger.fatal({ code: error.code }, error.message);
       unawaited(voidIfOld(directory, error, logger).then(() => options.onFatal(error)));

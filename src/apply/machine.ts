@@ -28,6 +28,7 @@ import { confirm, report, setCondition } from './report.ts';
 import { once, openSession } from './session.ts';
 import { cancelMoves, setPause } from './stop.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
+import { raiseVersion } from './version.ts';
 import { liveView } from './view.ts';
 import { evictBroker, readmitBroker } from './eviction.ts';
 
@@ -187,6 +188,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'approveLayout':
     case 'rebalance':
     case 'noteGroup':
+    case 'raiseVersion':
     case 'setDrain':
     case 'setMode':
     case 'overrideBroker':
@@ -288,6 +290,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return rebalance(state);
     case 'noteGroup':
       return noteGroup(state);
+    case 'raiseVersion':
+      return raiseVersion(state, command);
     case 'setPause':
       return setPause(state, command);
     case 'cancelMoves':

@@ -45,6 +45,9 @@ export function liveView(current: () => StateView): StateView {
     get origin() {
       return current().origin;
     },
+    get clusterVersion() {
+      return current().clusterVersion;
+    },
     get stops() {
       return current().stops;
     },

@@ -1,5 +1,6 @@
 import { decodeStored, encodeStored } from '../platform/encoding/msgpack.ts';
 import { Fields, Malformed } from '../state/index.ts';
+import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import { MAX_ENTRY_BYTES, MAX_PLACEMENT_ENTRY_BYTES } from './limits.ts';
 import { readCommand, UnknownCommand } from './read-command.ts';
 import { COMMAND_VERSION, type Command, type CommandEnvelope } from './types.ts';
@@ -22,7 +23,7 @@ export function decodeCommand(data: Uint8Array): CommandEnvelope {
 export function readEntry(value: unknown): CommandEnvelope {
   const f = new Fields(value, 'entry');
   const version = f.integer('version');
-  if (version !== COMMAND_VERSION) {
+  if (version < FIRST_CLUSTER_VERSION || version > COMMAND_VERSION) {
     throw new UnknownCommand(
       `an entry of command version ${version} is not known to this version (${COMMAND_VERSION}): upgrade this member`,
     );

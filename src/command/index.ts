@@ -14,10 +14,12 @@ export { changedPolicy, idlePolicyRefusal } from './policy-change.ts';
 export type { Problem } from './problem.ts';
 export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
 export { UnknownCommand } from './read-command.ts';
+export { requirementOf, versionRefusal } from './requirement.ts';
 export { parseRequestId } from './proposal.ts';
 export { countChanges, keyOfChange, protectionRefusal, type ResourceChange } from './resource-changes.ts';
 export { namedResource, resourceChanges, type ResourceCommand } from './resource-changes.ts';
 export { selectorProblem, selects } from './selector.ts';
+export type { Requirement } from './since.ts';
 export * from './types.ts';
 export {
   brokerProblem,

@@ -24,14 +24,17 @@ import {
   importedResourceFields,
   tokenFields,
 } from '../state/index.ts';
+import { CLUSTER_VERSIONS } from '../version.ts';
 import type { RequestRef } from './proposal.ts';
+import { since } from './since.ts';
 export type { CommandResult } from '../state/index.ts';
 
-/** The version written into every entry. A member stops applying when it meets a higher one (hazard 36). */
-export const COMMAND_VERSION = 1;
+/** The highest version of an entry. A member stops applying when it meets a higher one (hazard 36). */
+export const COMMAND_VERSION = CLUSTER_VERSIONS.max;
 
 /** The payload of one log entry: a MessagePack map. */
 export interface CommandEnvelope {
+  /** The cluster version that a member must speak to apply the entry. */
   readonly version: number;
   /** Cluster time at the proposer, in ms. Applying the entry advances the state's time to it, never back. */
   readonly timeMs: number;
@@ -176,6 +179,8 @@ export const COMMANDS = {
   rebalance: {},
   /** Only adds to the history. Raft's own entries have no time, no principal, and not the name of their leader. */
   noteGroup: { event: { type: 'oneOf', of: GROUP_EVENTS }, member: { type: 'id' }, term: counter },
+  /** Every member has stated that it speaks this cluster version. */
+  raiseVersion: { to: counter },
   setPause: pauseFields,
   cancelMoves: { ...scopeFields, scope: { type: 'oneOf', of: ['all', 'broker', 'resource'] } },
   report: {
@@ -192,14 +197,14 @@ export const COMMANDS = {
   /** An operator gives up the log of a durable shard, by name. */
   abandonShard: { shard, expectedGeneration: { ...counter, nullable: true } },
   /** An operator makes a broker's copy the leader of a shard, although it is not in sync. */
-  adoptShard: {
+  adoptShard: since(2, {
     shard,
     broker,
     incarnation: counter,
     expectedGeneration: counter,
     /** What is lost, for people. */
     loss: text,
-  },
+  }),
   importPart: {
     importId: text,
     part: counter,

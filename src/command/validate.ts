@@ -88,6 +88,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'discardLayout':
     case 'rebalance':
     case 'noteGroup':
+    case 'raiseVersion':
     case 'setDrain':
     case 'endModes':
     case 'setCondition':

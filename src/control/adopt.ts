@@ -1,11 +1,9 @@
 import type { Assignment } from '../../placement/model/index.ts';
-import { adoptionProblem } from '../command/index.ts';
+import { adoptionProblem, requirementOf, versionRefusal } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
 import type { AssignmentRow, BrokerRow } from '../state/index.ts';
 import type { LeaderTerm } from './leader-term.ts';
-
-const MEMBER_TIMEOUT_MS = 1_000;
 
 /** Makes a copy that is not in sync the leader of a shard that no copy in sync can serve, and says what that loses. */
 export async function adopt(
@@ -15,7 +13,6 @@ export async function adopt(
 ): Promise<AdoptAnswer> {
   const { shard, from, dryRun, request, by } = params;
   const { state } = node;
-  await checkMembers(node);
   const problem = adoptionProblem(state, { shard, broker: from });
   if (problem !== null) throw new EvenkeelError(problem.code, problem.message);
   const row = state.assignments.get(shard) as AssignmentRow;
@@ -33,33 +30,19 @@ export async function adopt(
   const leaderRecords = leaderTerm.reports.offsets(shard)?.leaderOffset ?? null;
   const loss = lossText(row, from, copies, leaderRecords);
   const answer = { shard, from, generation, records: copies.get(from) ?? null, leaderRecords, loss };
+  const command = {
+    type: 'adoptShard',
+    shard,
+    broker: from,
+    incarnation,
+    expectedGeneration: generation,
+    loss,
+  } as const;
+  const tooEarly = versionRefusal(requirementOf(command), state.clusterVersion);
+  if (tooEarly !== null) throw tooEarly;
   if (dryRun) return { ...answer, revision: state.revision, written: false };
-  const { revision } = await leaderTerm.propose(
-    { type: 'adoptShard', shard, broker: from, incarnation, expectedGeneration: generation, loss },
-    request ?? undefined,
-    by,
-  );
+  const { revision } = await leaderTerm.propose(command, request ?? undefined, by);
   return { ...answer, revision, written: true };
-}
-
-/** A member stops at an entry that it cannot read. One that is away now says so when it returns, and can be upgraded. */
-async function checkMembers(node: ControlNode): Promise<void> {
-  const asked = node.raftStatus().members.map(async ({ id }) => {
-    try {
-      return (await node.askMember(id, 'node.commands', {}, MEMBER_TIMEOUT_MS)).includes('adoptShard')
-        ? []
-        : [id];
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-      return error.code === 'unknown_method' ? [id] : [];
-    }
-  });
-  const old = (await Promise.all(asked)).flat();
-  if (old.length > 0)
-    throw new EvenkeelError(
-      'refused',
-      `upgrade ${old.join(', ')} first: an older release cannot adopt a copy`,
-    );
 }
 
 function lossText(

@@ -1,6 +1,6 @@
 import { assignmentRow, splitShard } from '../../placement/model/index.ts';
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
-import { COMMANDS, type RowResult } from '../command/index.ts';
+import { type RowResult } from '../command/index.ts';
 import type {
   BlockedPlacement,
   Concerns,
@@ -59,7 +59,6 @@ export function serveOperators(
     findBroker(state, params.from);
     return adopt(leaderTerm(), node, params);
   });
-  node.serve('node.commands', async () => Object.keys(COMMANDS));
 }
 
 function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimings): Concerns {

@@ -51,6 +51,7 @@ interface Probe {
   readonly peer: string;
   /** Null if the peer did not reply. */
   readonly roundTripMs: number | null;
+  readonly release: string | null;
 }
 
 /** The sources, and the figures that take time to get. One scrape gets them once. */
@@ -74,7 +75,7 @@ export async function scrape(sources: Sources): Promise<Scrape> {
 function probe({ node, clock }: Sources, peer: string): Promise<Probe> {
   const beganAtMs = clock.now();
   return node.askMember(peer, 'node.status', {}, PROBE_MS).then(
-    () => ({ peer, roundTripMs: clock.now() - beganAtMs }),
-    () => ({ peer, roundTripMs: null }),
+    ({ version }) => ({ peer, roundTripMs: clock.now() - beganAtMs, release: version }),
+    () => ({ peer, roundTripMs: null, release: null }),
   );
 }

@@ -1,17 +1,19 @@
 import type { RaftNode } from '../../raft/index.ts';
 import {
   CAN_WAIT,
-  COMMAND_VERSION,
   commandProblem,
   decodeCommand,
   encodeCommand,
   entryLimit,
   MAX_STATE_BYTES,
   readEntry,
+  requirementOf,
+  versionRefusal,
   type Command,
   type CommandEnvelope,
   type Proposed,
   type ProposeOptions,
+  type Requirement,
 } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { Backoff } from '../platform/backoff.ts';
@@ -19,6 +21,7 @@ import type { Timer } from '../platform/clock.ts';
 import { decodeFrame, encodeStored } from '../platform/encoding/msgpack.ts';
 import { containsToken } from '../platform/text/secrets.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
+import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import type { ControlNode } from './control-node.ts';
 import type { DiskGuard } from './disk/guard.ts';
 import { fromRaft, NO_LEADER } from './errors.ts';
@@ -32,7 +35,7 @@ const BACKOFF = { firstMs: 50, maxMs: 1_000 };
 
 export interface ProposerParts {
   readonly node: LeadershipSource &
-    Pick<ControlNode, 'nodeId' | 'maxStateBytes' | 'clusterTimeMs' | 'activity'>;
+    Pick<ControlNode, 'nodeId' | 'maxStateBytes' | 'clusterTimeMs' | 'activity' | 'state' | 'readBarrier'>;
   readonly raft: Pick<RaftNode, 'propose'>;
   readonly peers: Pick<PeerCaller, 'call'>;
   readonly disks: Pick<DiskGuard, 'refusal'>;
@@ -64,6 +67,9 @@ export class Proposer {
     const endMs = clock.now() + options.deadlineMs;
     checkCommand(command);
     let data = this.#encode(command, options);
+    const requirement = requirementOf(command);
+    if (requirement.version > FIRST_CLUSTER_VERSION)
+      await this.#checkVersion(requirement, options.deadlineMs);
     /** Why the outcome is unknown: an earlier attempt may still take effect. */
     let unknown: SilentLeader | null = null;
     let backoff: Backoff | undefined;
@@ -117,6 +123,14 @@ export class Proposer {
     return encodeStored(await this.#proposeHere(entry, deadlineMs));
   }
 
+  async #checkVersion(requirement: Requirement, deadlineMs: number): Promise<void> {
+    const { state } = this.#node;
+    // This member may lag behind.
+    if (requirement.version > state.clusterVersion) await this.#node.readBarrier(deadlineMs);
+    const refusal = versionRefusal(requirement, state.clusterVersion);
+    if (refusal !== null) throw refusal;
+  }
+
   #checkSpace({ type }: Command): void {
     const refusal = CAN_WAIT.has(type) ? this.#disks.refusal() : null;
     if (refusal !== null) throw refusal;
@@ -125,7 +139,7 @@ export class Proposer {
   /** Encodes the entry with this member's cluster time. */
   #encode(command: Command, options: ProposeOptions): Uint8Array {
     const data = encodeCommand({
-      version: COMMAND_VERSION,
+      version: command.type === 'raiseVersion' ? command.to : requirementOf(command).version,
       timeMs: this.#timeMs(),
       wallMs: this.#wallMs(),
       request: options.request ?? null,

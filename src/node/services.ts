@@ -2,6 +2,8 @@ import type { Configuration } from '../../raft/index.ts';
 import type { BrokerServices } from './broker-services.ts';
 import type { DiskStatus } from './disk/watch.ts';
 import type { NoParams, OperatorServices } from './operator-services.ts';
+import type { Hold } from './version/hold.ts';
+import type { Statement } from './version/survey.ts';
 
 /** What an operator may do with one member. `by` is the principal, for the history. */
 export type MemberChange = { readonly by?: string } & (
@@ -104,8 +106,8 @@ export interface MemberServices {
   }) => Promise<{ readonly lines: readonly string[] }>;
   /** What is wrong with the member's TLS files. Only a member with TLS serves it. */
   'node.keys': (params: NoParams) => Promise<{ readonly problems: readonly string[] }>;
-  /** The types of commands that the member can apply. The first releases do not serve this. */
-  'node.commands': (params: NoParams) => Promise<readonly string[]>;
+  /** The member's release and cluster versions. It keeps `hold` unless it knows a later one. Not served by 0.1.0. */
+  'node.version': (params: { readonly hold: Hold }) => Promise<Statement>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

@@ -141,6 +141,9 @@ export class ClusterState implements StateView {
   get origin(): Origin {
     return this.#header.origin;
   }
+  get clusterVersion(): number {
+    return this.#header.clusterVersion;
+  }
   get hashAt(): { readonly index: number; readonly hash: string } {
     return this.#header.hashAt;
   }
@@ -325,6 +328,10 @@ export class ClusterState implements StateView {
 
   dropLayoutParts(): void {
     for (const part of this.layoutParts.rows.keys()) this.layoutParts.delete(part);
+  }
+
+  setClusterVersion(version: number): void {
+    this.#header.clusterVersion = version;
   }
 
   noteOrigin(known: Origin): void {

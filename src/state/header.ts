@@ -5,6 +5,7 @@ import {
   type Policy,
   type Stop,
 } from '../../placement/model/index.ts';
+import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import type { Origin } from './types.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */
@@ -27,6 +28,7 @@ export interface Header {
   /** The highest incarnation of any removed broker. A broker that is new to the state starts above it. */
   readonly incarnationFloor: number;
   readonly origin: Origin;
+  readonly clusterVersion: number;
   readonly hashAt: { readonly index: number; readonly hash: string };
 }
 
@@ -43,5 +45,6 @@ export const EMPTY_HEADER: Header = {
   stops: [],
   incarnationFloor: 0,
   origin: {},
+  clusterVersion: FIRST_CLUSTER_VERSION,
   hashAt: { index: 0, hash: '0000000000000000' },
 };

@@ -182,6 +182,8 @@ export interface StateView {
   /** The pauses of brokers and resources, and the cancellations, the oldest first. */
   readonly stops: readonly Stop[];
   readonly origin: Origin;
+  /** Every member speaks this version, and the log has nothing of a higher one. It never falls. */
+  readonly clusterVersion: number;
   /** The size of all rows in MessagePack. A snapshot has at most this size. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */

@@ -15,3 +15,4 @@ export type { StagedImportItem } from './rpc/methods/import.ts';
 export { prepareListeners, type ListenerConfig, type ListenerSettings, type TlsConfig } from './listeners.ts';
 export type { ResourceChangeItem } from './rpc/resource-writes.ts';
 export type { PreviewItem } from './rpc/preview.ts';
+export { statingVersions } from './peer/versions.ts';

@@ -15,6 +15,8 @@ export type Field = Shape & {
   readonly derived?: string;
   /** A row may lack the field. The key is then absent, never `undefined`. */
   readonly optional?: true;
+  /** The cluster version that brought this optional field. Below it, a command that has the field is refused. */
+  readonly since?: number;
 };
 
 /** The type of a field, with its bounds. */

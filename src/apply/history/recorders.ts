@@ -38,6 +38,9 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   discardLayout: ({ state }) => [{ event: 'layout_discarded', detail: ['layout', state.layout?.id ?? 0] }],
   rebalance: () => [{ event: 'rebalance' }],
   noteGroup: ({ command: { event, member, term } }) => [{ event, detail: ['member', member, term] }],
+  raiseVersion: ({ command }) => [
+    { event: 'version_raised', detail: ['fields', 'version', '', String(command.to)] },
+  ],
   abandonShard: ({ command: { shard } }) => [{ event: 'shard_abandoned', shard, detail: ['emptied'] }],
   adoptShard: ({ command: { shard, broker, loss } }) => [
     { event: 'shard_adopted', shard, brokers: [broker], detail: ['given', loss] },

@@ -1,4 +1,4 @@
-import { VERSION } from '../../version.ts';
+import { CLUSTER_VERSIONS, VERSION } from '../../version.ts';
 import { CALL_ERRORS } from '../../wire/index.ts';
 import { counter, gauge, histogram, LATENCY_BUCKETS, MS_PER_SECOND } from '../metric.ts';
 
@@ -10,6 +10,17 @@ export const RAFT_METRICS = [
     'Always 1. The labels name the release, the runtime and the cluster',
     ({ node }) => [[{ version: VERSION, node_version: process.version, cluster_id: node.clusterId }, 1]],
     { version: [], node_version: [], cluster_id: [] },
+  ),
+  gauge('cluster_version', 'The version of the cluster', ({ node }) => node.state.clusterVersion),
+  gauge(
+    'cluster_version_max',
+    'The highest cluster version that this node speaks',
+    () => CLUSTER_VERSIONS.max,
+  ),
+  gauge(
+    'cluster_mixed_releases',
+    '1 if a member that answers runs another release than this node',
+    ({ peers }) => Number(peers.some(({ release }) => release !== null && release !== VERSION)),
   ),
   gauge('raft_term', 'Current term', ({ raft }) => raft.term),
   gauge('raft_is_leader', '1 if this node is the leader', ({ raft }) => Number(raft.role === 'leader')),

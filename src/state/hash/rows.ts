@@ -6,6 +6,7 @@ import {
   type FieldTable,
   type RowOf,
 } from '../../../placement/model/index.ts';
+import { FIRST_CLUSTER_VERSION } from '../../version.ts';
 import { blockHasherOf, rowHasherOf, type Plain } from './hash.ts';
 import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from '../types.ts';
 
@@ -33,7 +34,7 @@ function remembered<T extends object>(toCanonical: (value: T) => Plain): (value:
 }
 
 type Nested = 'policy' | 'layout' | 'events';
-type Optional = 'stops' | 'origin';
+type Optional = 'stops' | 'origin' | 'clusterVersion';
 
 /** Returns the state's header with its nested values in canonical form. */
 export function canonicalHeader<Header extends Pick<StateView, Nested | Optional>>({
@@ -42,6 +43,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
   events,
   stops,
   origin,
+  clusterVersion,
   ...rest
 }: Header): Omit<Header, Nested | Optional> & Record<Nested, Plain> {
   return {
@@ -51,6 +53,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
     events: headerValue(events),
     ...(stops.length > 0 && { stops: stops.map(stopRow) }),
     ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
+    ...(clusterVersion > FIRST_CLUSTER_VERSION && { clusterVersion }),
   };
 }
 

@@ -1,5 +1,6 @@
 import { compareStrings, resourceKey } from '../../../placement/model/index.ts';
 import { encodeStored } from '../../platform/encoding/msgpack.ts';
+import { FIRST_CLUSTER_VERSION } from '../../version.ts';
 import type { ClusterState } from '../cluster-state.ts';
 import { columnWriterOf } from './columns.ts';
 import type { Plain } from '../hash/hash.ts';
@@ -10,7 +11,9 @@ import { inShardOrder } from '../tables/shard-order.ts';
 import { assignmentRowFields, type AssignmentRow, type LayoutPart } from '../types.ts';
 
 /** Raise this with every change of the format. A member refuses a snapshot of a later version. */
-export const SNAPSHOT_VERSION = 3;
+export const SNAPSHOT_VERSION = 4;
+/** The format at the first cluster version, whose members read no later one. Its header lacks `clusterVersion`. */
+const FIRST_CLUSTER_FORMAT = 3;
 /** The keys of every snapshot. `tokens` and `history` follow them, up to the last that has rows. */
 export const SNAPSHOT_KEYS = 9;
 
@@ -26,6 +29,7 @@ const assignmentColumns = columnWriterOf(assignmentRowFields);
  */
 export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
   return encode({
+    format: state.clusterVersion === FIRST_CLUSTER_VERSION ? FIRST_CLUSTER_FORMAT : SNAPSHOT_VERSION,
     header: canonicalHeader(state.header),
     history: state.history.list(),
     tokens: [...state.tokens.values()],
@@ -40,6 +44,7 @@ export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
 }
 
 interface Captured {
+  readonly format: number;
   readonly header: Plain;
   readonly history: HistoryRow[];
   readonly tokens: Row<ClusterState['tokens']>[];
@@ -57,7 +62,7 @@ type Row<Table> = Table extends ReadonlyMap<unknown, infer R> ? R : never;
 function* encode(rows: Captured): Generator<Uint8Array, void> {
   const { brokers, resources, sessions, answers, imports, tokens, history } = rows;
   const keys = SNAPSHOT_KEYS + 1 + [tokens, history].findLastIndex(({ length }) => length > 0);
-  yield joined([mapHeader(keys), ...['version', SNAPSHOT_VERSION, 'header', rows.header].map(packed)]);
+  yield joined([mapHeader(keys), ...['version', rows.format, 'header', rows.header].map(packed)]);
   brokers.sort((x, y) => compareStrings(x.id, y.id));
   yield* list('brokers', brokers, canonicalBroker);
   const keyed = resources.map((row) => ({ key: resourceKey(row), row }));

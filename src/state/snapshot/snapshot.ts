@@ -1,4 +1,5 @@
 import { EvenkeelError, newerFormat } from '../../errors.ts';
+import { FIRST_CLUSTER_VERSION } from '../../version.ts';
 import { ClusterState } from '../cluster-state.ts';
 import { asInteger, Fields } from '../read/fields.ts';
 import type { Header } from '../header.ts';
@@ -150,6 +151,7 @@ function readHeader(f: Fields): Header {
     stops: f.has('stops') ? f.list('stops', readStop) : [],
     incarnationFloor: f.integer('incarnationFloor'),
     origin: f.has('origin') ? f.read('origin', readOrigin) : {},
+    clusterVersion: f.has('clusterVersion') ? f.integer('clusterVersion') : FIRST_CLUSTER_VERSION,
     hashAt: { index: hashAt.integer('index'), hash: hashAt.string('hash') },
   };
   hashAt.end();

@@ -38,6 +38,7 @@ export const MAJOR_EVENTS = [
   'imported',
   'shard_abandoned',
   'shard_adopted',
+  'version_raised',
   'layout_approved',
   'layout_discarded',
   'rebalance',

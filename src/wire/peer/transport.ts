@@ -19,6 +19,7 @@ import type { HelloFrame, PeerIdentity, RequestFrame, Roster } from './codec.ts'
 import { FirstProbe } from './first-probe.ts';
 import { PeerLink } from './link.ts';
 import { listenTls, netTo, type PeerTls } from './tls.ts';
+import { versionMismatch } from './versions.ts';
 
 /** Far more than the lanes of the largest group need if all its members share one address. */
 const MAX_CONNECTIONS_PER_ADDRESS = 512;
@@ -46,6 +47,8 @@ export interface PeerTransportOptions {
   readonly onRefused?: (refused: Refused) => void;
   /** Whether this member starts with a log, so that `configure` will tell which members were removed. */
   readonly hasLog?: boolean;
+  /** The cluster version that this member has applied. Without it, every release is let in. */
+  readonly clusterVersion?: () => number;
 }
 
 /** Runs one method for a peer. A rejection crosses the wire as code, message and data. */
@@ -331,13 +334,20 @@ export class PeerTransport implements Transport {
         `${memberId} runs at the address of ${expected}: check the addresses in --members`,
       );
     }
-    return this.#admission.refusal(identity, roster);
+    return this.#refusal(identity, roster);
+  }
+
+  #refusal(identity: PeerIdentity, roster: Roster | null): EvenkeelError | null {
+    const refusal = this.#admission.refusal(identity, roster);
+    // A stranger of a release that cannot follow must not become an applicant.
+    if (refusal !== null && refusal.code !== 'not_member') return refusal;
+    return versionMismatch(identity, this.#options.clusterVersion?.() ?? 0) ?? refusal;
   }
 
   /** Another member has said hello. Returns why it is not let in, or `null`. */
   #greeted(hello: HelloFrame): EvenkeelError | null {
     if (hello.clusterId === this.#options.self.clusterId) this.#learn(hello.roster, hello.memberId);
-    const refusal = this.#admission.refusal(hello, hello.roster) ?? this.#admitBeside(hello);
+    const refusal = this.#refusal(hello, hello.roster) ?? this.#admitBeside(hello);
     if (refusal?.code === 'not_member') this.#admission.note(hello);
     return refusal;
   }

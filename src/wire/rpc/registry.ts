@@ -16,11 +16,13 @@ import { SESSION_METHODS } from './methods/session.ts';
 import { SHARD_METHODS } from './methods/shard.ts';
 import type { z } from 'zod';
 import type { RpcMethod } from './method.ts';
+import { VERSION_METHODS } from './methods/version.ts';
 import { WATCH_METHODS } from './methods/watch.ts';
 
 const ADMIN_METHODS = [
   ...CLUSTER_METHODS,
   ...HEALTH_METHODS,
+  ...VERSION_METHODS,
   ...RAFT_METHODS,
   ...MEMBER_METHODS,
   ...BROKER_METHODS,

@@ -65,6 +65,7 @@ export function otherCommands({ state }: Harness, n: number): (Command | Command
     { type: 'setPause', ...stop, forMs, reason: 'a test' },
     { type: 'cancelMoves', ...stop },
     { type: 'noteGroup', event: 'leader_elected', member: 'n1', term: n },
+    { type: 'raiseVersion', to: 2 },
     { type: 'abortImport', importId: state.stagedImports[0]?.importId ?? 'none' },
     { type: 'createToken', token: { ...token, createdAtMs: n, expiresAtMs: forMs } },
     { type: 'revokeToken', name: broker },

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { EvenkeelError } from '../../../src/errors.ts';
 import { worded } from '../../../src/views/index.ts';
 import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
@@ -19,8 +18,9 @@ async function values(w: LoadedWorld): Promise<string[]> {
 }
 
 /** The follower has two of three records, and the leader is gone. */
-async function withLostLeader() {
+async function withLostLeader(version = 2) {
   const w = await LoadedWorld.start(2, { replicationFactor: 2 });
+  w.quorum.write({ type: 'raiseVersion', to: version }, { deadlineMs: 1 });
   w.quorum.wallNow = () => Math.floor(w.world.nowMs);
   const { leader, replicas } = w.rows[0]!;
   const follower = replicas.find((id) => id !== leader)!;
@@ -63,6 +63,7 @@ describe('the adoption of a copy', () => {
 
   it('takes back the copy that a move has dropped', async () => {
     const w = await LoadedWorld.start(2, { replicationFactor: 1 }, { settleMs: 0 });
+    w.quorum.write({ type: 'raiseVersion', to: 2 }, { deadlineMs: 1 });
     const from = w.rows[0]!.leader;
     await append(w, 'a', 'b');
     await w.write({ type: 'setDrain', broker: from, drain: true });
@@ -83,11 +84,8 @@ describe('the adoption of a copy', () => {
     await expect(adopt(w, follower)).rejects.toThrow(`${leader} has all records`);
   });
 
-  it('is refused while a member could not apply it', async () => {
-    const { w, follower } = await withLostLeader();
-    w.nodes
-      .get('n2')!
-      .node.serve('node.commands', () => Promise.reject(new EvenkeelError('unknown_method', '')));
-    await expect(adopt(w, follower)).rejects.toThrow('upgrade n2 first');
+  it('is refused at cluster version 1, as a dry run too', async () => {
+    const { w, follower } = await withLostLeader(1);
+    await expect(adopt(w, follower, { dryRun: true })).rejects.toMatchObject({ code: 'upgrade_required' });
   });
 });

@@ -111,6 +111,7 @@ const COMMANDS: readonly Command[] = [
     expectedGeneration: 9,
     loss: 'some',
   },
+  { type: 'raiseVersion', to: 2 },
   { type: 'abandonShard', shard: 'stream:s/0', expectedGeneration: 9 },
   {
     type: 'importPart',

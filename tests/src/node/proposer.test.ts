@@ -317,7 +317,7 @@ describe('a forwarded command', () => {
     // A frame from which a decoder would build a function.
     const record = Uint8Array.from([0xd4, 0x72, 0x40, 0x91, 0xa1, 0x61, 1]);
     await expect(leader.accept(record, 500)).rejects.toThrow(/extension/);
-    await expect(codeOf(leader.accept(forwarded({ version: 2 }), 500))).resolves.toBe('newer_format');
+    await expect(codeOf(leader.accept(forwarded({ version: 99 }), 500))).resolves.toBe('newer_format');
     await expect(codeOf(leader.accept(forwarded({ inTerm: 3 }), 500))).resolves.toBe('protocol_error');
     const command = { type: 'abandonShard', shard: 'nonsense', expectedGeneration: null };
     await expect(codeOf(leader.accept(forwarded({ command }), 500))).resolves.toBe('invalid_argument');

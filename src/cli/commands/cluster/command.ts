@@ -43,7 +43,10 @@ export function defineCluster(noun: CliCommand, environment: CliEnvironment): vo
       return { data: status, text: (wide) => statusText(status, wide) };
     },
   );
-  noun.lazily(async () => (await import('./health.ts')).addHealth(noun, environment));
+  noun.lazily(async () => {
+    (await import('./health.ts')).addHealth(noun, environment);
+    (await import('./version.ts')).addVersion(noun, environment);
+  });
 }
 
 function statusText(

@@ -9,6 +9,7 @@ import { certificateChecks } from '../health/certificates.ts';
 import { historyChecks } from '../health/history.ts';
 import { rulesChecks, zoneChecks } from '../health/rules.ts';
 import { tokenChecks } from '../health/tokens.ts';
+import { versionChecks } from '../health/versions.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
 /** The check of the state's size fails above this, %. */
@@ -45,11 +46,12 @@ const health = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
-    const [members, disks, certificates, history, concerns] = await Promise.all([
+    const [members, disks, certificates, history, versions, concerns] = await Promise.all([
       askMembers(context),
       askDisks(context),
       certificateChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
       historyChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
+      versionChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
       askConcerns(context),
     ]);
     const { node } = context;
@@ -63,6 +65,7 @@ const health = defineRead({
       sizeCheck(node),
       ...certificates,
       ...history,
+      ...versions,
       ...tokenChecks(node.state, context.clock.wallNow()),
       ...(unknownChecks(node, noQuorum === null) ?? (await stateChecks(context, concerns))),
     ];

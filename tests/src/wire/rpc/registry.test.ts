@@ -29,6 +29,11 @@ beforeAll(async () => {
   admin.node.serve('placement.plan', async () => planFile(empty));
   admin.node.serve('raft.transfer', async () => ({ from: 'n2', to: 'n1', term: 3 }));
   admin.node.serve('member.change', async ({ id }) => ({ id, changed: true, warning: null }));
+  admin.node.serve('node.version', async ({ hold }) => ({
+    release: '0.2.0',
+    speaks: { min: 1, max: 2 },
+    hold,
+  }));
   admin.node.serve('raft.snapshot', async () => ({ id: 'n1', index: 5 }));
   admin.node.serve('broker.contacts', async () => ({ nowMs: 0, brokers: [] }));
   admin.node.serve('cluster.concerns', async () => NO_CONCERNS);
@@ -96,6 +101,10 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'member.update': { id: 'n1', address: '10.0.0.9:7501' },
   'raft.transfer': { to: 'n1' },
   'raft.snapshot': {},
+  'cluster.version': {},
+  'cluster.version.hold': {},
+  'cluster.version.release': {},
+  'cluster.version.raise': {},
   'broker.list': { deadlineMs: 1_000 },
   'broker.show': { id: 'b1' },
   'broker.canStop': { id: 'b1' },

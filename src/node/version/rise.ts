@@ -1,0 +1,77 @@
+import { EvenkeelError } from '../../errors.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { CLUSTER_VERSIONS } from '../../version.ts';
+import type { ControlNode } from '../control-node.ts';
+import { holdsAt, type HoldFile } from './hold.ts';
+import { commonVersion, surveyVersions } from './survey.ts';
+
+/** The waits between two surveys. They start again with each new leader. */
+const BACKOFF = { firstMs: 50, maxMs: 1_000 };
+const SURVEY_TIMEOUT_MS = 1_000;
+const WRITE_DEADLINE_MS = 10_000;
+
+interface Parts {
+  readonly node: ControlNode;
+  readonly holds: HoldFile;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Surveys the members for as long as the cluster is below this release's version. That spreads a hold to all of them.
+ * The leader raises the version once every member can follow and none knows a hold.
+ *
+ * @returns a function that ends this
+ */
+export function raiseWhenPossible(parts: Parts): () => void {
+  const { node, clock } = parts;
+  const backoff = new Backoff(BACKOFF);
+  let timer: Timer | null = null;
+  let isBusy = false;
+  let isStopped = false;
+  const cancel = (): void => {
+    if (timer !== null) clock.clearTimeout(timer);
+  };
+  const look = async (): Promise<void> => {
+    if (isBusy || isStopped || node.state.clusterVersion >= CLUSTER_VERSIONS.max) return;
+    cancel();
+    isBusy = true;
+    try {
+      await surveyAndRaise(parts);
+    } catch (error) {
+      // The next survey tries again.
+      if (!(error instanceof EvenkeelError)) throw error;
+    } finally {
+      isBusy = false;
+    }
+    if (!isStopped) timer = clock.setTimeout(() => unawaited(look()), backoff.next());
+  };
+  const unsubscribe = node.onLeadership(({ established }) => {
+    if (!established) return;
+    backoff.reset();
+    unawaited(look());
+  });
+  unawaited(look());
+  return () => {
+    isStopped = true;
+    unsubscribe();
+    cancel();
+  };
+}
+
+async function surveyAndRaise({ node, holds, logger }: Parts): Promise<void> {
+  const { established, term, leaderId } = node.leadership();
+  if (leaderId === null) return;
+  const survey = await surveyVersions(node, SURVEY_TIMEOUT_MS, holds.hold);
+  const hold = await holds.merge(survey.hold);
+  const from = node.state.clusterVersion;
+  const to = commonVersion(survey);
+  if (!established || to === null || to <= from || holdsAt(hold, from)) return;
+  const asked = new Set(survey.members.map(({ id }) => id));
+  if (node.raftStatus().members.some(({ id }) => !asked.has(id))) return;
+  await node.propose({ type: 'raiseVersion', to }, { deadlineMs: WRITE_DEADLINE_MS, inTerm: term });
+  logger.info({ from, to }, 'raised the cluster version');
+}

@@ -1,0 +1,25 @@
+import { holdsAt, obstacles, surveyVersions, type ControlNode } from '../../../node/index.ts';
+
+/**
+ * Returns a line while an upgrade is under way or the version is on hold. It passes, because the cluster works as usual,
+ * and because an upgrade waits for health before each next node.
+ */
+export async function versionChecks(
+  node: ControlNode,
+  timeoutMs: number,
+): Promise<{ name: string; ok: boolean; detail: string }[]> {
+  const survey = await surveyVersions(node, timeoutMs);
+  const version = node.state.clusterVersion;
+  const answered = survey.members.filter(({ speaks }) => speaks !== null);
+  const isMixed = new Set(answered.map(({ release }) => release)).size > 1;
+  const canRise = answered.some(({ speaks }) => (speaks?.max ?? 0) > version);
+  const isHeld = holdsAt(survey.hold, version);
+  if (!isMixed && !canRise && !isHeld) return [];
+  const releases = answered.map(({ id, release }) => `${id} ${release}`).join(', ');
+  const findings = [
+    `the cluster is ${isHeld ? 'held ' : ''}at version ${version}`,
+    ...(isMixed ? [`members run mixed releases (${releases})`] : []),
+    ...(canRise ? obstacles(survey, version) : []),
+  ];
+  return [{ name: 'versions', ok: true, detail: `${findings.join('; ')} (docs/guides/upgrade.md)` }];
+}

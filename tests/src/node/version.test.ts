@@ -1,0 +1,113 @@
+import { expect, it } from 'vitest';
+import { AdminClient } from '../../../src/client/index.ts';
+import { EvenkeelError } from '../../../src/errors.ts';
+import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+
+const IDS = ['n1', 'n2', 'n3'];
+const ADOPTION = {
+  type: 'adoptShard',
+  shard: 'stream:s/0',
+  broker: 'b1',
+  incarnation: 1,
+  expectedGeneration: 1,
+  loss: '',
+} as const;
+
+const versionOf = (life: ServerLife) => life.node?.node.state.clusterVersion;
+
+/** Three nodes. Only n1 is started with a hold. */
+async function held() {
+  const w = new ServerWorld();
+  const lives = IDS.map((id) => w.begin(id, id === 'n1' ? { holdClusterVersion: 1 } : {}));
+  await w.until('a leader', () => w.leader(lives) !== undefined);
+  await w.advance(5_000);
+  const process = w.process('client');
+  const client = new AdminClient({
+    net: w.network.netOf(process),
+    clock: process.clock,
+    endpoints: IDS.map((id) => `${id}:7401`),
+  });
+  const call: AdminClient['call'] = (method, ...params) => w.outcome(client.call(method, ...params));
+  return { w, lives, call };
+}
+
+it('a new cluster starts at the version of this release, with no revision', async () => {
+  const w = new ServerWorld();
+  const lives = await w.quorum();
+  await w.until('the rise', () => lives.every((life) => versionOf(life) === 2), 500);
+  expect(lives[0].running.node.state.revision).toBe(0);
+});
+
+it('a newer command is refused on every member, and reaches no log, until the version is raised', async () => {
+  const { w, lives, call } = await held();
+  const propose = (life: ServerLife) => w.outcome(life.running.node.propose(ADOPTION, { deadlineMs: 1_000 }));
+  const { lastIndex } = await call('raft.status');
+  for (const life of lives) {
+    await expect(propose(life)).rejects.toMatchObject({
+      code: 'upgrade_required',
+      message: expect.stringContaining('adoptShard needs cluster version 2, and the cluster is at 1'),
+      data: { needs: 2, clusterVersion: 1 },
+    });
+  }
+  expect(await call('raft.status')).toMatchObject({ lastIndex });
+  await call('resource.create', { name: 's', shards: 1 });
+  expect(await call('cluster.version.raise')).toMatchObject({ version: 2, held: false });
+  for (const life of lives) await expect(propose(life)).rejects.toMatchObject({ code: 'not_found' });
+  expect(JSON.stringify(await call('history.list'))).toContain('version_raised');
+});
+
+it('a hold spreads, and outlives restarts and the member that was given it', async () => {
+  const { w, lives, call } = await held();
+  await call('member.remove', { id: 'n1' });
+  for (const life of lives) w.kill(life);
+  const rest = [w.begin('n2'), w.begin('n3')];
+  await w.advance(10_000);
+  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 2 });
+  await call('cluster.version.release');
+  await w.until('the rise', () => rest.every((life) => versionOf(life) === 2));
+});
+
+it('with a member down, raising is refused and a release waits for it', async () => {
+  const { w, lives, call } = await held();
+  w.kill(lives[2]!);
+  await w.advance(5_000);
+  await expect(call('cluster.version.raise')).rejects.toMatchObject({
+    code: 'refused',
+    message: 'the cluster stays at version 1: n3 does not answer: start it, or remove it',
+  });
+  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: null });
+  await call('cluster.version.release');
+  await w.advance(5_000);
+  expect(await call('cluster.version')).toMatchObject({ version: 1, held: false });
+  const back = w.begin('n3');
+  await w.until('the rise', () => versionOf(back) === 2);
+});
+
+it('a learner that is down keeps the version from rising', async () => {
+  const { w, call } = await held();
+  const learner = w.begin('n4', { initialClusterState: 'existing' }, [...IDS, 'n4']);
+  await w.advance(2_000);
+  await call('member.add', { id: 'n4', promote: false });
+  await w.until('the learner', () => learner.node !== null);
+  w.kill(learner);
+  await call('cluster.version.release');
+  await w.advance(5_000);
+  await expect(call('cluster.version.raise')).rejects.toThrow(EvenkeelError);
+  expect(await call('cluster.version')).toMatchObject({ version: 1 });
+});
+
+it('the version comes back from a snapshot, and health shows a hold', async () => {
+  const { w, lives, call } = await held();
+  const { checks } = await call('cluster.health');
+  expect(checks).toContainEqual({
+    name: 'versions',
+    ok: true,
+    detail: expect.stringContaining('held at version 1'),
+  });
+  await call('cluster.version.raise');
+  await call('raft.snapshot', { member: 'n1' });
+  for (const life of lives) w.kill(life);
+  const alone = w.begin('n1', { holdClusterVersion: 1 });
+  await w.until('its start', () => alone.node !== null);
+  expect(versionOf(alone)).toBe(2);
+});
