@@ -92,7 +92,7 @@ const release = defineWrite({
 const raise = defineWrite({
   role: 'admin',
   name: 'cluster.version.raise',
-  summary: 'Raises the version of the cluster to the highest that every member speaks, even if it is held',
+  summary: 'Raises the version of the cluster to the highest that every member speaks, even during a hold',
   params: {},
   answer,
   http: { verb: 'POST', path: '/cluster/version/raise' },
