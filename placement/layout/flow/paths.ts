@@ -6,7 +6,8 @@ import { isFree } from './problem.ts';
 
 /**
  * Finds augmenting paths of tight arcs, and moves seats along them. Node `b` is a broker, and node `width + c`
- * is cell `c`. Nodes take turns, one seat each, so a search costs little where paths are plenty.
+ * is cell `c`. Nodes take turns, one seat each, so a search costs little where paths are plenty. Brokers get
+ * every other turn: with many resources the cells would crowd them out.
  *
  * A seat reaches all its successors at once. A path therefore has no shortcut, and the costs of two moves of
  * one shard add up (Murota, Discrete Convex Analysis, the unique-min condition).
@@ -19,7 +20,8 @@ export class Paths {
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
   readonly #offers: Offers;
-  #queue: number[] = [];
+  #brokerQueue: number[] = [];
+  #cellQueue: number[] = [];
   /** The brokers that the last turn reached. */
   #arrivals: number[] = [];
   #phase = 0;
@@ -55,16 +57,18 @@ export class Paths {
    */
   augment(giver: number, choose: (brokers: readonly number[]) => number): number {
     const { width } = this.#network;
-    this.#queue = [];
+    const brokers: number[] = (this.#brokerQueue = []);
+    const cells: number[] = (this.#cellQueue = []);
     this.#reachBroker(giver, NONE);
-    for (const node of this.#queue) {
+    for (let b = 0, c = 0; b < brokers.length || c < cells.length;) {
+      const node = c === cells.length || (b < brokers.length && b <= c) ? brokers[b++]! : cells[c++]!;
       if (this.#arrivals.length > 0) this.#arrivals = [];
       if (node < width) this.#turnOfBroker(node);
       else this.#turnOfCell(node - width);
-      if (this.#untried[node]! > 0) this.#queue.push(node);
+      if (this.#untried[node]! > 0) this.#enqueue(node);
       const taker = choose(this.#arrivals);
       if (taker === NONE) continue;
-      for (const reached of this.#queue) this.#reachedIn[reached] = 0;
+      for (const queue of [brokers, cells]) for (const reached of queue) this.#reachedIn[reached] = 0;
       this.#moveTo(taker);
       return taker;
     }
@@ -75,7 +79,11 @@ export class Paths {
     this.#reachedIn[node] = this.#phase;
     this.#via[node] = via;
     this.#untried[node] = items;
-    this.#queue.push(node);
+    this.#enqueue(node);
+  }
+
+  #enqueue(node: number): void {
+    (node < this.#network.width ? this.#brokerQueue : this.#cellQueue).push(node);
   }
 
   #reachBroker(b: number, via: number): void {
