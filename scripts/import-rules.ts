@@ -17,6 +17,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   upgrade: 'errors platform raft placement state log',
   apply: 'errors raft placement state command upgrade',
   'cluster-file': 'errors platform placement state command',
+  kafka: 'errors platform placement command',
   client: 'errors platform raft placement protocol',
   broker: 'errors platform raft placement protocol client upgrade',
   node: 'errors platform raft placement protocol state watch command version',
@@ -24,7 +25,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   control: 'errors platform raft placement protocol state watch command node',
   wire: 'errors platform raft placement protocol state watch command node access views cluster-file upgrade version',
   metrics: 'platform raft state command node access views control placement wire version',
-  cli: 'errors platform raft placement protocol state command apply log node access views cluster-file wire client broker upgrade version',
+  cli: 'errors platform raft placement protocol state command apply log node access views cluster-file kafka wire client broker upgrade version',
   sim: 'errors platform raft placement protocol state command node cluster-file wire log control broker config server',
 };
 

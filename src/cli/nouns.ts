@@ -108,6 +108,11 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./commands/placement/offline.ts')).defineSimulate,
   },
   {
+    name: 'kafka',
+    summary: "plan reassignments for Apache Kafka from the output of Kafka's tools",
+    load: async () => (await import('./commands/kafka/command.ts')).defineKafka,
+  },
+  {
     name: 'doctor',
     summary: 'check the data directory of a stopped node or broker, without changing it',
     load: async () => (await import('./commands/cluster/doctor.ts')).defineDoctor,

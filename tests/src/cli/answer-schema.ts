@@ -18,6 +18,24 @@ const profile = z
 const paused = z.boolean().describe('whether placement is paused');
 const resourceChanges = [answerOf('resources.apply').partial().meta({ id: 'ResourceChanges' })];
 
+const kafkaNotes = z
+  .array(z.object({ code: z.string(), detail: z.string(), names: z.array(z.string()) }))
+  .describe('what the operator should know; each code is stable');
+const kafkaRow = z.looseObject({});
+const kafkaSpreads = { leaderSpread: count, copySpread: count, leaderSpreadAfterFailure: count };
+const kafkaFigures = z.object({
+  ...kafkaSpreads,
+  topicLeaderSpread: count,
+  topicCopySpread: count,
+  rackViolations: count.nullable(),
+});
+const kafkaCost = z.object({
+  partitions: count,
+  leaderChanges: count,
+  copies: count,
+  bytes: count.nullable(),
+});
+
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   history: [answerOf('history.list')],
@@ -40,6 +58,35 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
     }),
   ],
   import: [answerOf('import.commit'), answerOf('import.list'), answerOf('import.abort')],
+  'kafka assign': [
+    z.object({ replicaAssignment: z.string(), replicas: z.array(z.array(count)), notes: kafkaNotes }),
+  ],
+  'kafka levels': [
+    z.object({
+      topics: z.array(kafkaRow).describe('the worst first'),
+      brokers: z.array(kafkaRow),
+      rackViolations: z.array(kafkaRow).nullable().describe('null without racks'),
+      ...kafkaSpreads,
+      notes: kafkaNotes,
+    }),
+  ],
+  'kafka plan': [
+    z.object({
+      topics: count,
+      partitions: count,
+      before: kafkaFigures,
+      after: kafkaFigures,
+      brokers: z.array(kafkaRow),
+      changes: kafkaCost,
+      lowerBound: kafkaCost.pick({ leaderChanges: true, copies: true }),
+      elections: count.describe('partitions that need only an election'),
+      batches: z.array(kafkaCost.extend({ kind: z.enum(['reorder', 'restore', 'copy']) })),
+      zonePolicy: z.string(),
+      prices: z.array(kafkaRow).describe('of the zone policies, if the racks differ in size'),
+      notes: kafkaNotes,
+      files: z.array(z.string()).describe('the names of the files in --out'),
+    }),
+  ],
   'move cancel': [answerOf('move.cancel'), answerOf('move.cancelAll')],
   'move list': [answerOf('move.list').extend({ paused })],
   'placement levels': [answerOf('placement.levels').extend({ paused })],

@@ -34,6 +34,11 @@ const FILES = {
   'lopsided.json': JSON.stringify(LOPSIDED),
   'resources.yaml':
     'resources:\n  - { name: orders, shards: 4, replicationFactor: 2 }\n  - { name: logs, shards: 1, labels: { env: test } }\n',
+  'topics.txt': [
+    'Topic: orders PartitionCount: 2 ReplicationFactor: 2 Configs:',
+    'Topic: orders Partition: 0 Leader: 1 Replicas: 1,2 Isr: 1,2',
+    'Topic: orders Partition: 1 Leader: 1 Replicas: 1,3 Isr: 1,3',
+  ].join('\n'),
   'events.json': '[{"drain": "b22"}]',
   'broken.json': '{"version": 1, "brokers": [{"name": "b1"}], "resources": []}',
 };

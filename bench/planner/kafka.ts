@@ -1,0 +1,81 @@
+/**
+ * Reads, plans and writes a reassignment for a large Kafka cluster, as `evenkeel kafka plan --out` does. Some brokers
+ * are new, and one is removed.
+ *   npm run bench -- kafka [--partitions 200000] [--brokers 200] [--new 20] [--topic-sizes 6,12,24] [--only leaders|remove]
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { filesOf, ONLY, planReassignment, readTopics, summaryOf, writePlan } from '../../src/kafka/index.ts';
+import { readTextFile } from '../../src/platform/encoding/text-file.ts';
+
+const RACKS = 3;
+
+const { values } = parseArgs({
+  options: {
+    partitions: { type: 'string', default: '200000' },
+    brokers: { type: 'string', default: '200' },
+    new: { type: 'string', default: '20' },
+    'topic-sizes': { type: 'string', default: '6,12,24,48,100,250' },
+    only: { type: 'string' },
+  },
+});
+const brokers = Number(values.brokers);
+const topicSizes = values['topic-sizes'].split(',').map(Number);
+const only = ONLY.find((each) => each === values.only);
+
+/** Each topic goes round the old brokers from a start of its own, with a replica on each rack. */
+function describeText(partitions: number): string {
+  const perRack = Math.floor((brokers - Number(values.new)) / RACKS);
+  const lines: string[] = [];
+  for (let topic = 0, left = partitions; left > 0; topic++) {
+    const count = Math.min(left, topicSizes[topic % topicSizes.length]!);
+    lines.push(`Topic: topic-${topic}\tPartitionCount: ${count}\tReplicationFactor: ${RACKS}\tConfigs: `);
+    for (let partition = 0; partition < count; partition++) {
+      const first = topic * 7_919 + partition;
+      const replicas = Array.from({ length: RACKS }, (_, i) => {
+        const inRack = (Math.floor(first / RACKS) + i * (topic + Math.floor(partition / perRack))) % perRack;
+        return inRack * RACKS + ((first + i) % RACKS);
+      });
+      const fields = `Leader: ${replicas[0]}\tReplicas: ${replicas.join()}\tIsr: ${replicas.join()}`;
+      lines.push(`\tTopic: topic-${topic}\tPartition: ${partition}\t${fields}`);
+    }
+    left -= count;
+  }
+  return `${lines.join('\n')}\n`;
+}
+
+async function timed<T>(name: string, work: () => T | Promise<T>): Promise<T> {
+  const startMs = performance.now();
+  const start = process.cpuUsage();
+  const result = await work();
+  const { user, system } = process.cpuUsage(start);
+  const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2).padStart(6)} s`;
+  console.log(
+    `${name.padEnd(9)}${seconds(performance.now() - startMs)} wall ${seconds((user + system) / 1_000)} CPU`,
+  );
+  return result;
+}
+
+const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
+try {
+  const path = join(directory, 'topics.txt');
+  writeFileSync(path, describeText(Number(values.partitions)));
+  const racks = new Map(Array.from({ length: brokers }, (_, id) => [id, `rack-${id % RACKS}`]));
+  const { partitions, changes, lowerBound, batches, after } = await timed('in all', async () => {
+    const listing = await timed('read', async () => readTopics(await readTextFile(path), path));
+    const plan = await timed('plan', () =>
+      planReassignment(listing, { racks, only, remove: only === 'leaders' ? [] : [0] }),
+    );
+    await timed('write', () => writePlan(join(directory, 'plan'), filesOf(plan)));
+    return timed('summary', () => summaryOf(plan));
+  });
+  console.log(
+    `${partitions} partitions on ${brokers} brokers: ${changes.copies} copies (at least ${lowerBound.copies}), ` +
+      `${changes.leaderChanges} leader changes (at least ${lowerBound.leaderChanges}), ${batches.length} batches, ` +
+      `leader spread of the worst topic ${after.topicLeaderSpread}`,
+  );
+} finally {
+  rmSync(directory, { recursive: true });
+}

@@ -1,0 +1,133 @@
+import { InvalidArgumentError, Option } from 'commander';
+import {
+  MAX_BROKER_ID,
+  RACK_POLICIES,
+  readBrokers,
+  readLogDirs,
+  readTopics,
+  type BrokerOptions,
+  type Listing,
+  type Note,
+  type Racks,
+  type Sizes,
+} from '../../../kafka/index.ts';
+import { sourceOf } from '../../../platform/encoding/text-file.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+
+/** The options that describe the cluster. */
+export interface InputOptions {
+  readonly topics?: string;
+  readonly brokers?: string;
+  readonly racks?: Racks | false;
+  readonly add?: Racks;
+  readonly remove?: readonly number[];
+  readonly logDirs?: string;
+}
+
+export interface Inputs extends BrokerOptions {
+  readonly listing: Listing;
+  readonly sizes: Sizes | undefined;
+}
+
+const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };
+
+export function topicsOption(): Option {
+  return new Option(
+    '--topics <path>',
+    'output of kafka-topics --describe or kcat -L, or reassignment JSON; - is standard input',
+  );
+}
+
+export function logDirsOption(): Option {
+  return new Option('--log-dirs <path>', 'output of kafka-log-dirs --describe, to state bytes');
+}
+
+export function zonePolicyOption(): Option {
+  return new Option('--zone-policy <policy>', 'zone keeps racks apart; broker gives racks up for even copies')
+    .choices(RACK_POLICIES)
+    .default('zone');
+}
+
+/** Adds the options that name the live brokers and their racks. */
+export function addBrokerOptions(command: CliCommand): CliCommand {
+  const refuseBoth = (): never => command.error('error: --racks and --no-racks exclude each other');
+  const noRacks = new Option('--no-racks', 'ignore racks');
+  noRacks.argParser((_text, before: unknown) => (before instanceof Map ? refuseBoth() : false));
+  return command
+    .option('--brokers <path>', 'output of kafka-broker-api-versions or kafka-cluster list-endpoints')
+    .option(
+      '--racks <id=rack,…>',
+      'the live brokers and their racks',
+      (text: string, before?: Racks | false) => (before === false ? refuseBoth() : parseRacks(text, before)),
+    )
+    .addOption(noRacks);
+}
+
+/** Adds `--add` and `--remove`. */
+export function addChangeOptions(command: CliCommand): CliCommand {
+  return command
+    .option('--add <id=rack,…>', 'new brokers; without racks, only their ids', parseBrokers)
+    .option('--remove <id,…>', 'brokers that are to have no replicas', parseIds);
+}
+
+/** Reads the files that the options name. */
+export async function readInputs(command: CliCommand, environment: CliEnvironment): Promise<Inputs> {
+  const { topics, brokers, logDirs, racks, add, remove } = command.opts<InputOptions>();
+  if ([topics, brokers, logDirs].filter((path) => path === '-').length > 1)
+    command.error('error: only one file can be standard input');
+  const read = async <T>(path: string | undefined, reader: (text: string, source: string) => T) =>
+    path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
+  return {
+    listing: (await read(topics, readTopics)) ?? NO_TOPICS,
+    list: await read(brokers, readBrokers),
+    sizes: await read(logDirs, readLogDirs),
+    racks: racks === false ? 'none' : racks,
+    add,
+    remove,
+  };
+}
+
+export function noteLines(notes: readonly Note[]): string[] {
+  return notes.map(({ detail }) => `note: ${detail}`);
+}
+
+/** Reads `a,b`, without empty items. A repeated option adds to the list. */
+export function parseItems(text: string, before: readonly string[] = []): string[] {
+  const items = text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+  if (items.length === 0) throw new InvalidArgumentError('It must not be empty.');
+  return [...before, ...items];
+}
+
+function parseId(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) <= MAX_BROKER_ID) return Number(text);
+  throw new InvalidArgumentError(`A broker id is a whole number, and ${JSON.stringify(text)} is not.`);
+}
+
+function parseIds(text: string, before: readonly number[] = []): number[] {
+  return [...before, ...parseItems(text).map(parseId)];
+}
+
+/** Reads `7=a,8=b` or `7,8`. */
+function parseBrokers(text: string, before?: Racks): Racks {
+  const racks = new Map(before);
+  for (const item of parseItems(text)) {
+    const [digits = '', rack = null] = item.split(/\s*=\s*(.*)/s);
+    const id = parseId(digits);
+    if (rack === '') throw new InvalidArgumentError(`The rack of broker ${id} is empty.`);
+    if (/\s\d+\s*=/.test(rack ?? '')) throw new InvalidArgumentError('Put commas between the brokers.');
+    if (racks.has(id) && racks.get(id) !== rack)
+      throw new InvalidArgumentError(`Broker ${id} has two racks.`);
+    racks.set(id, rack);
+  }
+  return racks;
+}
+
+function parseRacks(text: string, before?: Racks): Racks {
+  const racks = parseBrokers(text, before);
+  if ([...racks.values()].includes(null)) throw new InvalidArgumentError('It must be like 1=a,2=b.');
+  return racks;
+}

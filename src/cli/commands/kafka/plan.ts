@@ -1,0 +1,89 @@
+import { InvalidArgumentError, Option } from 'commander';
+import {
+  DEFAULT_MOVES_PER_BROKER,
+  DEFAULT_THROTTLE_BYTES,
+  filesOf,
+  ONLY,
+  planReassignment,
+  summaryOf,
+  writePlan,
+  type PlanOptions,
+} from '../../../kafka/index.ts';
+import { parseBytes } from '../../../platform/text/byte-sizes.ts';
+import { parsePositive } from '../../framework/arguments.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { outputOption } from '../../framework/output/output.ts';
+import { print } from '../../framework/output/print.ts';
+import {
+  addBrokerOptions,
+  addChangeOptions,
+  logDirsOption,
+  parseItems,
+  readInputs,
+  topicsOption,
+  zonePolicyOption,
+} from './inputs.ts';
+import { summaryText } from './summary-text.ts';
+
+/** Below this a copy hardly moves, and the number was probably meant as megabytes. */
+const MIN_THROTTLE_BYTES = 1_024;
+
+interface Options extends Omit<PlanOptions, 'racks'> {
+  readonly out?: string;
+  readonly throttle?: number;
+}
+
+export function definePlan(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .description('plan a reassignment that levels every topic, and write its files')
+    .example(
+      'kafka plan --topics topics.txt --brokers brokers.txt --remove 4 --out plan/',
+      'kafka plan --topics topics.txt --racks 1=a,2=b,3=c --only leaders',
+    )
+    .addOption(topicsOption().makeOptionMandatory());
+  addChangeOptions(addBrokerOptions(command))
+    .addOption(logDirsOption())
+    .option('--include <topic,…>', 'change only these topics; * stands for any text', parseItems)
+    .option('--exclude <topic,…>', 'do not change these topics', parseItems)
+    .option('--replication-factor <n>', 'give each partition this number of replicas', parsePositive)
+    .addOption(
+      new Option(
+        '--only <what>',
+        'leaders: copy nothing; remove: copy only what the removed brokers have',
+      ).choices(ONLY),
+    )
+    .addOption(zonePolicyOption())
+    .option('--reorder-followers', 'order the followers of partitions that would not change otherwise, too')
+    .option(
+      '--max-moves-per-broker <n>',
+      `the most partitions that a broker sends, receives or drops in one batch (${DEFAULT_MOVES_PER_BROKER})`,
+      parsePositive,
+    )
+    .option(
+      '--throttle <size>',
+      `what a broker may spend on copies in a second (${DEFAULT_THROTTLE_BYTES / 1e6}MB)`,
+      parseThrottle,
+    )
+    .option('--out <dir>', 'write the reassignment files and their scripts to this directory')
+    .addOption(outputOption())
+    .action(async ({ out, throttle, ...options }: Options) => {
+      const { listing, ...inputs } = await readInputs(command, environment);
+      const plan = planReassignment(listing, { ...options, ...inputs });
+      const summary = summaryOf(plan);
+      const files = out === undefined ? new Map<string, string>() : filesOf(plan, throttle);
+      if (out !== undefined) writePlan(out, files);
+      print(command, environment, {
+        data: { ...summary, files: [...files.keys()].sort() },
+        text: () => summaryText(summary, out),
+      });
+    });
+}
+
+function parseThrottle(text: string): number {
+  const bytes = parseBytes(text.replace(/\/s$/i, ''));
+  if (bytes !== null && bytes >= MIN_THROTTLE_BYTES) return bytes;
+  throw new InvalidArgumentError(
+    'It must be a size like 50MB, and at least 1KiB. A plain number means bytes.',
+  );
+}

@@ -1,0 +1,123 @@
+import type { BrokerList } from './input/brokers.ts';
+import { ascending, type Listing, type Note, type Racks } from './model.ts';
+import { brokersText, invalid, noteOn } from './words.ts';
+
+/** What the operator has said about the brokers. */
+export interface BrokerOptions {
+  readonly list?: BrokerList | undefined;
+  /** `none`: plan without racks, whatever the list says. */
+  readonly racks?: Racks | 'none' | undefined;
+  readonly add?: Racks | undefined;
+  readonly remove?: readonly number[] | undefined;
+}
+
+/** The brokers of a cluster, before and after a plan. */
+export interface Brokers {
+  /** Those that run, or will before the plan does. */
+  readonly live: ReadonlySet<number>;
+  readonly removed: ReadonlySet<number>;
+  /** The live brokers that stay, ascending. They share the leaders and the copies. */
+  readonly targets: readonly number[];
+  /** Empty if there are no racks. Otherwise every target has one. */
+  readonly racks: ReadonlyMap<number, string>;
+  /** What shows that the other brokers are not live, such as `not live in brokers.txt`. */
+  readonly whyNotLive: string;
+  readonly notes: readonly Note[];
+}
+
+/** What the partitions show about their brokers. */
+interface Seen {
+  readonly withReplicas: ReadonlySet<number>;
+  /** Brokers with replicas, none of which is in sync. They may be down. */
+  readonly silent: readonly number[];
+}
+
+/**
+ * Like `brokersOf`, but does not guess that there are no racks.
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Brokers {
+  if (options.list === undefined && options.racks === undefined) {
+    throw invalid(
+      'the racks are unknown, and a plan without them could put all replicas of a partition on one rack. Give the output of kafka-broker-api-versions with --brokers, or --racks 1=a,2=b, or --no-racks',
+    );
+  }
+  const brokers = brokersOf(listing, options);
+  if (brokers.targets.length === 0) throw invalid('no live broker is left to take the partitions');
+  return brokers;
+}
+
+/**
+ * Works out which brokers are live, and their racks.
+ * @throws EvenkeelError `invalid_argument` if the options contradict each other, or only some brokers have racks
+ */
+export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
+  const { list, add = new Map<number, string | null>(), remove = [] } = options;
+  const { withReplicas, silent } = seenIn(listing);
+  const named = options.racks === undefined || options.racks === 'none' ? [] : [...options.racks.keys()];
+  const reported = list?.live ?? listing.liveBrokers;
+  const running = new Set(reported ?? [...[...withReplicas].filter((id) => !silent.includes(id)), ...named]);
+  const live = new Set([...running, ...add.keys()]);
+  const isUnknown = (id: number): boolean => !live.has(id) && !withReplicas.has(id) && !list?.racks.has(id);
+  for (const id of remove) {
+    if (add.has(id)) throw invalid(`broker ${id} is in both --add and --remove`);
+    if (isUnknown(id))
+      throw invalid(
+        `--remove names broker ${id}, which is unknown: the cluster has ${brokersText(ascending(live))}`,
+      );
+  }
+  const stranger = named.find(isUnknown);
+  if (stranger !== undefined)
+    throw invalid(`--racks names broker ${stranger}, which is not live: name a new broker with --add`);
+  const targets = ascending(live).filter((id) => !remove.includes(id));
+  const unconfirmed = reported === null ? silent.filter((id) => targets.includes(id)) : [];
+  const unstarted = reported === null ? [] : ascending(add.keys()).filter((id) => !running.has(id));
+  const source = list?.source ?? 'the output of kcat';
+  return {
+    live,
+    removed: new Set(remove),
+    targets,
+    racks: racksOf(options, targets),
+    whyNotLive: reported === null ? 'in no Isr, and perhaps down' : `not live in ${source}`,
+    notes: [
+      ...noteOn('maybe_down', 'these brokers count as live, but are in no Isr', unconfirmed),
+      ...noteOn('not_started', `start these brokers first, which are not live in ${source}`, unstarted),
+    ],
+  };
+}
+
+function seenIn({ topics }: Listing): Seen {
+  const withReplicas = new Set<number>();
+  const active = new Set<number>();
+  for (const { partitions } of topics) {
+    for (const { replicas, state } of partitions) {
+      for (const id of replicas) withReplicas.add(id);
+      // The Isr of an offline partition keeps the broker that went down last.
+      if (state?.leader === null) continue;
+      for (const id of state?.isr ?? replicas) active.add(id);
+      if (state !== null) active.add(state.leader);
+    }
+  }
+  return { withReplicas, silent: ascending(withReplicas).filter((id) => !active.has(id)) };
+}
+
+function racksOf(
+  { list, racks: given, add }: BrokerOptions,
+  targets: readonly number[],
+): Map<number, string> {
+  const racks = new Map<number, string>();
+  if (given === 'none') return racks;
+  for (const [id, rack] of [...(list?.racks ?? []), ...(given ?? [])]) if (rack !== null) racks.set(id, rack);
+  for (const [id, rack] of add ?? []) {
+    const known = racks.get(id);
+    if (rack !== null && known !== undefined && known !== rack)
+      throw invalid(`--add puts broker ${id} on rack ${rack}, but it is on rack ${known}`);
+    if (rack !== null) racks.set(id, rack);
+  }
+  const lacking = targets.filter((id) => !racks.has(id));
+  if (lacking.length === 0 || racks.size === 0) return racks;
+  const flag = add?.has(lacking[0]!) === true ? '--add' : '--racks';
+  throw invalid(
+    `no rack is known for ${brokersText(lacking)}, although other brokers have one. Give it as in ${flag} ${lacking[0]}=RACK, or ignore all racks with --no-racks`,
+  );
+}

@@ -1,0 +1,76 @@
+import { nameOf, type Listing, type Partition } from '../model.ts';
+import { invalid, noteOn } from '../words.ts';
+import { ID_LIST, idsOf, type Paste } from './paste.ts';
+import { TopicBuilder } from './topic-builder.ts';
+
+const HEADER = /\bTopic:\s*(\S+)\s+(?:TopicId:\s*\S+\s+)?PartitionCount:\s*(\d+)(.*)/;
+const ROW = new RegExp(
+  String.raw`\bTopic:\s*(\S+)\s+Partition:\s*(\d+)\s+Leader:\s*(none|-1|\d+)\s+Replicas:\s*(${ID_LIST})\s+Isr:\s*(${ID_LIST})?(?!\s*[\d,])(.*)`,
+);
+const BEGINS_ROW = /^\s*Topic:/;
+/** The fields after `Isr` that forbid a plan. A terminal may have wrapped them onto a line of their own. */
+const IN_FLIGHT = /\b(?:Adding|Removing) Replicas:\s*\d/;
+const LEFT_ALONE: readonly (readonly [RegExp, string])[] = [
+  [/\bMarkedForDeletion:\s*true/, 'marked for deletion'],
+  [/\b(?:Live)?Observers:\s*\d|"observers":\s*\[\s*\{/, 'has observers'],
+  [/confluent\.placement\.constraints=\{/, 'has placement constraints'],
+];
+
+export function isDescribe({ text }: Paste): boolean {
+  return /\bTopic:\s*\S+\s+(?:TopicId|PartitionCount|Partition):/.test(text);
+}
+
+/** Reads `kafka-topics --describe` of Kafka 0.10 to 4.x and of Confluent. */
+export function readDescribe(paste: Paste): Listing {
+  const builder = new TopicBuilder(paste.source);
+  let topic: string | undefined;
+  let last: Partition | undefined;
+  for (const { line, place } of paste.lines()) {
+    const row = ROW.exec(line);
+    const header = row === null ? HEADER.exec(line) : null;
+    if (row !== null) {
+      last = partitionOf(row);
+      topic = last.topic;
+      builder.add(last, place);
+    } else if (header !== null) {
+      topic = header[1]!;
+      builder.topic(topic, place).count = Number(header[2]);
+    } else if (BEGINS_ROW.test(line)) {
+      throw invalid(
+        `${place} is cut or wrapped: a row needs Topic, Partition, Leader, Replicas and Isr on one line. Save the output to a file in place of copying it`,
+      );
+    }
+    const rest = row?.[6] ?? header?.[3] ?? line;
+    if (topic === undefined || rest === '') continue;
+    if (last !== undefined && IN_FLIGHT.test(rest)) {
+      throw invalid(
+        `${place}: a reassignment of ${nameOf(last)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`,
+      );
+    }
+    const draft = builder.topic(topic, place);
+    draft.leftAlone ??= LEFT_ALONE.find(([sign]) => sign.test(rest))?.[1] ?? null;
+    if (header !== null) draft.minInSync = Number(/\bmin\.insync\.replicas=(\d+)/.exec(rest)?.[1]) || null;
+  }
+  const topics = builder.build();
+  const uncounted = builder.uncounted();
+  if (uncounted.length === topics.length && topics.every(({ partitions }) => partitions.every(isTroubled))) {
+    throw invalid(
+      `${paste.source} is filtered: it has no header lines, and only partitions that lack a replica or a leader. Describe the topics without --under-replicated-partitions and the like`,
+    );
+  }
+  const text = 'without a header line it is unknown whether all partitions of these topics are listed';
+  return { topics, liveBrokers: null, notes: noteOn('maybe_cut', text, uncounted) };
+}
+
+function partitionOf([, topic = '', partition, leader = '', replicas, isr]: RegExpExecArray): Partition {
+  return {
+    topic,
+    partition: Number(partition),
+    replicas: idsOf(replicas),
+    state: { leader: leader === 'none' || leader === '-1' ? null : Number(leader), isr: idsOf(isr) },
+  };
+}
+
+function isTroubled({ replicas, state }: Partition): boolean {
+  return state !== null && (state.leader === null || state.isr.length < replicas.length);
+}

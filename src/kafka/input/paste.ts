@@ -1,0 +1,85 @@
+import { stripVTControlCharacters } from 'node:util';
+import type { z } from 'zod';
+import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
+import { invalid } from '../words.ts';
+
+/** The output of a tool as people paste it: among prompts and log lines, with any line ends and colours. */
+export class Paste {
+  /** What messages call the file. */
+  readonly source: string;
+  readonly text: string;
+
+  constructor(text: string, source: string) {
+    this.source = source;
+    this.text = stripVTControlCharacters(text).replaceAll(/\r+\n?/g, '\n');
+    if (this.text.trim() === '') throw invalid(`${source} is empty: did the command that wrote it fail?`);
+  }
+
+  /** Yields each line with its place for messages, such as `topics.txt, line 3`. */
+  *lines(): Generator<{ line: string; place: string }> {
+    let number = 0;
+    for (const line of this.text.split('\n')) yield { line, place: `${this.source}, line ${++number}` };
+  }
+
+  /** Returns the JSON objects that begin a line and have the key somewhere, each with the text since the last one. */
+  documents(key: string): { value: unknown; heading: string }[] {
+    const { text, source } = this;
+    const found = [];
+    const opening = /^[^\S\n]*\{/gm;
+    let headingFrom = 0;
+    for (let match = opening.exec(text); match !== null; match = opening.exec(text)) {
+      const end = endOfObject(text, match.index);
+      const json = text.slice(match.index, end ?? text.length);
+      opening.lastIndex = match.index + json.length;
+      if (!json.includes(`"${key}"`)) continue;
+      if (end === null)
+        throw invalid(`${source} is cut: its JSON does not end. Save the whole output to a file`);
+      // Blank lines in place of the text above keep the line numbers of errors true.
+      const above = text.slice(0, match.index).replaceAll(/[^\n]+/g, '');
+      found.push({
+        value: parseStrictJson(above + json, source),
+        heading: text.slice(headingFrom, match.index),
+      });
+      headingFrom = end;
+    }
+    return found;
+  }
+
+  /** Checks one of its documents. @throws EvenkeelError `invalid_argument`, with the path of the first problem */
+  checked<Schema extends z.ZodType>(schema: Schema, value: unknown, format: string): z.output<Schema> {
+    const result = schema.safeParse(value);
+    if (result.success) return result.data;
+    const { path, message } = result.error.issues[0]!;
+    const place = path.map((key) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`)).join('');
+    throw invalid(`${this.source} is not valid ${format}: ${place.slice(1)}: ${message}`);
+  }
+
+  /** The error for a paste in none of the formats. A tool that failed has often left its reason in it. */
+  unrecognised(expected: string): Error {
+    const failure = /^.*(?:Error|ERROR|Exception|command not found).*$/m.exec(this.text.slice(0, 10_000));
+    const reason = failure === null ? '' : `. It has an error: ${failure[0].trim().slice(0, 200)}`;
+    return invalid(`${this.source} is not ${expected}${reason}`);
+  }
+}
+
+/** The offset after the brace that closes the first one; `null` if the text ends before. */
+function endOfObject(text: string, from: number): number | null {
+  let depth = 0;
+  let isInString = false;
+  for (let at = from; at < text.length; at++) {
+    const char = text[at];
+    if (isInString && char === '\\') at++;
+    else if (char === '"') isInString = !isInString;
+    else if (isInString) continue;
+    else if (char === '{') depth++;
+    else if (char === '}' && --depth === 0) return at + 1;
+  }
+  return null;
+}
+
+/** The pattern of broker ids with commas. */
+export const ID_LIST = String.raw`\d+(?:, ?\d+)*`;
+
+export function idsOf(list = ''): number[] {
+  return list === '' ? [] : list.split(',').map(Number);
+}

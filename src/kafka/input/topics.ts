@@ -1,0 +1,33 @@
+import type { Listing } from '../model.ts';
+import { invalid } from '../words.ts';
+import { isDescribe, readDescribe } from './describe.ts';
+import { isKcatJson, isKcatText, readKcatJson, readKcatText } from './kcat.ts';
+import { Paste } from './paste.ts';
+import { isReassignment, readReassignment } from './reassignment.ts';
+
+const RPK = /^\s*(?:\S+[ \t]+){0,2}PARTITION[ \t]+LEADER\b.*\bREPLICA|"log_start_offset"/m;
+
+/**
+ * Reads a listing of topics. Its content tells the format.
+ * @param source what messages call the file
+ * @throws EvenkeelError `invalid_argument` if it is cut, shows a reassignment in flight or hides the order of replicas
+ */
+export function readTopics(text: string, source: string): Listing {
+  const paste = new Paste(text, source);
+  if (isDescribe(paste)) return readDescribe(paste);
+  if (isKcatText(paste)) return readKcatText(paste);
+  if (RPK.test(paste.text)) {
+    throw invalid(
+      `${source} is output of rpk, which sorts the replicas and so hides the preferred leader. Use kafka-topics --describe or kcat -L`,
+    );
+  }
+  if (/"logDirs"|\(id: \d+ rack: .*\) ->|\bENDPOINT_TYPE\b/.test(paste.text))
+    throw invalid(
+      `${source} lists brokers or log directories, not topics: it is for --brokers or --log-dirs`,
+    );
+  if (isKcatJson(paste)) return readKcatJson(paste);
+  if (isReassignment(paste)) return readReassignment(paste);
+  throw paste.unrecognised(
+    'the output of kafka-topics --describe, kafka-reassign-partitions --generate or kcat -L, nor reassignment JSON',
+  );
+}

@@ -1,0 +1,154 @@
+import { compareStrings } from '../../placement/model/index.ts';
+import type { Brokers } from './brokers.ts';
+import { add, ascending, groupBy, nameOf, type Partition, type Replicas, type Sizes } from './model.ts';
+
+/** Leaders are the preferred ones. A spread is the most minus the fewest that any of the compared brokers has. */
+export interface TopicLevels {
+  readonly topic: string;
+  readonly partitions: number;
+  readonly leaderSpread: number;
+  readonly copySpread: number;
+  readonly rackViolations: number;
+  /** By broker. A broker without any is left out. */
+  readonly leaders: ReadonlyMap<number, number>;
+  readonly copies: ReadonlyMap<number, number>;
+}
+
+export interface BrokerLevels {
+  readonly id: number;
+  readonly rack: string | null;
+  readonly live: boolean;
+  readonly leaders: number;
+  /** The partitions that it leads at this moment; `null` if the listing does not tell. */
+  readonly leadingNow: number | null;
+  readonly copies: number;
+  /** `null` without sizes. */
+  readonly bytes: number | null;
+}
+
+/** A partition on fewer racks than it could be on. */
+export interface RackViolation extends Pick<Partition, 'topic' | 'partition' | 'replicas'> {
+  readonly racks: number;
+  readonly possible: number;
+}
+
+export interface Levels {
+  /** The worst first. */
+  readonly topics: readonly TopicLevels[];
+  /** By id. */
+  readonly brokers: readonly BrokerLevels[];
+  /** `null` without racks. */
+  readonly rackViolations: readonly RackViolation[] | null;
+  readonly leaderSpread: number;
+  readonly copySpread: number;
+  /** The spread of leaders after the failure of whichever broker leaves it largest. */
+  readonly leaderSpreadAfterFailure: number;
+}
+
+/**
+ * Counts leaders and copies by topic and broker.
+ * @param among the brokers that spreads compare; by default the targets
+ */
+export function levelsOf(
+  partitions: readonly Partition[],
+  brokers: Brokers,
+  { sizes, among = brokers.targets }: { sizes?: Sizes | undefined; among?: readonly number[] } = {},
+): Levels {
+  const violations = rackViolationsOf(partitions, brokers);
+  const violationsByTopic = groupBy(violations ?? [], ({ topic }) => topic);
+  const total = countsOf([]);
+  const topics = [...groupBy(partitions, ({ topic }) => topic)].map(([topic, own]): TopicLevels => {
+    const { leaders, copies } = countsOf(own);
+    leaders.forEach((count, id) => add(total.leaders, id, count));
+    copies.forEach((count, id) => add(total.copies, id, count));
+    return {
+      topic,
+      partitions: own.length,
+      leaderSpread: spreadOf(leaders, among),
+      copySpread: spreadOf(copies, among),
+      rackViolations: violationsByTopic.get(topic)?.length ?? 0,
+      leaders,
+      copies,
+    };
+  });
+  const { leaders, copies } = total;
+  const leadingNow = new Map<number | null, number>();
+  const bytes = new Map<number, number>();
+  for (const partition of partitions) {
+    if (partition.state !== null) add(leadingNow, partition.state.leader);
+    const size = sizes?.get(nameOf(partition));
+    if (size !== undefined) for (const id of partition.replicas) add(bytes, id, size);
+  }
+  return {
+    topics: topics.sort(worstFirst),
+    brokers: ascending(new Set([...brokers.live, ...copies.keys()])).map((id) => ({
+      id,
+      rack: brokers.racks.get(id) ?? null,
+      live: brokers.live.has(id),
+      leaders: leaders.get(id) ?? 0,
+      leadingNow: leadingNow.size === 0 ? null : (leadingNow.get(id) ?? 0),
+      copies: copies.get(id) ?? 0,
+      bytes: sizes === undefined ? null : (bytes.get(id) ?? 0),
+    })),
+    rackViolations: violations,
+    leaderSpread: spreadOf(leaders, among),
+    copySpread: spreadOf(copies, among),
+    leaderSpreadAfterFailure: spreadAfterFailure(partitions, leaders, among),
+  };
+}
+
+/** The racks that replicas are on. A broker whose rack is unknown counts as a rack of its own. */
+export function rackCount(replicas: Replicas, { racks }: Brokers): number {
+  const names = replicas.map((id) => racks.get(id) ?? id);
+  return names.reduce<number>((count, name, i) => count + Number(names.indexOf(name) === i), 0);
+}
+
+function rackViolationsOf(partitions: readonly Partition[], brokers: Brokers): RackViolation[] | null {
+  if (brokers.racks.size === 0) return null;
+  const all = rackCount(brokers.targets, brokers);
+  return partitions.flatMap(({ topic, partition, replicas }) => {
+    const racks = rackCount(replicas, brokers);
+    const possible = Math.min(all, replicas.length);
+    return racks < possible ? [{ topic, partition, replicas, racks, possible }] : [];
+  });
+}
+
+function countsOf(partitions: readonly Partition[]): Record<'leaders' | 'copies', Map<number, number>> {
+  const leaders = new Map<number, number>();
+  const copies = new Map<number, number>();
+  for (const { replicas } of partitions) {
+    add(leaders, replicas[0]!);
+    for (const id of replicas) add(copies, id);
+  }
+  return { leaders, copies };
+}
+
+function spreadOf(counts: ReadonlyMap<number, number>, among: readonly number[]): number {
+  const all = among.map((id) => counts.get(id) ?? 0);
+  return all.length === 0 ? 0 : Math.max(...all) - Math.min(...all);
+}
+
+/** When a leader fails, Kafka elects the next replica in the list. */
+function spreadAfterFailure(
+  partitions: readonly Partition[],
+  leaders: ReadonlyMap<number, number>,
+  among: readonly number[],
+): number {
+  const byLeader = groupBy(partitions, ({ replicas }) => replicas[0]);
+  return among.reduce((worst, failed) => {
+    const counts = new Map(leaders);
+    for (const { replicas } of byLeader.get(failed) ?? [])
+      if (replicas[1] !== undefined) add(counts, replicas[1]);
+    const others = among.filter((id) => id !== failed);
+    return Math.max(worst, spreadOf(counts, others));
+  }, 0);
+}
+
+function worstFirst(a: TopicLevels, b: TopicLevels): number {
+  return (
+    b.leaderSpread - a.leaderSpread ||
+    b.rackViolations - a.rackViolations ||
+    b.copySpread - a.copySpread ||
+    compareStrings(a.topic, b.topic)
+  );
+}

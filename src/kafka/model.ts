@@ -1,0 +1,102 @@
+/** The brokers that have a copy of a partition, in Kafka's order: the first is the preferred leader. */
+export type Replicas = readonly number[];
+
+/** A partition as one of Kafka's tools lists it. */
+export interface Partition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly replicas: Replicas;
+  /** `null` if the format does not tell, as in reassignment JSON. An offline partition has no leader. */
+  readonly state: { readonly leader: number | null; readonly isr: readonly number[] } | null;
+}
+
+export interface Topic {
+  readonly name: string;
+  /** By number, without gaps. */
+  readonly partitions: readonly Partition[];
+  /** Why no plan may touch it, such as `has observers`; else `null`. */
+  readonly leftAlone: string | null;
+  /** Its `min.insync.replicas`, if the listing shows that. */
+  readonly minInSync: number | null;
+}
+
+/** Something that the operator should know. The code is stable, and `names` is whole where `detail` is cut. */
+export interface Note {
+  readonly code:
+    | 'maybe_cut'
+    | 'maybe_reordered'
+    | 'proposal_ignored'
+    | 'maybe_down'
+    | 'not_started'
+    | 'left_alone'
+    | 'offline'
+    | 'out_of_sync'
+    | 'awaits_sync'
+    | 'mixed_factors'
+    | 'broker_down'
+    | 'not_emptied'
+    | 'fewer_racks'
+    | 'uneven'
+    | 'sizes_missing';
+  readonly detail: string;
+  /** The topics, partitions or brokers that it is about. */
+  readonly names: readonly string[];
+}
+
+/** The topics of a cluster, by name. */
+export interface Listing {
+  readonly topics: readonly Topic[];
+  /** The live brokers, if the format lists them too. */
+  readonly liveBrokers: readonly number[] | null;
+  readonly notes: readonly Note[];
+}
+
+/** By broker: its rack, or `null` if it has none. */
+export type Racks = ReadonlyMap<number, string | null>;
+
+/** By `nameOf` a partition: its bytes. */
+export type Sizes = ReadonlyMap<string, number>;
+
+/** `zone` keeps the replicas of a partition on different racks. `broker` gives racks up for even copies. */
+export const RACK_POLICIES = ['zone', 'broker'] as const;
+export type RackPolicy = (typeof RACK_POLICIES)[number];
+
+/** The most partitions of one topic. */
+export const MAX_PARTITIONS = 100_000;
+/** Broker ids are Java's `int`. */
+export const MAX_BROKER_ID = 2 ** 31 - 1;
+
+/** Returns Kafka's name of a partition, `orders-3`. */
+export function nameOf({ topic, partition }: Pick<Partition, 'topic' | 'partition'>): string {
+  return `${topic}-${partition}`;
+}
+
+export function ascending(ids: Iterable<number>): number[] {
+  return [...ids].sort((a, b) => a - b);
+}
+
+export function isSameOrder(a: Replicas, b: Replicas): boolean {
+  return a.length === b.length && a.every((id, i) => id === b[i]);
+}
+
+/** Returns the brokers of `a` that are not in `b`. */
+export function without(a: Replicas, b: Replicas): number[] {
+  return a.filter((id) => !b.includes(id));
+}
+
+/** Adds to a count of a map. */
+export function add<Key>(counts: Map<Key, number>, key: Key, amount = 1): void {
+  counts.set(key, (counts.get(key) ?? 0) + amount);
+}
+
+/** Groups items by a key, in the order in which the keys first occur. */
+export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [item]);
+    else group.push(item);
+  }
+  return groups;
+}

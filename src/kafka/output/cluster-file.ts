@@ -1,0 +1,78 @@
+import {
+  resourceSettings,
+  shardKey,
+  type Assignment,
+  type Broker,
+  type Resource,
+} from '../../../placement/model/index.ts';
+import { idProblem } from '../../command/names.ts';
+import { ascending, groupBy } from '../model.ts';
+import type { Plan } from '../plan/plan.ts';
+import { brokerOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
+
+/** Leaves room for a number within the 128 characters of a name. */
+const MAX_STEM_CHARS = 120;
+
+/**
+ * Returns the planned topics before the plan, as a cluster file. Labels have Kafka's names. A topic whose partitions
+ * differ in their number of replicas becomes one stream for each number.
+ */
+export function clusterFileOf({ brokers, scope, policy }: Plan): object {
+  const streamNames = validNames(scope.topics.map(({ name }) => name));
+  const zoneNames = validNames([...new Set(brokers.racks.values())].sort());
+  const resources: Resource[] = [];
+  const assignments: Partial<Assignment>[] = [];
+  const ids = new Set(brokers.live);
+  for (const topic of scope.topics) {
+    const byFactor = groupBy(topic.partitions, (each) => scope.movable.get(each) ?? each.replicas.length);
+    for (const [factor, partitions] of byFactor) {
+      const name = `${streamNames.get(topic.name)}${byFactor.size > 1 ? `/rf${factor}` : ''}`;
+      const resource = resourceOf(
+        name,
+        partitions.length,
+        Math.min(factor, resourceSettings.replicationFactor.max),
+      );
+      resources.push({ ...resource, labels: { 'kafka.topic': topic.name } });
+      partitions.forEach(({ replicas, state }, number) => {
+        const names = replicas.map(String);
+        const lags = state !== null && state.isr.length < replicas.length;
+        assignments.push({
+          shard: shardKey(resource, number),
+          leader: names[0]!,
+          replicas: names,
+          ...(lags && { inSync: replicas.filter((id) => state.isr.includes(id)).map(String) }),
+        });
+        for (const id of replicas) ids.add(id);
+      });
+    }
+  }
+  const rowOf = (id: number): Broker => {
+    const rack = brokers.racks.get(id);
+    return {
+      ...brokerOf(id, rack === undefined ? null : zoneNames.get(rack)!, brokers.removed.has(id)),
+      ...(rack !== undefined && { labels: { 'kafka.rack': rack } }),
+      ...(!brokers.live.has(id) && { lifecycle: 'down', downSinceMs: 0 }),
+    };
+  };
+  return {
+    version: 1,
+    policy: { zonePolicy: zonePolicyOf(policy, brokers), restoreAfterMs: 0 },
+    brokers: ascending(ids).map(rowOf),
+    resources,
+    assignments,
+  };
+}
+
+/** Gives each name one that is valid here: its own, or else a similar one that no other has. */
+function validNames(names: readonly string[]): Map<string, string> {
+  const taken = new Set(names);
+  const similar = (name: string): string => {
+    const plain = name.replaceAll(/[^\w.-]/g, '-').replace(/^[_.-]+/, '');
+    const stem = plain.slice(0, MAX_STEM_CHARS) || 'kafka';
+    let free = stem;
+    for (let number = 2; taken.has(free); number++) free = `${stem}-${number}`;
+    taken.add(free);
+    return free;
+  };
+  return new Map(names.map((name) => [name, idProblem('name', name) === null ? name : similar(name)]));
+}

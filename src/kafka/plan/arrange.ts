@@ -1,0 +1,156 @@
+import type { Brokers } from '../brokers.ts';
+import { groupBy, isSameOrder, without, type Partition, type RackPolicy, type Replicas } from '../model.ts';
+import { place, type Placed, type Row } from './planner.ts';
+import type { Scope, ScopeOptions } from './scope.ts';
+
+/** A second layout of a small cluster can find a little more. This only bounds the loop. */
+const MOST_ROUNDS = 10;
+/** The group of all topics that do not change. No topic has this name. */
+const OTHER_TOPICS = '*';
+
+/** Where the movable partitions should be, and what the planner has proven about the way there. */
+export interface Arrangement {
+  /** The preferred leader first. The followers are in no order yet. */
+  readonly replicas: ReadonlyMap<Partition, Replicas>;
+  /** No plan that is as level needs fewer. */
+  readonly leastLeaderChanges: number;
+  readonly leastCopies: number;
+}
+
+/** What every question to the planner has in common. */
+interface Setting {
+  readonly brokers: Brokers;
+  readonly policy: RackPolicy;
+  /** The partitions that stay as they are. */
+  readonly fixed: readonly Row[];
+}
+
+/** Places the movable rows. They come first in the result. */
+type Step = (rows: readonly Row[], setting: Setting) => Placed;
+
+/** Asks the planner where the movable partitions should be. */
+export function arrange(
+  all: readonly Partition[],
+  { movable }: Scope,
+  { brokers, policy, only }: Omit<Setting, 'fixed'> & Pick<ScopeOptions, 'only'>,
+): Arrangement {
+  const partitions = [...movable.keys()];
+  const others = all.filter((partition) => !movable.has(partition));
+  const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)));
+  const setting = { brokers, policy, fixed };
+  const start = [...movable].map(([partition, factor]) => rowOf(partition, factor));
+  const level = hasMixedFactors([...start, ...fixed]) ? levelMixed : levelAll;
+  const placed =
+    only === 'remove'
+      ? replaceRemoved(start, setting)
+      : untilStable(only === 'leaders' ? levelLeaders : level, start, setting);
+  return {
+    replicas: new Map(partitions.map((partition, i) => [partition, placed.replicas[i]!])),
+    leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
+    leastCopies: placed.copiesLowerBound,
+  };
+}
+
+/**
+ * Returns partitions as load on the targets, which the planner counts but does not move. A row needs a leader, so those
+ * whose preferred leader is down or removed are left out.
+ * @param levelled the topics of which other partitions may move
+ */
+export function fixedRows(
+  partitions: readonly Partition[],
+  { targets }: Brokers,
+  levelled: ReadonlySet<string> = new Set(),
+): Row[] {
+  const isTarget = new Set(targets);
+  const pin = { leader: true, copies: true };
+  return partitions.flatMap(({ topic, replicas: all }) => {
+    const replicas = all.filter((id) => isTarget.has(id));
+    const group = levelled.has(topic) ? topic : OTHER_TOPICS;
+    return isTarget.has(all[0]!) ? [{ group, factor: replicas.length, replicas, pin }] : [];
+  });
+}
+
+/** A reassignment waits for every replica that stays, so any of them may lead. A lower factor drops those that lag. */
+function rowOf({ topic, replicas, state }: Partition, factor: number): Row {
+  if (state === null || factor >= replicas.length) return { group: topic, factor, replicas };
+  const inSync = replicas.filter((id, i) => i === 0 || state.isr.includes(id));
+  return { group: topic, factor, replicas, inSync };
+}
+
+/** Repeats a step until it moves nothing, so that planning again from the result finds nothing. */
+function untilStable(step: Step, start: readonly Row[], setting: Setting): Placed {
+  const first = step(start, setting);
+  const isSame = (a: Replicas, b: Replicas): boolean =>
+    a === b || (a[0] === b[0] && isSameOrder(a.toSorted(), b.toSorted()));
+  let rows = start;
+  let placed = first;
+  for (let round = 1; round < MOST_ROUNDS && !placed.isPerfect; round++) {
+    const { replicas } = placed;
+    if (rows.every((row, i) => isSame(row.replicas, replicas[i]!))) break;
+    rows = rows.map(({ group, factor }, i) => ({ group, factor, replicas: replicas[i]! }));
+    placed = step(rows, setting);
+  }
+  return { ...first, replicas: placed.replicas };
+}
+
+function levelAll(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
+  return place([...rows, ...fixed], brokers, policy);
+}
+
+/** Chooses each leader among the replicas that its partition has. */
+function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
+  const pin = { leader: false, copies: true };
+  // With a factor of 1 a topic is one resource, and nothing but its leaders is weighed.
+  const leaders = [...rows.map((row) => ({ ...row, pin })), ...fixed].map((row) => ({ ...row, factor: 1 }));
+  const placed = place(leaders, brokers, policy);
+  const replicas = rows.map((row, i) => ledBy(placed.replicas[i]![0]!, row.replicas));
+  return { ...placed, replicas, copiesLowerBound: 0 };
+}
+
+/**
+ * A resource has one factor, so a topic with several is several resources. Its leaders must be level as a whole, so
+ * they are chosen first, and pinned while the copies are.
+ */
+function levelMixed(rows: readonly Row[], setting: Setting): Placed {
+  const { brokers, policy, fixed } = setting;
+  const lowest = new Map<string, number>();
+  for (const { group, factor } of rows) lowest.set(group, Math.min(factor, lowest.get(group) ?? factor));
+  const whole = [...rows, ...fixed].map((row) => ({ ...row, factor: lowest.get(row.group) ?? row.factor }));
+  const { replicas: led, minimumLeaderMoves } = place(whole, brokers, policy);
+  const pinned = rows.map((row, i): Row => {
+    const leader = led[i]![0]!;
+    const inSync = ledBy(leader, row.inSync ?? row.replicas);
+    return { ...row, replicas: ledBy(leader, row.replicas), inSync, pin: { leader: true, copies: false } };
+  });
+  return { ...levelAll(pinned, setting), minimumLeaderMoves, copiesLowerBound: 0, isPerfect: false };
+}
+
+/** Gives each copy of a removed broker a new place, and then chooses the leaders of these partitions. */
+function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
+  const removed = [...setting.brokers.removed];
+  const short = rows.map((row): Row => {
+    const kept = without(row.replicas, removed);
+    return {
+      ...row,
+      replicas: kept.length > 0 ? kept : row.replicas,
+      pin: { leader: kept.length > 0, copies: true },
+    };
+  });
+  const { replicas: sets } = levelAll(short, setting);
+  // The old leader stays in front, even a removed one, so that the planner knows which choices are changes.
+  const placed = levelLeaders(
+    rows.map((row, i) => ({ ...row, replicas: ledBy(row.replicas[0]!, sets[i]!) })),
+    setting,
+  );
+  return { ...placed, replicas: placed.replicas.map((replicas) => without(replicas, removed)) };
+}
+
+function ledBy(leader: number, replicas: Replicas): Replicas {
+  return replicas[0] === leader ? replicas : [leader, ...without(replicas, [leader])];
+}
+
+function hasMixedFactors(rows: readonly Row[]): boolean {
+  return [...groupBy(rows, ({ group }) => group)].some(
+    ([group, own]) => group !== OTHER_TOPICS && own.some(({ factor }) => factor !== own[0]!.factor),
+  );
+}

@@ -1,0 +1,123 @@
+import { brokersToPlanOn, type BrokerOptions, type Brokers } from '../brokers.ts';
+import {
+  ascending,
+  groupBy,
+  isSameOrder,
+  without,
+  type Listing,
+  type Partition,
+  type RackPolicy,
+  type Replicas,
+  type Sizes,
+} from '../model.ts';
+import { arrange, type Arrangement } from './arrange.ts';
+import { batchesOf, DEFAULT_MOVES_PER_BROKER, type Batch } from './batches.ts';
+import type { Change } from './change.ts';
+import { orderFollowers } from './followers.ts';
+import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
+
+/** A larger cluster is not planned a second time for the price of the other zone policy. */
+const MOST_PARTITIONS_TO_COMPARE = 50_000;
+
+export interface PlanOptions extends BrokerOptions, ScopeOptions {
+  /** Default: `zone`. */
+  readonly zonePolicy?: RackPolicy | undefined;
+  /** Whether a partition may change for the order of its followers alone. */
+  readonly reorderFollowers?: boolean | undefined;
+  readonly maxMovesPerBroker?: number | undefined;
+  readonly sizes?: Sizes | undefined;
+}
+
+/** The way from a listing to a level cluster. */
+export interface Plan extends Pick<Arrangement, 'leastLeaderChanges' | 'leastCopies'> {
+  readonly listing: Listing;
+  readonly brokers: Brokers;
+  readonly scope: Scope;
+  readonly policy: RackPolicy;
+  readonly sizes: Sizes | undefined;
+  /** By topic and number. */
+  readonly changes: readonly Change[];
+  readonly batches: readonly Batch[];
+  /** Partitions that keep their replicas, but are not led by the preferred one. */
+  readonly elections: readonly Partition[];
+  /** Whether the other zone policy might give another plan. */
+  readonly hasTrade: boolean;
+  /** What it would change; `null` without a trade, and for a large cluster. */
+  readonly otherPolicy: { readonly policy: RackPolicy; readonly changes: readonly Change[] } | null;
+}
+
+/**
+ * Plans a reassignment. The same input gives the same plan, in whatever order it lists topics and brokers.
+ * @throws EvenkeelError `invalid_argument`, with the cause, if there is no safe plan
+ */
+export function planReassignment(listing: Listing, options: PlanOptions): Plan {
+  const { zonePolicy: policy = 'zone', only, maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER } = options;
+  const brokers = brokersToPlanOn(listing, options);
+  const scope = scopeOf(listing.topics, brokers, options);
+  const all = listing.topics.flatMap(({ partitions }) => partitions);
+  const arrangement = arrange(all, scope, { brokers, policy, only });
+  const changes = withOrderedFollowers(all, arrangement, options.reorderFollowers === true);
+  const changed = new Set(changes.map(({ partition }) => partition));
+  const other = policy === 'zone' ? 'broker' : 'zone';
+  const hasTrade = only !== 'leaders' && hasUnevenRacks(brokers);
+  return {
+    listing,
+    brokers,
+    scope,
+    policy,
+    sizes: options.sizes,
+    changes,
+    batches: batchesOf(changes, brokers, maxMovesPerBroker),
+    elections: [...scope.movable.keys()].filter((each) => !changed.has(each) && needsElection(each)),
+    leastLeaderChanges: arrangement.leastLeaderChanges,
+    leastCopies: arrangement.leastCopies,
+    hasTrade,
+    otherPolicy:
+      hasTrade && all.length <= MOST_PARTITIONS_TO_COMPARE
+        ? { policy: other, changes: changesOf(arrange(all, scope, { brokers, policy: other, only })) }
+        : null,
+  };
+}
+
+/** Followers that stay keep their order, and new ones come last. */
+function changesOf({ replicas }: Arrangement): Change[] {
+  const changes: Change[] = [];
+  for (const [partition, arranged] of replicas) {
+    if (arranged === partition.replicas) continue;
+    const followers = arranged.slice(1);
+    const kept = partition.replicas.filter((id) => followers.includes(id));
+    const to = [arranged[0]!, ...kept, ...ascending(without(followers, kept))];
+    if (!isSameOrder(to, partition.replicas)) changes.push({ partition, to });
+  }
+  return changes;
+}
+
+function withOrderedFollowers(
+  all: readonly Partition[],
+  arrangement: Arrangement,
+  reordersAll: boolean,
+): Change[] {
+  const changed = new Map(changesOf(arrangement).map(({ partition, to }) => [partition, to]));
+  const free: { partition: Partition; to: number[] }[] = [];
+  const fixed: Replicas[] = [];
+  for (const partition of all) {
+    const isFree = reordersAll ? arrangement.replicas.has(partition) : changed.has(partition);
+    if (isFree) free.push({ partition, to: [...(changed.get(partition) ?? partition.replicas)] });
+    else fixed.push(partition.replicas);
+  }
+  orderFollowers(
+    free.map(({ to }) => to),
+    fixed,
+  );
+  return free.filter(({ partition, to }) => !isSameOrder(to, partition.replicas));
+}
+
+function needsElection({ replicas, state }: Partition): boolean {
+  return state !== null && state.leader !== replicas[0];
+}
+
+/** On racks of one size, even copies and the widest spread over racks go together. */
+function hasUnevenRacks({ targets, racks }: Brokers): boolean {
+  const members = [...groupBy(targets, (id) => racks.get(id)).values()];
+  return members.some(({ length }) => length !== members[0]!.length);
+}

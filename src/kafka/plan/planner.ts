@@ -1,0 +1,112 @@
+import { layout, type Layout, type Pin } from '../../../placement/layout/index.ts';
+import {
+  DEFAULT_POLICY,
+  shardKey,
+  type Assignment,
+  type Broker,
+  type Resource,
+  type Snapshot,
+  type ZonePolicy,
+} from '../../../placement/model/index.ts';
+import type { Brokers } from '../brokers.ts';
+import { groupBy, type RackPolicy, type Replicas } from '../model.ts';
+
+/** The part of the objective that compares with the start, and so is 0 for the next layout. */
+const ZONES_LOST = 5;
+
+/** A partition as the planner is to see it. */
+export interface Row {
+  /** Rows with the same group and factor are one resource, which the planner levels by itself. */
+  readonly group: string;
+  readonly factor: number;
+  /** The leader first. Empty for a new partition. */
+  readonly replicas: Replicas;
+  /** Default: all replicas. */
+  readonly inSync?: Replicas;
+  readonly pin?: Pin;
+}
+
+/** Where the planner puts the rows. */
+export interface Placed extends Pick<Layout, 'minimumLeaderMoves' | 'copiesLowerBound'> {
+  /** By row, the leader first. */
+  readonly replicas: readonly Replicas[];
+  /** Whether every part of the objective is met, so that another layout could not move anything. */
+  readonly isPerfect: boolean;
+}
+
+/** Runs the planner. To it a broker that is not a target drains, so it starts from the preferred leader even if that is down. */
+export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy): Placed {
+  const resources: Resource[] = [];
+  const assignments: Assignment[] = [];
+  const pins = new Map<string, Pin>();
+  const shards = new Array<string>(rows.length);
+  const ids = new Set(brokers.targets);
+  for (const [name, members] of groupBy(rows.keys(), (i) => `${rows[i]!.group}/${rows[i]!.factor}`)) {
+    const resource = resourceOf(name, members.length, rows[members[0]!]!.factor);
+    resources.push(resource);
+    members.forEach((i, number) => {
+      const { replicas, inSync = replicas, pin } = rows[i]!;
+      const shard = shardKey(resource, number);
+      shards[i] = shard;
+      for (const id of replicas) ids.add(id);
+      if (replicas.length > 0) assignments.push(assignmentOf(shard, replicas, inSync));
+      if (pin !== undefined) pins.set(shard, pin);
+    });
+  }
+  const snapshot: Snapshot = {
+    nowMs: 0,
+    brokers: [...ids].map((id) => brokerOf(id, brokers.racks.get(id) ?? null, !brokers.targets.includes(id))),
+    resources,
+    assignments,
+    policy: { ...DEFAULT_POLICY, zonePolicy: zonePolicyOf(policy, brokers) },
+    firstRegisteredAtMs: null,
+    layout: null,
+    events: [],
+  };
+  const made = layout(snapshot, undefined, { pins });
+  const aims = new Map(made.aims.map(({ shard, replicas }) => [shard, replicas]));
+  return {
+    replicas: rows.map(({ replicas }, i) => aims.get(shards[i]!)?.map(Number) ?? replicas),
+    minimumLeaderMoves: made.minimumLeaderMoves,
+    copiesLowerBound: made.copiesLowerBound,
+    isPerfect: made.objective.after.every((part, i) => part === 0 || i === ZONES_LOST),
+  };
+}
+
+/** On two racks of unlike size `zone` would let four replicas lie three and one. `majority` keeps two and two, as Kafka does. */
+export function zonePolicyOf(policy: RackPolicy, { targets, racks }: Brokers): ZonePolicy {
+  return policy === 'zone' && new Set(targets.map((id) => racks.get(id))).size === 2 ? 'majority' : policy;
+}
+
+export function resourceOf(name: string, shards: number, replicationFactor: number): Resource {
+  return { kind: 'stream', name, shards, replicationFactor, durable: true, zonePolicy: null, labels: {} };
+}
+
+export function brokerOf(id: number, zone: string | null, drain: boolean): Broker {
+  return {
+    id: String(id),
+    zone,
+    lifecycle: drain ? 'draining' : 'live',
+    drain,
+    maxShards: null,
+    weight: 1,
+    incarnation: 0,
+    registeredAtMs: 0,
+    downSinceMs: null,
+  };
+}
+
+function assignmentOf(shard: string, replicas: Replicas, inSync: Replicas): Assignment {
+  const ids = replicas.map(String);
+  return {
+    shard,
+    leader: ids[0]!,
+    replicas: ids,
+    inSync: inSync === replicas ? ids : inSync.map(String),
+    generation: 1,
+    epoch: 1,
+    state: 'active',
+    failedMoves: 0,
+    move: null,
+  };
+}

@@ -1,0 +1,155 @@
+import type { Brokers } from '../brokers.ts';
+import { ascending, groupBy, nameOf, type Note, type Partition, type Topic } from '../model.ts';
+import { brokersText, counted, invalid, noteOn } from '../words.ts';
+
+/** `leaders`: no copy at all. `remove`: only the copies that the removed brokers have. */
+export const ONLY = ['leaders', 'remove'] as const;
+
+/** What a plan may change. */
+export interface ScopeOptions {
+  /** Names of topics, in which `*` stands for any text. Default: all. */
+  readonly include?: readonly string[] | undefined;
+  readonly exclude?: readonly string[] | undefined;
+  /** Default: each partition keeps its number of replicas. */
+  readonly replicationFactor?: number | undefined;
+  readonly only?: (typeof ONLY)[number] | undefined;
+}
+
+export interface Scope {
+  /** The topics that the plan is about. */
+  readonly topics: readonly Topic[];
+  /** Their partitions that may change, each with the number of replicas that it is to have. */
+  readonly movable: ReadonlyMap<Partition, number>;
+  readonly notes: readonly Note[];
+}
+
+/**
+ * Decides which partitions may change. The others stay as they are, and count as load on their brokers.
+ * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or it would stop producers
+ */
+export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeOptions): Scope {
+  checkOptions(options, brokers);
+  const chosen = chosenTopics(all, options);
+  const topics = chosen.filter(({ leftAlone }) => leftAlone === null);
+  const { live, removed } = brokers;
+  const { only, replicationFactor } = options;
+  const movable = new Map<Partition, number>();
+  const offline: Partition[] = [];
+  const outOfSync: Partition[] = [];
+  const awaitsSync: Partition[] = [];
+  for (const topic of topics) {
+    checkFactor(topic, replicationFactor);
+    for (const partition of topic.partitions) {
+      const { replicas, state } = partition;
+      const isr = state?.isr ?? replicas;
+      const size = replicationFactor ?? replicas.length;
+      const mustChange = size !== replicas.length || replicas.some((id) => removed.has(id));
+      const lags = replicas.some((id) => !removed.has(id) && !isr.includes(id));
+      const isOnDownBroker = replicas.some((id) => !removed.has(id) && !live.has(id));
+      if (only === 'remove' && !mustChange) continue;
+      if (state?.leader === null || !isr.some((id) => live.has(id))) offline.push(partition);
+      else if (isOnDownBroker && only !== 'leaders') throw brokerDown(partition, brokers);
+      else if (isOnDownBroker || (lags && !mustChange)) outOfSync.push(partition);
+      else {
+        if (size > brokers.targets.length) throw tooFewBrokers(partition, size, brokers);
+        if (lags) awaitsSync.push(partition);
+        movable.set(partition, size);
+      }
+    }
+  }
+  const notes = [
+    ...leftAloneNotes(chosen),
+    ...noteOn(
+      'offline',
+      'offline partitions stay as they are, since no replica can be copied. Start a broker of their Isr, and plan again',
+      offline.map(nameOf),
+    ),
+    ...noteOn(
+      'out_of_sync',
+      'partitions with a replica out of sync stay as they are, since Kafka would not finish their reassignment. Plan again once they have caught up',
+      outOfSync.map(nameOf),
+    ),
+    ...noteOn(
+      'awaits_sync',
+      'these partitions must change but have a replica out of sync. If that stays, their batch waits until it has caught up',
+      awaitsSync.map(nameOf),
+    ),
+    ...noteOn(
+      'mixed_factors',
+      'the partitions of these topics differ in their number of replicas, and each keeps its own. Before Kafka 2.6 a reassignment in flight looks the same',
+      replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
+    ),
+  ];
+  return { topics, movable, notes };
+}
+
+function checkOptions({ only, replicationFactor }: ScopeOptions, { removed }: Brokers): void {
+  if (only !== undefined && replicationFactor !== undefined)
+    throw invalid(`--only ${only} cannot change the replication factor: make two plans`);
+  if (only === 'leaders' && removed.size > 0)
+    throw invalid('--only leaders makes no copy, so it cannot empty a broker: use --only remove');
+  if (only === 'remove' && removed.size === 0) throw invalid('--only remove needs brokers in --remove');
+}
+
+function chosenTopics(topics: readonly Topic[], { include, exclude = [] }: ScopeOptions): Topic[] {
+  const matching = (flag: string, patterns: readonly string[]): Set<Topic> =>
+    new Set(
+      patterns.flatMap((pattern) => {
+        const found = topics.filter(({ name }) => matches(pattern, name));
+        if (found.length > 0) return found;
+        const rule = 'It takes names, in which * stands for any text, and no regular expressions';
+        throw invalid(`${flag} ${JSON.stringify(pattern)} matches no topic. ${rule}`);
+      }),
+    );
+  const included = matching('--include', include ?? ['*']);
+  const excluded = matching('--exclude', exclude);
+  const chosen = topics.filter((topic) => included.has(topic) && !excluded.has(topic));
+  if (chosen.length === 0) throw invalid('--exclude leaves no topic to plan');
+  return chosen;
+}
+
+function matches(pattern: string, name: string): boolean {
+  const [head = '', ...parts] = pattern.split('*');
+  const tail = parts.pop();
+  if (tail === undefined) return name === head;
+  let at = head.length;
+  for (const part of parts) {
+    const found = name.indexOf(part, at);
+    if (found < 0) return false;
+    at = found + part.length;
+  }
+  return name.startsWith(head) && name.slice(at).endsWith(tail);
+}
+
+function checkFactor({ name, minInSync, partitions }: Topic, factor = Infinity): void {
+  if (factor >= (minInSync ?? 1) || partitions.every(({ replicas }) => replicas.length <= factor)) return;
+  throw invalid(
+    `topic ${name} has min.insync.replicas=${minInSync}, so with ${counted(factor, 'replica')} producers with acks=all could fail. Lower that setting first, or --exclude the topic`,
+  );
+}
+
+function brokerDown(partition: Partition, { live, removed, whyNotLive }: Brokers): Error {
+  const down = ascending(partition.replicas.filter((id) => !live.has(id) && !removed.has(id)));
+  return invalid(
+    `${nameOf(partition)} has a replica on ${brokersText(down)}, which ${down.length === 1 ? 'is' : 'are'} ${whyNotLive}. Kafka refuses a reassignment that names a broker that is down. Start it and list the brokers again for --brokers, or replace its replicas with --remove ${down.join()}`,
+  );
+}
+
+function tooFewBrokers(partition: Partition, size: number, { targets }: Brokers): Error {
+  return invalid(
+    `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${targets.length} would be left. Use --add, or a lower --replication-factor`,
+  );
+}
+
+function leftAloneNotes(topics: readonly Topic[]): Note[] {
+  return [...groupBy(topics, ({ leftAlone }) => leftAlone)].flatMap(([why, own]) => {
+    const names = own.map(({ name }) => name);
+    return why === null
+      ? []
+      : [{ code: 'left_alone', detail: `left alone (${why}): ${names.join(', ')}`, names }];
+  });
+}
+
+function hasMixedFactors({ partitions }: Topic): boolean {
+  return new Set(partitions.map(({ replicas }) => replicas.length)).size > 1;
+}

@@ -1,0 +1,30 @@
+import { EvenkeelError } from '../errors.ts';
+import type { Note } from './model.ts';
+
+const MOST_LISTED = 6;
+
+/** Returns `a, b, c`, or the first few and `and 4 more`. */
+export function listed(names: readonly (string | number)[]): string {
+  const shown = names.slice(0, MOST_LISTED).join(', ');
+  return names.length > MOST_LISTED ? `${shown} and ${names.length - MOST_LISTED} more` : shown;
+}
+
+/** Returns `1 copy`, `2 copies`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count} ${count === 1 ? one : many}`;
+}
+
+/** Returns `broker 4` or `brokers 4, 5`. */
+export function brokersText(ids: readonly number[]): string {
+  return `${ids.length === 1 ? 'broker' : 'brokers'} ${listed(ids)}`;
+}
+
+/** Returns a note whose detail ends with the names, or no note if there are none. */
+export function noteOn(code: Note['code'], text: string, names: readonly (string | number)[]): Note[] {
+  return names.length === 0 ? [] : [{ code, detail: `${text}: ${listed(names)}`, names: names.map(String) }];
+}
+
+/** The error for input that gives no safe plan. */
+export function invalid(message: string): EvenkeelError {
+  return new EvenkeelError('invalid_argument', message);
+}
