@@ -178,8 +178,7 @@ export class Proposer {
     try {
       const { result } = await this.#raft.propose(entry, beganAtMs + deadlineMs);
       activity.emit('committed', clock.now() - beganAtMs);
-      // It comes from this member's own state machine.
-      return result as CommandResult;
+      return readResult(result, 'result');
     } catch (error) {
       throw fromRaft(error);
     }
