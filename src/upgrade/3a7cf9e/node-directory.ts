@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { DEFAULT_LIMITS, newGroup } from '../../../raft/index.ts';
 import {
   chunkKey,
+  damaged,
   decodeEntry,
   encodeChunk,
   encodeEntry,
@@ -15,7 +16,7 @@ import {
 import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { decodeStored, encodeStored } from '../../platform/encoding/msgpack.ts';
 import { convertLog } from './convert-log.ts';
-import { readOldLog } from './stored-log.ts';
+import { hasOldSnapshot, readOldLog } from './stored-log.ts';
 
 /** The rows that replace those of 3a7cf9e wait under this key, which no release reads. */
 const JOURNAL_KEY = Buffer.from('J');
@@ -44,7 +45,13 @@ export async function upgradeNodeDirectory(parts: UpgradeParts): Promise<boolean
   const { disk, directory } = parts;
   const path = join(directory, 'group.json');
   const old = await readOldGroup(disk, path);
-  if (old === null) return false;
+  if (old === null) {
+    if (parts.formatVersion > 1 || !(await hasOldSnapshot(parts))) return false;
+    throw damaged(
+      directory,
+      'release 3a7cf9e wrote it, but its group.json is missing or not of that release',
+    );
+  }
   if (parts.formatVersion === 1) {
     await writeJournal(parts, old);
     await parts.raiseFormat();

@@ -61,6 +61,11 @@ export async function readOldLog(parts: UpgradeParts): Promise<OldLog> {
   return { snapshot, entries: entries.map(({ entry }) => entry), commit: hardState.commit };
 }
 
+/** Whether the store has a snapshot of 3a7cf9e. In its record, JSON begins where today's has a byte of zero. */
+export async function hasOldSnapshot({ store }: UpgradeParts): Promise<boolean> {
+  return (await store.get(SNAPSHOT_KEY))?.[SNAPSHOT_RECORD_BYTES] === '{'.charCodeAt(0);
+}
+
 async function readEntries({ store, directory }: UpgradeParts, baseIndex: number): Promise<StoredEntry[]> {
   const entries: StoredEntry[] = [];
   for (;;) {

@@ -4,7 +4,7 @@ import { Machine } from '../../../src/apply/index.ts';
 import { openBrokerDirectory } from '../../../src/broker/index.ts';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 import { decodeCommand } from '../../../src/command/index.ts';
-import { openDataDirectory } from '../../../src/log/index.ts';
+import { inspectDataDirectory, openDataDirectory } from '../../../src/log/index.ts';
 import { readGroup } from '../../../src/node/index.ts';
 import type { Disk } from '../../../src/platform/disk/disk.ts';
 import { encodeStored } from '../../../src/platform/encoding/msgpack.ts';
@@ -118,6 +118,19 @@ describe('a directory of 3a7cf9e', () => {
       await expect(open(disk, id)).rejects.toMatchObject({ code: 'corrupt' });
       expect(jsonOf(disk, identityName(id)).formatVersion).toBe(1);
     }
+  });
+
+  test.each(NODES)('of %s is refused if its group.json is damaged', async (id) => {
+    const disk = await inMemory('3a7cf9e', 'snapshot', id);
+    disk.files.set('group.json', Buffer.from('{'));
+    const options = { disk, random, directory: 'data', upgrade: upgradeNodeDirectory };
+    const checked = (await inspectDataDirectory(options))
+      ?.check()
+      .then(() => readGroup(disk, 'data/group.json'));
+    await expect(checked).rejects.toMatchObject({
+      code: 'corrupt',
+      message: expect.stringContaining('group.json'),
+    });
   });
 
   test.each([
