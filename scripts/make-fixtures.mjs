@@ -113,7 +113,7 @@ try {
     await scene(cluster);
     await save(name, cluster);
   }
-  if (release === '3a7cf9e') write('random-logs', await randomLogs(tree));
+  write('random-logs', await randomLogs(tree));
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

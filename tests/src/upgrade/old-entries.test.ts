@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../raft/index.ts';
 import { Machine } from '../../../src/apply/index.ts';
 import { decodeStored, encodeStored } from '../../../src/platform/encoding/msgpack.ts';
-import { encodeSnapshot } from '../../../src/state/index.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../../src/state/index.ts';
 import { loadOldSnapshot, type OldSnapshot } from '../../../src/upgrade/3a7cf9e/snapshot.ts';
 import { Translator } from '../../../src/upgrade/3a7cf9e/translator.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
@@ -36,6 +36,21 @@ test.each(LOGS.map((log, n) => [n, log] as const))(
       expect(decodeStored(machine.snapshot())).toEqual(decodeStored(encodeSnapshot(expected)));
       expect(machine.view.stateHash).toBe(expected.stateHash);
       before = next;
+    }
+  },
+);
+
+test.each(readFixture<RandomLog[]>('5ce08ca', 'random-logs').map((log, n) => [n, log] as const))(
+  "random log %i of 5ce08ca leads to that release's snapshots by today's rules",
+  (_n, log) => {
+    const entries = log.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
+    const machine = new Machine(new ChangeRing());
+    expect(log.snapshots.length).toBeGreaterThan(3);
+    for (const text of log.snapshots) {
+      const expected = decodeSnapshot(Buffer.from(text, 'base64'));
+      applyAll(machine, entries.slice(machine.view.appliedIndex, expected.appliedIndex));
+      expect(decodeStored(machine.snapshot())).toEqual(decodeStored(encodeSnapshot(expected)));
+      expect(machine.view.stateHash).toBe(expected.stateHash);
     }
   },
 );
