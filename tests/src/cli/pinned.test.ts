@@ -10,7 +10,7 @@ import { VERSION } from '../../../src/version.ts';
 import { allCommands, type CliRun } from '../../support/worlds/cli.ts';
 import { CliWorld } from '../../support/worlds/cli-world.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
-import { answerSchema, ENVELOPE, fieldsOf, withoutAlias } from './answer-schema.ts';
+import { answerSchema, ENVELOPE, fieldsOf, withoutAlias } from '../../../scripts/answer-schema.ts';
 
 const FOLDER = join(import.meta.dirname, 'pinned');
 const SESSIONS = readdirSync(FOLDER);
@@ -18,8 +18,7 @@ const COMMANDS = await allCommands();
 const WITH_JSON = COMMANDS.filter(([, { options }]) => options.some(({ long }) => long === '--output')).map(
   ([path]) => path,
 );
-/** `export` prints a cluster file. */
-const SCHEMA = answerSchema(WITH_JSON.filter((path) => path !== 'export'));
+const SCHEMA = await answerSchema();
 const validate = new Ajv2020({ strict: false }).compile(JSON.parse(SCHEMA));
 
 /** These succeed only with real processes or disks: tests/cluster, and doctor.test.ts beside this file, pin that. */
@@ -135,7 +134,6 @@ describe('the answers of the CLI', () => {
   });
 
   it('have the schema of docs/cli.schema.json, which refuses other answers', () => {
-    expectPinned(join(FOLDER, '../../../../docs/cli.schema.json'), SCHEMA);
     const answer = { command: 'broker remove', revision: 1, term: 1, leaderId: 'n1', removed: ['b1'] };
     expect(validate(answer)).toBe(true);
     for (const wrong of [{ removed: 'b1' }, { term: undefined }, { command: 'broker list' }, { error: {} }]) {

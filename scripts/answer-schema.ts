@@ -1,7 +1,8 @@
 import { z } from 'zod';
-import { ERRORS } from '../../../src/errors.ts';
-import { SchemaBook } from '../../../src/wire/describe/schema-book.ts';
-import { findMethod } from '../../../src/wire/index.ts';
+import { buildProgram, type CliCommand, type CliEnvironment } from '../src/cli/index.ts';
+import { ERRORS } from '../src/errors.ts';
+import { SchemaBook } from '../src/wire/describe/schema-book.ts';
+import { findMethod } from '../src/wire/index.ts';
 
 const count = z.int().min(0);
 
@@ -165,8 +166,17 @@ export function fieldsOf(command: string): readonly z.ZodObject[] {
   return OWN_FIELDS[command] ?? [answerOf(withoutAlias(command).replaceAll(' ', '.'))];
 }
 
+/** Returns the commands, from this one down, that print an answer. `export` prints a cluster file instead. */
+async function answering(command: CliCommand): Promise<string[]> {
+  await command.loadAll();
+  if (command.commands.length > 0) return (await Promise.all(command.commands.map(answering))).flat();
+  const hasFormats = command.options.some(({ long }) => long === '--output');
+  return hasFormats && command.path !== 'export' ? [command.path] : [];
+}
+
 /** Returns the text of docs/cli.schema.json. */
-export function answerSchema(commands: readonly string[]): string {
+export async function answerSchema(): Promise<string> {
+  const commands = await answering(buildProgram({} as CliEnvironment, []));
   const book = new SchemaBook();
   const cases = [...new Set(commands.map(withoutAlias))].map((command) => ({
     properties: { command: { enum: commands.filter((each) => withoutAlias(each) === command) } },
