@@ -6,7 +6,7 @@ import {
   WAITS,
   type PlannedMove,
   type Reports,
-  type Snapshot,
+  type PlacementSnapshot,
   type Step,
   type WaitingRow,
 } from './model/index.ts';
@@ -26,7 +26,11 @@ export interface Explanation {
 }
 
 /** Explains one shard. Returns `null` if the cluster has no such shard. */
-export function explainShard(snapshot: Snapshot, reports: Reports, shard: string): Explanation | null {
+export function explainShard(
+  snapshot: PlacementSnapshot,
+  reports: Reports,
+  shard: string,
+): Explanation | null {
   const place = reasons(snapshot).place(shard);
   if (place === null) return null;
   const made = plan(snapshot, reports);
@@ -39,7 +43,7 @@ export function explainShard(snapshot: Snapshot, reports: Reports, shard: string
   return { shard, place, moves: made.moves.filter(named), next: made.steps.filter(named), waiting };
 }
 
-function refusedAppends({ assignments, resources }: Snapshot, shard: string): WaitingRow[] {
+function refusedAppends({ assignments, resources }: PlacementSnapshot, shard: string): WaitingRow[] {
   const row = assignments.find((each) => each.shard === shard);
   const resource = resources.find((each) => resourceKey(each) === splitShard(shard).resource);
   const detail = row && resource?.minInSync !== undefined ? tooFewInSync(row.inSync, resource) : null;

@@ -1,6 +1,13 @@
 import { Brokers } from './layout/index.ts';
-import { compareShards, hashText, scoreOf, WITHOUT_LAYOUT } from './model/index.ts';
-import type { Reports, Snapshot, Step } from './model/index.ts';
+import {
+  compareShards,
+  hashText,
+  scoreOf,
+  WITHOUT_LAYOUT,
+  type Reports,
+  type PlacementSnapshot,
+  type Step,
+} from './model/index.ts';
 import { advanceMove, byRule, Cluster, mayLead, Pass, promote, vacancies } from './walk/index.ts';
 
 const WHY = byRule(WITHOUT_LAYOUT, 'it had no leader, and no layout came in time; the next one balances');
@@ -11,7 +18,7 @@ const WHY = byRule(WITHOUT_LAYOUT, 'it had no leader, and no layout came in time
  *
  * @param snapshot All brokers, but only the shards in question and their resources.
  */
-export function failover(snapshot: Snapshot, reports: Reports): readonly Step[] {
+export function failover(snapshot: PlacementSnapshot, reports: Reports): readonly Step[] {
   const cluster = new Cluster(snapshot);
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   const promoted = new Map<string, number>();

@@ -8,11 +8,11 @@ import {
   type Plan,
   type PlannedMove,
   type Reports,
-  type Snapshot,
+  type PlacementSnapshot,
   type Step,
 } from './model/index.ts';
 import { Planner } from './planner.ts';
-import { Cluster, obstacleTo, Pass, stopWait, type Entry } from './walk/index.ts';
+import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from './walk/index.ts';
 
 /** A plan with more steps gives new shards their rule only. */
 const MOST_EXPLAINED = 5_000;
@@ -26,7 +26,7 @@ const MOST_EXPLAINED = 5_000;
  * @param snapshot The cluster's rows and the cluster time. If it has no layout, it gets one.
  * @param reports What leaders have reported to this Raft leader.
  */
-export function plan(snapshot: Snapshot, reports: Reports): Plan {
+export function plan(snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
   const { result, queue, preview } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
@@ -66,7 +66,7 @@ export function plan(snapshot: Snapshot, reports: Reports): Plan {
 }
 
 /** Explains each placement with the counts that all of them lead to. */
-function withCounts(snapshot: Snapshot, steps: readonly Step[]): Step[] {
+function withCounts(snapshot: PlacementSnapshot, steps: readonly Step[]): Step[] {
   const placed = steps.flatMap((step) =>
     step.step === 'place' ? writeStep(undefined, step, { maxGeneration: 0 }) : [],
   );
@@ -74,7 +74,7 @@ function withCounts(snapshot: Snapshot, steps: readonly Step[]): Step[] {
   return steps.map((step) => (step.step === 'place' ? { ...step, why: explainer.why(step) } : step));
 }
 
-function starts({ written }: Pass, { row, role, to, drops }: Entry): boolean {
+function starts({ written }: Pass, { row, role, to, drops }: QueuedMove): boolean {
   const next = written.get(row.shard);
   if (next === undefined) return false;
   return to === null ? !next.replicas.includes(drops ?? '') : next.move?.to === to && next.move.role === role;

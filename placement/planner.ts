@@ -1,5 +1,5 @@
-import { answerWith, besideStanding, causesOf, overlooksLate, type Answer } from './answer.ts';
-import { layout, PLACED, reasons, type Layout, type Reasons } from './layout/index.ts';
+import { answerWith, besideStanding, causesOf, overlooksLate, type Replanned } from './replan.ts';
+import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
   compareShards,
   compareStrings,
@@ -13,7 +13,7 @@ import {
   type LayoutHeader,
   type PassResult,
   type Reports,
-  type Snapshot,
+  type PlacementSnapshot,
 } from './model/index.ts';
 import {
   advanceMove,
@@ -67,7 +67,11 @@ export class Planner {
    *
    * @internal
    */
-  run(pass: Pass): { readonly result: PassResult; readonly queue: Queue; readonly preview: Answer | null } {
+  run(pass: Pass): {
+    readonly result: PassResult;
+    readonly queue: Queue;
+    readonly preview: Replanned | null;
+  } {
     const { cluster, policy } = pass;
     const vacant = vacancies(pass);
     for (const row of cluster.moving) {
@@ -105,7 +109,7 @@ export class Planner {
   #answer(
     pass: Pass,
     vacant: ReadonlyMap<string, Assignment>,
-  ): { answer: Answer | null; preview: Answer | null; memo: Memo } {
+  ): { answer: Replanned | null; preview: Replanned | null; memo: Memo } {
     const { cluster, nowMs, policy } = pass;
     const { layout: standing, events } = cluster.facts;
     const dueMs = standing === null ? 0 : Math.min(dueAtMs(events, policy), standing.expiresAtMs ?? Infinity);
@@ -154,7 +158,7 @@ export class Planner {
   }
 
   /** Places and promotes as the layout says. Returns whether some shard got a leader. */
-  #fill(pass: Pass, made: Layout, vacant: ReadonlyMap<string, Assignment>): boolean {
+  #fill(pass: Pass, made: ComputedLayout, vacant: ReadonlyMap<string, Assignment>): boolean {
     const before = pass.steps.length;
     for (const aim of made.aims) {
       const { shard, promote: to } = aim;
@@ -174,7 +178,7 @@ export class Planner {
   }
 }
 
-function afterSteps({ cluster, nowMs, written }: Pass): Snapshot {
+function afterSteps({ cluster, nowMs, written }: Pass): PlacementSnapshot {
   const snapshot = cluster.snapshotAt(nowMs);
   if (written.size === 0) return snapshot;
   return { ...snapshot, assignments: snapshot.assignments.map((row) => written.get(row.shard) ?? row) };

@@ -14,7 +14,7 @@ const SLOTS = 1_000;
 
 const { values } = parseArgs({ options: { layouts: { type: 'string', default: '0,1' } } });
 const { plan, Planner } = await built<typeof Placement>('placement/index.js');
-const { SimCluster } = await built<typeof Simulated>('placement/what-if/index.js');
+const { WhatIfCluster } = await built<typeof Simulated>('placement/what-if/index.js');
 
 console.log(
   '| shards on brokers | passes | total CPU | CPU of the longest pass | leaderships moved (fewest) | follower copies moved | copies per broker | CPU of the last pass |',
@@ -31,7 +31,7 @@ function joinOne(layout: Layout): string[] {
   const policy = { ...empty.policy, maxConcurrentMoves: SLOTS, maxConcurrentHandovers: SLOTS };
   const { nowMs, layout: _none, ...rest } = { ...empty, policy };
   const assignments = placedBy(plan({ ...empty, policy }, NO_REPORTS));
-  const cluster = new SimCluster({
+  const cluster = new WhatIfCluster({
     ...rest,
     timeMs: nowMs,
     brokers: brokersOf(layout.brokers + 1),

@@ -2,7 +2,7 @@
  * The CPU time of layouts under constraints, leader zones and modes: 100 brokers in 4 zones, 3 copies a shard.
  *   npm run bench -- pools [shards]
  */
-import type { Broker, Resource, Snapshot } from '../../placement/index.ts';
+import type { Broker, Resource, PlacementSnapshot } from '../../placement/index.ts';
 import { layout } from '../../placement/layout/index.ts';
 import { assignment, broker, resource, snapshot } from '../../tests/placement/support/rows.ts';
 
@@ -11,7 +11,7 @@ const MODE = { untilMs: 1, reason: '' };
 const ON_SSD = { constraints: { brokers: { disk: 'ssd' } } };
 
 /** Prints the figures of a layout, and returns the cluster once it has arrived. */
-function measure(name: string, start: Snapshot): Snapshot {
+function measure(name: string, start: PlacementSnapshot): PlacementSnapshot {
   const before = process.cpuUsage();
   const { aims, sparesCopies, ...made } = layout(start);
   const ms = Math.round(process.cpuUsage(before).user / 1_000);
@@ -28,11 +28,11 @@ function measure(name: string, start: Snapshot): Snapshot {
   };
 }
 
-function withFirst(of: Snapshot, patch: Partial<Broker>): Snapshot {
+function withFirst(of: PlacementSnapshot, patch: Partial<Broker>): PlacementSnapshot {
   return { ...of, brokers: of.brokers.map((row, b) => (b === 0 ? { ...row, ...patch } : row)) };
 }
 
-function withHalf(of: Snapshot, patch: Partial<Resource>): Snapshot {
+function withHalf(of: PlacementSnapshot, patch: Partial<Resource>): PlacementSnapshot {
   return { ...of, resources: of.resources.map((row, r) => (r % 2 === 0 ? { ...row, ...patch } : row)) };
 }
 

@@ -7,7 +7,7 @@ import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { MessageChannel } from 'node:worker_threads';
 import { parseArgs } from 'node:util';
 import type * as placementModule from '../../placement/index.ts';
-import { brokerSettings, defaultsOf, type Assignment, type Resource } from '../../placement/index.ts';
+import { brokerSettings, defaultsOf, type Assignment, type Resource } from '../../placement/model/index.ts';
 import type * as watchModule from '../../src/wire/broker/watch.ts';
 import type { Command } from '../../src/command/index.ts';
 import { Activity, type ControlNode } from '../../src/node/index.ts';

@@ -1,20 +1,19 @@
-import type { Snapshot } from '../model/index.ts';
-import { admit, reserve } from './admission.ts';
-import { aimsOf, firstLeaders } from './aims.ts';
-import { fitsInTheEnd } from './caps.ts';
-import { Cluster, type LateReports, type LayoutOptions } from './cluster.ts';
-import { conflictsOf } from './conflicts.ts';
-import { figuresOf } from './figures.ts';
-import { wholeSets } from './leaving.ts';
-import { besideMisplaced, misplacedAboveCaps } from './misplaced.ts';
-import { compareObjectives, objectiveOf } from './objective.ts';
-import { evenPairs } from './pairs.ts';
-import { Reasons } from './reasons.ts';
-import { spareCopies } from './rest.ts';
-import { ruleConflictsOf } from './rule-conflicts.ts';
-import { targetsOf } from './targets.ts';
-import type { Layout } from './types.ts';
-import { listUnmet } from './unmet.ts';
+import type { PlacementSnapshot } from '../model/index.ts';
+import { admit, reserve } from './rules/admission.ts';
+import { aimsOf, firstLeaders } from './report/aims.ts';
+import { fitsInTheEnd } from './rules/caps.ts';
+import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
+import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
+import { figuresOf } from './report/figures.ts';
+import { wholeSets } from './rules/whole-sets.ts';
+import { besideMisplaced, misplacedAboveCaps } from './rules/misplaced.ts';
+import { compareObjectives, objectiveOf } from './rules/objective.ts';
+import { evenPairs } from './rules/pairs.ts';
+import { Reasons } from './report/reasons.ts';
+import { spareCopies } from './rules/absence.ts';
+import { targetsOf } from './rules/targets.ts';
+import type { ComputedLayout } from './types.ts';
+import { listUnmet } from './report/unmet.ts';
 
 /**
  * Decides where every shard should be. The function is pure: the same rows give the same layout on every
@@ -25,18 +24,22 @@ import { listUnmet } from './unmet.ts';
  * @param options What may not change; nothing by default.
  * @returns An aim for each shard that must change, the moves that this takes, and what cannot be met.
  */
-export function layout(snapshot: Snapshot, reports?: LateReports, options?: LayoutOptions): Layout {
-  const cluster = new Cluster(snapshot, reports, options);
+export function layout(
+  snapshot: PlacementSnapshot,
+  reports?: LateReports,
+  options?: LayoutLocks,
+): ComputedLayout {
+  const cluster = new LayoutInput(snapshot, reports, options);
   reserve(cluster, admit(cluster));
   const made = layoutOf(cluster);
   if (made !== null) return made;
-  const unreserved = new Cluster(snapshot, reports, options);
+  const unreserved = new LayoutInput(snapshot, reports, options);
   admit(unreserved);
   return layoutOf(unreserved)!;
 }
 
 /** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
-function layoutOf(cluster: Cluster): Layout | null {
+function layoutOf(cluster: LayoutInput): ComputedLayout | null {
   const targets = targetsOf(cluster);
   const before = objectiveOf(cluster, targets, cluster);
   spareCopies(cluster, targets, layout);

@@ -1,5 +1,5 @@
 import type { AimRow, Findings, LayoutHeader } from '../model/index.ts';
-import type { Reasons } from './reasons.ts';
+import type { Reasons } from './report/reasons.ts';
 
 /** Parts 1 to 7 of the objective (`docs/concepts/placement.md`). Lower is better, and earlier parts count first. */
 export type Objective = readonly [number, number, number, number, number, number, number];
@@ -22,7 +22,7 @@ export interface ShardAim extends AimRow {
 }
 
 /** Where every shard should be. */
-export interface Layout extends Findings {
+export interface ComputedLayout extends Findings {
   /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
   readonly aims: readonly ShardAim[];
   /** The shards that have a `home`. */

@@ -7,7 +7,7 @@ import { compareShards, compareStrings } from './fields/order.ts';
 import { policyRow, type Policy } from './policy.ts';
 import { resourceRow, type Resource } from './resource/resource.ts';
 import { withAim } from './shard/route.ts';
-import type { Snapshot } from './snapshot.ts';
+import type { PlacementSnapshot } from './snapshot.ts';
 import { stopRow, type Stop } from './layout/stop.ts';
 
 /**
@@ -56,7 +56,7 @@ export function clusterFile(rows: {
 
 /** The layout for a cluster's file: none if it is finished, or if an event is about to replace it. */
 export function layoutToExport(
-  { layout, events }: Pick<Snapshot, 'layout' | 'events'>,
+  { layout, events }: Pick<PlacementSnapshot, 'layout' | 'events'>,
   isUnderWay: boolean,
 ): LayoutHeader | undefined {
   if (layout === null || isOutdated(events)) return undefined;

@@ -1,6 +1,6 @@
 import { zoneList } from './resource/constraints.ts';
 import { defaultsOf, type FieldTable, type RowOf } from './fields/field.ts';
-import { inOrder } from './fields/ordered.ts';
+import { inOrder } from './fields/order.ts';
 
 /**
  * - `broker`: balance brokers first, then zones

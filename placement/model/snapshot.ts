@@ -7,7 +7,7 @@ import type { Resource } from './resource/resource.ts';
 import type { Stop } from './layout/stop.ts';
 
 /** The state that the planner reads. The order of rows does not matter. All times are cluster time, ms. */
-export interface Snapshot {
+export interface PlacementSnapshot {
   readonly nowMs: number;
   readonly brokers: readonly Broker[];
   readonly resources: readonly Resource[];

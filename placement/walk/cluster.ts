@@ -7,12 +7,12 @@ import {
   type Assignment,
   type Broker,
   type Resource,
-  type Snapshot,
+  type PlacementSnapshot,
 } from '../model/index.ts';
 import { Queue } from './queue.ts';
 
 /** The parts of a snapshot that are neither rows nor the time. */
-export type Facts = Omit<Snapshot, 'nowMs' | 'brokers' | 'resources' | 'assignments'>;
+export type Facts = Omit<PlacementSnapshot, 'nowMs' | 'brokers' | 'resources' | 'assignments'>;
 
 /** With more changed aims than this between two passes, sorting a new queue is faster than updating it. */
 const MOST_UPDATES = 2_000;
@@ -38,7 +38,7 @@ export class Cluster {
   #updates = 0;
   #shards = 0;
 
-  constructor(snapshot?: Snapshot) {
+  constructor(snapshot?: PlacementSnapshot) {
     if (snapshot !== undefined) this.follow(snapshot);
   }
 
@@ -131,7 +131,7 @@ export class Cluster {
   }
 
   /** Writes every row that is not the very object that the cluster has, and removes those that are gone. */
-  follow({ nowMs: _now, brokers, resources, assignments, ...facts }: Snapshot): void {
+  follow({ nowMs: _now, brokers, resources, assignments, ...facts }: PlacementSnapshot): void {
     this.facts = facts;
     align(this.#brokers, brokers, ({ id }) => id, this.setBroker.bind(this));
     align(this.#resources, resources, resourceKey, this.setResource.bind(this));
@@ -139,7 +139,7 @@ export class Cluster {
   }
 
   /** Lists all rows, for a cluster time in ms. */
-  snapshotAt(nowMs: number): Snapshot {
+  snapshotAt(nowMs: number): PlacementSnapshot {
     const [brokers, resources] = [[...this.#brokers.values()], [...this.#resources.values()]];
     return { ...this.facts, nowMs, brokers, resources, assignments: [...this.#assignments.values()] };
   }

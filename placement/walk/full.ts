@@ -1,13 +1,13 @@
 import { compareStrings, whyNoNewLeaders, zonesOf } from '../model/index.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
-import type { Entry, Queue } from './queue.ts';
+import type { QueuedMove, Queue } from './queue.ts';
 
 /**
  * Handles moves to full brokers when nothing else moves. If they wait for each other in a ring, one shard goes by
  * way of a broker with free capacity, which costs one more copy. Otherwise they are listed.
  */
-export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
+export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
   const { brokers } = pass.cluster;
   const free = [...brokers.keys()].filter(
     (id) =>
@@ -18,7 +18,7 @@ export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
       whyNoNewLeaders(brokers.get(id)) === null,
   );
   // A follower's detour is cheaper: it moves no leadership twice.
-  const leads = ({ row, drops }: Entry): number => Number(drops === row.leader);
+  const leads = ({ row, drops }: QueuedMove): number => Number(drops === row.leader);
   for (const entry of ringOf(pass, blocked).sort((a, b) => leads(a) - leads(b))) {
     const { row, drops } = entry;
     const zones = (id: string): number =>
@@ -47,18 +47,18 @@ export function resolveFull(pass: Pass, blocked: readonly Entry[]): void {
 }
 
 /** Returns moves of which each frees the destination of the one before, and the first that of the last; or none. */
-function ringOf({ cluster }: Pass, blocked: readonly Entry[]): Entry[] {
+function ringOf({ cluster }: Pass, blocked: readonly QueuedMove[]): QueuedMove[] {
   // A broker above its cap is still full after one copy has left.
   let open = blocked.filter(
     ({ drops }) => drops !== null && cluster.copiesOn(drops) === cluster.brokers.get(drops)?.maxShards,
   );
-  let leaving: Map<string | null, Entry>;
+  let leaving: Map<string | null, QueuedMove>;
   for (;;) {
     const from = (leaving = new Map(open.map((entry) => [entry.drops, entry])));
     if (open.every(({ to }) => from.has(to))) break;
     open = open.filter(({ to }) => from.has(to));
   }
-  const path: Entry[] = [];
+  const path: QueuedMove[] = [];
   for (let next = open[0]; next !== undefined; next = leaving.get(next.to)) {
     if (path.includes(next)) return path.slice(path.indexOf(next));
     path.push(next);
@@ -71,7 +71,7 @@ export class OpenRings {
   readonly #pass: Pass;
   readonly #queue: Queue;
   /** By broker: the moves that take a copy off it. Few passes need them. */
-  #leaving: Map<string | null, Entry[]> | undefined;
+  #leaving: Map<string | null, QueuedMove[]> | undefined;
 
   constructor(pass: Pass, queue: Queue) {
     this.#pass = pass;
@@ -79,9 +79,9 @@ export class OpenRings {
   }
 
   /** The moves that would need a detour if this one took the last free place of its destination. */
-  shutOutBy({ to, drops, adds }: Entry): Entry[] {
+  shutOutBy({ to, drops, adds }: QueuedMove): QueuedMove[] {
     if (to === null || !adds || this.#pass.freeCapacity(to) !== 1) return [];
-    const [full, closing] = [new Set([to]), [] as Entry[]];
+    const [full, closing] = [new Set([to]), [] as QueuedMove[]];
     for (const id of full) {
       for (const next of this.#movesOff(id)) {
         if (next.to === null || !next.adds || next.to === drops) return [];
@@ -93,7 +93,7 @@ export class OpenRings {
     return closing;
   }
 
-  #movesOff(id: string): readonly Entry[] {
+  #movesOff(id: string): readonly QueuedMove[] {
     if (this.#leaving === undefined) {
       this.#leaving = new Map([...this.#pass.cluster.brokers.keys()].map((each) => [each, []]));
       for (const entry of Object.values(this.#queue.lanes).flat())

@@ -9,7 +9,7 @@ import {
   type MoveRole,
   type Reports,
   type Scope,
-  type Snapshot,
+  type PlacementSnapshot,
   type Step,
 } from '../model/index.ts';
 import { abandon } from './abandon.ts';
@@ -42,7 +42,11 @@ export type OperatorAnswer =
  * Decides an operator's move. Refuses where the planner would not make the move; works while placement is
  * paused. The shard loses its aim, and the next layout starts from the move's end.
  */
-export function operatorMove(snapshot: Snapshot, reports: Reports, request: MoveRequest): OperatorAnswer {
+export function operatorMove(
+  snapshot: PlacementSnapshot,
+  reports: Reports,
+  request: MoveRequest,
+): OperatorAnswer {
   const { shard, to } = request;
   const cluster = new Cluster(snapshot);
   const pass = new Pass(cluster, snapshot.nowMs, reports);
@@ -120,7 +124,7 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
  * Decides an operator's cancellation. Before the fence, the destination's new copy is dropped. After the
  * fence, the old leader serves again at a new epoch.
  */
-export function operatorCancel(snapshot: Snapshot, reports: Reports, shard: string): OperatorAnswer {
+export function operatorCancel(snapshot: PlacementSnapshot, reports: Reports, shard: string): OperatorAnswer {
   const cluster = new Cluster(snapshot);
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   if (!cluster.hasShard(shard)) return { refused: `no shard named ${shard}` };
@@ -136,7 +140,11 @@ export interface Cancellations {
 }
 
 /** Decides the cancellation of every move in flight within a scope, each as `operatorCancel` does. */
-export function operatorCancelAll(snapshot: Snapshot, reports: Reports, scope: Scope): Cancellations {
+export function operatorCancelAll(
+  snapshot: PlacementSnapshot,
+  reports: Reports,
+  scope: Scope,
+): Cancellations {
   const assignments = snapshot.assignments.filter(({ move }) => move !== null);
   const pass = new Pass(new Cluster({ ...snapshot, assignments }), snapshot.nowMs, reports);
   const covering = scopeFinder([scope]);
@@ -176,7 +184,7 @@ function cancel(pass: Pass, row: Assignment, move: Move): OperatorAnswer {
  *
  * @returns The reason for refusing, or `null` if it is allowed.
  */
-export function abandonRefusal(snapshot: Snapshot, reports: Reports, shard: string): string | null {
+export function abandonRefusal(snapshot: PlacementSnapshot, reports: Reports, shard: string): string | null {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
   if (!pass.cluster.hasShard(shard)) return `no shard named ${shard}`;
   const row = pass.cluster.assignments.get(shard);

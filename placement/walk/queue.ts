@@ -11,7 +11,7 @@ import {
 } from '../model/index.ts';
 
 /** A move that is in flight or still to come. */
-export interface Entry extends Leg {
+export interface QueuedMove extends Leg {
   readonly row: Assignment;
   /** Whether data must be copied. */
   readonly copied: boolean;
@@ -37,11 +37,11 @@ const RANKS: Readonly<Partial<Record<Reason, number>>> = {
   level: 6,
 };
 
-function isForTotals({ reason, row }: Entry): boolean {
+function isForTotals({ reason, row }: QueuedMove): boolean {
   return reason === 'balance' && row.aim?.forTotals === true;
 }
 
-function inTurn(a: Entry, b: Entry): number {
+function inTurn(a: QueuedMove, b: QueuedMove): number {
   return (
     (RANKS[a.reason] ?? 0) - (RANKS[b.reason] ?? 0) ||
     Number(isForTotals(a)) - Number(isForTotals(b)) ||
@@ -56,15 +56,15 @@ function inTurn(a: Entry, b: Entry): number {
 /** The moves between rows and their aims, in the order of the walk. Each kind of slot has a lane of its own. */
 export class Queue {
   readonly lanes = {
-    flying: [] as Entry[],
-    drops: [] as Entry[],
-    handOvers: [] as Entry[],
-    copies: [] as Entry[],
+    flying: [] as QueuedMove[],
+    drops: [] as QueuedMove[],
+    handOvers: [] as QueuedMove[],
+    copies: [] as QueuedMove[],
   };
   /** Leaderships and copies include those in flight. `optional` and `needed` count the moves that have not started. */
   readonly left = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };
   readonly #rows: Rows;
-  readonly #entries = new Map<string, readonly Entry[]>();
+  readonly #entries = new Map<string, readonly QueuedMove[]>();
 
   constructor(rows: Rows, underWay: Iterable<Assignment>) {
     this.#rows = rows;
@@ -77,7 +77,7 @@ export class Queue {
   }
 
   /** The moves that have not started. */
-  list(): Entry[] {
+  list(): QueuedMove[] {
     const { drops, handOvers, copies } = this.lanes;
     return [...drops, ...handOvers, ...copies].sort(inTurn);
   }
@@ -93,10 +93,14 @@ export class Queue {
     for (const entry of this.#enter(row)) this.#laneOf(entry).splice(this.#placeOf(entry), 0, entry);
   }
 
-  #enter(row: Assignment): readonly Entry[] {
+  #enter(row: Assignment): readonly QueuedMove[] {
     const { resource, number } = splitShard(row.shard);
     const isDurable = this.#rows.resources.get(resource)?.durable === true;
-    const entryOf = ({ role, from, to, drops, reason, adds }: Leg, copied: boolean, index: number): Entry => {
+    const entryOf = (
+      { role, from, to, drops, reason, adds }: Leg,
+      copied: boolean,
+      index: number,
+    ): QueuedMove => {
       return { role, from, to, drops, reason, adds, row, copied, index, resource, number };
     };
     const entries = routeOf(row, this.#rows.brokers, this.#rows.resources.get(resource) ?? {}).map(
@@ -113,19 +117,19 @@ export class Queue {
     return entries;
   }
 
-  #count({ role, copied, index, reason }: Entry, by: 1 | -1): void {
+  #count({ role, copied, index, reason }: QueuedMove, by: 1 | -1): void {
     if (role === 'leader') this.left.leaderMoves += by;
     if (copied) this.left.copies += by;
     if (index >= 0) this.left[isOptional(reason) ? 'optional' : 'needed'] += by;
   }
 
-  #laneOf({ index, to, copied }: Entry): Entry[] {
+  #laneOf({ index, to, copied }: QueuedMove): QueuedMove[] {
     if (index < 0) return this.lanes.flying;
     if (to === null) return this.lanes.drops;
     return copied ? this.lanes.copies : this.lanes.handOvers;
   }
 
-  #placeOf(entry: Entry): number {
+  #placeOf(entry: QueuedMove): number {
     const lane = this.#laneOf(entry);
     let [low, high] = [0, lane.length];
     while (low < high) {

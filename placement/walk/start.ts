@@ -4,14 +4,14 @@ import {
   whyNoNewCopies,
   type Broker,
   type Hold,
-  type Wait,
+  type WaitReason,
   type Why,
 } from '../model/index.ts';
 import { OpenRings, resolveFull } from './full.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
-import type { Entry, Queue } from './queue.ts';
+import type { QueuedMove, Queue } from './queue.ts';
 import { stopWait } from './stopped.ts';
 
 /**
@@ -19,7 +19,12 @@ import { stopWait } from './stopped.ts';
  *
  * @param hold What keeps the optional moves from starting; a pause keeps all.
  */
-export function startMoves(pass: Pass, queue: Queue, hold: Hold | null, why: (entry: Entry) => Why): void {
+export function startMoves(
+  pass: Pass,
+  queue: Queue,
+  hold: Hold | null,
+  why: (entry: QueuedMove) => Why,
+): void {
   if (hold === 'paused') return;
   const { slots, policy } = pass;
   const lanes = [
@@ -27,10 +32,10 @@ export function startMoves(pass: Pass, queue: Queue, hold: Hold | null, why: (en
     { entries: queue.lanes.handOvers, isFull: () => slots.handovers >= policy.maxConcurrentHandovers },
     { entries: queue.lanes.copies, isFull: () => slots.copies >= policy.maxConcurrentMoves },
   ];
-  const withoutRoom: Entry[] = [];
+  const withoutRoom: QueuedMove[] = [];
   const rings = new OpenRings(pass, queue);
   // Only what is about to start is waited for, so no move waits for ever.
-  const isNear = (entry: Entry): boolean =>
+  const isNear = (entry: QueuedMove): boolean =>
     entry.row.move !== null ||
     pass.written.has(entry.row.shard) ||
     [null, 'slot'].includes(obstacleTo(pass, entry, hold));
@@ -54,7 +59,7 @@ export function startMoves(pass: Pass, queue: Queue, hold: Hold | null, why: (en
  * A drain or restore never waits for approval, so neither does a move that frees its destination. Starts one and
  * returns true, or adds those that lack capacity themselves to `blocked`.
  */
-function freeCapacity(pass: Pass, queue: Queue, blocked: Entry[]): boolean {
+function freeCapacity(pass: Pass, queue: Queue, blocked: QueuedMove[]): boolean {
   const optional = queue.list().filter(({ reason }) => isOptional(reason));
   const full = new Set(blocked.map(({ to }) => to));
   for (const broker of full) {
@@ -82,7 +87,7 @@ function freeCapacity(pass: Pass, queue: Queue, blocked: Entry[]): boolean {
 }
 
 /** What a move waits for; `null` if it may start now. */
-export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | null {
+export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): WaitReason | null {
   const { row, role, from, to, drops, copied, adds } = entry;
   const stop = pass.stopped.by(entry);
   if (stop !== undefined) return stopWait(stop);
@@ -113,12 +118,12 @@ export function obstacleTo(pass: Pass, entry: Entry, hold: Hold | null): Wait | 
 }
 
 /** Whether the destination has stopped taking such a move since the layout was made. */
-function isClosedTo({ role, adds }: Entry, broker: Broker | undefined): boolean {
+function isClosedTo({ role, adds }: QueuedMove, broker: Broker | undefined): boolean {
   return (adds && whyNoNewCopies(broker) !== null) || (role === 'leader' && whyLeadsNothing(broker) !== null);
 }
 
 /** No row changes when a broker is heard again, so the walk has to look. */
-function unheard(pass: Pass): Wait {
+function unheard(pass: Pass): WaitReason {
   pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
   return 'unheard';
 }

@@ -1,5 +1,5 @@
-import { isOptional, scopeFinder, type Stop, type StoppedMoves, type Wait } from '../model/index.ts';
-import type { Entry, Queue } from './queue.ts';
+import { isOptional, scopeFinder, type Stop, type StoppedMoves, type WaitReason } from '../model/index.ts';
+import type { QueuedMove, Queue } from './queue.ts';
 
 /** The pauses and cancellations, as the walk asks about them. */
 export class Stopped {
@@ -14,7 +14,7 @@ export class Stopped {
   }
 
   /** The stop that keeps a move from starting. A cancellation lets surplus copies go: it may have left one itself. */
-  by(move: Pick<Entry, 'row' | 'from' | 'to' | 'drops'>): Stop | undefined {
+  by(move: Pick<QueuedMove, 'row' | 'from' | 'to' | 'drops'>): Stop | undefined {
     const { shard } = move.row;
     return this.#paused(shard, move) ?? (move.to === null ? undefined : this.#cancelled(shard, move));
   }
@@ -34,7 +34,7 @@ export class Stopped {
 }
 
 /** The code of the moves that wait for a stop. */
-export function stopWait({ kind, scope }: Stop): Wait {
+export function stopWait({ kind, scope }: Stop): WaitReason {
   if (kind === 'cancelled') return kind;
   return scope === 'broker' ? 'broker_paused' : 'resource_paused';
 }

@@ -10,7 +10,7 @@ import type {
 } from '../model/index.ts';
 
 /** One write to a simulated cluster. */
-export type SimChange =
+export type WhatIfChange =
   | { readonly kind: 'broker'; readonly broker: Broker; readonly previous?: Broker | undefined }
   | { readonly kind: 'brokerRemoved'; readonly id: string }
   | { readonly kind: 'resource'; readonly resource: Resource; readonly previous?: Resource | undefined }
@@ -29,4 +29,4 @@ export type SimChange =
   | { readonly kind: 'report'; readonly inSync: readonly string[]; readonly previous: Assignment };
 
 /** Hears of each write, with the cluster time in ms. */
-export type SimObserver = (change: SimChange, timeMs: number) => void;
+export type WhatIfObserver = (change: WhatIfChange, timeMs: number) => void;

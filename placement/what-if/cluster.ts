@@ -30,18 +30,18 @@ import {
   type Reports,
   type RowChange,
   type ShardReport,
-  type Snapshot,
+  type PlacementSnapshot,
   type Step,
   type Stop,
 } from '../model/index.ts';
 import { Cluster } from '../walk/index.ts';
-import type { SimChange, SimObserver } from './changes.ts';
+import type { WhatIfChange, WhatIfObserver } from './changes.ts';
 
 /** A cluster file does not date registrations: they count as older than any settle window. */
 const LONG_AGO_MS = -(2 ** 42);
 
 /** A finished move, as `simulate` prints it. */
-export interface FinishedMove {
+export interface WhatIfMove {
   readonly shard: string;
   readonly role: Move['role'];
   readonly from: string | null;
@@ -55,7 +55,7 @@ export interface FinishedMove {
  * A cluster on a virtual clock. Its brokers react at once: a new leader confirms immediately, a new copy is
  * in sync two passes later, and a fenced leader has drained by the next pass.
  */
-export class SimCluster extends Cluster {
+export class WhatIfCluster extends Cluster {
   readonly #slots = new MoveSlots();
   /** By shard, then broker: the pass in which the copy comes into sync. */
   readonly #arrivals = new Map<string, Map<string, number>>();
@@ -68,7 +68,7 @@ export class SimCluster extends Cluster {
   #events = 0;
   /** Passes begun so far. */
   pass = 0;
-  observer: SimObserver | undefined;
+  observer: WhatIfObserver | undefined;
 
   constructor(file: Omit<ClusterFile, 'version'>) {
     super();
@@ -102,7 +102,7 @@ export class SimCluster extends Cluster {
     this.facts = { ...this.facts, stops };
   }
 
-  tell(change: SimChange): void {
+  tell(change: WhatIfChange): void {
     this.observer?.(change, this.nowMs);
   }
 
@@ -221,7 +221,7 @@ export class SimCluster extends Cluster {
     return false;
   }
 
-  snapshot(): Snapshot {
+  snapshot(): PlacementSnapshot {
     return this.snapshotAt(this.nowMs);
   }
 
@@ -246,7 +246,7 @@ export class SimCluster extends Cluster {
    * @returns The move that the step finished, or `null`.
    * @throws {Error} If a live cluster would refuse the step: the planner has a bug.
    */
-  carryOut(step: Step): FinishedMove | null {
+  carryOut(step: Step): WhatIfMove | null {
     const current = this.assignments.get(step.shard);
     const refusal = refusalOf(current, step, {
       broker: (id) => this.brokers.get(id),
@@ -294,7 +294,7 @@ export class SimCluster extends Cluster {
     );
   }
 
-  #finishedBy(step: Step, current: Assignment): FinishedMove | null {
+  #finishedBy(step: Step, current: Assignment): WhatIfMove | null {
     const { move, shard } = current;
     if (move === null || (step.step !== 'cutOver' && step.step !== 'seat')) return null;
     const { role, from, to, reason } = move;

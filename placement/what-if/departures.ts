@@ -13,7 +13,7 @@ import {
   type Broker,
   type DiskHealth,
 } from '../model/index.ts';
-import type { SimCluster } from './cluster.ts';
+import type { WhatIfCluster } from './cluster.ts';
 
 /** An event by which a broker stops, is evicted, or reports its disk. */
 export type DepartureAction = { readonly broker: string } & (
@@ -23,7 +23,7 @@ export type DepartureAction = { readonly broker: string } & (
 );
 
 /** Applies the event, or returns why the cluster refuses it. */
-export function depart(cluster: SimCluster, broker: Broker, action: DepartureAction): string | null {
+export function depart(cluster: WhatIfCluster, broker: Broker, action: DepartureAction): string | null {
   if (action.type === 'evict') {
     const cost = costOf(cluster, broker);
     if (cost.refusal !== null && !action.force) return cost.refusal;
@@ -39,7 +39,7 @@ export function depart(cluster: SimCluster, broker: Broker, action: DepartureAct
 }
 
 /** The broker has missed its last deadline. Simulated brokers always answer, so one that would stay cannot be shown. */
-function evictUnresponsive(cluster: SimCluster, broker: Broker): string | null {
+function evictUnresponsive(cluster: WhatIfCluster, broker: Broker): string | null {
   const spared = policyInForce(cluster.facts.policy).evictUnresponsive
     ? (evictionUnderWay(cluster.brokers.values(), (id) => cluster.copiesOn(id) > 0) ??
       costOf(cluster, broker).text)
@@ -49,14 +49,14 @@ function evictUnresponsive(cluster: SimCluster, broker: Broker): string | null {
   return null;
 }
 
-function costOf(cluster: SimCluster, { id }: Broker): EvictionCost {
+function costOf(cluster: WhatIfCluster, { id }: Broker): EvictionCost {
   const cost = new EvictionCost(id, cluster.brokers);
   for (const row of cluster.rowsOn(id)) cost.add(row, cluster.resourceOf(row.shard));
   return cost;
 }
 
 /** Stops the stopping brokers that no shard waits for; with `isLate`, all of them. Returns whether one stopped. */
-export function finishShutdowns(cluster: SimCluster, { isLate }: { readonly isLate: boolean }): boolean {
+export function finishShutdowns(cluster: WhatIfCluster, { isLate }: { readonly isLate: boolean }): boolean {
   const isNeeded = ({ id }: Broker): boolean =>
     cluster
       .rowsOn(id)
@@ -76,7 +76,7 @@ export function finishShutdowns(cluster: SimCluster, { isLate }: { readonly isLa
 }
 
 /** Writes a broker that no longer serves. Each shard that has another in-sync copy drops this one from its in-sync set. */
-export function putGone(cluster: SimCluster, broker: Broker): void {
+export function putGone(cluster: WhatIfCluster, broker: Broker): void {
   cluster.putBroker(broker);
   // Where it led, another copy in sync takes over at once.
   for (const row of cluster.rowsOn(broker.id))

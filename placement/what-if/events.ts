@@ -48,11 +48,11 @@ import {
   type MoveRequest,
   type OperatorAnswer,
 } from '../walk/index.ts';
-import type { SimCluster } from './cluster.ts';
+import type { WhatIfCluster } from './cluster.ts';
 import { depart, putGone, type DepartureAction } from './departures.ts';
 
 /** The brokers and resources of a simulated cluster, by id and key. */
-export interface SimRows {
+export interface WhatIfRows {
   readonly brokers: ReadonlyMap<string, Broker>;
   readonly resources: ReadonlyMap<string, Resource>;
 }
@@ -61,7 +61,7 @@ export interface SimRows {
  * An event that changes a simulated cluster from outside (docs/reference/cluster-file.md, "Events"). `stream:x/*` names
  * every shard of a resource.
  */
-export type SimAction =
+export type WhatIfAction =
   | { readonly type: 'join'; readonly broker: Broker }
   | { readonly type: 'drain' | 'undrain' | 'down' | 'up' | 'remove'; readonly broker: string }
   | ({ readonly type: 'setMode' } & ModeChange)
@@ -83,7 +83,7 @@ export type SimAction =
   | {
       readonly type: 'setResources' | 'deleteResources' | 'apply';
       /** Returns the new rows by key; `null` deletes one. It may throw `EventRefused`. */
-      readonly changes: (rows: SimRows) => ReadonlyMap<string, Resource | null>;
+      readonly changes: (rows: WhatIfRows) => ReadonlyMap<string, Resource | null>;
     }
   | { readonly type: 'setPolicy'; readonly patch: Partial<Policy> }
   | { readonly type: 'placement'; readonly verb: 'approve' | 'discard' | 'rebalance' }
@@ -108,7 +108,7 @@ export class EventRefused extends Error {
  * @returns The steps that an operator request led to. They are carried out already.
  * @throws {EventRefused} If the cluster cannot take the event.
  */
-export function applyAction(cluster: SimCluster, action: SimAction): readonly Step[] {
+export function applyAction(cluster: WhatIfCluster, action: WhatIfAction): readonly Step[] {
   if (action.type === 'move') {
     return rowsOf(cluster, action.shard).map(({ shard }) =>
       carryOut(cluster, operatorMove(cluster.snapshot(), cluster.reports(), { ...action, shard })),
@@ -133,8 +133,8 @@ export function applyAction(cluster: SimCluster, action: SimAction): readonly St
 }
 
 function applyChange(
-  cluster: SimCluster,
-  action: Exclude<SimAction, { readonly type: 'move' | 'cancel' | 'cancelAll' }>,
+  cluster: WhatIfCluster,
+  action: Exclude<WhatIfAction, { readonly type: 'move' | 'cancel' | 'cancelAll' }>,
 ): void {
   switch (action.type) {
     case 'join':
@@ -189,13 +189,13 @@ function applyChange(
   }
 }
 
-function carryOut(cluster: SimCluster, answer: OperatorAnswer): Step {
+function carryOut(cluster: WhatIfCluster, answer: OperatorAnswer): Step {
   if ('refused' in answer) throw new EventRefused(answer.refused);
   cluster.carryOut(answer.step);
   return answer.step;
 }
 
-function setStops(cluster: SimCluster, { scope, name }: Scope, stops: readonly Stop[]): void {
+function setStops(cluster: WhatIfCluster, { scope, name }: Scope, stops: readonly Stop[]): void {
   if (scope === 'broker') brokerOf(cluster, name);
   if (scope === 'resource') resourceAt(cluster, name);
   const tooMany = tooManyStops(stops);
@@ -203,7 +203,7 @@ function setStops(cluster: SimCluster, { scope, name }: Scope, stops: readonly S
   cluster.putStops(stops);
 }
 
-function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void {
+function judgeLayout(cluster: WhatIfCluster, verdict: 'approve' | 'discard'): void {
   const { layout } = cluster.facts;
   const refusal = verdictRefusal(cluster.facts, null);
   if (layout === null || refusal !== null) throw new EventRefused(String(refusal));
@@ -218,13 +218,13 @@ function judgeLayout(cluster: SimCluster, verdict: 'approve' | 'discard'): void 
     cluster.put(withoutOptional(row, cluster.brokers, cluster.resourceOf(row.shard)));
 }
 
-function setPolicy(cluster: SimCluster, policy: Policy): void {
+function setPolicy(cluster: WhatIfCluster, policy: Policy): void {
   cluster.tell({ kind: 'policy', policy, previous: cluster.facts.policy });
   cluster.note(policyEvent(cluster.facts.policy, policy));
   cluster.facts = { ...cluster.facts, policy };
 }
 
-function putResource(cluster: SimCluster, key: string, resource: Resource): void {
+function putResource(cluster: WhatIfCluster, key: string, resource: Resource): void {
   const problem = minInSyncProblem(resource);
   if (problem !== null) throw new EventRefused(problem);
   cluster.tell({ kind: 'resource', resource, previous: cluster.resources.get(key) });
@@ -232,17 +232,20 @@ function putResource(cluster: SimCluster, key: string, resource: Resource): void
   cluster.setResource(key, resource);
 }
 
-function join(cluster: SimCluster, broker: Broker): void {
+function join(cluster: WhatIfCluster, broker: Broker): void {
   if (cluster.brokers.has(broker.id)) throw new EventRefused(`broker ${broker.id} already exists`);
   cluster.putBroker({ ...broker, registeredAtMs: cluster.nowMs });
 }
 
-function setBroker(cluster: SimCluster, { id, patch }: Extract<SimAction, { type: 'setBroker' }>): void {
+function setBroker(
+  cluster: WhatIfCluster,
+  { id, patch }: Extract<WhatIfAction, { type: 'setBroker' }>,
+): void {
   const broker = brokerOf(cluster, id);
   cluster.putBroker({ ...broker, ...patch, ...overridesOver(broker, patch) });
 }
 
-function setMode(cluster: SimCluster, change: ModeChange): void {
+function setMode(cluster: WhatIfCluster, change: ModeChange): void {
   const broker = brokerOf(cluster, change.broker);
   const refusal = modeRefusal(cluster.brokers, change);
   if (refusal !== null) throw new EventRefused(refusal);
@@ -250,7 +253,7 @@ function setMode(cluster: SimCluster, change: ModeChange): void {
 }
 
 /** The broker falls silent. */
-function down(cluster: SimCluster, id: string): void {
+function down(cluster: WhatIfCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (!cluster.serves(id)) throw new EventRefused(`broker ${id} is already ${broker.lifecycle}`);
   const downs = countDown(broker, cluster.nowMs, cluster.facts.policy);
@@ -261,7 +264,7 @@ function down(cluster: SimCluster, id: string): void {
  * The broker returns with its data. Shards that it leads reopen at a new epoch; its other copies are in sync
  * one pass later.
  */
-function up(cluster: SimCluster, id: string): void {
+function up(cluster: WhatIfCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (cluster.serves(id)) throw new EventRefused(`broker ${id} is ${broker.lifecycle}, not down`);
   if (admittedFromMs(broker) > cluster.nowMs)
@@ -282,7 +285,7 @@ function up(cluster: SimCluster, id: string): void {
   }
 }
 
-function remove(cluster: SimCluster, id: string): void {
+function remove(cluster: WhatIfCluster, id: string): void {
   brokerOf(cluster, id);
   const shards = cluster.rowsOn(id).map((row) => row.shard);
   if (shards.length > 0) {
@@ -296,13 +299,13 @@ function remove(cluster: SimCluster, id: string): void {
   cluster.note({ event: 'broker_removed', broker: id });
 }
 
-function create(cluster: SimCluster, resource: Resource): void {
+function create(cluster: WhatIfCluster, resource: Resource): void {
   const key = resourceKey(resource);
   if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
   putResources(cluster, new Map([[key, resource]]));
 }
 
-function putResources(cluster: SimCluster, rows: ReadonlyMap<string, Resource | null>): void {
+function putResources(cluster: WhatIfCluster, rows: ReadonlyMap<string, Resource | null>): void {
   const ids = new Set([...cluster.resources.values()].map(resourceId));
   for (const [key, row] of rows) {
     if (row === null) deleteResource(cluster, key);
@@ -314,7 +317,7 @@ function putResources(cluster: SimCluster, rows: ReadonlyMap<string, Resource | 
   }
 }
 
-function rename(cluster: SimCluster, from: string, name: string): void {
+function rename(cluster: WhatIfCluster, from: string, name: string): void {
   const resource = renamed(resourceAt(cluster, from), name);
   const key = resourceKey(resource);
   if (cluster.resources.has(key)) throw new EventRefused(`resource ${key} already exists`);
@@ -327,7 +330,7 @@ function rename(cluster: SimCluster, from: string, name: string): void {
   cluster.note({ event: 'resource_renamed', resource: key });
 }
 
-function deleteResource(cluster: SimCluster, key: string): void {
+function deleteResource(cluster: WhatIfCluster, key: string): void {
   const resource = resourceAt(cluster, key);
   for (let number = 0; number < resource.shards; number++) cluster.forget(shardKey(resource, number));
   cluster.setResource(key, undefined);
@@ -336,8 +339,8 @@ function deleteResource(cluster: SimCluster, key: string): void {
 }
 
 function setResource(
-  cluster: SimCluster,
-  { resource: key, patch }: Extract<SimAction, { type: 'setResource' }>,
+  cluster: WhatIfCluster,
+  { resource: key, patch }: Extract<WhatIfAction, { type: 'setResource' }>,
 ): void {
   const resource = resourceAt(cluster, key);
   if (patch.shards !== undefined && patch.shards < resource.shards) {
@@ -347,26 +350,26 @@ function setResource(
   putResource(cluster, key, patched(resource, { ...patch, labels }));
 }
 
-function setInSync(cluster: SimCluster, row: Assignment, named: readonly string[]): void {
+function setInSync(cluster: WhatIfCluster, row: Assignment, named: readonly string[]): void {
   const stray = named.find((id) => !row.replicas.includes(id));
   if (stray !== undefined) throw new EventRefused(`${row.shard}: ${stray} has no copy`);
   cluster.report(row, named);
 }
 
-function brokerOf(cluster: SimCluster, id: string): Broker {
+function brokerOf(cluster: WhatIfCluster, id: string): Broker {
   const broker = cluster.brokers.get(id);
   if (broker === undefined) throw new EventRefused(`no broker named ${id}`);
   return broker;
 }
 
-function resourceAt(cluster: SimCluster, key: string): Resource {
+function resourceAt(cluster: WhatIfCluster, key: string): Resource {
   const resource = cluster.resources.get(key);
   if (resource === undefined) throw new EventRefused(`no ${key.replace(':', ' named ')}`);
   return resource;
 }
 
 /** The assignments that a pattern names: one shard, or `<resource>/*`. */
-function rowsOf(cluster: SimCluster, pattern: string): Assignment[] {
+function rowsOf(cluster: WhatIfCluster, pattern: string): Assignment[] {
   const every = pattern.endsWith('/*') ? pattern.slice(0, -2) : null;
   if (every === null) {
     const row = cluster.assignments.get(pattern);

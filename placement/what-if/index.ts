@@ -1,4 +1,4 @@
-export type { SimChange, SimObserver } from './changes.ts';
-export { SimCluster, type FinishedMove } from './cluster.ts';
-export { EventRefused, type SimAction, type SimRows } from './events.ts';
+export type { WhatIfChange, WhatIfObserver } from './changes.ts';
+export { WhatIfCluster, type WhatIfMove } from './cluster.ts';
+export { EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
 export * from './simulate.ts';

@@ -9,22 +9,26 @@ import {
   type Levels,
   type Plan,
   type Step,
+  assignmentFields,
+  brokerFields,
+  policyFields,
+  resourceFields,
+  type FieldTable,
 } from '../model/index.ts';
 import { plan } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
-import { applyAction, EventRefused, type SimAction, type SimRows } from './events.ts';
-import type { SimObserver } from './changes.ts';
-import { SimCluster, type FinishedMove } from './cluster.ts';
-import { checkWhole } from './whole-file.ts';
+import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
+import type { WhatIfObserver } from './changes.ts';
+import { WhatIfCluster, type WhatIfMove } from './cluster.ts';
 import { finishShutdowns } from './departures.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
 export const DEFAULT_MAX_PASSES = 100_000;
 
 /** Something that happens to the simulated cluster. */
-export interface SimEvent {
-  readonly action: SimAction;
+export interface WhatIfEvent {
+  readonly action: WhatIfAction;
   /**
    * Apply the event this long after the one before it, converged or not (virtual ms). `null`: apply it once
    * the cluster has converged.
@@ -33,21 +37,21 @@ export interface SimEvent {
   /** Apply it after this many passes at the latest. Moves take no time, so only this meets them in flight. */
   readonly afterPasses?: number;
   /** Runs right before the event, and may throw `EventRefused`. `parseEvents` puts the rules of a live cluster here. */
-  readonly check?: (rows: SimRows) => void;
+  readonly check?: (rows: WhatIfRows) => void;
   /** The event as the caller wrote it, to be printed with its phase. */
   readonly source: unknown;
 }
 
 /** What is simulated, and for how long at most. */
 export interface SimulateOptions {
-  readonly events: readonly SimEvent[];
+  readonly events: readonly WhatIfEvent[];
   /** The most passes in one phase. */
   readonly maxPasses: number;
-  readonly observer?: SimObserver | undefined;
+  readonly observer?: WhatIfObserver | undefined;
 }
 
 /** One written step, as `simulate` prints it. */
-export interface SimStep extends Pick<
+export interface WhatIfStep extends Pick<
   Step,
   'step' | 'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies'
 > {
@@ -62,10 +66,10 @@ export interface Phase extends Findings {
   readonly passes: number;
   /** Virtual time at the end of the phase, ms. */
   readonly virtualMs: number;
-  readonly steps: readonly SimStep[];
+  readonly steps: readonly WhatIfStep[];
   /** The layouts that were made in the phase. */
   readonly layouts: readonly LayoutHeader[];
-  readonly moves: readonly FinishedMove[];
+  readonly moves: readonly WhatIfMove[];
   /** The proven minimum of the phase's leadership moves; `null` if it cannot be proven. */
   readonly minimumLeaderMoves: number | null;
   readonly levels: Levels;
@@ -96,7 +100,7 @@ export function simulate(
   plannerOf = (rows: Cluster): Pick<Planner, 'pass'> => new Planner(rows),
 ): Simulation {
   checkWhole(file);
-  const cluster = new SimCluster(file);
+  const cluster = new WhatIfCluster(file);
   cluster.observer = observer;
   const planner = plannerOf(cluster);
   const phases: Phase[] = [];
@@ -132,7 +136,7 @@ export function simulate(
  */
 export function planFile(file: ClusterFile): Plan & { readonly later: readonly DueRow[] } {
   checkWhole(file);
-  const cluster = new SimCluster(file);
+  const cluster = new WhatIfCluster(file);
   cluster.beginPass();
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
@@ -140,7 +144,7 @@ export function planFile(file: ClusterFile): Plan & { readonly later: readonly D
   return Object.assign(plan(snapshot, cluster.reports()), { later: due.list() });
 }
 
-function happen(cluster: SimCluster, event: SimEvent, number: number): SimStep[] {
+function happen(cluster: WhatIfCluster, event: WhatIfEvent, number: number): WhatIfStep[] {
   try {
     event.check?.(cluster);
     return applyAction(cluster, event.action).map((step) => printed(step, 0));
@@ -157,15 +161,15 @@ interface Run extends Pick<Phase, 'passes' | 'steps' | 'layouts' | 'moves' | 'mi
 
 /** Runs passes until the cluster has converged, the time has come for the next event, or the passes are used up. */
 function runPhase(
-  cluster: SimCluster,
+  cluster: WhatIfCluster,
   planner: Pick<Planner, 'pass'>,
   { maxPasses, untilMs, untilPass }: { maxPasses: number; untilMs: number; untilPass: number },
 ): Run {
   const run = {
     passes: 0,
-    steps: [] as SimStep[],
+    steps: [] as WhatIfStep[],
     layouts: [] as LayoutHeader[],
-    moves: [] as FinishedMove[],
+    moves: [] as WhatIfMove[],
   };
   let minimum: number | null | undefined;
   const ended = (end: Run['end']): Run => ({ ...run, minimumLeaderMoves: minimum ?? null, end });
@@ -208,7 +212,7 @@ function runPhase(
  * and cordons are what the caller wants to see, so they end only if the clock passes them for another reason.
  */
 function nextStopMs(
-  { brokers, stops }: SimCluster,
+  { brokers, stops }: WhatIfCluster,
   deadlineMs: number | null,
   untilMs: number,
 ): number | null {
@@ -219,6 +223,23 @@ function nextStopMs(
   return awaitedMs === Infinity ? null : awaitedMs;
 }
 
-function printed({ step, shard, role, from, to, drops, reason, copies }: Step, pass: number): SimStep {
+function printed({ step, shard, role, from, to, drops, reason, copies }: Step, pass: number): WhatIfStep {
   return { pass, step, shard, role, from, to, drops, reason, copies };
+}
+
+/** Throws a TypeError for a file that came from `JSON.parse` and so lacks its defaults. */
+export function checkWhole({ brokers, resources, assignments, policy }: Partial<ClusterFile>): void {
+  const parts: [string, FieldTable, readonly object[] | undefined][] = [
+    ['brokers', brokerFields, brokers],
+    ['resources', resourceFields, resources],
+    ['assignments', assignmentFields, assignments],
+    ['policy', policyFields, policy && [policy]],
+  ];
+  for (const [name, fields, rows] of parts) {
+    const keys = Object.keys(fields).filter((key) => fields[key]?.optional !== true);
+    if (rows?.every((row) => keys.every((key) => key in row)) === true) continue;
+    throw new TypeError(
+      `the file lacks the defaults of its ${name}: read it with parseClusterFile of evenkeel/cluster-file`,
+    );
+  }
 }

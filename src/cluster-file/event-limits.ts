@@ -1,5 +1,5 @@
 import { resourceKey, type ClusterFile } from '../../placement/model/index.ts';
-import type { SimEvent } from '../../placement/index.ts';
+import type { WhatIfEvent } from '../../placement/index.ts';
 import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 
@@ -8,7 +8,7 @@ import { EvenkeelError } from '../errors.ts';
  *
  * @throws EvenkeelError `limit_exceeded`, with the first event that exceeds a limit
  */
-export function checkEventLimits(file: ClusterFile, events: readonly SimEvent[], name: string): void {
+export function checkEventLimits(file: ClusterFile, events: readonly WhatIfEvent[], name: string): void {
   const brokers = new Set(file.brokers.map((row) => row.id));
   const resources = new Map(file.resources.map((row) => [resourceKey(row), row.shards]));
   let shards = file.resources.reduce((sum, row) => sum + row.shards, 0);

@@ -1,10 +1,10 @@
-import type { SimAction } from '../../placement/index.ts';
+import type { WhatIfAction } from '../../placement/what-if/index.ts';
 import type { Problem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { present, type Present } from './schema.ts';
 
 /** Reads the value of one kind of event. `name` is its place in the file, for errors. */
-export type Reader = (value: unknown, name: string) => SimAction;
+export type Reader = (value: unknown, name: string) => WhatIfAction;
 
 /** Returns the keys that are given. Throws if there is none. */
 export function givenSettings<T extends object>(patch: T, name: string): Present<T> {

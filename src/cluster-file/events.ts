@@ -18,7 +18,7 @@ import {
   type PauseChange,
   type Resource,
 } from '../../placement/model/index.ts';
-import type { SimEvent } from '../../placement/index.ts';
+import type { WhatIfEvent } from '../../placement/index.ts';
 import {
   brokerProblem,
   clusterProblem,
@@ -107,7 +107,7 @@ type ActionName = keyof typeof ACTIONS | keyof typeof MANY_READERS;
  * @param name how error messages call the file
  * @throws EvenkeelError that says which event is wrong, and why
  */
-export function parseEvents(text: string, name: string): readonly SimEvent[] {
+export function parseEvents(text: string, name: string): readonly WhatIfEvent[] {
   const json = checked(
     z.array(z.record(z.string(), z.unknown())).max(MAX_EVENTS),
     parseDocument(text, name),
@@ -116,7 +116,7 @@ export function parseEvents(text: string, name: string): readonly SimEvent[] {
   return json.map((event, i) => readEvent(event, `${name}[${i}]`));
 }
 
-function readEvent(source: Record<string, unknown>, name: string): SimEvent {
+function readEvent(source: Record<string, unknown>, name: string): WhatIfEvent {
   const timingKeys = Object.keys(timing.shape);
   const keys = Object.keys(source).filter((key) => !timingKeys.includes(key) && !EXTENSION_KEY.test(key));
   const known = Object.keys(READERS);

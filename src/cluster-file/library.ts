@@ -1,6 +1,6 @@
 /** What `evenkeel/cluster-file` exports. The other rooms import `index.ts`, which has more. */
 export type { ClusterFile } from '../../placement/model/index.ts';
-export type { SimEvent } from '../../placement/index.ts';
+export type { SimEvent, WhatIfEvent } from '../../placement/index.ts';
 export { EvenkeelError } from '../errors.ts';
 export { parseEvents } from './events.ts';
 export { parseClusterFile, readClusterFile } from './parse.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { EventRefused, type SimAction, type SimRows } from '../../placement/index.ts';
+import { type WhatIfAction, type WhatIfRows, EventRefused } from '../../placement/what-if/index.ts';
 import { KINDS, newResourceFields, type Resource } from '../../placement/model/index.ts';
 import {
   commandProblem,
@@ -49,7 +49,7 @@ export const MANY_READERS: Readonly<Record<ManyType, Reader>> = {
   },
 };
 
-type ManyType = Extract<SimAction, { changes: unknown }>['type'];
+type ManyType = Extract<WhatIfAction, { changes: unknown }>['type'];
 
 function selectionIn({ kind, selector, all }: z.output<typeof selecting>, name: string): Selection {
   if ((selector === undefined) === (all === undefined))
@@ -57,16 +57,16 @@ function selectionIn({ kind, selector, all }: z.output<typeof selecting>, name: 
   return { kind: kind ?? null, selector: selector ?? null };
 }
 
-function actionOf(type: ManyType, command: ResourceCommand, name: string): SimAction {
+function actionOf(type: ManyType, command: ResourceCommand, name: string): WhatIfAction {
   return withoutProblem(
-    { type, changes: (rows: SimRows) => changesOf(rows, command) },
+    { type, changes: (rows: WhatIfRows) => changesOf(rows, command) },
     name,
     commandProblem(command),
   );
 }
 
 /** Throws `EventRefused` if a live cluster would refuse this change of one resource, or of the policy. */
-export function checkAsLive(action: SimAction, rows: SimRows): void {
+export function checkAsLive(action: WhatIfAction, rows: WhatIfRows): void {
   if (action.type === 'setPolicy') {
     const refusal = idlePolicyRefusal(action.patch, rows.brokers.values());
     if (refusal !== null) throw new EventRefused(refusal.message);
@@ -81,7 +81,7 @@ export function checkAsLive(action: SimAction, rows: SimRows): void {
   }
 }
 
-function changesOf(rows: SimRows, command: ResourceCommand): Map<string, Resource | null> {
+function changesOf(rows: WhatIfRows, command: ResourceCommand): Map<string, Resource | null> {
   const resources = new Map(
     [...rows.resources].map(([key, row]) => [key, { ...row, revision: 0, createdRevision: 0 }]),
   );

@@ -1,6 +1,11 @@
 import type { Clock } from '../platform/clock.ts';
 import { Balance } from '../../placement/layout/index.ts';
-import { compareStrings, resourceKey, type Levels, type Snapshot } from '../../placement/model/index.ts';
+import {
+  compareStrings,
+  resourceKey,
+  type Levels,
+  type PlacementSnapshot,
+} from '../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
 import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
@@ -16,7 +21,7 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
  * Counts only the spreads. With thousands of resources, building the rows of `countLevels` costs more than
  * counting.
  */
-export const countSpreads = perRevisionInSlices(async (state, clock): Promise<Spreads> =>
+export const countSpreads = perRevisionInSlices(async (state, clock): Promise<SpreadFigures> =>
   (await countAll(state, clock)).spreads(clock),
 );
 
@@ -32,7 +37,7 @@ const NAMES_PER_SLICE = 5_000;
 /** Resources per slice when comparing brokers. */
 const SPREADS_PER_SLICE = 500;
 
-export interface Spreads extends Omit<Levels, 'leaders' | 'leadersTotal' | 'copiesTotal'> {
+export interface SpreadFigures extends Omit<Levels, 'leaders' | 'leadersTotal' | 'copiesTotal'> {
   /** Resources of which a broker leads more or less than its share by weight and cap. */
   readonly resourcesOutOfLevel: number;
 }
@@ -47,7 +52,7 @@ class LevelCount {
   /** The number of each broker's zone. A broker without a zone counts as a zone of its own. */
   readonly #zones: readonly number[];
   readonly #live: readonly number[];
-  readonly #rows: Pick<Snapshot, 'brokers' | 'resources' | 'policy'>;
+  readonly #rows: Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy'>;
   /** Where each resource's row begins in the two tables. The last row has the totals. */
   readonly #rowOf = new Map<string, number>();
   readonly #totals: number;
@@ -122,7 +127,7 @@ class LevelCount {
     };
   }
 
-  async spreads(clock: Clock): Promise<Spreads> {
+  async spreads(clock: Clock): Promise<SpreadFigures> {
     const { brokers, resources, policy } = this.#rows;
     const balance = new Balance(
       brokers,

@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
-  simulate,
   splitShard,
+  type ZonePolicy,
   type Assignment,
   type Broker,
   type ClusterFile,
-  type Phase,
-  type SimAction,
-  type ZonePolicy,
-} from '../../placement/index.ts';
+} from '../../placement/model/index.ts';
+import { type WhatIfAction, simulate, type Phase } from '../../placement/what-if/index.ts';
 import { judgeCalm, judgeEnd } from './support/judge.ts';
 import { assignment, broker, brokers, clusterOf, resource } from './support/rows.ts';
 
@@ -41,7 +39,7 @@ function skewed(rows: readonly Broker[], resources: Record<string, Counts>, fact
   });
 }
 
-function run(file: ClusterFile, ...actions: readonly SimAction[]): readonly Phase[] {
+function run(file: ClusterFile, ...actions: readonly WhatIfAction[]): readonly Phase[] {
   const events = actions.map((action) => ({ action, afterMs: null, source: action }));
   const { phases } = simulate(file, { events, maxPasses: 4_000 });
   phases.forEach((phase, i) => judgeCalm(phases[i - 1]?.cluster ?? file, phase));

@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { planFile, simulate, type ClusterFile, type SimAction } from '../../placement/index.ts';
+import type { ClusterFile } from '../../placement/index.ts';
+import { type WhatIfAction, planFile, simulate } from '../../placement/what-if/index.ts';
 import { judgeCalm } from './support/judge.ts';
 import { assignment, broker, clusterOf, resource } from './support/rows.ts';
 
 const leaving = { lifecycle: 'draining', drain: true } as const;
 const lost = { lifecycle: 'down', downSinceMs: 0 } as const;
 
-function run(file: ClusterFile, ...actions: readonly SimAction[]) {
+function run(file: ClusterFile, ...actions: readonly WhatIfAction[]) {
   const events = actions.map((action) => ({ action, afterMs: null, source: null }));
   return simulate(file, { events, maxPasses: 1_000 }).phases;
 }

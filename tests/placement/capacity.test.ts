@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { simulate, type Broker, type SimStep } from '../../placement/index.ts';
+import type { Broker } from '../../placement/index.ts';
+import { type WhatIfStep, simulate } from '../../placement/what-if/index.ts';
 import { assignment, broker, clusterOf, resource } from './support/rows.ts';
 
 const draining = { lifecycle: 'draining', drain: true } as const;
@@ -183,7 +184,7 @@ const CASES: readonly Case[] = [
 ];
 
 /** Leaderships that moved twice, and moves that were undone. */
-function faults(steps: readonly SimStep[]): string[] {
+function faults(steps: readonly WhatIfStep[]): string[] {
   const led = new Set<string>();
   const went = new Set<string>();
   const found: string[] = [];

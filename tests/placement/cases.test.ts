@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { simulate, type ClusterFile, type Phase } from '../../placement/index.ts';
-import { compareObjectives } from '../../placement/layout/objective.ts';
+import { compareObjectives } from '../../placement/layout/rules/objective.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/index.ts';
 import { judgeCalm, judgeEnd } from './support/judge.ts';
 import { copiesOf, rankAt } from './support/trials.ts';

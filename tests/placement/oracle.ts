@@ -1,4 +1,4 @@
-import { splitShard, type Broker } from '../../placement/index.ts';
+import { splitShard, type Broker } from '../../placement/model/index.ts';
 
 /**
  * Computes what the planner claims in another way: a plain successive-shortest-path flow (Bellman-Ford,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { plan, type Move, type Plan, type Reports } from '../../placement/index.ts';
+import { plan } from '../../placement/index.ts';
+import type { Move, Plan, Reports } from '../../placement/model/index.ts';
 import { assignment, broker, brokers, NO_REPORTS, resource, snapshot } from './support/rows.ts';
 
 const steps = (made: Plan): string[] => made.steps.map(({ step, shard, to }) => `${step} ${shard} ${to}`);

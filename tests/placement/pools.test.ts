@@ -1,13 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import {
-  resourceKey,
-  simulate,
-  splitShard,
-  type ClusterFile,
-  type Phase,
-  type SimAction,
-} from '../../placement/index.ts';
-import { compareObjectives } from '../../placement/layout/objective.ts';
+import { resourceKey, splitShard, type ClusterFile } from '../../placement/model/index.ts';
+import { type WhatIfAction, simulate, type Phase } from '../../placement/what-if/index.ts';
+import { compareObjectives } from '../../placement/layout/rules/objective.ts';
 import { scaled } from '../support/scale.ts';
 import { judgeAllowed, judgeLeaders, judgeStated, misplacedIn } from './support/judge-rules.ts';
 import { judgeCalm } from './support/judge.ts';
@@ -86,7 +80,7 @@ function judgeGain({ steps, layouts }: Phase): void {
   ).toBeLessThan(0);
 }
 
-function through(file: ClusterFile, ...actions: SimAction[]): readonly Phase[] {
+function through(file: ClusterFile, ...actions: WhatIfAction[]): readonly Phase[] {
   const events = actions.map((action) => ({ action, afterMs: null, source: null }));
   return simulate(file, { events, maxPasses: MAX_PASSES }).phases;
 }
@@ -155,7 +149,7 @@ describe('a random cluster with constraints, leader zones, maintenance, cordons 
       )
         return;
       const broker = free[cluster.assignments.length % free.length]!.id;
-      const set = (mode: 'cordon' | 'maintenance', forMs: number | null): SimAction => ({
+      const set = (mode: 'cordon' | 'maintenance', forMs: number | null): WhatIfAction => ({
         type: 'setMode',
         broker,
         mode,

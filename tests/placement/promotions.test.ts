@@ -1,12 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  planFile,
-  Planner,
-  splitShard,
-  type Broker,
-  type ClusterFile,
-  type Step,
-} from '../../placement/index.ts';
+import { planFile, Planner } from '../../placement/index.ts';
+import { splitShard, type Broker, type ClusterFile, type Step } from '../../placement/model/index.ts';
 import { Cluster } from '../../placement/walk/index.ts';
 import { scaled } from '../support/scale.ts';
 import { dice } from './support/random-cluster.ts';

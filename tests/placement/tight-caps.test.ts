@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest';
-import { simulate, type Broker, type ClusterFile, type Phase, type SimEvent } from '../../placement/index.ts';
+import {
+  simulate,
+  type Broker,
+  type ClusterFile,
+  type Phase,
+  type WhatIfEvent,
+} from '../../placement/index.ts';
 import { scaled } from '../support/scale.ts';
 import { tightCluster } from './support/random-cluster.ts';
 import { randomEvents } from './support/random-events.ts';
@@ -7,7 +13,7 @@ import { broker, clusterOf, resource } from './support/rows.ts';
 import { SEED } from './support/seed.ts';
 import { MAX_PASSES } from './support/trials.ts';
 
-const join = (row: Broker): SimEvent => ({
+const join = (row: Broker): WhatIfEvent => ({
   action: { type: 'join', broker: row },
   afterMs: null,
   source: null,

@@ -6,8 +6,8 @@ import {
   type Plan,
   type Reports,
   type Resource,
-  type Snapshot,
-} from '../../../placement/index.ts';
+  type PlacementSnapshot,
+} from '../../../placement/model/index.ts';
 
 export interface Layout {
   readonly name: string;
@@ -88,7 +88,11 @@ export function skewed(rows: readonly Assignment[]): Assignment[] {
   });
 }
 
-export function withBroker(snapshot: Snapshot, id: string, change: Partial<Broker>): Snapshot {
+export function withBroker(
+  snapshot: PlacementSnapshot,
+  id: string,
+  change: Partial<Broker>,
+): PlacementSnapshot {
   return {
     ...snapshot,
     brokers: snapshot.brokers.map((row) => (row.id === id ? { ...row, ...change } : row)),
@@ -96,7 +100,7 @@ export function withBroker(snapshot: Snapshot, id: string, change: Partial<Broke
 }
 
 /** Changes the rows as the leader does when it declares a broker down: its copies leave `inSync`. */
-export function withDead(snapshot: Snapshot, id: string): Snapshot {
+export function withDead(snapshot: PlacementSnapshot, id: string): PlacementSnapshot {
   const dead = withBroker(snapshot, id, { lifecycle: 'down', downSinceMs: NOW_MS - 10_000 });
   const assignments = dead.assignments.map((row) =>
     row.inSync.includes(id) ? { ...row, inSync: row.inSync.filter((copy) => copy !== id) } : row,

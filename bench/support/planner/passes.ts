@@ -1,6 +1,6 @@
 /** Runs the passes of one layout in this process. Prints every row as a line of JSON for `planner.ts`. */
 import type * as Placement from '../../../placement/index.ts';
-import type { PassResult, Snapshot } from '../../../placement/index.ts';
+import type { PassResult, PlacementSnapshot } from '../../../placement/model/index.ts';
 import type * as Simulated from '../../../placement/what-if/index.ts';
 import { built } from '../built.ts';
 import { comparePlacers } from './compare.ts';
@@ -11,7 +11,7 @@ import { timed } from './timing.ts';
 
 export async function measurePasses(layout: Layout, match: RegExp): Promise<void> {
   const { Planner } = await built<typeof Placement>('placement/index.js');
-  const { SimCluster } = await built<typeof Simulated>('placement/what-if/index.js');
+  const { WhatIfCluster } = await built<typeof Simulated>('placement/what-if/index.js');
   const base = emptyCluster(layout);
   const least = new Map<string, number | null>();
   const measure = (name: string, run: () => PassResult): PassResult => {
@@ -22,8 +22,8 @@ export async function measurePasses(layout: Layout, match: RegExp): Promise<void
     return value;
   };
   /** Loads the rows, as the planner's thread has them before an event. The first pass makes a layout. */
-  const passesOver = ({ layout: _none, ...rows }: Snapshot): (() => PassResult) => {
-    const cluster = new SimCluster(rows);
+  const passesOver = ({ layout: _none, ...rows }: PlacementSnapshot): (() => PassResult) => {
+    const cluster = new WhatIfCluster(rows);
     const planner = new Planner(cluster);
     return () => {
       const result = planner.pass(NOW_MS, NO_REPORTS);

@@ -1,13 +1,18 @@
-import { DEFAULT_POLICY, type Assignment, type Resource, type Snapshot } from '../../../placement/index.ts';
+import {
+  DEFAULT_POLICY,
+  type Assignment,
+  type Resource,
+  type PlacementSnapshot,
+} from '../../../placement/index.ts';
 import { brokersOf, NOW_MS, resourcesOf, skewed, withBroker, withDead, type Layout } from './layouts.ts';
 
 /** A measured pass and the state before it. */
 export interface Scene {
   readonly name: string;
-  readonly snapshot: Snapshot;
+  readonly snapshot: PlacementSnapshot;
 }
 
-export function emptyCluster(layout: Layout): Snapshot {
+export function emptyCluster(layout: Layout): PlacementSnapshot {
   return {
     nowMs: NOW_MS,
     brokers: brokersOf(layout.brokers),
@@ -21,7 +26,11 @@ export function emptyCluster(layout: Layout): Snapshot {
 }
 
 /** Everything that is measured after the first placement. */
-export function* scenesOf(layout: Layout, base: Snapshot, rows: readonly Assignment[]): Generator<Scene> {
+export function* scenesOf(
+  layout: Layout,
+  base: PlacementSnapshot,
+  rows: readonly Assignment[],
+): Generator<Scene> {
   const settled = { ...base, assignments: rows };
   yield { name: 'a layout that moves nothing', snapshot: settled };
 
@@ -31,7 +40,7 @@ export function* scenesOf(layout: Layout, base: Snapshot, rows: readonly Assignm
   yield* troubles(layout, uneven, '5 % skewed, ');
 }
 
-function* troubles(layout: Layout, from: Snapshot, prefix: string): Generator<Scene> {
+function* troubles(layout: Layout, from: PlacementSnapshot, prefix: string): Generator<Scene> {
   yield { name: `${prefix}one broker joins`, snapshot: { ...from, brokers: brokersOf(layout.brokers + 1) } };
   yield { name: `${prefix}one drains`, snapshot: withBroker(from, 'b5', { drain: true }) };
   yield { name: `${prefix}one dies`, snapshot: withDead(from, 'b5') };

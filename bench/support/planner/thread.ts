@@ -3,7 +3,14 @@
  * thread stalls. Prints every row as a line of JSON for `planner.ts`.
  */
 import { setImmediate as turn, setTimeout } from 'node:timers/promises';
-import type { Assignment, Broker, Policy, Resource, Snapshot, Step } from '../../../placement/index.ts';
+import type {
+  Assignment,
+  Broker,
+  Policy,
+  Resource,
+  PlacementSnapshot,
+  Step,
+} from '../../../placement/index.ts';
 import type * as ClockModule from '../../../src/platform/clock.ts';
 import type * as Control from '../../../src/control/index.ts';
 import type * as Logger from '../../../src/platform/logging/logger.ts';
@@ -34,7 +41,11 @@ export async function measureStops(layout: Layout, match: RegExp): Promise<void>
     log: SILENT_LOGGER,
   });
   /** Reads the steps as `control` does. `write` gets each slice before the next is read. */
-  const measure = async (name: string, snapshot: Snapshot, write: (steps: readonly Step[]) => void) => {
+  const measure = async (
+    name: string,
+    snapshot: PlacementSnapshot,
+    write: (steps: readonly Step[]) => void,
+  ) => {
     globalThis.gc?.();
     await setTimeout(SWEEPING_MS);
     resetPeak();
@@ -76,7 +87,7 @@ class FedState {
   #revision = 0;
   #onChanges: Parameters<ChangeFeed['subscribe']>[1] = () => {};
 
-  constructor({ brokers, resources, policy }: Snapshot, assignments: ShardMap<Assignment>) {
+  constructor({ brokers, resources, policy }: PlacementSnapshot, assignments: ShardMap<Assignment>) {
     this.#assignments = assignments;
     for (const row of brokers) this.#brokers.set(row.id, row);
     for (const row of resources) this.#resources.set(keyOf(row), row);
@@ -113,7 +124,7 @@ class FedState {
   }
 
   /** Changes the state into that of a snapshot, one entry a turn. */
-  async become({ brokers, assignments, policy }: Snapshot): Promise<void> {
+  async become({ brokers, assignments, policy }: PlacementSnapshot): Promise<void> {
     this.#policy = policy;
     const kept = new Set(brokers.map((row) => row.id));
     for (const id of this.#brokers.keys()) {

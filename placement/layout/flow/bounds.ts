@@ -1,5 +1,5 @@
-import { NONE } from '../sets.ts';
-import { CostTable, isLess, type Groups, type Problem } from './problem.ts';
+import { NONE } from '../input/sets.ts';
+import { CostTable, isLess, type Groups, type FlowProblem } from './problem.ts';
 
 /** The usual bounds are the medians of this many shards. */
 const SAMPLES = 9;
@@ -12,7 +12,7 @@ const ENTRIES = 3;
 const USUAL = 0;
 
 /** A potential for each broker, and upper bounds of them. */
-export class Heights extends CostTable {
+export class PotentialTable extends CostTable {
   /** By group. */
   readonly highest: CostTable;
   /** One entry, for all groups except that of nowhere. */
@@ -21,7 +21,7 @@ export class Heights extends CostTable {
   groups: Groups;
   readonly #vacant: number;
 
-  constructor({ groups, groupOf }: Problem) {
+  constructor({ groups, groupOf }: FlowProblem) {
     super(groupOf.length);
     this.groups = groups;
     this.#vacant = groupOf.at(-1)!;
@@ -54,14 +54,14 @@ export class Heights extends CostTable {
  * The *gain* of an arc is positive if it lowers the potential at its end, and 0 if it is tight.
  */
 export class Bounds {
-  readonly #problem: Problem;
+  readonly #problem: FlowProblem;
   #rows = new CostTable(ENTRIES * (SAMPLES + 1));
   /** By shard: where its row begins; NONE until it is needed. */
   readonly #rowOf: Int32Array;
   readonly #vacant: number;
   #nextRow = ENTRIES;
 
-  constructor(problem: Problem) {
+  constructor(problem: FlowProblem) {
     const shards = problem.seats.end.length;
     const rows = this.#rows;
     this.#problem = problem;
@@ -100,7 +100,7 @@ export class Bounds {
   }
 
   /** The sign of this bounds the gains of a seat's arcs to strangers. */
-  strangerGain({ major, minor, highest, top }: Heights, from: number, row = USUAL): number {
+  strangerGain({ major, minor, highest, top }: PotentialTable, from: number, row = USUAL): number {
     const rows = this.#rows;
     const group = this.#problem.groupOf[from]!;
     return Math.max(
@@ -114,7 +114,7 @@ export class Bounds {
   }
 
   /** The same for its arcs to known brokers. */
-  knownGain(heights: Heights, from: number, s: number): number {
+  knownGain(heights: PotentialTable, from: number, s: number): number {
     const { known, seats } = this.#problem;
     const entry = this.rowOf(s) + KNOWN;
     const major = heights.major[from]! + this.#rows.major[entry]!;
@@ -158,7 +158,7 @@ export class Bounds {
         const major = groups[group]!.length === 0 ? Infinity : costs.shift(own, group);
         if (major === Infinity) continue;
         const entry = row + (group === own ? WITHIN : ACROSS);
-        // `Heights.top` does not cover nowhere.
+        // `PotentialTable.top` does not cover nowhere.
         if (group === this.#vacant) rows.set(entry, -Infinity, 0);
         if (major <= rows.major[entry]!)
           rows.lower(entry, major, costs.shiftMinor(own, group) + costs.stranger(group) - here);

@@ -1,6 +1,6 @@
-import { NONE } from '../sets.ts';
-import type { Shares } from '../shares.ts';
-import { isFree, type Groups, type Problem } from './problem.ts';
+import { NONE } from '../input/sets.ts';
+import type { Shares } from '../input/shares.ts';
+import { isFree, type Groups, type FlowProblem } from './problem.ts';
 
 /** A seat goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
 const CHOICES = 4;
@@ -13,7 +13,7 @@ const FULL = 2;
  *
  * @returns The resources with a broker outside floor and ceiling, and the seats by broker.
  */
-export function deal(problem: Problem): { unbalanced: number[]; total: Int32Array } {
+export function deal(problem: FlowProblem): { unbalanced: number[]; total: Int32Array } {
   const dealer = new Dealer(problem);
   const unbalanced = [...problem.shares.keys()].filter((r) => !dealer.dealResource(r));
   return { unbalanced, total: dealer.total };
@@ -21,14 +21,14 @@ export function deal(problem: Problem): { unbalanced: number[]; total: Int32Arra
 
 class Dealer {
   readonly total: Int32Array;
-  readonly #problem: Problem;
+  readonly #problem: FlowProblem;
   readonly #count: Int32Array;
   #shares: Shares;
   #groups: Groups = [];
   /** The best destination for the seat in hand. */
   readonly #best = { broker: NONE, major: 0, minor: 0, cell: 0, total: 0 };
 
-  constructor(problem: Problem) {
+  constructor(problem: FlowProblem) {
     this.#problem = problem;
     this.#shares = problem.totals;
     this.#count = new Int32Array(problem.groupOf.length);

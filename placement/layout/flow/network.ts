@@ -1,10 +1,10 @@
-import { NONE } from '../sets.ts';
-import type { Problem } from './problem.ts';
+import { NONE } from '../input/sets.ts';
+import type { FlowProblem } from './problem.ts';
 import { Rings } from './rings.ts';
 
 /** The present flow. Only cells with a seat exist, so memory grows with the seats, not with resources × brokers. */
 export class Network {
-  readonly problem: Problem;
+  readonly problem: FlowProblem;
   /** The number of brokers, including nowhere. */
   readonly width: number;
   /** By broker: its seats. */
@@ -26,7 +26,7 @@ export class Network {
   #cells = 0;
   #open = NONE;
 
-  constructor(problem: Problem) {
+  constructor(problem: FlowProblem) {
     const { seats, shares, groupOf, firstShard } = problem;
     const items = seats.broker.length;
     this.problem = problem;

@@ -1,6 +1,6 @@
-import { NONE } from '../sets.ts';
+import { NONE } from '../input/sets.ts';
 import type { Network } from './network.ts';
-import { Offers } from './offers.ts';
+import { Candidates } from './candidates.ts';
 import type { Potentials } from './potentials.ts';
 import { isFree } from './problem.ts';
 
@@ -19,7 +19,7 @@ export class Paths {
   readonly #reachedIn: Int32Array;
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
-  readonly #offers: Offers;
+  readonly #candidates: Candidates;
   #brokerQueue: number[] = [];
   #cellQueue: number[] = [];
   /** The brokers that the last turn reached. */
@@ -35,13 +35,13 @@ export class Paths {
     this.#reachedIn = new Int32Array(nodes);
     this.#via = new Int32Array(nodes);
     this.#untried = new Int32Array(nodes);
-    this.#offers = new Offers(network, potentials);
+    this.#candidates = new Candidates(network, potentials);
   }
 
   /** Forgets the dead ends. Call it when the potentials have changed. */
   beginPhase(): void {
     this.#phase++;
-    if (this.#network.alone === NONE) this.#offers.collect();
+    if (this.#network.alone === NONE) this.#candidates.collect();
   }
 
   /** Between searches: whether a failed search of this phase has passed the node. */
@@ -88,7 +88,7 @@ export class Paths {
 
   #reachBroker(b: number, via: number): void {
     const { alone, count } = this.#network;
-    this.#reach(b, via, alone === NONE ? this.#offers.count(b) : Math.min(1, count[b]!));
+    this.#reach(b, via, alone === NONE ? this.#candidates.count(b) : Math.min(1, count[b]!));
     this.#arrivals.push(b);
   }
 
@@ -96,7 +96,9 @@ export class Paths {
     const network = this.#network;
     while (this.#untried[b]!-- > 0) {
       const cell =
-        network.alone === NONE ? network.cellOf[this.#offers.draw(b, this.#untried[b]!)]! : network.cell[b]!;
+        network.alone === NONE
+          ? network.cellOf[this.#candidates.draw(b, this.#untried[b]!)]!
+          : network.cell[b]!;
       if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell))
         continue;
       this.#reach(network.width + cell, NONE, network.seatsOfCell.size[cell]!);
@@ -189,7 +191,7 @@ export class Paths {
     // The giver goes first, so that no cell on the way is ever empty and loses its potential.
     for (const { seat, to } of moves.reverse()) {
       network.move(seat, to);
-      this.#offers.add(seat);
+      this.#candidates.add(seat);
       const cell = network.cellOf[seat]!;
       const step = network.cellStep(network.resourceOf[cell]!, to, 0);
       if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);

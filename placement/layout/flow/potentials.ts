@@ -1,5 +1,5 @@
-import { NONE } from '../sets.ts';
-import { Bounds, Heights } from './bounds.ts';
+import { NONE } from '../input/sets.ts';
+import { Bounds, PotentialTable } from './bounds.ts';
 import type { Network } from './network.ts';
 import { CostTable, isFree } from './problem.ts';
 
@@ -12,7 +12,7 @@ import { CostTable, isFree } from './problem.ts';
  * cells then have the potentials of their brokers, and need no search.
  */
 export class Potentials {
-  readonly broker: Heights;
+  readonly broker: PotentialTable;
   /** For resources that are not flat. An empty cell has no entry: its arc to its broker counts as tight. */
   readonly cell: CostTable;
   /** By resource. */
@@ -29,7 +29,7 @@ export class Potentials {
   readonly #network: Network;
   readonly bounds: Bounds;
   /** By broker: its cell of the open resource, and the last round that lowered it. */
-  readonly #open: Heights;
+  readonly #open: PotentialTable;
   readonly #loweredIn: Int32Array;
   readonly #lowered: number[] = [];
   /** The brokers whose usual seats may lower a potential. */
@@ -42,7 +42,7 @@ export class Potentials {
     const { problem, width, cellOf } = network;
     this.#network = network;
     this.bounds = new Bounds(problem);
-    this.broker = new Heights(problem);
+    this.broker = new PotentialTable(problem);
     this.cell = new CostTable(cellOf.length);
     this.flat = new Uint8Array(problem.shares.length);
     this.#mayBeUnbalanced = this.flat.slice();
@@ -50,7 +50,7 @@ export class Potentials {
     for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
     this.notable = problem.shares.map(() => []);
     this.#promising = new Uint8Array(cellOf.length);
-    this.#open = new Heights(problem);
+    this.#open = new PotentialTable(problem);
     this.#loweredIn = new Int32Array(width);
   }
 
@@ -178,7 +178,7 @@ export class Potentials {
   }
 
   /** Returns the highest gain of the seat's arcs, or 0 if one may be tight. Reads the shard only if it must. */
-  #visit(heights: Heights, s: number, seat: number, notable: number[]): number {
+  #visit(heights: PotentialTable, s: number, seat: number, notable: number[]): number {
     const from = this.#network.problem.seats.broker[seat]!;
     const known = this.bounds.knownGain(heights, from, s);
     const bound = Math.max(known, this.bounds.strangerGain(heights, from, this.bounds.rowOf(s)));
@@ -187,7 +187,7 @@ export class Potentials {
     return gain;
   }
 
-  #relaxSeat(heights: Heights, s: number, from: number): number {
+  #relaxSeat(heights: PotentialTable, s: number, from: number): number {
     const { problem } = this.#network;
     const { costs, groupOf, known, seats } = problem;
     const { groups } = heights;
@@ -224,7 +224,7 @@ export class Potentials {
   }
 
   /** Returns the gain. It lowers only cells: the way on to a broker may cost more. */
-  #relaxArc(heights: Heights, b: number, major: number, minorBefore: number): number {
+  #relaxArc(heights: PotentialTable, b: number, major: number, minorBefore: number): number {
     const minor = minorBefore + this.#network.problem.costs.at(b);
     const gain = minor === Infinity ? -1 : heights.compare(b, major, minor);
     if (gain > 0 && heights === this.#open) {

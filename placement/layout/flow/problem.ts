@@ -1,5 +1,5 @@
-import type { Sets } from '../sets.ts';
-import type { Shares } from '../shares.ts';
+import type { Sets } from '../input/sets.ts';
+import type { Shares } from '../input/shares.ts';
 
 export type Groups = readonly (readonly number[])[];
 
@@ -12,7 +12,7 @@ export type Groups = readonly (readonly number[])[];
  * steep costs, so every problem has a solution. A cost is a pair of whole numbers, *major* before *minor*,
  * because the objective has more levels than one double can keep apart.
  */
-export interface Problem {
+export interface FlowProblem {
   /** Where the seats are. The solver starts from here and writes its result here. */
   readonly seats: Sets;
   /** By seat: 1 if it may not move. */
@@ -103,6 +103,6 @@ export class CostTable {
 }
 
 /** Whether a shard may take a seat on the broker: it has none there, or the broker is nowhere. */
-export function isFree({ seats, groupOf }: Problem, s: number, b: number): boolean {
+export function isFree({ seats, groupOf }: FlowProblem, s: number, b: number): boolean {
   return b === groupOf.length - 1 || !seats.has(s, b);
 }

@@ -1,9 +1,9 @@
-import { NONE } from '../sets.ts';
+import { NONE } from '../input/sets.ts';
 import { deal } from './deal.ts';
 import { Network } from './network.ts';
 import { Paths } from './paths.ts';
 import { Potentials } from './potentials.ts';
-import { CostTable, isLess, type Problem } from './problem.ts';
+import { CostTable, isLess, type FlowProblem } from './problem.ts';
 
 /**
  * Moves the seats of a problem to where they cost least, by successive shortest paths (Ahuja, Magnanti and
@@ -11,7 +11,7 @@ import { CostTable, isLess, type Problem } from './problem.ts';
  * alone, then the totals. Every stage starts from the optimum of the one before, so the residual network
  * never has a negative cycle, and a part that is balanced already costs no search.
  */
-export function solve(problem: Problem): void {
+export function solve(problem: FlowProblem): void {
   const { unbalanced, total } = deal(problem);
   const isBalanced = (count: number, b: number): boolean =>
     problem.capStep(b, count - 1) === 0 &&

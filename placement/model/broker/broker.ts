@@ -1,5 +1,5 @@
 import { patchOf, type FieldTable, type RowOf } from '../fields/field.ts';
-import { inOrder } from '../fields/ordered.ts';
+import { inOrder } from '../fields/order.ts';
 
 /**
  * - `live`: serves and takes shards

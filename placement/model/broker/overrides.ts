@@ -1,6 +1,5 @@
 import { overridableFields, type Broker } from './broker.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { patchLabels } from '../fields/labels.ts';
 
 /** The names of the settings that an operator may override. */
 export const OVERRIDABLE = ['zone', 'maxShards', 'weight', 'labels'] as const;
@@ -54,4 +53,13 @@ export function overridesOver(broker: Broker, settings: Settings): Settings & Pi
 
 function pick(settings: Settings, isWanted: (key: keyof Settings) => boolean): Settings {
   return Object.fromEntries(OVERRIDABLE.filter(isWanted).map((key) => [key, settings[key]]));
+}
+
+/** Returns the labels after a change, in which `null` removes a label. */
+export function patchLabels(
+  labels: Readonly<Record<string, string>>,
+  patch: Readonly<Record<string, string | null>>,
+): Record<string, string> {
+  const merged = Object.entries({ ...labels, ...patch });
+  return Object.fromEntries(merged.filter((entry): entry is [string, string] => entry[1] !== null));
 }

@@ -1,4 +1,7 @@
-import type { ResourceKind } from '../resource/resource.ts';
+/** What a resource may be. */
+export const KINDS = ['stream', 'cache'] as const;
+/** The kind of a resource. It is part of the key: `cache:kv`. */
+export type ResourceKind = (typeof KINDS)[number];
 
 /** The key of a resource, such as `stream:orders`. */
 export function resourceKey(resource: { kind: ResourceKind; name: string }): string {

@@ -1,4 +1,5 @@
 import { splitShard } from './names.ts';
+import type { Field, FieldTable, RowOf, Shape } from './field.ts';
 
 /** Compares by UTF-16 code units: the result is the same on every machine, whatever its locale. */
 export function compareStrings(a: string, b: string): number {
@@ -10,4 +11,40 @@ export function compareShards(a: string, b: string): number {
   const x = splitShard(a);
   const y = splitShard(b);
   return compareStrings(x.resource, y.resource) || x.number - y.number;
+}
+
+type Copy = (value: never) => unknown;
+
+/**
+ * Returns a function that copies a row with only the table's fields, in the table's order. It runs for every
+ * change to hash the row, so it shares values that have only one order instead of copying them.
+ */
+export function inOrder<T extends FieldTable>(table: T): (row: RowOf<T>) => RowOf<T> {
+  const keys = Object.keys(table);
+  const copies = Object.values(table).map(orderingOf);
+  return (row) => {
+    const from = row as Readonly<Record<string, unknown>>;
+    const ordered: Record<string, unknown> = {};
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i] as string;
+      const value = from[key];
+      if (value === undefined) continue;
+      const copy = copies[i];
+      ordered[key] = copy === undefined || value === null ? value : copy(value as never);
+    }
+    return ordered as RowOf<T>;
+  };
+}
+
+/** Returns what `inOrder` does to a value of this field; `undefined` if the value has only one order. */
+export function orderingOf(field: Field | Shape): Copy | undefined {
+  if (field.type === 'record') return inOrder(field.of);
+  if (field.type === 'map') return sortedMap;
+  if (field.type !== 'list') return undefined;
+  const copy = orderingOf(field.of);
+  return copy === undefined ? undefined : (list: readonly never[]) => list.map(copy);
+}
+
+function sortedMap(map: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareStrings(a, b)));
 }

@@ -5,7 +5,7 @@ import { replacedAtMs, whyNoNewCopies } from '../broker/eligibility.ts';
 import { resourceKey, splitShard } from '../fields/names.ts';
 import { compareStrings } from '../fields/order.ts';
 import type { Resource } from '../resource/resource.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { PlacementSnapshot } from '../snapshot.ts';
 
 /** What the clock alone brings about. The codes are stable. */
 export const DUE_EVENTS = [
@@ -35,7 +35,7 @@ const AFTER_MODE = {
 
 /** Collects what is due later. The caller adds the assignments, so that it can do so in slices. */
 export class DueLater {
-  readonly #rows: Pick<Snapshot, 'brokers' | 'policy' | 'stops' | 'nowMs'>;
+  readonly #rows: Pick<PlacementSnapshot, 'brokers' | 'policy' | 'stops' | 'nowMs'>;
   readonly #brokers: ReadonlyMap<string, Broker>;
   readonly #resources: ReadonlyMap<string, Resource>;
   /** The brokers that could take a copy. */
@@ -47,7 +47,7 @@ export class DueLater {
   /** Brokers that could take one of these copies. It may lack some once it has one without a cap. */
   readonly #destinations = new Set<string>();
 
-  constructor(rows: Pick<Snapshot, 'brokers' | 'resources' | 'policy' | 'stops' | 'nowMs'>) {
+  constructor(rows: Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'stops' | 'nowMs'>) {
     const { brokers, resources, policy, nowMs } = rows;
     this.#rows = rows;
     this.#brokers = new Map(brokers.map((broker) => [broker.id, broker]));

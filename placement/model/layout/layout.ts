@@ -1,7 +1,7 @@
 import { causeFields, isOutdated, type PendingEvent } from './event.ts';
 import type { Aim, Assignment } from '../shard/assignment.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { inOrder } from '../fields/ordered.ts';
+import { inOrder } from '../fields/order.ts';
 
 const count = { type: 'counter', default: 0 } as const;
 const unknown = { type: 'counter', nullable: true, default: null } as const;

@@ -22,7 +22,7 @@ export const WAITS = {
   out_of_sync: 'a copy that is to lead or to stay is not in sync',
 } as const;
 /** What one move waits for. */
-export type Wait = keyof typeof WAITS;
+export type WaitReason = keyof typeof WAITS;
 /** What all optional moves wait for. */
 export type Hold = 'paused' | 'settling' | 'awaits_approval';
 
@@ -32,7 +32,7 @@ export interface PlannedMove extends Pick<
   'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies' | 'why'
 > {
   /** `starts`: the next pass starts it. */
-  readonly state: 'in_flight' | 'starts' | Wait;
+  readonly state: 'in_flight' | 'starts' | WaitReason;
 }
 
 /** A shard that waits, and for what. */

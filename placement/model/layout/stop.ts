@@ -1,7 +1,7 @@
 import type { Cause } from './event.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { splitShard } from '../fields/names.ts';
-import { inOrder } from '../fields/ordered.ts';
+import { inOrder } from '../fields/order.ts';
 
 /** The most pauses and cancellations at once. Cancelling everything always fits. */
 export const MAX_STOPS = 1_000;

@@ -1,6 +1,5 @@
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { compareStrings } from '../fields/order.ts';
-import { inOrder } from '../fields/ordered.ts';
+import { compareStrings, inOrder } from '../fields/order.ts';
 
 /** A list of zones in a resource or in the policy. */
 export const zoneList = { type: 'list', of: { type: 'id' }, max: 16, optional: true } as const;

@@ -1,12 +1,8 @@
 import { constraintFields, zoneList } from './constraints.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { inOrder } from '../fields/ordered.ts';
+import { inOrder } from '../fields/order.ts';
 import { ZONE_POLICIES } from '../policy.ts';
-
-/** What a resource may be. */
-export const KINDS = ['stream', 'cache'] as const;
-/** The kind of a resource. It is part of the key: `cache:kv`. */
-export type ResourceKind = (typeof KINDS)[number];
+import { KINDS, resourceKey } from '../fields/names.ts';
 
 /** The settings of a resource that can change after its creation. */
 export const resourceSettings = {
@@ -100,4 +96,27 @@ export function tooFewInSync(
 export function minInSyncProblem({ name, minInSync = 1, replicationFactor }: Resource): string | null {
   if (minInSync >= 1 && minInSync <= replicationFactor) return null;
   return `resource ${name}: minInSync ${minInSync} must be 1 to its replicationFactor ${replicationFactor}`;
+}
+
+/** The key by which brokers know a resource: as a rule the key that it was created with. No rename changes it. */
+export function resourceId(resource: Resource): string {
+  return resource.id ?? resourceKey(resource);
+}
+
+/** Returns the resource with another name and the same id. */
+export function renamed<Row extends Resource>(resource: Row, name: string): Row {
+  return withId({ ...resource, name }, resourceId(resource));
+}
+
+/** Gives a new resource its id: its key, or `stream:orders@2` and so on if a renamed resource has that id. */
+export function withFreeId(resource: Resource, isTaken: (id: string) => boolean): Resource {
+  const key = resourceKey(resource);
+  let id = key;
+  for (let n = 2; isTaken(id); n++) id = `${key}@${n}`;
+  return withId(resource, id);
+}
+
+function withId<Row extends Resource>(resource: Row, id: string): Row {
+  const { id: _id, ...plain } = resource;
+  return id === resourceKey(resource) ? (plain as Row) : { ...resource, id };
 }

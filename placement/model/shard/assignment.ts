@@ -1,5 +1,5 @@
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { inOrder } from '../fields/ordered.ts';
+import { inOrder } from '../fields/order.ts';
 
 /**
  * The leader of an `assigning` shard has not confirmed yet. The leader of a `draining` shard is fenced and

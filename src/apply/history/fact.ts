@@ -1,5 +1,5 @@
 import type { Cause } from '../../../placement/model/index.ts';
-import type { SimChange } from '../../../placement/index.ts';
+import type { WhatIfChange } from '../../../placement/what-if/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
 
@@ -14,7 +14,7 @@ export interface Applied<T extends Command['type']> {
 
 /** What was written at one cluster time, in a live or a simulated cluster. */
 export interface Written {
-  readonly changes: readonly (Change | SimChange)[];
+  readonly changes: readonly (Change | WhatIfChange)[];
   readonly state: Pick<StateView, 'timeMs'>;
 }
 

@@ -1,5 +1,5 @@
 import { splitShard, type ClusterFile } from '../../../placement/model/index.ts';
-import type { SimChange, SimObserver } from '../../../placement/index.ts';
+import type { WhatIfChange, WhatIfObserver } from '../../../placement/what-if/index.ts';
 import type { HistoryRow } from '../../state/index.ts';
 import type { Fact } from './fact.ts';
 import { stored } from './record.ts';
@@ -14,12 +14,12 @@ type SimulatedRow = Omit<HistoryRow, 'id' | 'revision' | 'timeMs' | 'wallMs' | '
 
 /** Returns an observer for the simulation of a file, and the list in which it records what a live cluster would. */
 export function simulatedHistory(file: ClusterFile): {
-  observer: SimObserver;
+  observer: WhatIfObserver;
   rows: readonly SimulatedRow[];
 } {
   const rows: SimulatedRow[] = [];
   let layout = file.layout?.id ?? 0;
-  const observer: SimObserver = (change, timeMs) => {
+  const observer: WhatIfObserver = (change, timeMs) => {
     if (change.kind === 'layout') layout = change.layout.id;
     for (const fact of factsOf(change, { timeMs, layout })) {
       const shard = fact.shard === undefined ? null : splitShard(fact.shard);
@@ -37,7 +37,7 @@ export function simulatedHistory(file: ClusterFile): {
   return { observer, rows };
 }
 
-function factsOf(change: SimChange, state: { timeMs: number; layout: number }): Iterable<Fact> {
+function factsOf(change: WhatIfChange, state: { timeMs: number; layout: number }): Iterable<Fact> {
   switch (change.kind) {
     case 'step': {
       const { rule, detail } = change.step.why;

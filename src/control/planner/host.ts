@@ -10,7 +10,14 @@ import {
   type OperatorAnswer,
 } from '../../../placement/walk/index.ts';
 import { explainShard, plan, Planner, type Explanation } from '../../../placement/index.ts';
-import type { AimRow, Plan, Reports, Scope, Snapshot, Step } from '../../../placement/model/index.ts';
+import type {
+  AimRow,
+  Plan,
+  Reports,
+  Scope,
+  PlacementSnapshot,
+  Step,
+} from '../../../placement/model/index.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summaryOf, type PlanSummary } from './plan-summary.ts';
@@ -64,7 +71,7 @@ export type PlannerQuestion = {
 
 /** Returns the answer to an operator's question. Both planner hosts use it. */
 export function answerQuestion(
-  snapshot: Snapshot,
+  snapshot: PlacementSnapshot,
   reports: Reports,
   question: PlannerQuestion,
 ): PlannerAnswers[keyof PlannerAnswers] {
@@ -120,7 +127,7 @@ export function factsOf({ policy, firstRegisteredAtMs, layout, events, stops }: 
 }
 
 /** Returns the planner's input from this node's state. */
-export function snapshotOf(state: StateView, nowMs: number): Snapshot {
+export function snapshotOf(state: StateView, nowMs: number): PlacementSnapshot {
   return {
     nowMs,
     brokers: [...state.brokers.values()],

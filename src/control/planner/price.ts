@@ -4,12 +4,12 @@ import {
   splitShard,
   withAim,
   type Reports,
-  type Snapshot,
+  type PlacementSnapshot,
 } from '../../../placement/model/index.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 
 /** Lays the cluster out as it would be after changes that are not written. */
-export function priceOf(snapshot: Snapshot, reports: Reports, intent: Intent): Preview {
+export function priceOf(snapshot: PlacementSnapshot, reports: Reports, intent: Intent): Preview {
   const { changes = [], policy = snapshot.policy, broker } = intent;
   const resources = new Map(snapshot.resources.map((row) => [resourceKey(row), row]));
   for (const { resource, after } of changes) {

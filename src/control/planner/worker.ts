@@ -1,7 +1,7 @@
 import { parentPort } from 'node:worker_threads';
 import { Cluster } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
-import { resourceKey, type Assignment, type Snapshot } from '../../../placement/model/index.ts';
+import { resourceKey, type Assignment, type PlacementSnapshot } from '../../../placement/model/index.ts';
 import { answerQuestion } from './host.ts';
 import {
   COUNTS_PER_MESSAGE,
@@ -137,7 +137,7 @@ class PlannerThread {
     return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };
   }
 
-  #snapshot({ input, facts }: PlannerFacts): Snapshot {
+  #snapshot({ input, facts }: PlannerFacts): PlacementSnapshot {
     return { ...this.#cluster.snapshotAt(input.nowMs), ...facts };
   }
 

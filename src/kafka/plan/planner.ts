@@ -1,11 +1,11 @@
-import { layout, type Layout, type Pin } from '../../../placement/layout/index.ts';
+import { layout, type ComputedLayout, type Pin } from '../../../placement/layout/index.ts';
 import {
   DEFAULT_POLICY,
   shardKey,
   type Assignment,
   type Broker,
   type Resource,
-  type Snapshot,
+  type PlacementSnapshot,
   type ZonePolicy,
 } from '../../../placement/model/index.ts';
 import type { Brokers } from '../brokers.ts';
@@ -27,7 +27,7 @@ export interface Row {
 }
 
 /** Where the planner puts the rows. */
-export interface Placed extends Pick<Layout, 'minimumLeaderMoves' | 'copiesLowerBound'> {
+export interface Placed extends Pick<ComputedLayout, 'minimumLeaderMoves' | 'copiesLowerBound'> {
   /** By row, the leader first. */
   readonly replicas: readonly Replicas[];
   /** Whether every part of the objective is met, so that another layout could not move anything. */
@@ -53,7 +53,7 @@ export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy
       if (pin !== undefined) pins.set(shard, pin);
     });
   }
-  const snapshot: Snapshot = {
+  const snapshot: PlacementSnapshot = {
     nowMs: 0,
     brokers: [...ids].map((id) => brokerOf(id, brokers.racks.get(id) ?? null, !brokers.targets.includes(id))),
     resources,

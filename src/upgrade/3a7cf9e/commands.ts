@@ -1,4 +1,11 @@
-import type { Assignment, Broker, DecidedStep, Policy, Reason, Resource } from '../../../placement/index.ts';
+import type {
+  DecidedStep,
+  Reason,
+  Assignment,
+  Broker,
+  Policy,
+  Resource,
+} from '../../../placement/model/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 
 /** A row of the planner, with the conditions under which it is written. */

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterFile } from '../../../placement/index.ts';
-import { admit } from '../../../placement/layout/admission.ts';
-import { Cluster, EMPTY, IDLE } from '../../../placement/layout/cluster.ts';
-import { chooseCopies } from '../../../placement/layout/copies.ts';
-import { chooseLeaders } from '../../../placement/layout/leaders.ts';
-import { outside } from '../../../placement/layout/shares.ts';
-import { targetsOf, type Target, type Targets } from '../../../placement/layout/targets.ts';
-import { minorFor } from '../../../placement/layout/weights.ts';
+import { admit } from '../../../placement/layout/rules/admission.ts';
+import { LayoutInput, EMPTY, IDLE } from '../../../placement/layout/input/input.ts';
+import { chooseCopies } from '../../../placement/layout/rules/copies.ts';
+import { chooseLeaders } from '../../../placement/layout/rules/leaders.ts';
+import { outside } from '../../../placement/layout/input/shares.ts';
+import { targetsOf, type RoleShares, type Targets } from '../../../placement/layout/rules/targets.ts';
+import { minorFor } from '../../../placement/layout/rules/costs.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { randomCluster } from '../support/random-cluster.ts';
 import { resource, snapshot } from '../support/rows.ts';
@@ -33,7 +33,7 @@ const MOST_POSSIBILITIES = 1_500;
 type Choice = readonly (readonly number[])[];
 
 interface Scene {
-  readonly cluster: Cluster;
+  readonly cluster: LayoutInput;
   readonly targets: Targets;
   readonly counted: readonly number[];
 }
@@ -41,7 +41,7 @@ interface Scene {
 function sceneOf(file: ClusterFile, scored: boolean): Scene {
   // Idle shards make the flow large enough to do without scores.
   const padding = scored ? [] : [resource('z', 1_025)];
-  const cluster = new Cluster(snapshot({ ...file, resources: [...file.resources, ...padding] }));
+  const cluster = new LayoutInput(snapshot({ ...file, resources: [...file.resources, ...padding] }));
   admit(cluster);
   cluster.state.fill(IDLE, cluster.shards.first[file.resources.length]);
   expect(minorFor(cluster, cluster.shards.count).scored).toBe(scored);
@@ -76,7 +76,7 @@ function lowest(options: readonly Choice[], cost: (choice: Choice) => number[]):
 
 function imbalance(
   { cluster, counted }: Scene,
-  { shares, totals }: Target,
+  { shares, totals }: RoleShares,
   choice: Choice,
   power: number,
 ): [number, number] {

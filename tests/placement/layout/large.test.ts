@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { Broker, Snapshot } from '../../../placement/index.ts';
+import type { Broker, PlacementSnapshot } from '../../../placement/index.ts';
 import { Network } from '../../../placement/layout/flow/network.ts';
 import { layout } from '../../../placement/layout/index.ts';
 import { fewestMoves } from '../oracle.ts';
@@ -14,7 +14,7 @@ import { cluster, place, racks, withRows } from './support.ts';
 const streams = (count: number, shards: (i: number) => number, factor: number) =>
   Array.from({ length: count }, (_, i) => ({ name: `r${i}`, shards: shards(i), factor }));
 
-function joined(from: Snapshot, first: Partial<Broker> = {}): Snapshot {
+function joined(from: PlacementSnapshot, first: Partial<Broker> = {}): PlacementSnapshot {
   const brokers = from.brokers.map((row, i) => (i === 0 ? { ...row, ...first } : row));
   return { ...from, brokers: [...brokers, broker('n', { zone: 'B' })] };
 }

@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { Assignment, Broker, Policy, Snapshot, ZonePolicy } from '../../../placement/index.ts';
-import { layout, type Layout } from '../../../placement/layout/index.ts';
+import type {
+  ZonePolicy,
+  Assignment,
+  Broker,
+  Policy,
+  PlacementSnapshot,
+} from '../../../placement/model/index.ts';
+import { layout, type ComputedLayout } from '../../../placement/layout/index.ts';
 import { fewestMoves } from '../oracle.ts';
 import { assignment, broker, brokers, clusterOf, resource, snapshot } from '../support/rows.ts';
 import { runToRest } from '../support/trials.ts';
@@ -15,7 +21,7 @@ function stream(
   rows: Broker[],
   sets: readonly string[],
   more: { row?: Partial<Assignment>; policy?: Partial<Policy>; factor?: number } = {},
-): Snapshot {
+): PlacementSnapshot {
   const assignments = sets.map((set, n) => assignment(`stream:s/${n}`, set.split(' '), more.row));
   const resources = [
     resource('s', sets.length, { replicationFactor: more.factor ?? assignments[0]!.replicas.length }),
@@ -23,7 +29,7 @@ function stream(
   return snapshot({ brokers: rows, resources, assignments, policy: more.policy ?? {} });
 }
 
-const setsOf = ({ aims }: Layout): string[] => aims.map(({ replicas }) => replicas.join(' '));
+const setsOf = ({ aims }: ComputedLayout): string[] => aims.map(({ replicas }) => replicas.join(' '));
 
 describe('a layout', () => {
   it('matches the worked example of docs/internals/solver.md', () => {
@@ -118,7 +124,7 @@ describe('a lost copy', () => {
 
   it('delays no drain in a large cluster, and is replaced when it is due', () => {
     const { end } = place(cluster(racks('-----'), [{ name: 't', shards: 1_100, factor: 3 }]));
-    const withFirst = (...changes: Partial<Broker>[]): Snapshot => ({
+    const withFirst = (...changes: Partial<Broker>[]): PlacementSnapshot => ({
       ...end,
       brokers: end.brokers.map((row, i) => ({ ...row, ...changes[i] })),
     });
@@ -186,7 +192,7 @@ describe('under caps', () => {
 });
 
 describe('a destination', () => {
-  const failed = (shards: number, times: number): Snapshot =>
+  const failed = (shards: number, times: number): PlacementSnapshot =>
     stream([broker('a', draining), broker('b')], Array(shards).fill('a'), {
       row: { failures: [{ to: 'b', times, atMs: 0 }] },
     });

@@ -1,15 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { Balance, layout, levelsOf } from '../../../placement/layout/index.ts';
+import { explainShard, plan } from '../../../placement/index.ts';
+import { operatorMove } from '../../../placement/walk/index.ts';
 import {
-  Balance,
-  explainShard,
-  operatorMove,
-  plan,
   withoutOptional,
   type Broker,
   type Resource,
-  type Snapshot,
-} from '../../../placement/index.ts';
-import { layout, levelsOf } from '../../../placement/layout/index.ts';
+  type PlacementSnapshot,
+} from '../../../placement/model/index.ts';
 import { MODE } from '../support/random-rules.ts';
 import { assignment, broker, NO_REPORTS, policy, resource, snapshot } from '../support/rows.ts';
 import { copiesById, countOf, place } from './support.ts';
@@ -20,7 +18,11 @@ const DOWN = { lifecycle: 'down', downSinceMs: 0 } as const;
 const SHARD = 'stream:r/0';
 
 /** Brokers b1, b2, … and one resource. `sets` are its shards, such as `'12'`: led by b1, followed by b2. */
-function cluster(brokers: Partial<Broker>[], fields: Partial<Resource>, sets: string[] = []): Snapshot {
+function cluster(
+  brokers: Partial<Broker>[],
+  fields: Partial<Resource>,
+  sets: string[] = [],
+): PlacementSnapshot {
   return snapshot({
     brokers: brokers.map((row, i) => broker(`b${i + 1}`, row)),
     resources: [resource('r', sets.length || 12, { replicationFactor: sets[0]?.length ?? 2, ...fields })],
@@ -33,8 +35,9 @@ function cluster(brokers: Partial<Broker>[], fields: Partial<Resource>, sets: st
   });
 }
 
-const details = (of: Snapshot): string[] => layout(of).conflicts.map(({ detail }) => detail);
-const leaders = ({ assignments }: Snapshot): unknown => countOf(assignments.map(({ leader }) => leader));
+const details = (of: PlacementSnapshot): string[] => layout(of).conflicts.map(({ detail }) => detail);
+const leaders = ({ assignments }: PlacementSnapshot): unknown =>
+  countOf(assignments.map(({ leader }) => leader));
 
 describe('constraints', () => {
   const misplaced = cluster([SSD, {}, SSD, {}], ON_SSD, ['12']);

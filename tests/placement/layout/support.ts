@@ -1,11 +1,11 @@
-import {
-  type Assignment,
-  type Broker,
-  type Policy,
-  type Snapshot,
-  type ZonePolicy,
-} from '../../../placement/index.ts';
-import { layout, type Layout } from '../../../placement/layout/index.ts';
+import type {
+  ZonePolicy,
+  Assignment,
+  Broker,
+  Policy,
+  PlacementSnapshot,
+} from '../../../placement/model/index.ts';
+import { layout, type ComputedLayout } from '../../../placement/layout/index.ts';
 import { assignment, broker, resource, snapshot } from '../support/rows.ts';
 
 export interface BrokerSpec {
@@ -27,7 +27,7 @@ export function cluster(
   brokers: readonly BrokerSpec[],
   resources: readonly ResourceSpec[],
   policy: Partial<Policy> = {},
-): Snapshot {
+): PlacementSnapshot {
   return snapshot({
     brokers: brokers.map(({ id, cap, ...fields }) => broker(id, { ...fields, maxShards: cap ?? null })),
     resources: resources.map((r) =>
@@ -42,12 +42,16 @@ export function racks(letters: string): BrokerSpec[] {
   return letters.split('').map((zone, i) => ({ id: `b${i + 1}`, zone: zone === '-' ? null : zone }));
 }
 
-export function withRows(from: Snapshot, assignments: readonly Assignment[]): Snapshot {
+export function withRows(from: PlacementSnapshot, assignments: readonly Assignment[]): PlacementSnapshot {
   return { ...from, assignments };
 }
 
 /** Makes a layout. Returns it, the cluster once every shard has arrived, and the aims of another layout then. */
-export function place(from: Snapshot): { made: Layout; end: Snapshot; later: Layout['aims'] } {
+export function place(from: PlacementSnapshot): {
+  made: ComputedLayout;
+  end: PlacementSnapshot;
+  later: ComputedLayout['aims'];
+} {
   const made = layout(from);
   const rows = new Map(from.assignments.map((row) => [row.shard, row]));
   for (const { shard, replicas } of made.aims) rows.set(shard, assignment(shard, replicas));
@@ -61,17 +65,17 @@ export function countOf(keys: readonly (string | number)[]): Record<string, numb
   return counts;
 }
 
-export function copiesById({ assignments }: Snapshot): Record<string, number> {
+export function copiesById({ assignments }: PlacementSnapshot): Record<string, number> {
   return countOf(assignments.flatMap(({ replicas }) => replicas));
 }
 
-export function shardsByZones({ assignments, brokers }: Snapshot): Record<number, number> {
+export function shardsByZones({ assignments, brokers }: PlacementSnapshot): Record<number, number> {
   const zones = new Map(brokers.map(({ id, zone }) => [id, zone ?? id]));
   return countOf(assignments.map(({ replicas }) => new Set(replicas.map((id) => zones.get(id))).size));
 }
 
 /** For every pair of brokers: the shards of which both have a copy. */
-export function pairCounts({ assignments, brokers }: Snapshot): number[] {
+export function pairCounts({ assignments, brokers }: PlacementSnapshot): number[] {
   const pairs = brokers.flatMap((a, i) => brokers.slice(0, i).map((b) => [a.id, b.id]));
   return pairs.map(
     (pair) => assignments.filter(({ replicas }) => pair.every((id) => replicas.includes(id))).length,

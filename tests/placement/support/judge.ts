@@ -1,14 +1,9 @@
-import {
-  shares,
-  splitShard,
-  type Assignment,
-  type ClusterFile,
-  type Phase,
-  type SimStep,
-} from '../../../placement/index.ts';
-import { Cluster } from '../../../placement/layout/cluster.ts';
-import { outside } from '../../../placement/layout/shares.ts';
-import { targetsOf } from '../../../placement/layout/targets.ts';
+import { shares } from '../../../placement/layout/index.ts';
+import { splitShard, type Assignment, type ClusterFile } from '../../../placement/model/index.ts';
+import type { WhatIfStep, Phase } from '../../../placement/what-if/index.ts';
+import { LayoutInput } from '../../../placement/layout/input/input.ts';
+import { outside } from '../../../placement/layout/input/shares.ts';
+import { targetsOf } from '../../../placement/layout/rules/targets.ts';
 import { snapshot } from './rows.ts';
 import { copiesOf, hasCaps, objectiveAt } from './trials.ts';
 
@@ -16,7 +11,7 @@ function fail(text: string): never {
   throw new Error(text);
 }
 
-function text(step: SimStep): string {
+function text(step: WhatIfStep): string {
   return `pass ${step.pass}: ${step.step} ${step.shard} ${step.from}>${step.to} (${step.reason})`;
 }
 
@@ -194,7 +189,7 @@ export function leadersAfterFirstPass(file: ClusterFile, phase: Phase): Map<stri
 
 /** By move that balances leaders, in the order of their starts: how it changes part 2 of the objective. */
 export function changesOfPart2(file: ClusterFile, phase: Phase): number[] {
-  const cluster = new Cluster(snapshot(phase.cluster));
+  const cluster = new LayoutInput(snapshot(phase.cluster));
   const { brokers, shards } = cluster;
   const { leaders: wanted } = targetsOf(cluster);
   const leaders = leadersAfterFirstPass(file, phase);

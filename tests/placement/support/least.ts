@@ -1,8 +1,8 @@
 import type { Phase } from '../../../placement/index.ts';
-import { Cluster, LED } from '../../../placement/layout/cluster.ts';
-import { objectiveOf } from '../../../placement/layout/objective.ts';
-import { outside, type Shares } from '../../../placement/layout/shares.ts';
-import { targetsOf, type Targets } from '../../../placement/layout/targets.ts';
+import { LayoutInput, LED } from '../../../placement/layout/input/input.ts';
+import { objectiveOf } from '../../../placement/layout/rules/objective.ts';
+import { outside, type Shares } from '../../../placement/layout/input/shares.ts';
+import { targetsOf, type Targets } from '../../../placement/layout/rules/targets.ts';
 import { Flow } from '../oracle.ts';
 import { snapshot } from './rows.ts';
 
@@ -14,7 +14,7 @@ const [RESOURCE, NARROWED] = [1e9, 1e6];
  * written out. A follower opens a zone, or doubles up as often as the shard does today; under `broker` it may
  * also cost the shard a zone.
  */
-function least(cluster: Cluster, targets: Targets): number {
+function least(cluster: LayoutInput, targets: Targets): number {
   const { brokers, shards, state, leader, copies, pools } = cluster;
   const stays = (s: number, b: number): boolean =>
     cluster.pool(s).live[b] === 1 && copies.has(s, b) && (leader[s] === b || brokers.takes[b] === 0);
@@ -61,7 +61,7 @@ function least(cluster: Cluster, targets: Targets): number {
 
 /** Checks that no zone rule is broken, and that copies are as balanced as zones allow. For clusters without caps. */
 export function judgeCopies(phase: Pick<Phase, 'cluster'>): void {
-  const cluster = new Cluster(snapshot(phase.cluster));
+  const cluster = new LayoutInput(snapshot(phase.cluster));
   const targets = targetsOf(cluster);
   const [, , , zones, resources, , totals] = objectiveOf(cluster, targets, cluster);
   if (zones > 0) throw new Error(`${zones} zone rules are broken`);

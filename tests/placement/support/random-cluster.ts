@@ -1,5 +1,11 @@
 import fc from 'fast-check';
-import type { Assignment, Broker, ClusterFile, Resource, ZonePolicy } from '../../../placement/index.ts';
+import type {
+  ZonePolicy,
+  Assignment,
+  Broker,
+  ClusterFile,
+  Resource,
+} from '../../../placement/model/index.ts';
 import { assignment, broker, clusterOf, resource } from './rows.ts';
 
 /** What a random cluster may contain. Each property asks for what it needs. */

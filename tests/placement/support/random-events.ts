@@ -1,4 +1,5 @@
-import type { Broker, ClusterFile, SimAction, SimEvent, ZonePolicy } from '../../../placement/index.ts';
+import type { WhatIfAction, WhatIfEvent } from '../../../placement/what-if/index.ts';
+import type { ZonePolicy, Broker, ClusterFile } from '../../../placement/model/index.ts';
 import { dice } from './random-cluster.ts';
 import { broker, resource } from './rows.ts';
 
@@ -20,7 +21,7 @@ type Roll = (below: number) => number;
 export function randomEvents(
   file: ClusterFile,
   { seed, most, caps }: { seed: number; most: number; caps: boolean },
-): SimEvent[] {
+): WhatIfEvent[] {
   const roll = dice(seed);
   const known: Known = {
     brokers: file.brokers.map(({ id }) => id),
@@ -38,7 +39,7 @@ export function randomEvents(
   });
 }
 
-function randomAction(known: Known, roll: Roll): SimAction {
+function randomAction(known: Known, roll: Roll): WhatIfAction {
   const id = oneOf(known.brokers, roll);
   const key = oneOf([...known.shards.keys()], roll);
   switch (roll(11)) {
@@ -73,7 +74,7 @@ function randomAction(known: Known, roll: Roll): SimAction {
 }
 
 /** The last serving broker stays up. */
-function downOrUp(known: Known, id: string): SimAction {
+function downOrUp(known: Known, id: string): WhatIfAction {
   if (known.down.delete(id)) return { type: 'up', broker: id };
   if (known.down.size + 1 === known.brokers.length) return { type: 'undrain', broker: id };
   known.down.add(id);

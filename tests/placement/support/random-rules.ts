@@ -1,4 +1,4 @@
-import { patched, type Broker, type ClusterFile, type Constraints } from '../../../placement/index.ts';
+import { patched, type Constraints, type Broker, type ClusterFile } from '../../../placement/model/index.ts';
 
 type Roll = (below: number) => number;
 

@@ -4,7 +4,7 @@ import {
   type ClusterFile,
   type Policy,
   type Reports,
-  type Snapshot,
+  type PlacementSnapshot,
 } from '../../../placement/index.ts';
 import { broker } from '../../support/rows.ts';
 
@@ -18,7 +18,9 @@ export function policy(fields: Partial<Policy> = {}): Policy {
   return { ...DEFAULT_POLICY, ...fields };
 }
 
-export function snapshot(fields: Partial<Omit<Snapshot, 'policy'>> & { policy?: Partial<Policy> }): Snapshot {
+export function snapshot(
+  fields: Partial<Omit<PlacementSnapshot, 'policy'>> & { policy?: Partial<Policy> },
+): PlacementSnapshot {
   return {
     nowMs: 0,
     brokers: [],

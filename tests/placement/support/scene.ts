@@ -10,7 +10,7 @@ import type {
   Reports,
   Resource,
   ShardReport,
-  Snapshot,
+  PlacementSnapshot,
   Stop,
 } from '../../../placement/model/index.ts';
 import { Cluster, Pass } from '../../../placement/walk/index.ts';
@@ -30,7 +30,7 @@ export interface Scene {
   readonly row?: Partial<Assignment>;
   readonly others?: readonly Assignment[];
   readonly policy?: Partial<Policy>;
-  readonly facts?: Partial<Pick<Snapshot, 'nowMs' | 'stops' | 'layout' | 'events'>>;
+  readonly facts?: Partial<Pick<PlacementSnapshot, 'nowMs' | 'stops' | 'layout' | 'events'>>;
   /** The leader's report on `SHARD`. */
   readonly report?: Partial<ShardReport>;
   readonly unheard?: readonly string[];
@@ -46,7 +46,7 @@ export function rowOf(changes: Partial<Assignment> = {}): Assignment {
   return assignment(SHARD, changes.replicas ?? ['b1', 'b2'], changes);
 }
 
-export function snapshotOf(scene: Scene): Snapshot {
+export function snapshotOf(scene: Scene): PlacementSnapshot {
   const others = scene.others ?? [];
   return snapshot({
     brokers: [...brokersOf(scene.brokers).values()],

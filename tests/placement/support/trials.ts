@@ -1,20 +1,19 @@
 import fc from 'fast-check';
+import { Planner } from '../../../placement/index.ts';
+import { isOptional, type ClusterFile } from '../../../placement/model/index.ts';
 import {
+  type WhatIfAction,
   EventRefused,
-  isOptional,
-  Planner,
   simulate,
-  type ClusterFile,
   type Phase,
-  type SimAction,
-} from '../../../placement/index.ts';
-import { admit } from '../../../placement/layout/admission.ts';
-import { Cluster } from '../../../placement/layout/cluster.ts';
-import { objectiveOf } from '../../../placement/layout/objective.ts';
-import { targetsOf } from '../../../placement/layout/targets.ts';
+  WhatIfCluster,
+} from '../../../placement/what-if/index.ts';
+import { admit } from '../../../placement/layout/rules/admission.ts';
+import { LayoutInput } from '../../../placement/layout/input/input.ts';
+import { objectiveOf } from '../../../placement/layout/rules/objective.ts';
+import { targetsOf } from '../../../placement/layout/rules/targets.ts';
 import type { Objective } from '../../../placement/layout/types.ts';
 import { applyAction } from '../../../placement/what-if/events.ts';
-import { SimCluster } from '../../../placement/what-if/index.ts';
 import { dice, randomCluster } from './random-cluster.ts';
 import { randomEvents } from './random-events.ts';
 
@@ -59,7 +58,7 @@ export function runApproving(file: ClusterFile, Planning = Planner): Phase {
 
 /** Such a copy is dropped for safety, even where the next layout will want one. */
 export function hasStaleSurplus(file: ClusterFile): boolean {
-  return new Cluster(new SimCluster(file).snapshot()).stale.size > 0;
+  return new LayoutInput(new WhatIfCluster(file).snapshot()).stale.size > 0;
 }
 
 /** `objectiveAt` in the order that counts: under `zone` and `majority` a zone comes before the balance of a resource. */
@@ -124,8 +123,8 @@ export function trial(seed: number, run: (start: ClusterFile) => ClusterFile): v
   }
 }
 
-function after(file: ClusterFile, action: SimAction): ClusterFile | null {
-  const cluster = new SimCluster(rowsAlone(file));
+function after(file: ClusterFile, action: WhatIfAction): ClusterFile | null {
+  const cluster = new WhatIfCluster(rowsAlone(file));
   try {
     applyAction(cluster, action);
     // The end of damping would be a second event in the phase.
@@ -148,9 +147,9 @@ function after(file: ClusterFile, action: SimAction): ClusterFile | null {
 
 /** The objective of the rows at the end. Part 6 compares with the zones at the start. */
 export function objectiveAt(start: ClusterFile, end: ClusterFile): Objective {
-  const [first, last] = [start, end].map((file) => new Cluster(new SimCluster(file).snapshot())) as [
-    Cluster,
-    Cluster,
+  const [first, last] = [start, end].map((file) => new LayoutInput(new WhatIfCluster(file).snapshot())) as [
+    LayoutInput,
+    LayoutInput,
   ];
   admit(first);
   return objectiveOf(last, { ...targetsOf(last), mayDouble: targetsOf(first).mayDouble }, last);

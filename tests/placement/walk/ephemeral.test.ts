@@ -1,13 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
   malformed,
-  plan,
-  simulate,
   type Assignment,
   type ClusterFile,
-  type Phase,
-  type Snapshot,
-} from '../../../placement/index.ts';
+  type PlacementSnapshot,
+} from '../../../placement/model/index.ts';
+import { plan, simulate, type Phase } from '../../../placement/index.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, brokers, clusterOf, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
@@ -73,7 +71,7 @@ describe('an ephemeral shard moves only to free capacity, although it copies not
 });
 
 /** `kv/0` lost its leader b1 while its copy on b2 moves to b3. The other shards of `kv` are on `leaders`. */
-function leaderless(leaders: readonly string[]): Snapshot {
+function leaderless(leaders: readonly string[]): PlacementSnapshot {
   const move = staged({ role: 'follower', step: 'joining', from: 'b2', to: 'b3', drops: 'b2' });
   return snapshot({
     brokers: [broker('b1', { lifecycle: 'down', downSinceMs: 0 }), ...brokers('b2', 'b3', 'b4')],

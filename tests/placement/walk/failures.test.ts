@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
   MAX_FAILURES,
-  planFile,
-  Planner,
-  type ClusterFile,
   type PassResult,
-} from '../../../placement/index.ts';
-import { withFailure } from '../../../placement/model/index.ts';
-import { SimCluster } from '../../../placement/what-if/index.ts';
+  type ClusterFile,
+  withFailure,
+} from '../../../placement/model/index.ts';
+import { planFile, Planner } from '../../../placement/index.ts';
+import { WhatIfCluster } from '../../../placement/what-if/index.ts';
 import { assignment, broker, clusterOf, resource } from '../support/rows.ts';
 
 const BAD = 'b2';
@@ -15,13 +14,13 @@ const HOUR_MS = 3_600_000;
 
 /** A cluster in which no copy on `b2` ever comes into sync, although `b2` sends heartbeats. */
 class WithBadBroker {
-  readonly cluster: SimCluster;
+  readonly cluster: WhatIfCluster;
   /** Moves to the bad broker, by shard. */
   readonly tries = new Map<string, number>();
   last: PassResult | null = null;
 
   constructor(file: ClusterFile) {
-    this.cluster = new SimCluster(file);
+    this.cluster = new WhatIfCluster(file);
   }
 
   /** Runs passes until nothing is due before `untilMs`. */

@@ -1,13 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  plan,
-  type Assignment,
-  type Broker,
-  type Move,
-  type Plan,
-  type Policy,
-  type ShardReport,
-} from '../../../placement/index.ts';
+import { plan } from '../../../placement/index.ts';
+import type { Move, ShardReport, Assignment, Broker, Plan, Policy } from '../../../placement/model/index.ts';
 import { assignment, broker, brokers, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 
 const MOVE: Move = {

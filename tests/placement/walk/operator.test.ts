@@ -1,16 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import {
   abandonRefusal,
-  explainShard,
   operatorCancel,
   operatorCancelAll,
   operatorMove,
-  type Assignment,
-  type Broker,
-  type Move,
   type MoveRequest,
-  type Policy,
-} from '../../../placement/index.ts';
+} from '../../../placement/walk/index.ts';
+import { explainShard } from '../../../placement/index.ts';
+import type { Move, Assignment, Broker, Policy } from '../../../placement/model/index.ts';
 import { staged } from '../../support/rows.ts';
 import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 import {

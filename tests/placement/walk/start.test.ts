@@ -1,16 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import {
-  planFile,
-  simulate,
-  type Assignment,
-  type Broker,
-  type ClusterFile,
-  type Hold,
-  type Phase,
-  type Policy,
-  type Reason,
-  type Wait,
-} from '../../../placement/index.ts';
+import { planFile, simulate, type Phase } from '../../../placement/index.ts';
+import type {
+  Hold,
+  Reason,
+  WaitReason,
+  Assignment,
+  Broker,
+  ClusterFile,
+  Policy,
+} from '../../../placement/model/index.ts';
 import { layoutHeader, staged } from '../../support/rows.ts';
 import { assignment, broker, brokers, clusterOf, resource } from '../support/rows.ts';
 import { byRule, obstacleTo, startMoves } from '../../../placement/walk/index.ts';
@@ -197,7 +195,7 @@ const DROP = { replicas: THREE, aim: aimAt(['b1', 'b2'], 'surplus') };
 const RESTORE = { row: { aim: aimAt(['b1', 'b3'], 'restore') }, brokers: { b2: DOWN } };
 const DROP_BESIDE_STALE = { ...DROP, inSync: ['b1', 'b3'] };
 
-it.each<[string, Scene, Hold | null, Wait | null]>([
+it.each<[string, Scene, Hold | null, WaitReason | null]>([
   ['a hand-over', { row: SWAP }, null, null],
   ['a restore during a pause', RESTORE, 'paused', 'paused'],
   ['a restore while events settle', RESTORE, 'settling', null],

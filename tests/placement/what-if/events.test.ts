@@ -3,13 +3,11 @@ import { describe, expect, it } from 'vitest';
 import {
   clusterFile,
   DEFAULT_POLICY,
-  simulate,
   type Broker,
   type ClusterFile,
   type Resource,
-  type SimAction,
-  type SimEvent,
-} from '../../../placement/index.ts';
+} from '../../../placement/model/index.ts';
+import { type WhatIfAction, simulate, type WhatIfEvent } from '../../../placement/what-if/index.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { broker } from '../../support/rows.ts';
 import { SEED } from '../support/seed.ts';
@@ -53,12 +51,12 @@ const start: fc.Arbitrary<ClusterFile> = fc
 const id = fc.constantFrom(...IDS);
 
 /** Any event. When events are put together, `down` and `up` of one broker alternate. */
-const action: fc.Arbitrary<SimAction> = fc.oneof(
+const action: fc.Arbitrary<WhatIfAction> = fc.oneof(
   fc.record({ type: fc.constant('down' as const), broker: id }),
   fc.record({ type: fc.constant('down' as const), broker: id }),
   fc.record({ type: fc.constantFrom('drain' as const, 'undrain' as const), broker: id }),
-  drawnBroker('b5').map((joining): SimAction => ({ type: 'join', broker: joining })),
-  resource('new').map((created): SimAction => ({ type: 'create', resource: created })),
+  drawnBroker('b5').map((joining): WhatIfAction => ({ type: 'join', broker: joining })),
+  resource('new').map((created): WhatIfAction => ({ type: 'create', resource: created })),
   fc.record({
     type: fc.constant('setBroker' as const),
     id,
@@ -67,16 +65,16 @@ const action: fc.Arbitrary<SimAction> = fc.oneof(
       fc.record({ maxShards: fc.option(fc.integer({ min: 2, max: 15 })) }),
     ),
   }),
-  zonePolicy.map((policy): SimAction => ({ type: 'setPolicy', patch: { zonePolicy: policy } })),
+  zonePolicy.map((policy): WhatIfAction => ({ type: 'setPolicy', patch: { zonePolicy: policy } })),
 );
 
 const events = fc
   .array(fc.record({ action, afterMs: fc.option(fc.nat(400_000), { freq: 3 }) }), { maxLength: 7 })
-  .map((drawn): SimEvent[] => {
+  .map((drawn): WhatIfEvent[] => {
     const there = new Set<string>(IDS.slice(0, 4));
     const down = new Set<string>();
     const created = new Set<string>();
-    const possible: SimEvent[] = [];
+    const possible: WhatIfEvent[] = [];
     for (const { action: wanted, afterMs } of drawn) {
       let chosen = wanted;
       if (wanted.type === 'join') {

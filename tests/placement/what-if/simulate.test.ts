@@ -1,20 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import {
   clusterFile,
+  type PassResult,
   DEFAULT_POLICY,
+  type Assignment,
+  type ClusterFile,
+  type Policy,
+  type Reports,
+  type PlacementSnapshot,
+  type Step,
+} from '../../../placement/model/index.ts';
+import {
+  type WhatIfAction,
   EventRefused,
   planFile,
   simulate,
-  type Assignment,
-  type ClusterFile,
-  type PassResult,
-  type Policy,
-  type Reports,
-  type SimAction,
-  type SimEvent,
-  type Snapshot,
-  type Step,
-} from '../../../placement/index.ts';
+  type WhatIfEvent,
+} from '../../../placement/what-if/index.ts';
 import { assignment, broker, replicated, resource } from '../../support/rows.ts';
 
 const file = (
@@ -28,7 +30,7 @@ const file = (
     policy: { ...DEFAULT_POLICY, ...over.policy },
   });
 
-const event = (action: SimAction, afterMs: number | null = null): SimEvent => ({
+const event = (action: WhatIfAction, afterMs: number | null = null): WhatIfEvent => ({
   action,
   afterMs,
   source: { [action.type]: true },
@@ -51,7 +53,7 @@ const NOTHING: PassResult = {
 type PlannerOf = NonNullable<Parameters<typeof simulate>[2]>;
 
 interface Seen {
-  readonly snapshot: Snapshot;
+  readonly snapshot: PlacementSnapshot;
   readonly reports: Reports;
 }
 
@@ -70,7 +72,7 @@ function scripted(
   return Object.assign(plannerOf, { seen });
 }
 
-const rowIn = (snapshot: Snapshot, shard = 'stream:s/0'): Assignment => {
+const rowIn = (snapshot: PlacementSnapshot, shard = 'stream:s/0'): Assignment => {
   const found = snapshot.assignments.find((candidate) => candidate.shard === shard);
   if (found === undefined) throw new Error(`${shard} is not placed`);
   return found;
@@ -146,7 +148,7 @@ const mover = (to: string, copied: boolean) =>
     return {};
   });
 
-const run = (from: ClusterFile, planner?: PlannerOf, events: SimEvent[] = [], maxPasses = 100) =>
+const run = (from: ClusterFile, planner?: PlannerOf, events: WhatIfEvent[] = [], maxPasses = 100) =>
   simulate(from, { events, maxPasses }, planner);
 
 describe('copies and fences', () => {
@@ -300,7 +302,7 @@ describe('an invalid plan', () => {
 
 describe('events', () => {
   const quiet = () => scripted(() => ({}));
-  const last = (actions: SimAction[], from = file()) => {
+  const last = (actions: WhatIfAction[], from = file()) => {
     const planner = quiet();
     const { phases } = run(
       from,
@@ -383,7 +385,7 @@ describe('events', () => {
     });
   });
 
-  it.each<[string, SimAction, RegExp]>([
+  it.each<[string, WhatIfAction, RegExp]>([
     ['a join of an existing broker', { type: 'join', broker: broker('b1') }, /b1 already exists/],
     [
       'a drain of an unknown broker',

@@ -1,14 +1,14 @@
 import { Option } from 'commander';
 import {
+  type WhatIfStep,
   DEFAULT_MAX_PASSES,
   EventRefused,
   planFile,
   simulate,
   type Phase,
-  type SimEvent,
-  type SimStep,
+  type WhatIfEvent,
   type Simulation,
-} from '../../../../placement/index.ts';
+} from '../../../../placement/what-if/index.ts';
 import type { ClusterFile } from '../../../../placement/model/index.ts';
 import { AdminClient } from '../../../client/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
@@ -119,7 +119,7 @@ async function readEvents(
   environment: CliEnvironment,
   path: string,
   file: ClusterFile,
-): Promise<readonly SimEvent[]> {
+): Promise<readonly WhatIfEvent[]> {
   const { checkEventLimits, parseEvents } = await import('../../../cluster-file/index.ts');
   const events = parseEvents(await environment.readText(path), sourceOf(path));
   checkEventLimits(file, events, sourceOf(path));
@@ -136,7 +136,7 @@ function tellRefusal(source: string, run: () => Simulation): Simulation {
   }
 }
 
-const STEP_COLUMNS: readonly Column<SimStep>[] = [
+const STEP_COLUMNS: readonly Column<WhatIfStep>[] = [
   { name: 'PASS', cell: ({ pass }) => pass },
   { name: 'STEP', cell: ({ step }) => step },
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -148,14 +148,14 @@ const STEP_COLUMNS: readonly Column<SimStep>[] = [
   { name: 'COPIES', cell: ({ copies }) => copies },
 ];
 
-function simulationText(simulation: Simulation, events: readonly SimEvent[]): string {
+function simulationText(simulation: Simulation, events: readonly WhatIfEvent[]): string {
   const phases = simulation.phases.map((phase, i) => phaseText(phase, events[i - 1]));
   const end = simulation.settled ? 'converged' : 'not converged';
   const total = `in all: ${end} after ${counted(simulation.passes, 'pass', 'passes')}`;
   return [...phases, ...(events.length === 0 ? [] : [total])].join('\n\n');
 }
 
-function phaseText(phase: Phase, event: SimEvent | undefined): string {
+function phaseText(phase: Phase, event: WhatIfEvent | undefined): string {
   const leaderMoves = phase.moves.filter(({ role }) => role === 'leader').length;
   return [
     event === undefined ? 'start' : `event ${JSON.stringify(event.source)}`,

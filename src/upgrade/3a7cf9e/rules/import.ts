@@ -1,10 +1,10 @@
 import {
-  DEFAULT_POLICY,
   resourceKey,
+  DEFAULT_POLICY,
   type Assignment,
   type Broker,
   type Resource,
-} from '../../../../placement/index.ts';
+} from '../../../../placement/model/index.ts';
 import type { ClusterState } from '../../../state/index.ts';
 import { OLD_LIMITS, type OldCommands, type OldImportPart } from '../commands.ts';
 import { resourceOf } from './placement.ts';

@@ -1,4 +1,4 @@
-import { splitShard, type Assignment, type Move } from '../../../../placement/index.ts';
+import { splitShard, type Move, type Assignment } from '../../../../placement/model/index.ts';
 import type { AssignmentRow, ClusterState, Decision, ResourceRow } from '../../../state/index.ts';
 import { OLD_LIMITS, type OldCommands, type OldStep } from '../commands.ts';
 import { isWellFormed, keepsDrained, SERVED } from './row.ts';

@@ -1,4 +1,4 @@
-import { resourceKey, shardKey } from '../../../../placement/index.ts';
+import { resourceKey, shardKey } from '../../../../placement/model/index.ts';
 import type { ClusterState, ResourceRow } from '../../../state/index.ts';
 import { OLD_LIMITS, type OldCommands } from '../commands.ts';
 import { isServing } from './row.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { CONFLICT_RULES, DUE_EVENTS, WAITS, type Wait } from '../../../../placement/model/index.ts';
+import { CONFLICT_RULES, DUE_EVENTS, WAITS, type WaitReason } from '../../../../placement/model/index.ts';
 import { counterSchema, idSchema, shardSchema, stepRowSchema } from './common.ts';
 
 const why = z
@@ -25,7 +25,7 @@ export const plannedMoveSchema = stepRowSchema
     drops: idSchema.nullable().describe('the copy that leaves when the move finishes'),
     copies: z.boolean().describe('whether the move copies data'),
     state: z
-      .enum(['in_flight', 'starts', ...(Object.keys(WAITS) as Wait[])])
+      .enum(['in_flight', 'starts', ...(Object.keys(WAITS) as WaitReason[])])
       .describe('`starts`: with the next pass; the others after it say what the move waits for'),
     why,
   })

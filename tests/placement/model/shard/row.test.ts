@@ -6,9 +6,9 @@ import {
   silenced,
   synced,
   withoutCopy,
-  type Assignment,
   type Move,
-} from '../../../../placement/index.ts';
+  type Assignment,
+} from '../../../../placement/model/index.ts';
 import { assignment, staged } from '../../../support/rows.ts';
 import { joining } from '../../support/scene.ts';
 

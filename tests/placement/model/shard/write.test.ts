@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import {
-  DEFAULT_POLICY,
   malformed,
   malformedAim,
   MoveSlots,
   refusalOf,
   writeStep,
-  type Assignment,
-  type Broker,
   type DecidedAssignment,
   type DecidedStep,
   type Move,
   type WriteContext,
-} from '../../../../placement/index.ts';
+  DEFAULT_POLICY,
+  type Assignment,
+  type Broker,
+} from '../../../../placement/model/index.ts';
 import { assignment, broker, staged } from '../../../support/rows.ts';
 import { aimAt, DOWN, DRAINING, joining } from '../../support/scene.ts';
 

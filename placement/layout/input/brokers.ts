@@ -1,0 +1,207 @@
+import {
+  brokenConstraint,
+  compareStrings,
+  constraintsRow,
+  hashText,
+  isLive,
+  isServing,
+  mayHold,
+  whyLeadsNothing,
+  whyNoNewCopies,
+  whyNoNewLeaders,
+  type Broker,
+  type Lifecycle,
+  type Policy,
+  type Ruled,
+} from '../../model/index.ts';
+import { NO_CAP, shares, type Shares } from './shares.ts';
+
+/** The group of all brokers that do not share their zone with another live broker. */
+export const SOLO = 0;
+/** The group of `Brokers.nowhere`. */
+export const VACANT = 1;
+
+/** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
+export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 21 } as const;
+
+/**
+ * The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. A *pool* is the same brokers as one
+ * resource sees them: to it, a broker that breaks its constraints is draining.
+ */
+export class Brokers {
+  readonly rows: readonly Broker[];
+  /** The index after the last broker. It has the seats that no broker takes, and an entry in every array. */
+  readonly nowhere: number;
+  readonly weight: Int32Array;
+  readonly cap: Int32Array;
+  readonly hash: Int32Array;
+  /** 1 if the broker may lead shards and have copies: it is live, not asked to drain, and meets the constraints. */
+  readonly live: Uint8Array;
+  /** 1 if the broker is live or draining. */
+  readonly serving: Uint8Array;
+  /** The first broker of the same zone. A broker without a zone is a zone of its own. */
+  readonly zone: Int32Array;
+  readonly liveList: readonly number[];
+  /** The live brokers of each zone that has some. */
+  readonly zones: readonly (readonly number[])[];
+  /** SOLO, VACANT, then each zone with several live brokers. Zone rules treat the brokers of a group alike. All pools have the same groups. */
+  readonly groups: readonly (readonly number[])[];
+  readonly groupOf: Int32Array;
+  /** The brokers that are live, but not in this pool. */
+  readonly excluded: readonly number[];
+  /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
+  readonly takes: Uint8Array;
+  /** 1 if the broker has missed a deadline to confirm. It keeps what it has, and is the last to get more. */
+  readonly late: Uint8Array;
+  readonly open: readonly number[];
+  /** `groups`, with only the open brokers and nowhere. */
+  readonly openGroups: readonly (readonly number[])[];
+  readonly closed: readonly number[];
+  readonly leaderZones: readonly string[];
+  /** A shard is led by a broker of the lowest rank that it can reach. */
+  readonly rank: Int32Array;
+  /** The open brokers of the lowest rank. They share the leaderships. */
+  readonly leading: readonly number[];
+  readonly #rules: Ruled;
+  readonly #lateIds: ReadonlySet<string>;
+  readonly #pools = new Map<string, Brokers>();
+  readonly #index: ReadonlyMap<string, number>;
+
+  constructor(brokers: readonly Broker[], rules: Ruled = {}, late: ReadonlySet<string> = new Set()) {
+    const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
+    const column = (of: (row: Broker, b: number) => number, nowhere: number): Int32Array =>
+      new Int32Array([...rows.map(of), nowhere]);
+    this.nowhere = rows.length;
+    this.#index = new Map(rows.map((row, b) => [row.id, b]));
+    if (this.#index.size !== rows.length) throw new Error('two brokers have the same id');
+    this.weight = column((row) => row.weight, 1);
+    this.cap = column((row) => row.maxShards ?? NO_CAP, NO_CAP);
+    this.hash = column((row) => hashText(row.id), 0);
+    this.live = new Uint8Array(column((row) => Number(isLive(row) && mayHold(row, rules)), 0));
+    this.serving = new Uint8Array(column((row) => Number(isServing(row)), 0));
+    const names = rows.map((row) => row.zone);
+    this.zone = column(({ zone }, b) => (zone === null ? b : names.indexOf(zone)), this.nowhere);
+    this.liveList = [...rows.keys()].filter((b) => this.live[b] === 1);
+    const members = rows.map((): number[] => []);
+    rows.forEach((row, b) => isLive(row) && members[this.zone[b]!]!.push(b));
+    this.zones = members
+      .map((zone) => zone.filter((b) => this.live[b] === 1))
+      .filter((zone) => zone.length > 0);
+    const solo = members.filter((zone) => zone.length === 1).flat();
+    this.groups = [solo, [this.nowhere], ...members.filter((zone) => zone.length > 1)];
+    this.groupOf = this.counts();
+    this.groups.forEach((group, i) => group.forEach((b) => (this.groupOf[b] = i)));
+    this.excluded = members.flat().filter((b) => this.live[b] === 0);
+    for (const b of this.excluded) this.groupOf[b] = SOLO;
+    this.takes = this.live.map((live, b) => live & Number(whyNoNewCopies(rows[b]) === null));
+    this.open = this.liveList.filter((b) => this.takes[b] === 1);
+    this.openGroups = this.groups.map((group) =>
+      group.filter((b) => this.takes[b] === 1 || b === this.nowhere),
+    );
+    this.closed = this.liveList.filter((b) => this.takes[b] === 0);
+    this.#rules = rules;
+    this.#lateIds = late;
+    this.late = new Uint8Array(column((row) => Number(late.has(row.id)), 0));
+    this.leaderZones = rules.leaderZones ?? [];
+    this.rank = column((row, b) => {
+      if (whyLeadsNothing(row) !== null) return RANK.barred;
+      if (this.takes[b] === 0) return this.live[b] === 1 ? RANK.cordoned : RANK.leaving;
+      return this.openRank(b);
+    }, RANK.leaving);
+    this.leading = this.best(this.open);
+  }
+
+  /** The pool of a resource. Resources with the same rules share one, and those without any get this object. */
+  poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): Brokers {
+    const leaderZones = own ?? policy.leaderZones ?? [];
+    if (constraints === null && leaderZones.length === 0) return this;
+    const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
+    if (!this.#pools.has(key))
+      this.#pools.set(key, new Brokers(this.rows, { constraints, leaderZones }, this.#lateIds));
+    return this.#pools.get(key)!;
+  }
+
+  /** The position of a broker's zone in `leaderZones`; their number if it is not among them. */
+  zoneRank(b: number): number {
+    const at = this.leaderZones.indexOf(this.rows[b]!.zone ?? '');
+    return at < 0 ? this.leaderZones.length : at;
+  }
+
+  /** The rank that a broker has while it is open. */
+  openRank(b: number): number {
+    if (this.late[b] === 1) return RANK.late;
+    return this.rows[b]!.damping === undefined ? this.zoneRank(b) : RANK.damped;
+  }
+
+  /** Those of the brokers that have the lowest rank. */
+  best(among: readonly number[], rankOf = (b: number) => this.rank[b]!): number[] {
+    const lowest = among.reduce((low, b) => Math.min(low, rankOf(b)), Infinity);
+    return among.filter((b) => rankOf(b) === lowest);
+  }
+
+  /** Whether the broker has no share of leaderships, because others rank before it for more than their zone. */
+  isLastChoice(b: number): boolean {
+    return this.rank[b]! >= RANK.damped && !this.leading.includes(b);
+  }
+
+  /** Whether a leadership may move. A cordoned or late broker keeps its own, and a damped one only relieves a worse rank. */
+  mayHandOver(from: number, to: number): boolean {
+    const { rank, takes } = this;
+    return (
+      takes[to] === 1 &&
+      rank[from] !== RANK.cordoned &&
+      rank[from] !== RANK.late &&
+      (rank[to]! < RANK.damped || rank[from]! > RANK.damped)
+    );
+  }
+
+  /** Divides leaderships among some brokers, by weight and within caps. */
+  sharesAmong(among: readonly number[], count: number): Shares {
+    const live = new Uint8Array(this.live.length);
+    for (const b of among) live[b] = 1;
+    return shares(count, { live, weight: this.weight, cap: this.cap });
+  }
+
+  /** Returns a zero for every broker. */
+  counts(): Int32Array {
+    return new Int32Array(this.nowhere + 1);
+  }
+
+  find(id: string): number | undefined {
+    return this.#index.get(id);
+  }
+
+  /** @throws {Error} If the snapshot has no such broker; assignments never name one. */
+  indexOf(id: string): number {
+    const b = this.#index.get(id);
+    if (b === undefined) throw new Error(`the snapshot has no broker ${id}`);
+    return b;
+  }
+
+  id(b: number): string {
+    return this.rows[b]!.id;
+  }
+
+  zoneName(b: number): string {
+    return this.rows[b]!.zone ?? this.id(b);
+  }
+
+  isDraining(b: number): boolean {
+    return this.serving[b] === 1 && this.live[b] === 0;
+  }
+
+  /** The lifecycle to show people: a live broker that is asked to drain is draining. */
+  lifecycle(b: number): Lifecycle {
+    return this.serving[b] === 1 && !isLive(this.rows[b]) ? 'draining' : this.rows[b]!.lifecycle;
+  }
+
+  /** For people: the lifecycle, or for a live broker the constraint or mode that limits it. */
+  standing(b: number): string {
+    const row = this.rows[b]!;
+    return isLive(row)
+      ? (brokenConstraint(row, this.#rules) ??
+          whyNoNewLeaders(row) ??
+          (this.late[b] === 1 ? 'late to confirm' : 'live'))
+      : this.lifecycle(b);
+  }
+}

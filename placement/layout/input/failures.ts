@@ -1,0 +1,53 @@
+import {
+  blame,
+  COUNTS_FOR_MS,
+  failureCounts,
+  MOST_TRIES,
+  type Assignment,
+  type FailedMove,
+} from '../../model/index.ts';
+import type { Brokers } from './brokers.ts';
+
+/** The failed moves that still count. */
+export class Failures {
+  /** When the first of them stops counting, cluster time in ms. */
+  untilMs = Infinity;
+  readonly #brokers: Brokers;
+  readonly #nowMs: number;
+  /** By shard, then by broker. */
+  readonly #times = new Map<number, Map<number, number>>();
+  readonly #failed: FailedMove[] = [];
+  #shunned: ReadonlySet<string> | undefined;
+
+  constructor(brokers: Brokers, nowMs: number) {
+    this.#brokers = brokers;
+    this.#nowMs = nowMs;
+  }
+
+  add(s: number, { leader, failures = [] }: Assignment): void {
+    for (const { to, times, atMs } of failures) {
+      const b = this.#brokers.find(to);
+      if (b === undefined || !failureCounts(atMs, this.#brokers.rows[b], this.#nowMs)) continue;
+      this.#times.set(s, (this.#times.get(s) ?? new Map<number, number>()).set(b, times));
+      this.#failed.push({ from: leader, to });
+      this.untilMs = Math.min(this.untilMs, atMs + COUNTS_FOR_MS);
+    }
+  }
+
+  /** How many moves of the shard to the broker failed. */
+  times(s: number, b: number): number {
+    return this.#times.size === 0 ? 0 : (this.#times.get(s)?.get(b) ?? 0);
+  }
+
+  /** Whether nothing of the shard is sent to the broker for now. */
+  bars(s: number, b: number): boolean {
+    return this.times(s, b) >= MOST_TRIES;
+  }
+
+  /** Whether no data is copied to the broker for now. Ask only after the last `add`. */
+  shuns(b: number): boolean {
+    return (
+      this.#failed.length > 0 && (this.#shunned ??= blame(this.#failed).shunned).has(this.#brokers.id(b))
+    );
+  }
+}

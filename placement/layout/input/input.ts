@@ -1,0 +1,260 @@
+import {
+  hashText,
+  lostAtMs,
+  scoreOf,
+  type Assignment,
+  type LayoutHeader,
+  type Move,
+  type Reports,
+  type PlacementSnapshot,
+  type WaitingRow,
+} from '../../model/index.ts';
+import { Brokers, RANK } from './brokers.ts';
+import { Failures } from './failures.ts';
+import { NONE, Sets } from './sets.ts';
+import { Shards } from './shards.ts';
+
+/** The layout leaves the shard alone, and it counts for nobody: no broker can lead it now. */
+export const IDLE = 0;
+/** Its leader serves. */
+export const LED = 1;
+/** One of its `successors` will lead it. */
+export const LEADERLESS = 2;
+/** It has no data, so any broker may lead it. */
+export const EMPTY = 3;
+
+/** The reports that affect a layout. */
+export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed' | 'late'>;
+
+/** The parts of a shard that a layout counts, but does not move. */
+export interface Pin {
+  /** The leader must be live. */
+  readonly leader: boolean;
+  /** The copies on live brokers. The shard still gets those that it lacks. */
+  readonly copies: boolean;
+}
+
+/** What a layout may not change. */
+export interface LayoutLocks {
+  /** Whether a leadership may only stay, or go where its aim says. */
+  readonly keepsLeaders?: boolean;
+  /** By shard key. Only plans for other systems have pins. */
+  readonly pins?: ReadonlyMap<string, Pin>;
+}
+
+/** The start of a layout: a snapshot in indices, with its moves in flight counted as finished. */
+export class LayoutInput {
+  readonly snapshot: PlacementSnapshot;
+  readonly brokers: Brokers;
+  readonly shards: Shards;
+  /** By resource. */
+  readonly pools: readonly Brokers[];
+  readonly failures: Failures;
+  /** By shard: IDLE, LED, LEADERLESS or EMPTY. */
+  readonly state: Uint8Array;
+  /** By shard; NONE unless it is LED. */
+  readonly leader: Int32Array;
+  readonly copies: Sets;
+  /** By seat of `copies`: 1 if the copy is out of sync, and no move waits for it. */
+  readonly behind: Uint8Array;
+  /** Seats of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
+  readonly stale = new Set<number>();
+  /** By shard: its move in flight, if that can finish. */
+  readonly moves = new Map<number, Move>();
+  /** By LEADERLESS shard: the brokers that may take over at once. */
+  readonly successors = new Map<number, readonly number[]>();
+  /** By shard: the broker that is to get its leadership back. */
+  readonly homes = new Map<number, number>();
+  /** New shards that fit only after other copies have moved. The layout makes capacity free, and the next places them. */
+  readonly reserved = new Set<number>();
+  /** By broker: 1 if it serves and was heard within its lease. */
+  readonly heard: Uint8Array;
+  /** By broker: 1 if it registered less than `moveStallMs` ago and still has copies out of sync. */
+  readonly catchingUp: Uint8Array;
+  /** By broker: 1 if it is away with copies that are not replaced yet, because it may come back. */
+  readonly awaited: Uint8Array;
+  /** By broker: the copies that its cap allows right now, before any leaves. */
+  readonly free: Int32Array;
+  /** Full brokers that are above their ceiling of no resource, so no copy would leave them by itself. */
+  readonly packed = new Set<number>();
+  /** Whether a leadership may only stay, or go where its aim says. */
+  readonly keepsLeaders: boolean;
+  /** By shard. Empty if no shard has a pin. */
+  readonly pins: readonly (Pin | undefined)[];
+  readonly waiting: WaitingRow[] = [];
+  readonly unplaceable: WaitingRow[] = [];
+  expiresAtMs = Infinity;
+  resting: readonly number[] = [];
+  sparesCopies: LayoutHeader['sparesCopies'];
+  readonly #hash: Int32Array;
+
+  constructor(
+    snapshot: PlacementSnapshot,
+    { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
+    { keepsLeaders = false, pins }: LayoutLocks = {},
+  ) {
+    this.snapshot = snapshot;
+    this.keepsLeaders = keepsLeaders;
+    const brokers = (this.brokers = new Brokers(snapshot.brokers, {}, late));
+    const shards = (this.shards = new Shards(snapshot));
+    this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
+    this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
+    const first = new Int32Array(shards.count + 1);
+    shards.rows.forEach((row, s) => {
+      first[s + 1] = first[s]! + Math.max(row?.replicas.length ?? 0, shards.resource(s).replicationFactor);
+    });
+    this.copies = new Sets(first);
+    this.behind = new Uint8Array(this.copies.broker.length);
+    this.state = new Uint8Array(shards.count);
+    this.leader = new Int32Array(shards.count).fill(NONE);
+    this.#hash = new Int32Array(shards.count);
+    this.heard = brokers.serving.map((serves, b) => Number(serves === 1 && !unheard.has(brokers.id(b))));
+    this.catchingUp = new Uint8Array(this.heard.length);
+    this.free = brokers.cap.slice();
+    this.failures = new Failures(brokers, snapshot.nowMs);
+    shards.rows.forEach((row, s) => {
+      if (row !== undefined)
+        this.#read(s, row, unconfirmed.size > 0 ? unconfirmed.get(row.shard) : undefined);
+    });
+    this.free = this.free.map((free) => Math.max(0, free));
+    this.expireAt(this.failures.untilMs);
+    if (keepsLeaders) this.expireAt(snapshot.layout?.expiresAtMs ?? Infinity);
+    this.awaited = Uint8Array.from(this.copies.tally(brokers.counts()), (count, b) => {
+      const dueMs =
+        count > 0 && brokers.serving[b] === 0 ? lostAtMs(brokers.rows[b]!, snapshot.policy) : -Infinity;
+      if (dueMs > snapshot.nowMs) this.expireAt(dueMs);
+      return Number(dueMs > snapshot.nowMs);
+    });
+  }
+
+  pool(s: number): Brokers {
+    return this.pools[this.shards.resourceOf[s]!]!;
+  }
+
+  /** The leader of a shard, or a successor, all of which have one rank; else NONE. */
+  incumbent(s: number): number {
+    return this.state[s] === LEADERLESS ? this.successors.get(s)![0]! : this.leader[s]!;
+  }
+
+  /** Whether a late broker gets no copy of the shard, because enough others have one or can take one. */
+  passesOver(s: number, b: number): boolean {
+    if (this.brokers.late[b] === 0) return false;
+    const { liveList, takes, late } = this.pool(s);
+    const hasRoom = (other: number): boolean => takes[other] === 1 && this.free[other]! >= this.shards.count;
+    const able = liveList.filter(
+      (other) => late[other] === 0 && (this.copies.has(s, other) || hasRoom(other)),
+    );
+    return able.length >= this.shards.resource(s).replicationFactor;
+  }
+
+  /** The closed brokers that keep a copy of the shard. */
+  closedCopies(s: number): readonly number[] {
+    const { closed } = this.pool(s);
+    return closed.length === 0
+      ? closed
+      : closed.filter((b) => this.copies.has(s, b) && !this.stale.has(this.copies.seatOf(s, b)));
+  }
+
+  /** The copies that a shard can have: its replication factor, or fewer if there are fewer live brokers. */
+  factor(r: number): number {
+    return Math.min(this.shards.resources[r]!.replicationFactor, this.pools[r]!.liveList.length);
+  }
+
+  /** Whether the shard takes part but has no copy yet. */
+  isNew(s: number): boolean {
+    return this.state[s] === EMPTY && this.copies.size(s) === 0;
+  }
+
+  isPlacedNow(s: number): boolean {
+    return this.isNew(s) && !this.reserved.has(s);
+  }
+
+  /** The rendezvous score of a shard on a broker, unsigned 32 bits. */
+  score(s: number, b: number): number {
+    return scoreOf((this.#hash[s] ||= hashText(this.shards.key(s))), this.brokers.hash[b]!);
+  }
+
+  expireAt(ms: number): void {
+    this.expiresAtMs = Math.min(this.expiresAtMs, ms);
+  }
+
+  list(as: 'waiting' | 'unplaceable', s: number, reason: string, detail: string): void {
+    this[as].push({ shard: this.shards.key(s), reason, detail });
+  }
+
+  #read(s: number, row: Assignment, served: string | undefined): void {
+    const { brokers } = this;
+    const { durable, replicationFactor } = this.shards.resource(s);
+    const leader = brokers.indexOf(row.leader);
+    const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
+    // A leader that is late to confirm is replaced, unless this very process may still serve the shard.
+    const replaced = !serves || (served !== undefined && served !== 'leader');
+    const able = replaced && durable ? this.#ableToLead(s, row) : null;
+    const isLed = serves && !able?.length;
+    const move = row.move !== null && this.#finishes(s, row.move, isLed, able ?? []) ? row.move : null;
+    const incomplete = row.move?.copied === true && !row.inSync.includes(row.move.to) ? row.move.to : null;
+    const leaves = move === null ? incomplete : move.drops;
+    for (const id of row.replicas) {
+      const b = id === row.leader ? leader : brokers.indexOf(id);
+      this.free[b]!--;
+      if (id === leaves) continue;
+      const seat = this.copies.add(s, b);
+      if (durable && !row.inSync.includes(id) && id !== move?.to) this.#noteBehind(seat, b);
+    }
+    if (this.copies.size(s) > replicationFactor) this.#noteStale(s, replicationFactor);
+    if (move !== null) this.moves.set(s, move);
+    if (row.home !== undefined) this.homes.set(s, brokers.indexOf(row.home));
+    if (row.failures !== undefined) this.failures.add(s, row);
+    if (isLed) {
+      this.state[s] = LED;
+      this.leader[s] = move?.role === 'leader' ? brokers.indexOf(move.to) : leader;
+    } else if (able !== null && able.length > 0) {
+      this.state[s] = LEADERLESS;
+      this.successors.set(s, move === null ? able : this.#apartFrom(move, able));
+    }
+  }
+
+  #noteStale(s: number, factor: number): void {
+    const live = this.copies.of(s).filter((b) => this.pool(s).live[b] === 1);
+    const { zone } = this.brokers;
+    const crowding = (b: number): number => live.filter((other) => zone[other] === zone[b]).length;
+    const behind = live
+      .toSorted((a, b) => crowding(b) - crowding(a))
+      .map((b) => this.copies.seatOf(s, b))
+      .filter((seat) => this.behind[seat] === 1);
+    for (const seat of behind.slice(0, Math.max(0, live.length - factor))) this.stale.add(seat);
+  }
+
+  #noteBehind(seat: number, b: number): void {
+    const { registeredAtMs } = this.brokers.rows[b]!;
+    const untilMs = registeredAtMs + this.snapshot.policy.moveStallMs;
+    this.behind[seat] = 1;
+    // 0 means that a cluster file gives no time.
+    if (this.brokers.live[b] === 0 || registeredAtMs === 0 || untilMs <= this.snapshot.nowMs) return;
+    this.catchingUp[b] = 1;
+    this.expireAt(untilMs);
+  }
+
+  /** The in-sync copies that may be promoted: those of the lowest rank. */
+  #ableToLead(s: number, { inSync, leader, move }: Assignment): number[] {
+    const others = inSync.filter((id) => id !== leader).map((id) => this.brokers.indexOf(id));
+    const heard = others.filter((b) => this.heard[b] === 1);
+    const live = heard.filter((b) => this.brokers.live[b] === 1);
+    // The lost leader may have drained already. Then the walk cuts over, and the layout must agree.
+    const fenced = live.filter((b) => move?.step === 'fenced' && this.brokers.id(b) === move.to);
+    return fenced.length > 0 ? fenced : this.pool(s).best(heard);
+  }
+
+  #finishes(s: number, move: Move, isLed: boolean, able: readonly number[]): boolean {
+    const brokers = this.pool(s);
+    const to = brokers.indexOf(move.to);
+    if (brokers.live[to] === 0) return false;
+    if (move.role === 'leader') return isLed && (move.step === 'fenced' || brokers.rank[to] !== RANK.barred);
+    const isBack = move.reason === 'restore' && brokers.live[brokers.find(move.from ?? '') ?? NONE] === 1;
+    return !isBack && (isLed || this.#apartFrom(move, able).length > 0);
+  }
+
+  #apartFrom({ from, to, drops }: Move, brokers: readonly number[]): number[] {
+    return brokers.filter((b) => ![from, to, drops].includes(this.brokers.id(b)));
+  }
+}

@@ -1,0 +1,61 @@
+import {
+  compareStrings,
+  resourceKey,
+  splitShard,
+  type Assignment,
+  type Resource,
+  type PlacementSnapshot,
+} from '../../model/index.ts';
+import { NONE } from './sets.ts';
+
+/** The shards of a snapshot, by resource and then by number. Elsewhere a shard or resource is its index here. */
+export class Shards {
+  readonly count: number;
+  readonly resources: readonly Resource[];
+  readonly resourceKeys: readonly string[];
+  /** By resource: its first shard. One more entry marks the end. */
+  readonly first: Int32Array;
+  readonly resourceOf: Int32Array;
+  /** A shard that was never placed has no row. */
+  readonly rows: readonly (Assignment | undefined)[];
+  readonly #index: ReadonlyMap<string, number>;
+
+  /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
+  constructor({ resources, assignments }: PlacementSnapshot) {
+    const keyed = resources.map((resource) => ({ key: resourceKey(resource), resource }));
+    keyed.sort((a, b) => compareStrings(a.key, b.key));
+    this.resources = keyed.map(({ resource }) => resource);
+    this.resourceKeys = keyed.map(({ key }) => key);
+    this.#index = new Map(this.resourceKeys.map((key, r) => [key, r]));
+    this.first = new Int32Array(keyed.length + 1);
+    this.resources.forEach(({ shards }, r) => (this.first[r + 1] = this.first[r]! + shards));
+    this.count = this.first[keyed.length]!;
+    this.resourceOf = new Int32Array(this.count);
+    keyed.forEach((_, r) => this.resourceOf.fill(r, this.first[r], this.first[r + 1]));
+    const rows = new Array<Assignment | undefined>(this.count).fill(undefined);
+    for (const row of assignments) {
+      const s = this.indexOf(row.shard);
+      if (s === NONE) throw new Error(`${row.shard} belongs to no resource of the snapshot`);
+      if (rows[s] !== undefined) throw new Error(`${row.shard} is assigned twice`);
+      rows[s] = row;
+    }
+    this.rows = rows;
+  }
+
+  /** NONE if the cluster has no such shard. */
+  indexOf(shard: string): number {
+    const { resource, number } = splitShard(shard);
+    const r = this.#index.get(resource);
+    if (r === undefined || !Number.isInteger(number) || number < 0) return NONE;
+    return number < this.resources[r]!.shards ? this.first[r]! + number : NONE;
+  }
+
+  key(s: number): string {
+    const r = this.resourceOf[s]!;
+    return this.rows[s]?.shard ?? `${this.resourceKeys[r]}/${s - this.first[r]!}`;
+  }
+
+  resource(s: number): Resource {
+    return this.resources[this.resourceOf[s]!]!;
+  }
+}

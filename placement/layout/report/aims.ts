@@ -1,0 +1,109 @@
+import type { Reason } from '../../model/index.ts';
+import { RANK } from '../input/brokers.ts';
+import { EMPTY, IDLE, LED, type LayoutInput } from '../input/input.ts';
+import type { FinalPlaces } from './figures.ts';
+import type { Places } from '../rules/objective.ts';
+import { levelPromotions } from '../rules/promotions.ts';
+import { NONE } from '../input/sets.ts';
+import type { Targets } from '../rules/targets.ts';
+import type { ShardAim } from '../types.ts';
+import { Spread } from '../rules/zones.ts';
+
+/**
+ * By shard: its leader before any move starts. If the final leader of a leaderless shard cannot take over at
+ * once, a successor stands in.
+ */
+export function firstLeaders(cluster: LayoutInput, { leader, copies }: Places): Int32Array {
+  const { state, successors } = cluster;
+  const first = leader.map((b, s) =>
+    state[s] === EMPTY || successors.get(s)?.includes(b) ? b : cluster.leader[s]!,
+  );
+  const choices = new Map<number, readonly number[]>();
+  for (const [s, able] of successors) {
+    if (first[s] !== NONE) continue;
+    // An ephemeral shard could go to any broker, but a copy there might be in vain.
+    const holders = able.filter((b) => cluster.copies.has(s, b) || copies.has(s, b));
+    choices.set(s, holders.length > 0 ? holders : able);
+  }
+  levelPromotions(cluster, first, choices);
+  return first;
+}
+
+/** Lists the shards that are not where the layout wants them. */
+export function aimsOf(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces): ShardAim[] {
+  const { brokers, shards, state, copies: today } = cluster;
+  const { copies, firstLeader } = outcome;
+  const named = (leader: number, set: number[]): string[] => {
+    if (set[0] !== leader) set.unshift(...set.splice(set.indexOf(leader), 1));
+    return set.map((b) => brokers.id(b));
+  };
+  const aims: ShardAim[] = [];
+  const forTotals = movedForTotals(cluster, targets, outcome);
+  outcome.leader.forEach((leader, s) => {
+    const first = firstLeader[s]!;
+    const stays =
+      cluster.isNew(s) ||
+      (leader === first && copies.size(s) === today.size(s) && copies.beyond(s, today) === 0);
+    if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) return;
+    const isPlaced = shards.rows[s] !== undefined;
+    const replicas = named(leader, copies.of(s));
+    aims.push({
+      shard: shards.key(s),
+      promote: isPlaced && state[s] !== LED ? brokers.id(first) : null,
+      place: isPlaced ? null : stays ? replicas : named(first, today.of(s)),
+      leader: brokers.id(leader),
+      replicas,
+      reason: stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s),
+      ...(forTotals.has(s) && { forTotals: true }),
+    });
+  });
+  return aims;
+}
+
+/** The shards whose leadership neither leaves a broker above its ceiling of the resource nor fills one below its floor. */
+function movedForTotals(
+  { brokers, shards }: LayoutInput,
+  targets: Targets,
+  outcome: FinalPlaces,
+): Set<number> {
+  const { leader, firstLeader } = outcome;
+  const found = new Set<number>();
+  const led = brokers.counts();
+  targets.leaders.shares.forEach(({ floor, ceiling }, r) => {
+    const moved = [];
+    led.fill(0);
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      if (leader[s] !== NONE) led[firstLeader[s]!]!++;
+      if (leader[s] !== firstLeader[s]) moved.push(s);
+    }
+    for (const s of moved) {
+      const [from, to] = [firstLeader[s]!, leader[s]!];
+      if (led[from]! <= ceiling[from]! && led[to]! >= floor[to]!) found.add(s);
+      else [led[from], led[to]] = [led[from]! - 1, led[to]! + 1];
+    }
+  });
+  return found;
+}
+
+function reasonOf(
+  cluster: LayoutInput,
+  targets: Targets,
+  { leader, firstLeader, copies }: FinalPlaces,
+  s: number,
+): Reason {
+  const [brokers, today] = [cluster.pool(s), cluster.copies];
+  const leaving = today.of(s).filter((b) => !copies.has(s, b));
+  const handsOver = leader[s] !== firstLeader[s];
+  const givers = handsOver ? [...leaving, firstLeader[s]!] : leaving;
+  if (
+    givers.some((b) => cluster.brokers.isDraining(b)) ||
+    (handsOver && brokers.rank[firstLeader[s]!] === RANK.barred)
+  )
+    return 'drain';
+  if (givers.some((b) => brokers.isDraining(b))) return 'constraint';
+  if (copies.size(s) < today.size(s)) return 'surplus';
+  if (copies.size(s) > today.size(s) || leaving.some((b) => brokers.serving[b] === 0)) return 'restore';
+  if (handsOver) return 'balance';
+  const rule = targets.zones[cluster.shards.resourceOf[s]!]!;
+  return new Spread(cluster).read(today, s).violations(rule) > 0 ? 'zone' : 'level';
+}

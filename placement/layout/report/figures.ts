@@ -1,0 +1,124 @@
+import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
+import { fewestLeaderMoves } from '../rules/leaders.ts';
+import type { Places } from '../rules/objective.ts';
+import { NONE, type Sets } from '../input/sets.ts';
+import type { Shares } from '../input/shares.ts';
+import type { Targets } from '../rules/targets.ts';
+import type { ComputedLayout, Objective } from '../types.ts';
+
+type Figures = Pick<
+  ComputedLayout,
+  'leaderMoves' | 'minimumLeaderMoves' | 'copies' | 'copiesLowerBound' | 'minimumCopies'
+>;
+
+/** A finished layout in indices. */
+export interface FinalPlaces extends Places {
+  /** By shard: its leader after promotions and placements, before any move starts. */
+  readonly firstLeader: Int32Array;
+  readonly objective: Objective;
+}
+
+/** Counts the moves of a layout, and proves what it can about them. */
+export function figuresOf(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces): Figures {
+  const moved = leadersMoved(cluster, outcome);
+  const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
+  const copies = copiesMade(cluster, outcome);
+  const copiesLowerBound = copies === 0 ? 0 : fewestCopies(cluster, targets, outcome);
+  return {
+    leaderMoves,
+    minimumLeaderMoves: isMinimal(cluster, targets, outcome, moved) ? leaderMoves : null,
+    copies,
+    copiesLowerBound,
+    minimumCopies: copies === copiesLowerBound ? copies : null,
+  };
+}
+
+/** Part 8 of the objective. */
+export function leadersMoved({ state, leader: today, successors }: LayoutInput, { leader }: Places): number {
+  const stays = (b: number, s: number): boolean =>
+    b === today[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
+  return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
+}
+
+/** Part 9 of the objective. New and ephemeral shards have no data to copy. */
+export function copiesMade(cluster: LayoutInput, { leader, copies }: Places): number {
+  return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
+}
+
+function madeOf(cluster: LayoutInput, copies: Sets, s: number): number {
+  return cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : copies.beyond(s, cluster.copies);
+}
+
+/** Whether leaders end balanced by weight alone, and no obstacle has cost a move. */
+function isMinimal(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces, moved: number): boolean {
+  const { live, liveList, weight, cap } = cluster.brokers;
+  const { leader, firstLeader, objective } = outcome;
+  if (
+    objective[1] + objective[2] + cluster.reserved.size > 0 ||
+    leader.some((b, s) => b !== NONE && cluster.pool(s).live[b] === 0)
+  )
+    return false;
+  const shards = leader.reduce((sum, b) => sum + Number(b !== NONE), 0);
+  const weights = liveList.reduce((sum, b) => sum + weight[b]!, 0);
+  if (liveList.some((b) => cap[b]! * weights < shards * weight[b]!)) return false;
+  const isRuled = cluster.pools.some(({ leading }) => leading.length < liveList.length);
+  if (isRuled && liveList.some((b) => cap[b]! <= targets.leaders.totals.exact[b]!)) return false;
+  const isTight = liveList.some((b) => cap[b]! < leader.length);
+  if (moved > 0 && isTight && waitsForCapacity(cluster, outcome)) return false;
+  const hasObstacles =
+    cluster.keepsLeaders ||
+    cluster.sparesCopies !== undefined ||
+    cluster.resting.length + cluster.moves.size > 0 ||
+    cluster.failures.untilMs < Infinity ||
+    isTight ||
+    cluster.behind.some((behind, seat) => behind === 1 && live[cluster.copies.broker[seat]!] === 1);
+  return moved === 0 || !hasObstacles || moved === fewestLeaderMoves(cluster, targets, firstLeader);
+}
+
+/** Whether some copy must leave a broker before another can come. The walk may then need a detour. */
+function waitsForCapacity(cluster: LayoutInput, { leader, copies }: Places): boolean {
+  const free = cluster.free.slice();
+  leader.forEach((_, s) => {
+    if (cluster.shards.rows[s] === undefined) for (const b of cluster.copies.of(s)) free[b]!--;
+    for (const b of copies.of(s)) if (!cluster.copies.has(s, b)) free[b]!--;
+  });
+  return free.some((left) => left < 0);
+}
+
+/**
+ * A lower bound from counts alone. Each copy made adds one to a shard, a cell and a total, so it takes as many
+ * as shards lack, as brokers are below their floors, or as they are above their ceilings.
+ */
+function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objective }: FinalPlaces): number {
+  const { brokers, shards } = cluster;
+  const [before, after] = [brokers.counts(), brokers.counts()];
+  const needed = ({ floor, ceiling }: Shares, from: number, to: number, squaresLeft: number): number => {
+    let [free, grown, below, above] = [0, 0, 0, 0];
+    for (let s = from; s < to; s++) {
+      if (cluster.state[s] === IDLE) continue;
+      if (cluster.isNew(s) || !shards.resource(s).durable) free += copies.size(s);
+      else {
+        cluster.copies.tally(before, s, s + 1);
+        copies.tally(after, s, s + 1);
+        for (const b of cluster.pool(s).excluded) {
+          before[b]! -= Number(cluster.copies.has(s, b));
+          after[b]! -= Number(copies.has(s, b));
+        }
+      }
+    }
+    // A layout that is as balanced leaves no broker further out than this.
+    const slack = Math.floor(Math.sqrt(squaresLeft));
+    for (const b of brokers.liveList) {
+      grown += after[b]! - before[b]!;
+      below += Math.max(0, floor[b]! - slack - before[b]!);
+      above += Math.max(0, before[b]! - ceiling[b]! - slack);
+      before[b] = after[b] = 0;
+    }
+    return Math.max(0, below - free, above + grown);
+  };
+  let byResource = 0;
+  for (const r of new Set(shards.resourceOf.filter((_, s) => madeOf(cluster, copies, s) > 0))) {
+    byResource += needed(targets.copies.shares[r]!, shards.first[r]!, shards.first[r + 1]!, objective[4]);
+  }
+  return Math.max(byResource, needed(targets.copies.totals, 0, shards.count, objective[6]));
+}

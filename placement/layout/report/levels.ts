@@ -1,0 +1,147 @@
+import {
+  isLive,
+  whyNoNewCopies,
+  type Broker,
+  type LeftOut,
+  type Levels,
+  type Policy,
+  type Resource,
+  type PlacementSnapshot,
+  type Spreads,
+} from '../../model/index.ts';
+import { Brokers, RANK } from '../input/brokers.ts';
+import { Shards } from '../input/shards.ts';
+import { outside } from '../input/shares.ts';
+import { leaderShares, memoized } from '../rules/targets.ts';
+
+/** Judges counts within what the rules allow. All counts are by broker, in the order of their ids. */
+export class Balance {
+  /** The resources of which a broker leads more or less than its share. */
+  outOfLevel = 0;
+  readonly #brokers: Brokers;
+  readonly #policy: Policy;
+  /** The brokers of the actual spreads. */
+  readonly #present: readonly number[];
+  /** How many resources each pool has. */
+  readonly #pools = new Map<Brokers, number>();
+  readonly #sharesOf = memoized(leaderShares);
+  #leaderSpread = 0;
+  #copySpread = 0;
+  #actualLeaderSpread = 0;
+  #actualCopySpread = 0;
+
+  /** @param isEmpty Whether a broker has no copy. A draining one that has none no longer counts. */
+  constructor(brokers: readonly Broker[], policy: Policy, isEmpty = (_id: string): boolean => false) {
+    this.#brokers = new Brokers(brokers);
+    this.#policy = policy;
+    const { rows, live, serving } = this.#brokers;
+    this.#present = [...rows.keys()].filter(
+      (b) => live[b] === 1 || (serving[b] === 1 && !isEmpty(rows[b]!.id)),
+    );
+  }
+
+  /** Compares the brokers that should lead a resource, and those that take its copies. */
+  add(resource: Resource, led: Int32Array, copies: Int32Array): void {
+    const pool = this.#brokers.poolOf(resource, this.#policy);
+    const { serving, rank } = pool;
+    this.#pools.set(pool, (this.#pools.get(pool) ?? 0) + 1);
+    this.#actualLeaderSpread = Math.max(this.#actualLeaderSpread, spreadOf(led, this.#present));
+    this.#actualCopySpread = Math.max(this.#actualCopySpread, spreadOf(copies, this.#present));
+    this.#leaderSpread = Math.max(this.#leaderSpread, spreadOf(led, pool.leading));
+    this.#copySpread = Math.max(this.#copySpread, spreadOf(copies, pool.open));
+    // Shards whose leader is gone count towards no share until they have a new one.
+    const count = led.reduce((sum, n, b) => sum + n * serving[b]!, 0);
+    const held = pool.closed.reduce((sum, b) => sum + (rank[b] === RANK.cordoned ? led[b]! : 0), 0);
+    const shares = this.#sharesOf(pool, count, held);
+    if (led.some((n, b) => serving[b] === 1 && outside(shares, b, n) > 0)) this.outOfLevel++;
+  }
+
+  /** The largest differences. Totals are compared between brokers that are there for the same resources. */
+  spreads(led: Int32Array, copies: Int32Array): Spreads & Pick<Levels, 'actual' | 'leftOut'> {
+    const amongPeers = (counts: Int32Array, role: 'leading' | 'open'): number => {
+      const poolsOf = this.#brokers.rows.map(() => '');
+      [...this.#pools.keys()].forEach((pool, i) => pool[role].forEach((b) => (poolsOf[b] += ` ${i}`)));
+      const peers = new Map(poolsOf.map((key) => [key, [] as number[]]));
+      poolsOf.forEach((key, b) => key !== '' && peers.get(key)!.push(b));
+      return Math.max(0, ...[...peers.values()].map((among) => spreadOf(counts, among)));
+    };
+    return {
+      maxLeaderSpreadPerResource: this.#leaderSpread,
+      leaderSpreadTotal: amongPeers(led, 'leading'),
+      copySpreadTotal: amongPeers(copies, 'open'),
+      maxCopySpreadPerResource: this.#copySpread,
+      actual: {
+        maxLeaderSpreadPerResource: this.#actualLeaderSpread,
+        leaderSpreadTotal: spreadOf(led, this.#present),
+        copySpreadTotal: spreadOf(copies, this.#present),
+        maxCopySpreadPerResource: this.#actualCopySpread,
+      },
+      leftOut: this.#leftOut(),
+    };
+  }
+
+  #leftOut(): LeftOut[] {
+    const counts = this.#brokers.rows.map(() => new Map<string, number>());
+    const present = new Set(this.#present);
+    for (const [pool, resources] of this.#pools) {
+      const leading = new Set(pool.leading);
+      counts.forEach((byReason, b) => {
+        if (leading.has(b)) return;
+        const reason = whyLeftOut(pool, b, present.has(b));
+        byReason.set(reason, (byReason.get(reason) ?? 0) + resources);
+      });
+    }
+    return counts.flatMap((byReason, b) =>
+      [...byReason.keys()]
+        .sort()
+        .map((reason) => ({ broker: this.#brokers.id(b), reason, resources: byReason.get(reason)! })),
+    );
+  }
+}
+
+function whyLeftOut(pool: Brokers, b: number, isPresent: boolean): string {
+  const row = pool.rows[b]!;
+  if (!isLive(row)) return pool.serving[b] === 1 && !isPresent ? 'drained' : pool.lifecycle(b);
+  if (pool.live[b] === 0) return 'constraints';
+  return whyNoNewCopies(row) ?? (row.damping === undefined ? 'leader_zones' : 'damping');
+}
+
+function spreadOf(counts: Int32Array, among: readonly number[]): number {
+  let [least, most] = [Infinity, 0];
+  for (const b of among) {
+    least = Math.min(least, counts[b]!);
+    most = Math.max(most, counts[b]!);
+  }
+  return Math.max(0, most - least);
+}
+
+/** Counts leaders and copies as the rows have them. */
+export function levelsOf(snapshot: PlacementSnapshot): Levels {
+  const [brokers, shards] = [new Brokers(snapshot.brokers), new Shards(snapshot)];
+  const byId = (counts: Int32Array): Record<string, number> =>
+    Object.fromEntries(brokers.rows.map(({ id }, b) => [id, counts[b]!]));
+  const holders = new Set<string>();
+  for (const { replicas } of snapshot.assignments) for (const id of replicas) holders.add(id);
+  const balance = new Balance(snapshot.brokers, snapshot.policy, (id) => !holders.has(id));
+  const [allLed, allCopies] = [brokers.counts(), brokers.counts()];
+  let zones = Infinity;
+  const leaders = shards.resourceKeys.map((key, r) => {
+    const [led, copies] = [brokers.counts(), brokers.counts()];
+    for (const row of shards.rows.slice(shards.first[r], shards.first[r + 1])) {
+      if (row === undefined) continue;
+      const set = row.replicas.map((id) => brokers.indexOf(id));
+      for (const counts of [led, allLed]) counts[brokers.indexOf(row.leader)]!++;
+      for (const counts of [copies, allCopies]) for (const b of set) counts[b]!++;
+      zones = Math.min(zones, new Set(set.map((b) => brokers.zone[b])).size);
+    }
+    balance.add(shards.resources[r]!, led, copies);
+    return [key, byId(led)] as const;
+  });
+  return {
+    leaders: Object.fromEntries(leaders),
+    leadersTotal: byId(allLed),
+    copiesTotal: byId(allCopies),
+    ...balance.spreads(allLed, allCopies),
+    minZonesPerShard: zones === Infinity ? 0 : zones,
+  };
+}

@@ -1,0 +1,194 @@
+import type { MoveRole, Reason, PlacementSnapshot, Why } from '../../model/index.ts';
+import { admit } from '../rules/admission.ts';
+import { RANK } from '../input/brokers.ts';
+import { LayoutInput } from '../input/input.ts';
+import { NONE } from '../input/sets.ts';
+import { outside, type Shares } from '../input/shares.ts';
+import { targetsOf, type Targets } from '../rules/targets.ts';
+
+/** A reason lists this many other brokers, the nearest rivals first. */
+const MOST_REJECTED = 5;
+
+/** The reason for a placement without its counts. A pass may place a million shards, and nobody reads their reasons. */
+export const PLACED: Why = {
+  rule: 'resource_share',
+  detail: 'new shards fill each broker up to its share of the resource, then to its share of all shards',
+  rejected: [],
+  runnerUp: null,
+};
+
+/** By rule: what it says. */
+const RULES = {
+  resource_share: PLACED.detail,
+  in_sync_copy: 'it has no leader (objective 1)',
+  draining_last_choice: 'it has no leader, and only draining brokers have all its records (objective 1)',
+  last_choice:
+    'it has no leader, and only brokers that should get no leadership have all its records (objective 1)',
+  constraint: "a broker that breaks the resource's constraints gives it up (objective 1)",
+  leads_nothing: 'its leader should lead nothing for now (objective 2)',
+  leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective 2)',
+  home: 'its leadership comes home to the broker that gave it away for a while',
+  drain: 'a draining broker gives everything up (objective 1)',
+  restore: 'it lacks a copy (objective 1)',
+  surplus: 'it has more copies than its replication factor (objective 1)',
+  resource: "the resource's leaders are uneven (objective 2)",
+  cluster: 'the totals of leaders are uneven (objective 3)',
+  zone: 'too many of its copies are in one zone (objective 4)',
+  copies: "the resource's copies are uneven (objective 5)",
+  copies_total: 'the totals of copies are uneven, or another move needs the place (objective 7)',
+  operator: 'an operator asked for it',
+  shutdown: 'its leader is stopping',
+};
+
+const SERVICE = {
+  active: 'serves it',
+  assigning: 'does not serve it yet (it has not confirmed that it opened the shard)',
+  draining: 'accepts no writes (it is fenced for a hand-over and has not drained yet)',
+};
+
+/** A move to explain. `null`: nobody gives, or nobody takes. */
+interface Asked {
+  readonly shard: string;
+  readonly role: MoveRole;
+  readonly from: string | null;
+  readonly to: string | null;
+  readonly reason: Reason;
+}
+
+type Counts = Readonly<Record<MoveRole, Int32Array>>;
+
+/** Returns the reasons for a snapshot. It reads all rows. */
+export function reasons(snapshot: PlacementSnapshot, late: ReadonlySet<string> = new Set()): Reasons {
+  const cluster = new LayoutInput(snapshot, { unheard: new Set(), unconfirmed: new Map(), late });
+  admit(cluster);
+  return new Reasons(cluster, targetsOf(cluster));
+}
+
+/** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
+export class Reasons {
+  readonly #cluster: LayoutInput;
+  readonly #targets: Targets;
+  readonly #totals: Counts;
+  readonly #byResource = new Map<number, Counts>();
+
+  constructor(cluster: LayoutInput, targets: Targets) {
+    this.#cluster = cluster;
+    this.#targets = targets;
+    this.#totals = this.#count(0, this.#cluster.shards.count);
+  }
+
+  /** The rule behind a move, the counts at both ends, and what speaks against other brokers. */
+  why({ shard, role, reason, ...ids }: Asked): Why {
+    const { shards, copies } = this.#cluster;
+    const s = shards.indexOf(shard);
+    if (s === NONE) return PLACED;
+    const brokers = this.#cluster.pool(s);
+    const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
+    const { counts, shares, totals, text } = this.#standing(s, role);
+    const ends = [from, to].filter((b) => b !== NONE);
+    const isUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
+    const uneven =
+      role === 'leader' ? (isUneven ? 'resource' : 'cluster') : isUneven ? 'copies' : 'copies_total';
+    const { rank: ranks, live } = brokers;
+    const choice = ranks[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
+    const promoted = this.#cluster.brokers.isDraining(to) ? 'draining_last_choice' : choice;
+    const rules = { new: 'resource_share', failover: promoted, balance: uneven, level: uneven } as const;
+    const isOwnRule = reason !== 'new' && reason !== 'failover' && reason !== 'balance' && reason !== 'level';
+    const handsOver = role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
+    const byRank = ranks[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
+    const isHome = handsOver && this.#cluster.homes.get(s) === to;
+    const rule = isHome
+      ? 'home'
+      : handsOver && ranks[to]! < ranks[from]!
+        ? byRank
+        : isOwnRule
+          ? reason
+          : rules[reason];
+    const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
+    const pool = reason === 'failover' || to === NONE ? copies.of(s) : this.#cluster.brokers.liveList;
+    const rivals = pool
+      .filter((b) => !ends.includes(b))
+      .map((b) => ({
+        b,
+        bar: to === NONE ? null : this.#bar(s, b, { role, from }),
+        over: this.#totals[role][b]! - totals.exact[b]!,
+      }));
+    const rank = ({ b, bar }: (typeof rivals)[number]): number =>
+      bar === null ? counts[b]! - shares.ceiling[b]! : shards.count;
+    const nearest = rivals.sort((x, y) => rank(x) - rank(y) || x.over - y.over).slice(0, MOST_REJECTED);
+    return {
+      rule,
+      detail: [RULES[rule], ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join('; '),
+      rejected: nearest.map(({ b, bar }) => ({ broker: brokers.id(b), by: bar ?? text(b) })),
+      runnerUp: to !== NONE && nearest[0]?.bar === null ? brokers.id(nearest[0].b) : null,
+    };
+  }
+
+  /** The present placement: a line about the leader, then one for each copy. `null`: there is no such shard. */
+  place(shard: string): readonly string[] | null {
+    const { shards } = this.#cluster;
+    const s = shards.indexOf(shard);
+    const row = shards.rows[s];
+    if (row === undefined) return s === NONE ? null : ['it is not placed yet'];
+    const brokers = this.#cluster.pool(s);
+    const leader = brokers.indexOf(row.leader);
+    const serves = brokers.serving[leader] === 1;
+    const fault = serves ? 'its copy is not in sync' : brokers.lifecycle(leader);
+    const service =
+      serves && row.inSync.includes(row.leader) ? SERVICE[row.state] : `does not serve it (${fault})`;
+    const lines = row.replicas.map((id) => {
+      const b = brokers.indexOf(id);
+      const sync = row.inSync.includes(id) ? 'in sync' : 'out of sync';
+      const limit = brokers.rows[b]!.maxShards === null ? '' : ` of ${brokers.cap[b]}`;
+      return `${id} (${brokers.standing(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all${id === row.home ? ', and is to get the leadership back' : ''}`;
+    });
+    return [`${row.leader} leads and ${service}: it ${this.#standing(s, 'leader').text(leader)}`, ...lines];
+  }
+
+  /** What rules a broker out, if anything does. */
+  #bar(s: number, b: number, { role, from }: { role: MoveRole; from: number }): string | null {
+    const { copies, behind, failures, free, shards } = this.#cluster;
+    const brokers = this.#cluster.pool(s);
+    if (brokers.takes[b] === 0 || brokers.late[b] === 1) return brokers.standing(b);
+    if (role === 'leader' && brokers.rank[b] !== brokers.rank[brokers.leading[0]!])
+      return brokers.rank[b] === RANK.damped
+        ? brokers.standing(b)
+        : `not in leader zone ${brokers.zoneName(brokers.leading[0]!)}`;
+    if (copies.has(s, b) && role === 'follower') return 'has a copy';
+    if (failures.bars(s, b) || failures.shuns(b)) return 'moves to it failed';
+    if (copies.has(s, b)) return behind[copies.seatOf(s, b)] === 1 ? 'out_of_sync' : null;
+    if (free[b] === 0) return `at maxShards ${brokers.cap[b]}`;
+    const limit = this.#targets.zones[shards.resourceOf[s]!]!.limit[brokers.groupOf[b]!]!;
+    const inZone = copies.of(s).filter((other) => other !== from && brokers.zone[other] === brokers.zone[b]);
+    return role === 'follower' && inZone.length >= limit
+      ? `zone ${brokers.zoneName(b)} is at its limit of ${limit}`
+      : null;
+  }
+
+  /** The counts and shares that bear on a shard, and a text about a broker's. */
+  #standing(
+    s: number,
+    role: MoveRole,
+  ): { counts: Int32Array; shares: Shares; totals: Shares; text: (b: number) => string } {
+    const { first, resourceOf, resourceKeys } = this.#cluster.shards;
+    const r = resourceOf[s]!;
+    if (!this.#byResource.has(r)) this.#byResource.set(r, this.#count(first[r]!, first[r + 1]!));
+    const counts = this.#byResource.get(r)![role];
+    const target = role === 'leader' ? this.#targets.leaders : this.#targets.copies;
+    const [shares, totals] = [target.shares[r]!, target.totals];
+    const pool = this.#cluster.pool(s);
+    const text = (b: number): string => {
+      const has = `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]}`;
+      if (pool.standing(b) !== pool.lifecycle(b)) return `${has} (${pool.standing(b)})`;
+      return `${has} (floor ${shares.floor[b]}, ceiling ${shares.ceiling[b]}) and ${this.#totals[role][b]} in all (${totals.floor[b]} to ${totals.ceiling[b]})`;
+    };
+    return { counts, shares, totals, text };
+  }
+
+  #count(from: number, to: number): Counts {
+    const { brokers, copies } = this.#cluster;
+    const leader = brokers.counts();
+    for (const b of this.#cluster.leader.subarray(from, to)) if (b !== NONE) leader[b]!++;
+    return { leader, follower: copies.tally(brokers.counts(), from, to) };
+  }
+}

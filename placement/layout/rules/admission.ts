@@ -1,0 +1,216 @@
+import type { PlacementSnapshot } from '../../model/index.ts';
+import type { Brokers } from '../input/brokers.ts';
+import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
+import { memoized } from './targets.ts';
+
+/** The part of `settleMs` without a new registration after which a starting cluster counts as complete. */
+const CALM_PART = 0.2;
+const SOON = 'heard again or declared down within seconds';
+
+/**
+ * Decides which shards without a leader or a successor take part in the layout: ephemeral and new ones, as
+ * far as they fit. Lists the others with what they wait for.
+ *
+ * @returns The new shards that lack only free capacity.
+ */
+export function admit(cluster: LayoutInput): number[] {
+  const { shards, state, brokers, pools, free } = cluster;
+  const heardOf = memoized((pool: Brokers) => pool.open.filter((b) => cluster.heard[b] === 1));
+  const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
+  shards.rows.forEach((row, s) => {
+    if (row === undefined || state[s] !== IDLE) return;
+    if (shards.resource(s).durable) listUnavailable(cluster, s);
+    else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
+    else admitEphemeral(cluster, s, heardOf(cluster.pool(s)));
+  });
+  const mayLead = memoized((pool: Brokers) => heardOf(pool).some((b) => free[b]! > 0));
+  const waiting: number[] = [];
+  shards.resources.forEach(({ replicationFactor }, r) => {
+    const settling = settlingOf(cluster.snapshot, pools[r]!, replicationFactor);
+    const fits = !isTight && mayLead(pools[r]!);
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      if (shards.rows[s] !== undefined) continue;
+      if (settling !== null) {
+        cluster.expireAt(settling.untilMs);
+        cluster.list('waiting', s, 'settling', settling.detail);
+      } else if (fits) state[s] = EMPTY;
+      else waiting.push(s);
+    }
+  });
+  for (const s of fitting(
+    cluster,
+    free,
+    waiting.filter((each) => mayLead(cluster.pool(each))),
+  ))
+    state[s] = EMPTY;
+  const refusal = memoized((pool: Brokers) => refusalOf(cluster, pool, mayLead(pool)));
+  return waiting.filter((s) => {
+    if (state[s] === EMPTY) return false;
+    const { as, reason, detail } = refusal(cluster.pool(s));
+    cluster.list(as, s, reason, detail);
+    return reason === 'no_room' && heardOf(cluster.pool(s)).length > 0;
+  });
+}
+
+/** Lets the shards take part that would fit if all copies could be arranged freely. */
+export function reserve(cluster: LayoutInput, refused: readonly number[]): void {
+  if (refused.length === 0) return;
+  const { brokers, state, copies } = cluster;
+  const idle = brokers.counts();
+  state.forEach((own, s) => own === IDLE && copies.tally(idle, s, s + 1));
+  const active = [...state.keys()].filter((s) => state[s] !== IDLE);
+  const fit = fitting(
+    cluster,
+    brokers.cap.map((most, b) => most - idle[b]!),
+    [...active, ...refused],
+  );
+  if (!active.every((s) => fit.has(s))) return;
+  for (const s of refused.filter((each) => fit.has(each))) {
+    state[s] = EMPTY;
+    cluster.reserved.add(s);
+  }
+}
+
+/** Those of the shards that fit into a capacity by broker. The smallest pool chooses first. */
+function fitting(cluster: LayoutInput, capacity: Int32Array, shards: readonly number[]): Set<number> {
+  const [free, fit] = [capacity.slice(), new Set<number>()];
+  const byPool = new Map(cluster.pools.map((pool) => [pool, [] as number[]]));
+  for (const s of shards) byPool.get(cluster.pool(s))!.push(s);
+  const turns = [...byPool]
+    .filter(([, own]) => own.length > 0)
+    .sort(([a], [b]) => a.open.length - b.open.length);
+  turns.forEach(([pool, own], turn) => {
+    const open = [...pool.open];
+    const room = new Capacity(open.map((b) => free[b]!));
+    for (const s of own) {
+      const copies = Math.min(
+        cluster.shards.resource(s).replicationFactor - cluster.closedCopies(s).length,
+        open.length,
+      );
+      if (copies > 0 && !room.admit(copies)) continue;
+      fit.add(s);
+      if (copies <= 0 || turn === turns.length - 1) continue;
+      // Shards that fit at all fit on the emptiest brokers (Ryser, 1957). Later pools get what that leaves.
+      for (const b of open.sort((x, y) => free[y]! - free[x]!).slice(0, copies)) free[b]!--;
+    }
+  });
+  return fit;
+}
+
+/** Under caps an ephemeral shard takes a broker that has a copy, or else reserves free capacity. */
+function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[]): void {
+  const { copies, free, shards } = cluster;
+  const brokers = cluster.pool(s);
+  const able = brokers.best([
+    ...heard.filter((b) => copies.has(s, b) || free[b]! >= shards.count),
+    ...[...brokers.closed, ...brokers.excluded].filter((b) => copies.has(s, b) && cluster.heard[b] === 1),
+  ]);
+  if (able.length === 0) {
+    const [roomiest] = heard.filter((b) => free[b]! > 0).sort((a, b) => free[b]! - free[a]!);
+    if (roomiest === undefined) {
+      const detail = `${shards.rows[s]?.leader} led it and does not serve; no live broker has free capacity`;
+      return cluster.list('unplaceable', s, brokers.open.length > 0 ? 'no_room' : 'no_live_broker', detail);
+    }
+    free[roomiest]!--;
+    able.push(roomiest);
+    copies.broker[copies.seatOf(s, brokers.indexOf(shards.rows[s]!.leader))] = roomiest;
+  }
+  cluster.state[s] = LEADERLESS;
+  cluster.successors.set(s, able);
+}
+
+function listUnavailable(cluster: LayoutInput, s: number): void {
+  const { brokers } = cluster;
+  const { leader, inSync, replicas } = cluster.shards.rows[s]!;
+  const named = (ids: readonly string[]): string =>
+    ids.map((id) => `${id} (${brokers.lifecycle(brokers.indexOf(id))})`).join(', ');
+  const unheard = inSync.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);
+  if (unheard.length > 0) {
+    const detail = `${named([leader])} led it; ${unheard.join(', ')} could lead but was not heard within its lease: it is ${SOON}`;
+    return cluster.list('waiting', s, 'copies_unheard', detail);
+  }
+  const behind = replicas.filter((id) => !inSync.includes(id));
+  const parts = [
+    `${named(inSync) || 'no copy'} ${inSync.length > 1 ? 'have' : 'has'} all records`,
+    ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
+    'it waits for a complete copy, or for an operator to adopt another (`evenkeel shard adopt`) or abandon the shard',
+  ];
+  cluster.list('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
+}
+
+/** Why a new shard is not placed, if it is not. */
+function refusalOf(
+  { brokers: all, free }: LayoutInput,
+  brokers: Brokers,
+  mayLead: boolean,
+): { as: 'waiting' | 'unplaceable'; reason: string; detail: string } {
+  const { open, rows, cap } = brokers;
+  if (open.length === 0) {
+    const each = rows.map(({ id }, b) => `${id} ${brokers.standing(b)}`).join(', ');
+    const detail =
+      each === ''
+        ? 'no broker has registered'
+        : `no broker ${all.liveList.length === 0 ? 'is live' : 'may take it'}: ${each}`;
+    return { as: 'unplaceable', reason: 'no_live_broker', detail };
+  }
+  if (!mayLead && open.some((b) => free[b]! > 0)) {
+    const detail = `no broker with free capacity was heard within its lease; each is ${SOON}`;
+    return { as: 'waiting', reason: 'brokers_unheard', detail };
+  }
+  const capped = open.filter((b) => rows[b]!.maxShards !== null);
+  const used = capped.map((b) => `${brokers.id(b)} has ${cap[b]! - free[b]!} of maxShards ${cap[b]}`);
+  const detail = `each of its copies needs a broker with free capacity after the shards before it: ${used.join(', ')}`;
+  return { as: 'unplaceable', reason: 'no_room', detail };
+}
+
+/**
+ * In a new cluster, a shard waits for as many live brokers as it has copies, and for brokers that are still
+ * registering. Placed earlier, it would have to move again. It waits no longer than `settleMs`.
+ */
+function settlingOf(
+  snapshot: PlacementSnapshot,
+  brokers: Brokers,
+  factor: number,
+): { untilMs: number; detail: string } | null {
+  const { firstRegisteredAtMs, policy, nowMs } = snapshot;
+  const endMs = (firstRegisteredAtMs ?? -Infinity) + policy.settleMs;
+  if (nowMs >= endMs) return null;
+  const live = brokers.liveList.length;
+  const lastMs = brokers.liveList.reduce((last, b) => Math.max(last, brokers.rows[b]!.registeredAtMs), 0);
+  const untilMs = live < factor ? endMs : Math.min(endMs, lastMs + Math.ceil(policy.settleMs * CALM_PART));
+  const why = live < factor ? `only ${live} of ${factor} brokers are live` : 'brokers are still registering';
+  if (nowMs >= untilMs) return null;
+  return { untilMs, detail: `${why}; it waits for them until ${untilMs} ms of cluster time` };
+}
+
+/**
+ * Tells which new shards fit, each with its copies on distinct brokers. The test is the Gale-Ryser condition:
+ * for every k, the k shards with the most copies need no more than the brokers can give to k shards.
+ */
+export class Capacity {
+  /** Free capacities, descending, without those that `#given` has used up. */
+  readonly #free: number[];
+  /** By k: the most copies that the brokers can take of k shards. */
+  readonly #given = [0];
+  /** By number of copies: the shards admitted. */
+  readonly #admitted: number[] = [];
+
+  constructor(free: readonly number[]) {
+    this.#free = free.toSorted((a, b) => b - a);
+  }
+
+  /** Admits a shard if it fits beside all those admitted before. */
+  admit(copies: number): boolean {
+    while ((this.#free.at(-1) ?? Infinity) < this.#given.length) this.#free.pop();
+    this.#given.push(this.#given.at(-1)! + this.#free.length);
+    // `#given` is concave, so it is enough to test where the number of copies changes.
+    for (let each = Math.max(copies, this.#admitted.length), k = 0, needed = 0; each > 0; each--) {
+      const count = (this.#admitted[each] ?? 0) + Number(each === copies);
+      k += count;
+      needed += each * count;
+      if (needed > this.#given[k]!) return false;
+    }
+    this.#admitted[copies] = (this.#admitted[copies] ?? 0) + 1;
+    return true;
+  }
+}

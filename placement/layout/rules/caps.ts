@@ -1,0 +1,128 @@
+import { LEADERLESS, type LayoutInput } from '../input/input.ts';
+import { balanceCopies, type ChooseCopies } from './copies.ts';
+import { chooseLeaders, type Penalty } from './leaders.ts';
+import { onlyWaits } from './whole-sets.ts';
+import type { Places } from './objective.ts';
+import { NONE } from '../input/sets.ts';
+import { NO_CAP } from '../input/shares.ts';
+import type { Targets } from './targets.ts';
+import { minorFor } from './costs.ts';
+
+/**
+ * Chooses leaders, then copies. A leader needs a copy, and only the second flow knows whether a full broker
+ * can pass another one on. Where it cannot, the broker gets fewer new leaders and both flows run again.
+ */
+export function chooseWithinCaps(
+  cluster: LayoutInput,
+  targets: Targets,
+  penalty: Penalty,
+  chooseCopies: ChooseCopies,
+): Places {
+  const { brokers } = cluster;
+  /** By broker: the only shards that it may lead without having a copy today. */
+  const rations = new Map<number, Set<number>>();
+  const closed = new Set<number>();
+  const cap = targets.cap.slice();
+  const rationed: Penalty = (s, b) =>
+    rations.get(b)?.has(s) === false && !cluster.copies.has(s, b) && !cluster.isNew(s)
+      ? Infinity
+      : penalty(s, b);
+  for (;;) {
+    const leader = chooseLeaders(cluster, { ...targets, cap }, rations.size === 0 ? penalty : rationed);
+    // A large failover must not wait for a flow whose moves would all be deferred.
+    const keepsSeats = !minorFor(cluster, cluster.shards.count).scored && onlyWaits(cluster, leader);
+    const places = { leader, copies: chooseCopies(targets, { leader, closed, keepsSeats }) };
+    const total = places.copies.tally(brokers.counts());
+    const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);
+    if (over.length === 0 || !fitsToday(cluster, places)) return places;
+    const arriving = arrivals(cluster, places);
+    if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.wall[b]!)))
+      return places;
+    for (const b of over) {
+      // A broker that must keep copies above its cap may as well lead them.
+      cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.wall[b]!));
+      const newcomers = arriving[b]!.filter((s) => leader[s] === b);
+      rations.set(b, new Set(newcomers.slice(total[b]! - targets.cap[b]!)));
+      if (newcomers.length === 0) closed.add(b);
+    }
+  }
+}
+
+/** Targets that all sets meet. Only missing copies and caps are left to cost something. */
+export function capsAlone(targets: Targets): Targets {
+  const { shares, totals } = targets.copies;
+  const unbounded = {
+    ...totals,
+    floor: totals.floor.map(() => 0),
+    ceiling: totals.ceiling.map(() => NO_CAP),
+  };
+  return {
+    ...targets,
+    copies: { shares: shares.map(() => unbounded), totals: unbounded },
+    zones: targets.zones.map((rule) => ({ ...rule, span: 0, limit: rule.limit.map(() => rule.factor) })),
+    mayDouble: targets.mayDouble.map(() => 0xff),
+  };
+}
+
+/** By broker: the placed shards of which it gets a copy. */
+function arrivals(cluster: LayoutInput, { leader, copies }: Places): number[][] {
+  const lists = [...cluster.brokers.live].map((): number[] => []);
+  leader.forEach((_, s) => {
+    for (const b of copies.of(s)) if (!cluster.isNew(s) && !cluster.copies.has(s, b)) lists[b]!.push(s);
+  });
+  return lists;
+}
+
+/** Whether every copy has a broker, and none is above its cap. */
+export function fitsInTheEnd({ brokers }: LayoutInput, { cap }: Targets, { copies }: Places): boolean {
+  const total = copies.tally(brokers.counts());
+  return total[brokers.nowhere] === 0 && total.every((count, b) => count <= cap[b]!);
+}
+
+/** Whether the new shards can be placed at once with all their copies, before any other copy leaves. */
+export function fitsToday(cluster: LayoutInput, { leader, copies }: Places): boolean {
+  const counts = cluster.brokers.counts();
+  leader.forEach((_, s) => cluster.isPlacedNow(s) && copies.tally(counts, s, s + 1));
+  return counts[cluster.brokers.nowhere] === 0 && counts.every((count, b) => count <= cluster.free[b]!);
+}
+
+/**
+ * Places the new shards in today's free capacity, as near to `wanted` as it allows, and adds them to the
+ * cluster. They may move on from there.
+ */
+export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Places): void {
+  const { leader, copies: seats } = wanted;
+  const isLoose = (s: number): boolean => cluster.isPlacedNow(s);
+  const pinned = new Uint8Array(seats.broker.length);
+  const others = cluster.brokers.counts();
+  leader.forEach((b, s) => {
+    if (b === NONE || isLoose(s)) return;
+    pinned.fill(1, seats.first[s], seats.end[s]);
+    seats.tally(others, s, s + 1);
+  });
+  const wall = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
+  notePacked(cluster, targets);
+  // A new copy in a place that another is on its way to could close a ring of full brokers.
+  const cap = wall.map((most, b) => Math.min(most, targets.cap[b]!));
+  balanceCopies(
+    cluster,
+    { ...targets, cap, wall, capYieldsToZones: true },
+    { leader, isLoose, seats, pinned },
+  );
+  for (const s of [...leader.keys()].filter(isLoose)) {
+    const set = seats.of(s);
+    const heard = set.filter((b) => cluster.heard[b] === 1);
+    cluster.copies.set(s, set);
+    cluster.state[s] = LEADERLESS;
+    cluster.successors.set(s, cluster.pool(s).best(heard.length > 0 ? heard : set));
+  }
+}
+
+function notePacked({ brokers, shards, copies, free, packed }: LayoutInput, targets: Targets): void {
+  const counts = brokers.counts();
+  for (const b of brokers.liveList) if (free[b] === 0) packed.add(b);
+  targets.copies.shares.forEach(({ ceiling }, r) => {
+    copies.tally(counts.fill(0), shards.first[r], shards.first[r + 1]);
+    for (const b of packed) if (counts[b]! > ceiling[b]!) packed.delete(b);
+  });
+}

@@ -1,0 +1,218 @@
+import { VACANT, type Brokers } from '../input/brokers.ts';
+import { IDLE, type LayoutInput } from '../input/input.ts';
+import type { ShardCosts } from '../flow/problem.ts';
+import { solve } from '../flow/solve.ts';
+import { NONE, Sets } from '../input/sets.ts';
+import { squaredStep, type Shares } from '../input/shares.ts';
+import { memoized, type Targets } from './targets.ts';
+import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
+import { Spread, type ZoneLimits } from './zones.ts';
+
+/** The terms of a choice of copies. */
+export interface CopyTerms {
+  /** By shard. */
+  readonly leader: Int32Array;
+  /** Whether the shard's leader is merely preferred for a copy. Default: it must have one. */
+  readonly isLoose?: (s: number) => boolean;
+  /** Whether that preference is worth several copies made. It still yields to balance. */
+  readonly insists?: boolean;
+  /** Brokers that take no new copies. */
+  readonly closed?: ReadonlySet<number>;
+  /** Whether to leave every copy where it is, without a flow. */
+  readonly keepsSeats?: boolean;
+}
+
+/**
+ * Chooses the copies on live brokers: parts 1, 4 to 7 and 9 of the objective.
+ *
+ * @returns By shard: its seats. A copy that no broker can take is on `brokers.nowhere`.
+ */
+export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: CopyTerms): Sets {
+  const { shards, copies, moves } = cluster;
+  const seats = new Sets(copies.first);
+  const pinned = new Uint8Array(seats.broker.length);
+  terms.leader.forEach((leader, s) => {
+    if (cluster.state[s] === IDLE) return;
+    const [brokers, staying] = [cluster.pool(s), cluster.closedCopies(s)];
+    // A leader that cannot leave its draining broker keeps one of the shard's copies there.
+    const size = Math.min(
+      shards.resource(s).replicationFactor - 1 + brokers.live[leader]!,
+      brokers.open.length + staying.length,
+    );
+    const keep = (b: number, pin: boolean): void => {
+      if (brokers.live[b] === 1 && seats.size(s) < size && !seats.has(s, b))
+        pinned[seats.add(s, b)] = Number(pin);
+    };
+    if (terms.isLoose?.(s) !== true) keep(leader, true);
+    const move = moves.size > 0 ? moves.get(s) : undefined;
+    if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
+    for (const b of staying) keep(b, true);
+    const isPinned = cluster.pins[s]?.copies === true;
+    for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
+      if (cluster.behind[seat] === 0 || !cluster.stale.has(seat)) keep(copies.broker[seat]!, isPinned);
+    }
+    while (seats.size(s) < size) seats.add(s, brokers.nowhere);
+  });
+  if (terms.keepsSeats !== true) balanceCopies(cluster, targets, { ...terms, seats, pinned });
+  return seats;
+}
+
+/** `chooseCopies` for one cluster. */
+export type ChooseCopies = (targets: Targets, terms: CopyTerms) => Sets;
+
+/** Solves each flow once: the search in a small cluster often comes back to the same leaders. */
+export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
+  if (!minorFor(cluster, cluster.shards.count).scored)
+    return (targets, terms) => chooseCopies(cluster, targets, terms);
+  const solvedFor = memoized((_targets: Targets, _terms: string): { copies?: Sets } => ({}));
+  return (targets, terms) => {
+    const { leader, isLoose, insists, closed = [], keepsSeats } = terms;
+    const loose = leader.map((_, s) => Number(isLoose?.(s) === true));
+    const solved = solvedFor(targets, [leader, loose, insists, [...closed], keepsSeats].join(' '));
+    return (solved.copies ??= chooseCopies(cluster, targets, terms));
+  };
+}
+
+/** Moves the seats that are not pinned to where they cost least. */
+export function balanceCopies(
+  cluster: LayoutInput,
+  targets: Targets,
+  terms: CopyTerms & { seats: Sets; pinned: Uint8Array },
+): void {
+  const { seats, pinned } = terms;
+  const minor = minorFor(
+    cluster,
+    targets.zones.reduce((sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards, 0),
+  );
+  const costs = new CopyCosts(cluster, targets, { ...terms, minor });
+  solve({
+    ...commonProblem(cluster, { ...targets, ...targets.copies }, minor),
+    seats,
+    pinned,
+    costs,
+    cellStep,
+  });
+}
+
+function cellStep(shares: Shares, b: number, count: number): number {
+  return MAJOR.resourceShare * squaredStep(shares, b, count);
+}
+
+/** Between sets that need equally many copies made, in units of `Minor.preference`. */
+const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1 };
+
+/** Says which brokers may have a copy of a shard, and at what cost. */
+class CopyCosts implements ShardCosts {
+  readonly #cluster: LayoutInput;
+  readonly #targets: Targets;
+  readonly #terms: CopyTerms;
+  readonly #seats: Sets;
+  readonly #minor: Minor;
+  readonly #spread: Spread;
+  /** By shard: its vacant seats at the start. No shard gives a copy up for another's sake. */
+  readonly #mostVacant: Uint8Array;
+  #s = NONE;
+  #pool!: Brokers;
+  #rule!: ZoneLimits;
+  #isNew = false;
+  #arriving = NONE;
+  #preferred = NONE;
+  /** For a copy on the preferred leader, in units of `Minor.preference`. */
+  readonly #bonus: number;
+
+  constructor(cluster: LayoutInput, targets: Targets, terms: CopyTerms & { seats: Sets; minor: Minor }) {
+    this.#cluster = cluster;
+    this.#targets = targets;
+    this.#terms = terms;
+    this.#seats = terms.seats;
+    this.#minor = terms.minor;
+    this.#bonus = terms.insists === true ? (8 * terms.minor.copy) / terms.minor.preference : PREFER.leader;
+    this.#spread = new Spread(cluster);
+    this.#mostVacant = cluster.state.map((_, s) => this.#spread.read(terms.seats, s).inGroup[VACANT]!);
+  }
+
+  select(s: number): void {
+    const { shards, moves, brokers } = this.#cluster;
+    const move = moves.size > 0 ? moves.get(s) : undefined;
+    this.#s = s;
+    this.#pool = this.#cluster.pool(s);
+    this.#spread.read(this.#seats, s);
+    this.#rule = this.#targets.zones[shards.resourceOf[s]!]!;
+    this.#isNew = this.#cluster.isNew(s);
+    this.#arriving = move === undefined ? NONE : brokers.indexOf(move.to);
+    this.#preferred = this.#terms.isLoose?.(s) === true ? this.#terms.leader[s]! : NONE;
+  }
+
+  isCheapest(): boolean {
+    const { doubled, inGroup } = this.#spread;
+    if (doubled > 0 || inGroup[VACANT]! > 0 || this.#preferred !== NONE) return false;
+    return (
+      this.#isNew ||
+      (this.#mostVacant[this.#s] === 0 && this.#cluster.copies.beyond(this.#s, this.#seats) === 0)
+    );
+  }
+
+  at(b: number): number {
+    const cluster = this.#cluster;
+    const s = this.#s;
+    if (this.#pool.takes[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
+    const { scored, copy, preference } = this.#minor;
+    const bonus = b === this.#preferred ? this.#bonus : b === this.#arriving ? PREFER.arriving : 0;
+    if (this.#isNew) return cluster.passesOver(s, b) ? Infinity : -bonus * preference;
+    const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
+    const seat = cluster.copies.seatOf(s, b);
+    if (seat !== NONE && cluster.behind[seat] === 0) return cost;
+    if (seat !== NONE) return cluster.stale.has(seat) ? Infinity : cost + PREFER.inSync * preference;
+    if (cluster.failures.bars(s, b) || cluster.passesOver(s, b) || this.#terms.closed?.has(b))
+      return Infinity;
+    if (cluster.failures.shuns(b) && !this.#hasNoChoice()) return Infinity;
+    return cost + copy + cluster.failures.times(s, b) * PREFER.neverFailed * preference;
+  }
+
+  stranger(group: number): number {
+    if (group === VACANT) return 0;
+    const { copy, preference } = this.#minor;
+    return (this.#isNew ? 0 : copy) - (this.#preferred === NONE ? 0 : this.#bonus * preference);
+  }
+
+  shift(from: number, to: number): number {
+    if (from === to) return to === VACANT ? Infinity : 0;
+    const { inGroup, doubled } = this.#spread;
+    const change = this.#doubling(from, to);
+    const span = change === 0 ? 0 : change * this.#doublingStep(Math.min(doubled, doubled + change));
+    return span + this.#groupStep(to, inGroup[to]!) - this.#groupStep(from, inGroup[from]! - 1);
+  }
+
+  shiftMinor(from: number, to: number): number {
+    return from === to ? 0 : this.#doubling(from, to) * PREFER.ownZone * this.#minor.preference;
+  }
+
+  /** Whether the shard lacks a copy that only shunned brokers can take. Their sources may have been at fault. */
+  #hasNoChoice(): boolean {
+    const { brokers, copies, failures } = this.#cluster;
+    const isShort = copies.of(this.#s).filter((b) => brokers.serving[b] === 1).length < this.#rule.factor;
+    return isShort && this.#pool.open.every((b) => copies.has(this.#s, b) || failures.shuns(b));
+  }
+
+  /** How a move between two groups changes the number of doubled copies. */
+  #doubling(from: number, to: number): number {
+    const { inGroup } = this.#spread;
+    return (to > VACANT && inGroup[to]! > 0 ? 1 : 0) - (from > VACANT && inGroup[from]! > 1 ? 1 : 0);
+  }
+
+  /** The cost of one more doubled copy, which is one zone fewer. */
+  #doublingStep(doubled: number): number {
+    const { factor, span, policy } = this.#rule;
+    const lost = policy === 'broker' ? MAJOR.zoneLost : MAJOR.zoneLostStrictly;
+    return (
+      (doubled >= factor - span ? MAJOR.zoneViolation : 0) +
+      (doubled >= this.#targets.mayDouble[this.#s]! ? lost : 0)
+    );
+  }
+
+  /** The cost of one more seat in a group. */
+  #groupStep(group: number, count: number): number {
+    if (group !== VACANT) return count >= this.#rule.limit[group]! ? MAJOR.zoneViolation : 0;
+    return count >= this.#mostVacant[this.#s]! ? Infinity : MAJOR.vacant + count * MAJOR.moreVacant;
+  }
+}

@@ -1,0 +1,105 @@
+import type { Brokers } from '../input/brokers.ts';
+import type { LayoutInput } from '../input/input.ts';
+import { solve } from '../flow/solve.ts';
+import { NONE, Sets } from '../input/sets.ts';
+import { NO_CAP, rounded, squaredStep, type Shares } from '../input/shares.ts';
+import { MAJOR, minorFor, scoreCost } from './costs.ts';
+
+/** The two groups of this flow. Zones play no part in it. */
+const ANY = 0;
+const NOWHERE = 1;
+
+/**
+ * Deals out the promotions that the shares of a layout say nothing about: those of brokers that take no leaderships,
+ * and of those that only stand in. Brokers of one rank end level by weight, in each resource and then in total.
+ *
+ * @param leader By shard: its leader, or NONE. The shards of `choices` get theirs here.
+ * @param choices By shard: the brokers that may take it, all of one rank.
+ */
+export function levelPromotions(
+  cluster: LayoutInput,
+  leader: Int32Array,
+  choices: ReadonlyMap<number, readonly number[]>,
+): void {
+  for (const [s, able] of choices) leader[s] = able[0]!;
+  if ([...choices.values()].every((able) => able.length === 1)) return;
+  const { brokers, shards, pools } = cluster;
+  const first = new Int32Array(shards.count + 1);
+  leader.forEach((_, s) => (first[s + 1] = first[s]! + (choices.get(s)?.length ?? 0)));
+  const known = new Sets(first);
+  const candidates = new Map<number, Set<number>>();
+  for (const [s, able] of choices) {
+    const r = shards.resourceOf[s]!;
+    if (!candidates.has(r)) candidates.set(r, new Set());
+    known.set(s, able);
+    for (const b of able) candidates.get(r)!.add(b);
+  }
+  const unbounded = sharesWithinRanks(brokers, [], leader);
+  const shares = pools.map((pool, r) =>
+    candidates.has(r)
+      ? sharesWithinRanks(
+          pool,
+          [...candidates.get(r)!],
+          leader.subarray(shards.first[r], shards.first[r + 1]),
+        )
+      : unbounded,
+  );
+  const everyCandidate = new Set([...candidates.values()].flatMap((own) => [...own]));
+  const totals = sharesWithinRanks(brokers, [...everyCandidate], leader);
+  const seats = new Sets(first.map((_, s) => s));
+  leader.forEach((b, s) => b !== NONE && seats.add(s, choices.has(s) ? brokers.nowhere : b));
+  const groups = [[...brokers.rows.keys()], [brokers.nowhere]];
+  const { totalShare, scored } = minorFor(cluster, shards.count);
+  let shard = NONE;
+  solve({
+    seats,
+    pinned: Uint8Array.from(leader, (_, s) => Number(!choices.has(s))),
+    firstShard: shards.first,
+    known,
+    groups,
+    groupsOf: pools.map(() => groups),
+    groupOf: brokers.counts().map((_, b) => (b === brokers.nowhere ? NOWHERE : ANY)),
+    costs: {
+      select: (s) => (shard = s),
+      isCheapest: () => !choices.has(shard),
+      at: (b) => {
+        if (b === seats.broker[shard] && !known.has(shard, b)) return 0;
+        if (!known.has(shard, b)) return Infinity;
+        return scored ? scoreCost(cluster, shard, b) : 0;
+      },
+      stranger: () => Infinity,
+      shift: (from, to) => (to === NOWHERE ? Infinity : from === NOWHERE ? -MAJOR.vacant : 0),
+      shiftMinor: () => 0,
+    },
+    shares,
+    totals,
+    cellUnit: MAJOR.resourceShare,
+    totalUnit: totalShare,
+    score: (s, b) => cluster.score(s, b),
+    cellStep: (own, b, count) => MAJOR.resourceShare * squaredStep(own, b, count),
+    capStep: () => 0,
+    totalStep: (b, count) => totalShare * squaredStep(totals, b, count),
+  });
+  for (const s of choices.keys()) leader[s] = seats.broker[s]!;
+}
+
+/** The candidates of each rank divide by weight what they lead together. Other brokers may lead any number. */
+function sharesWithinRanks(pool: Brokers, candidates: readonly number[], leader: Int32Array): Shares {
+  const { rank, weight } = pool;
+  const led = pool.counts();
+  for (const b of leader) if (b !== NONE) led[b]!++;
+  const ranks = new Map(candidates.map((b) => [rank[b]!, { led: 0, weight: 0 }]));
+  for (const b of candidates) {
+    ranks.get(rank[b]!)!.led += led[b]!;
+    ranks.get(rank[b]!)!.weight += weight[b]!;
+  }
+  const parts = new Float64Array(led.length);
+  for (const b of candidates) {
+    const together = ranks.get(rank[b]!)!;
+    parts[b] = (together.led * weight[b]!) / together.weight;
+  }
+  const { floor, ceiling, exact } = rounded(parts);
+  const bounds = pool.counts().fill(NO_CAP);
+  for (const b of candidates) bounds[b] = ceiling[b]!;
+  return { floor, ceiling: bounds, exact };
+}

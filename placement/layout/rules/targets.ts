@@ -1,0 +1,198 @@
+import { RANK, type Brokers } from '../input/brokers.ts';
+import { IDLE, type LayoutInput } from '../input/input.ts';
+import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
+import { copyParts, spanOf, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
+
+/** The shares of leaderships, or of copies. */
+export interface RoleShares {
+  /** By resource. */
+  readonly shares: readonly Shares[];
+  readonly totals: Shares;
+}
+
+/** The numbers that the objective measures against. */
+export interface Targets {
+  readonly leaders: RoleShares;
+  readonly copies: RoleShares;
+  /** By resource. */
+  readonly zones: readonly ZoneLimits[];
+  /** By shard: how many copies may double up in a zone before it spans fewer zones than today. */
+  readonly mayDouble: Uint8Array;
+  /** By broker: its cap, less the copies of idle shards. */
+  readonly cap: Int32Array;
+  /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
+  readonly wall: Int32Array;
+  /** Whether passing `cap` costs less than breaking a zone rule. */
+  readonly capYieldsToZones?: true;
+}
+
+/** Resources with the same pool, zone policy and number of copies. */
+interface Kind {
+  readonly pool: Brokers;
+  readonly rule: ZoneRule;
+  shards: number;
+  parts: Float64Array;
+}
+
+/** The shards of a resource that take part, and their leaderships and copies that stay on closed brokers. */
+interface Counted {
+  shards: number;
+  leaders: number;
+  copies: number;
+}
+
+/** Computes the targets. Shares depend on no seat that may move, so a move never changes them. */
+export function targetsOf(cluster: LayoutInput): Targets {
+  const { brokers, shards, copies, snapshot, pools } = cluster;
+  const counted = pools.map((): Counted => ({ shards: 0, leaders: 0, copies: 0 }));
+  const [idle, active] = [brokers.counts(), brokers.counts()];
+  const mayDouble = new Uint8Array(shards.count);
+  shards.resourceOf.forEach((r, s) => {
+    const { zones, closed, rank } = pools[r]!;
+    copies.tally(cluster.state[s] === IDLE ? idle : active, s, s + 1);
+    mayDouble[s] = Math.max(0, cluster.factor(r) - Math.min(spanOf(brokers, copies, s), zones.length));
+    if (cluster.state[s] === IDLE) return;
+    counted[r]!.shards++;
+    if (closed.length === 0) return;
+    counted[r]!.leaders += Number(rank[cluster.incumbent(s)] === RANK.cordoned);
+    counted[r]!.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
+  });
+  const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
+  const kindOf = memoized((pool: Brokers, policy: ZoneRule['policy'], factor: number): Kind => {
+    const rule = zoneRule(pool, policy, factor);
+    return { pool, rule, shards: 0, parts: copyParts(pool, rule) };
+  });
+  const kinds = shards.resources.map((row, r) =>
+    kindOf(pools[r]!, row.zonePolicy ?? snapshot.policy.zonePolicy, cluster.factor(r)),
+  );
+  kinds.forEach((kind, r) => (kind.shards += counted[r]!.shards));
+  const totals = fitCaps(brokers, [...new Set(kinds)], cap);
+  const [leaders, copied] = [leaderTarget(cluster, counted), copyTarget(cluster, counted, kinds, totals)];
+  // Vacant seats are paid for by their shards, not as an imbalance.
+  for (const target of [leaders, copied])
+    for (const { ceiling } of [...target.shares, target.totals]) ceiling[brokers.nowhere] = NO_CAP;
+  const limitsOf = memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts));
+  return {
+    leaders,
+    copies: copied,
+    zones: kinds.map((kind) => limitsOf(kind)),
+    mayDouble,
+    cap,
+    wall: cap.map((most, b) => Math.max(most, active[b]!)),
+  };
+}
+
+/** The shares of a resource's `count` leaderships, of which cordoned brokers have `held`. */
+export function leaderShares(pool: Brokers, count: number, held: number): Shares {
+  const { rank, leading, liveList } = pool;
+  const shares = beside(cordoned(pool), usualLeaders(pool, count), pool.sharesAmong(leading, count - held));
+  if (leading.length === liveList.length) return shares;
+  // No step of a squared distance is as large as the toll of one rank.
+  const lowest = rank[leading[0] ?? pool.nowhere]!;
+  return { ...shares, toll: rank.map((own) => 2 * count * Math.max(0, own - lowest)) };
+}
+
+function cordoned({ closed, rank }: Brokers): number[] {
+  return closed.filter((b) => rank[b] === RANK.cordoned);
+}
+
+/** The shares as they would be without cordons. */
+function usualLeaders(pool: Brokers, count: number): Shares {
+  return pool.sharesAmong(
+    pool.best([...pool.leading, ...cordoned(pool)], (b) => pool.openRank(b)),
+    count,
+  );
+}
+
+function leaderTarget({ brokers, pools, pins }: LayoutInput, counted: readonly Counted[]): RoleShares {
+  // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
+  const squared = pins.length > 0 ? { toll: brokers.counts() } : {};
+  const sharesOf = memoized((pool: Brokers, count: number, held: number): Shares => ({
+    ...squared,
+    ...leaderShares(pool, count, held),
+  }));
+  const byPool = new Map<Brokers, [all: number, open: number]>();
+  counted.forEach(({ shards, leaders }, r) => {
+    const [all, open] = byPool.get(pools[r]!) ?? [0, 0];
+    byPool.set(pools[r]!, [all + shards, open + shards - leaders]);
+  });
+  const usual = [...byPool].map(([pool, [all]]) => usualLeaders(pool, all));
+  const rest = [...byPool].map(([pool, [, open]]) => pool.sharesAmong(pool.leading, open));
+  return {
+    shares: counted.map(({ shards, leaders }, r) => sharesOf(pools[r]!, shards, leaders)),
+    totals: beside(cordoned(brokers), rounded(sumOf(brokers, usual)), rounded(sumOf(brokers, rest))),
+  };
+}
+
+function copyTarget(
+  { brokers, snapshot }: LayoutInput,
+  counted: readonly Counted[],
+  kinds: readonly Kind[],
+  totals: Float64Array,
+): RoleShares {
+  const tolerant = (parts: Float64Array): Shares => rounded(parts, snapshot.policy.copyTolerance);
+  const sharesOf = memoized(({ pool, parts }: Kind, count: number, held: number) => {
+    const usual = tolerant(parts.map((part) => part * count));
+    if (pool.closed.length === 0) return usual;
+    const vessels = [...parts].map((part, b) => ({
+      weight: part || EPSILON,
+      least: 0,
+      most: pool.takes[b]! * count,
+    }));
+    return beside(
+      pool.closed,
+      usual,
+      tolerant(
+        waterFill(
+          usual.exact.reduce((sum, n) => sum + n, -held),
+          vessels,
+        ),
+      ),
+    );
+  });
+  const shares = counted.map(({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
+  const { closed } = brokers;
+  const usual = tolerant(totals);
+  return {
+    shares,
+    totals: closed.length === 0 ? usual : beside(closed, usual, tolerant(sumOf(brokers, shares))),
+  };
+}
+
+function sumOf({ live }: Brokers, all: readonly Shares[]): Float64Array {
+  return Float64Array.from(live, (_, b) => all.reduce((sum, { exact }) => sum + exact[b]!, 0));
+}
+
+/**
+ * Divides each cap among the kinds in proportion to what they would put on the broker. Other brokers take the
+ * rest, and may become full in turn.
+ *
+ * @returns By broker: its share of all copies.
+ */
+function fitCaps(brokers: Brokers, kinds: readonly Kind[], cap: Int32Array): Float64Array {
+  const capacities = kinds.map(({ parts }) => parts.map(() => 1));
+  for (;;) {
+    const totals = Float64Array.from(cap, (_, b) =>
+      kinds.reduce((sum, kind) => sum + kind.shards * kind.parts[b]!, 0),
+    );
+    const full = brokers.liveList.filter((b) => totals[b]! > cap[b]! + EPSILON);
+    if (full.length === 0) return totals;
+    kinds.forEach((kind, i) => {
+      for (const b of full) capacities[i]![b] = (kind.parts[b]! * cap[b]!) / totals[b]!;
+      kind.parts = copyParts(kind.pool, kind.rule, capacities[i]);
+    });
+  }
+}
+
+/** Remembers results by the identity of the first argument and the text of the others. */
+export function memoized<Args extends [object, ...(string | number)[]], Value>(
+  compute: (...args: Args) => Value,
+): (...args: Args) => Value {
+  const known = new Map<object, Map<string, Value>>();
+  return (...args) => {
+    const [owner, ...rest] = args;
+    const [values, key] = [known.get(owner) ?? new Map<string, Value>(), rest.join()];
+    if (!values.has(key)) known.set(owner, values.set(key, compute(...args)));
+    return values.get(key)!;
+  };
+}

@@ -1,0 +1,134 @@
+import type { ZonePolicy } from '../../model/index.ts';
+import { SOLO, VACANT, type Brokers } from '../input/brokers.ts';
+import type { LayoutInput } from '../input/input.ts';
+import type { Sets } from '../input/sets.ts';
+import { EPSILON, waterFill } from '../input/shares.ts';
+
+/** What a zone policy requires of every shard with a given number of copies. */
+export interface ZoneRule {
+  readonly policy: ZonePolicy;
+  /** Copies of a shard. */
+  readonly factor: number;
+  /** The most copies of a shard in one zone. */
+  readonly most: number;
+  /** What `most` would be if every zone had enough brokers. */
+  readonly wanted: number;
+  /** The fewest zones that a shard should span. */
+  readonly span: number;
+}
+
+/** The rule of a policy, with its limit raised if the zones have too few brokers. Ignores caps. */
+export function zoneRule({ zones }: Brokers, policy: ZonePolicy, factor: number): ZoneRule {
+  const limits = {
+    broker: factor - 1,
+    majority: Math.floor((factor - 1) / 2),
+    zone: factor - zones.length + 1,
+  };
+  const wanted = Math.max(1, zones.length < 2 ? factor : limits[policy]);
+  const most = raised(
+    wanted,
+    factor,
+    zones.map((zone) => zone.length),
+  );
+  return {
+    policy,
+    factor,
+    most,
+    wanted,
+    span: Math.min(factor, zones.length, policy === 'zone' ? factor : 2),
+  };
+}
+
+/** Raises a limit per zone until the zones have space for the copies of a shard. */
+function raised(limit: number, factor: number, spaces: readonly number[]): number {
+  const space = spaces.reduce((sum, each) => sum + Math.min(limit, each), 0);
+  return limit < factor && space < factor - EPSILON ? raised(limit + 1, factor, spaces) : limit;
+}
+
+/**
+ * By broker: the part of a resource's shards of which it should have a copy, from 0 to 1. Brokers share by
+ * weight, and no zone leaves its bounds. A bound that caps make unreachable gives way.
+ *
+ * @param capacity By broker: the largest part that its cap allows. Default: 1.
+ */
+export function copyParts(brokers: Brokers, rule: ZoneRule, capacity?: Float64Array): Float64Array {
+  const { zones, live, weight } = brokers;
+  const vessels = [...live].map((may, b) => ({
+    weight: weight[b]!,
+    least: 0,
+    most: may * (capacity?.[b] ?? 1),
+  }));
+  const spaces = zones.map((zone) => zone.reduce((sum, b) => sum + vessels[b]!.most, 0));
+  const most = raised(rule.most, rule.factor, spaces);
+  const least = rule.policy === 'zone' && zones.length < rule.factor ? 1 : 0;
+  // The zone of the leaders needs a copy of every shard.
+  const home = Math.min(brokers.leaderZones.length - 1, ...zones.map(([b]) => brokers.zoneRank(b!)));
+  // A zone's bounds become those of its brokers: what each has when the zone is at the bound.
+  for (const zone of zones) {
+    const members = zone.map((b) => vessels[b]!);
+    const [lower, upper] = [
+      waterFill(brokers.zoneRank(zone[0]!) === home ? 1 : least, members),
+      waterFill(most, members),
+    ];
+    members.forEach((vessel, i) => Object.assign(vessel, { least: lower[i], most: upper[i] }));
+  }
+  return waterFill(rule.factor, vessels);
+}
+
+/** A zone rule for brokers with given parts. */
+export interface ZoneLimits extends ZoneRule {
+  /** By group: the most copies of one shard, which is the zone's part rounded up. */
+  readonly limit: readonly number[];
+}
+
+export function zoneLimits(brokers: Brokers, rule: ZoneRule, parts: Float64Array): ZoneLimits {
+  const sums = brokers.groups.map((group) => group.reduce((sum, b) => sum + parts[b]!, 0));
+  return { ...rule, limit: sums.map((sum) => Math.max(1, Math.min(rule.most, Math.ceil(sum - EPSILON)))) };
+}
+
+/** How the copies of one shard on live brokers lie in zones. One object serves shard after shard. */
+export class Spread {
+  /** By group. It stays 0 for SOLO, whose brokers share no zone. */
+  readonly inGroup: Int32Array;
+  live = 0;
+  /** Copies that are not the first in their zone. */
+  doubled = 0;
+  readonly #cluster: LayoutInput;
+
+  constructor(cluster: LayoutInput) {
+    this.#cluster = cluster;
+    this.inGroup = new Int32Array(cluster.brokers.groups.length);
+  }
+
+  read(sets: Sets, s: number): this {
+    const { groupOf, live } = this.#cluster.pool(s);
+    for (let group = 0; group < this.inGroup.length; group++) this.inGroup[group] = 0;
+    this.live = this.doubled = 0;
+    for (let seat = sets.first[s]!; seat < sets.end[s]!; seat++) {
+      const group = groupOf[sets.broker[seat]!]!;
+      this.live += live[sets.broker[seat]!]!;
+      if (group !== SOLO && this.inGroup[group]!++ > 0 && group !== VACANT) this.doubled++;
+    }
+    return this;
+  }
+
+  /** Part 4 of the objective: copies over their zone's limit, and zones missing. */
+  violations({ limit, factor, span }: ZoneLimits): number {
+    if (this.doubled === 0) return 0;
+    let sum = Math.max(0, this.doubled - (factor - span));
+    for (let group = VACANT + 1; group < limit.length; group++)
+      sum += Math.max(0, this.inGroup[group]! - limit[group]!);
+    return sum;
+  }
+}
+
+/** The zones that a shard's copies span, whether their brokers are live or not. */
+export function spanOf({ zone }: Brokers, sets: Sets, s: number): number {
+  let span = 0;
+  for (let seat = sets.first[s]!; seat < sets.end[s]!; seat++) {
+    let same = sets.first[s]!;
+    while (zone[sets.broker[same]!] !== zone[sets.broker[seat]!]) same++;
+    if (same === seat) span++;
+  }
+  return span;
+}

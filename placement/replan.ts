@@ -1,0 +1,183 @@
+import { layout, type ComputedLayout } from './layout/index.ts';
+import {
+  afterMove,
+  compareStrings,
+  EVENTS,
+  homeOf,
+  lostAtMs,
+  withAim,
+  type AimRow,
+  type Assignment,
+  type Cause,
+  type DecidedLayout,
+  type LayoutHeader,
+  type PlacementSnapshot,
+} from './model/index.ts';
+import { Queue, type Pass } from './walk/index.ts';
+
+/** What is written in answer to events, and the moves that are left then. */
+export interface Replanned {
+  readonly decided: DecidedLayout;
+  readonly queue: Queue;
+}
+
+/** The part of the objective that compares with the present zones. It changes as the walk goes on. */
+const ZONES_LOST = 5;
+
+/** The events that the state has noted, and those that the passing of time has brought. */
+export function causesOf(pass: Pass): Cause[] {
+  const { cluster, nowMs, policy } = pass;
+  const { layout: standing, events } = cluster.facts;
+  const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
+  const expiresAtMs = standing?.expiresAtMs ?? Infinity;
+  if (nowMs < expiresAtMs && !overlooksLate(pass)) return noted;
+  const lost = [...cluster.brokers.values()].flatMap((row) => {
+    const atMs = lostAtMs(row, policy);
+    return row.lifecycle === 'down' && expiresAtMs <= atMs && atMs <= nowMs ? [row.id] : [];
+  });
+  const [broker] = lost.sort(compareStrings);
+  return [...noted, broker === undefined ? { event: 'time_passed' } : { event: 'broker_lost', broker }];
+}
+
+/** Turns a layout into a header and aims, or lets the standing one stay if the events have not changed its worth. */
+export function answerWith(pass: Pass, made: ComputedLayout, because: readonly Cause[]): Replanned {
+  const { cluster, nowMs, policy, reports } = pass;
+  const { layout: standing, events } = cluster.facts;
+  const answers = events.at(-1)?.serial ?? 0;
+  // No event tells that a broker is heard again, or is no longer late.
+  const isInDoubt = reports.unheard.size + (reports.late?.size ?? 0) > 0;
+  const expiresAtMs = isInDoubt
+    ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass))
+    : made.expiresAtMs;
+  const rows = aimedRows(pass, made);
+  const queue = new Queue(cluster, rows);
+  const aims = aimsOf(pass, made, rows);
+  if (standing !== null && !because.some(({ event }) => EVENTS[event].replaces)) {
+    const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
+    const isOpen = standing.discarded || !cluster.queue.isEmpty;
+    const needsMore = queue.left.needed > cluster.queue.left.needed;
+    if (
+      isAsGood(made, standing) &&
+      !needsMore &&
+      (standing.discarded || !aims.some((aim) => changesHome(cluster.assignments.get(aim.shard)!, aim))) &&
+      !countsOnLaggard(cluster.queue) &&
+      movesToLate(pass, cluster.queue) <= movesToLate(pass, queue) &&
+      (isOpen || (queue.isEmpty && isAsProven))
+    ) {
+      return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
+    }
+  }
+  const done = (name: string): number => pass.steps.filter(({ step }) => step === name).length;
+  const inFlight = queue.lanes.flying.filter(({ copied }) => copied).length;
+  const header = {
+    id: (standing?.id ?? 0) + 1,
+    revision: 0,
+    madeAtMs: nowMs,
+    expiresAtMs,
+    because,
+    approved: policy.approval === 'none',
+    discarded: false,
+    leaderMoves: queue.left.leaderMoves + done('cutOver'),
+    copies: queue.left.copies,
+    minimumLeaderMoves: made.minimumLeaderMoves === null ? null : made.minimumLeaderMoves + done('cutOver'),
+    copiesLowerBound: made.copiesLowerBound + inFlight,
+    minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
+    objective: made.objective,
+    ...(made.sparesCopies && { sparesCopies: made.sparesCopies }),
+  };
+  return { decided: { header, aims, answers }, queue };
+}
+
+function recheckAtMs({ nowMs, policy }: Pass): number {
+  return nowMs + Math.max(policy.settleMs, policy.passIntervalMs);
+}
+
+/** Whether the layout that stands has moves to a broker that has become late since. No event tells that either. */
+export function overlooksLate(pass: Pass): boolean {
+  const { facts, queue } = pass.cluster;
+  return movesToLate(pass, queue) > 0 && (facts.layout?.expiresAtMs ?? Infinity) > recheckAtMs(pass);
+}
+
+function movesToLate(pass: Pass, { lanes }: Queue): number {
+  if ((pass.reports.late?.size ?? 0) === 0) return 0;
+  return [...lanes.handOvers, ...lanes.copies].filter(({ to }) => pass.isLate(to)).length;
+}
+
+/** The aims to write. A new shard gets its aim with its row, and a row whose home lapses is aimed at its place. */
+function aimsOf({ cluster }: Pass, { resting }: ComputedLayout, rows: readonly Assignment[]): AimRow[] {
+  return rows.flatMap((row) => {
+    const { shard, aim } = row;
+    const home = homeOf(row, cluster.brokers, resting);
+    if (!cluster.assignments.has(shard) || (aim === undefined && home === row.home)) return [];
+    return { shard, ...(aim ?? { ...afterMove(row), reason: 'balance' }), ...(home && { home }) };
+  });
+}
+
+function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
+  return home !== row.home || (leader === home && row.aim?.leader !== home);
+}
+
+function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
+  return objective.after.every((n, i) => i === ZONES_LOST || n === standing.objective.after[i]);
+}
+
+/**
+ * Places new resources as if every shard had reached its aim, so that the layout can stay and keep its approval.
+ *
+ * @returns `null` if more has happened, or if the new shards need other moves or capacity that is not free yet.
+ */
+export function besideStanding(pass: Pass, snapshot: PlacementSnapshot): ComputedLayout | null {
+  const { layout: standing, policy } = snapshot;
+  const { queue } = pass.cluster;
+  const replacing = causesOf(pass).filter(({ event }) => EVENTS[event].replaces);
+  if (standing === null || policy.approval === 'none' || queue.left.optional === 0) return null;
+  if (replacing.length === 0 || replacing.some(({ event }) => event !== 'resource_created')) return null;
+  if (pass.cluster.unserved.size > 0 || countsOnLaggard(queue)) return null;
+  const made = layout({ ...snapshot, assignments: snapshot.assignments.map(arrived) }, pass.reports);
+  const added = new Map<string, number>();
+  for (const { replicas } of made.aims) for (const id of replicas) added.set(id, (added.get(id) ?? 0) + 1);
+  const fits = [...added].every(([id, count]) => count <= pass.freeCapacity(id));
+  return fits && isAsGood(made, standing) && made.aims.every(({ reason }) => reason === 'new') ? made : null;
+}
+
+function arrived(row: Assignment): Assignment {
+  if (row.aim === undefined) return row;
+  const { leader, replicas } = row.aim;
+  const inSync = replicas.filter((id) => !lags(row, id));
+  return { ...row, leader, replicas, inSync, state: 'active', move: null };
+}
+
+function lags({ replicas, inSync, move }: Assignment, id: string | null): boolean {
+  return id !== null && id !== move?.to && replicas.includes(id) && !inSync.includes(id);
+}
+
+/** Whether a copy that is out of sync is to lead, or is to stay in place of a surplus one that is in sync. */
+function countsOnLaggard({ lanes }: Queue): boolean {
+  return (
+    lanes.handOvers.some(({ row, to }) => lags(row, to)) ||
+    lanes.drops.some(({ row, drops }) => !lags(row, drops) && row.aim?.replicas.some((id) => lags(row, id)))
+  );
+}
+
+/** The rows that are away from home, or not where the layout wants them, after the steps of this pass, each with its aim. */
+function aimedRows({ cluster, written }: Pass, made: ComputedLayout): Assignment[] {
+  const rows = new Map<string, Assignment>();
+  for (const shard of made.awayFromHome) {
+    const row = written.get(shard) ?? cluster.assignments.get(shard)!;
+    if (cluster.leaderServes(row)) rows.set(shard, withAim(row, undefined));
+  }
+  for (const moving of cluster.moving) {
+    const row = written.get(moving.shard) ?? moving;
+    if (row.move === null) continue;
+    const { reason } = row.move;
+    // With an aim, a move that fails is tried again. An operator's move is not.
+    rows.set(row.shard, withAim(row, reason === 'operator' ? undefined : { ...afterMove(row), reason }));
+  }
+  for (const { shard, leader, replicas, reason, forTotals } of made.aims) {
+    const row = written.get(shard) ?? cluster.assignments.get(shard);
+    // A shard that waits for a lease gets its aim with its promotion.
+    if (row !== undefined && cluster.leaderServes(row))
+      rows.set(shard, withAim(row, { leader, replicas, reason, ...(forTotals && { forTotals }) }));
+  }
+  return [...rows.values()];
+}
