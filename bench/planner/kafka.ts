@@ -1,7 +1,7 @@
 /**
- * Reads, plans and writes a reassignment for a large Kafka cluster, as `evenkeel kafka plan --out` does. Some brokers
- * are new, and one is removed.
- *   npm run bench -- kafka [--partitions 200000] [--brokers 200] [--new 20] [--topic-sizes 6,12,24] [--only leaders|remove]
+ * Reads, plans and writes a reassignment for a large Kafka cluster, as `evenkeel kafka plan --out` does.
+ *   npm run bench -- kafka [--partitions 200000] [--brokers 200] [--new 20] [--removed 0] [--topic-sizes 6,12,24]
+ *     [--only leaders|remove]
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +17,7 @@ const { values } = parseArgs({
     partitions: { type: 'string', default: '200000' },
     brokers: { type: 'string', default: '200' },
     new: { type: 'string', default: '20' },
+    removed: { type: 'string', default: '0' },
     'topic-sizes': { type: 'string', default: '6,12,24,48,100,250' },
     only: { type: 'string' },
   },
@@ -66,7 +67,7 @@ try {
   const { partitions, changes, lowerBound, batches, after } = await timed('in all', async () => {
     const listing = await timed('read', async () => readTopics(await readTextFile(path), path));
     const plan = await timed('plan', () =>
-      planReassignment(listing, { racks, only, remove: only === 'leaders' ? [] : [0] }),
+      planReassignment(listing, { racks, only, remove: [...Array(Number(values.removed)).keys()] }),
     );
     await timed('write', () => writePlan(join(directory, 'plan'), filesOf(plan)));
     return timed('summary', () => summaryOf(plan));

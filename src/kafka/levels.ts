@@ -1,5 +1,6 @@
 import { compareStrings } from '../../placement/model/index.ts';
 import type { Brokers } from './brokers.ts';
+import { Failover } from './failover.ts';
 import { add, ascending, groupBy, nameOf, type Partition, type Replicas, type Sizes } from './model.ts';
 
 /** Leaders are the preferred ones. A spread is the most minus the fewest that any of the compared brokers has. */
@@ -74,7 +75,9 @@ export function levelsOf(
   const { leaders, copies } = total;
   const leadingNow = new Map<number | null, number>();
   const bytes = new Map<number, number>();
+  const failover = new Failover();
   for (const partition of partitions) {
+    failover.count(partition.replicas);
     if (partition.state !== null) add(leadingNow, partition.state.leader);
     const size = sizes?.get(nameOf(partition));
     if (size !== undefined) for (const id of partition.replicas) add(bytes, id, size);
@@ -93,7 +96,7 @@ export function levelsOf(
     rackViolations: violations,
     leaderSpread: spreadOf(leaders, among),
     copySpread: spreadOf(copies, among),
-    leaderSpreadAfterFailure: spreadAfterFailure(partitions, leaders, among),
+    leaderSpreadAfterFailure: spreadAfterFailure(failover, among),
   };
 }
 
@@ -128,19 +131,10 @@ function spreadOf(counts: ReadonlyMap<number, number>, among: readonly number[])
   return all.length === 0 ? 0 : Math.max(...all) - Math.min(...all);
 }
 
-/** When a leader fails, Kafka elects the next replica in the list. */
-function spreadAfterFailure(
-  partitions: readonly Partition[],
-  leaders: ReadonlyMap<number, number>,
-  among: readonly number[],
-): number {
-  const byLeader = groupBy(partitions, ({ replicas }) => replicas[0]);
+function spreadAfterFailure(failover: Failover, among: readonly number[]): number {
   return among.reduce((worst, failed) => {
-    const counts = new Map(leaders);
-    for (const { replicas } of byLeader.get(failed) ?? [])
-      if (replicas[1] !== undefined) add(counts, replicas[1]);
     const others = among.filter((id) => id !== failed);
-    return Math.max(worst, spreadOf(counts, others));
+    return Math.max(worst, spreadOf(failover.leadersWithout(failed), others));
   }, 0);
 }
 

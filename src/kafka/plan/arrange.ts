@@ -7,6 +7,7 @@ import type { Scope, ScopeOptions } from './scope.ts';
 const MOST_ROUNDS = 10;
 /** The group of all topics that do not change. No topic has this name. */
 const OTHER_TOPICS = '*';
+const FIXED = { leader: true, copies: true };
 
 /** Where the movable partitions should be, and what the planner has proven about the way there. */
 export interface Arrangement {
@@ -62,11 +63,10 @@ export function fixedRows(
   levelled: ReadonlySet<string> = new Set(),
 ): Row[] {
   const isTarget = new Set(targets);
-  const pin = { leader: true, copies: true };
   return partitions.flatMap(({ topic, replicas: all }) => {
     const replicas = all.filter((id) => isTarget.has(id));
     const group = levelled.has(topic) ? topic : OTHER_TOPICS;
-    return isTarget.has(all[0]!) ? [{ group, factor: replicas.length, replicas, pin }] : [];
+    return isTarget.has(all[0]!) ? [{ group, factor: replicas.length, replicas, pin: FIXED }] : [];
   });
 }
 
@@ -97,11 +97,11 @@ function levelAll(rows: readonly Row[], { brokers, policy, fixed }: Setting): Pl
   return place([...rows, ...fixed], brokers, policy);
 }
 
-/** Chooses each leader among the replicas that its partition has. */
+/** Chooses each leader that is not pinned among the replicas that its partition has. */
 function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
   const pin = { leader: false, copies: true };
   // With a factor of 1 a topic is one resource, and nothing but its leaders is weighed.
-  const leaders = [...rows.map((row) => ({ ...row, pin })), ...fixed].map((row) => ({ ...row, factor: 1 }));
+  const leaders = [...rows.map((row) => ({ pin, ...row })), ...fixed].map((row) => ({ ...row, factor: 1 }));
   const placed = place(leaders, brokers, policy);
   const replicas = rows.map((row, i) => ledBy(placed.replicas[i]![0]!, row.replicas));
   return { ...placed, replicas, copiesLowerBound: 0 };
@@ -125,7 +125,7 @@ function levelMixed(rows: readonly Row[], setting: Setting): Placed {
   return { ...levelAll(pinned, setting), minimumLeaderMoves, copiesLowerBound: 0, isPerfect: false };
 }
 
-/** Gives each copy of a removed broker a new place, and then chooses the leaders of these partitions. */
+/** Gives each copy of a removed broker a new place, and then chooses a successor for each of its leaderships. */
 function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
   const removed = [...setting.brokers.removed];
   const short = rows.map((row): Row => {
@@ -137,11 +137,12 @@ function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
     };
   });
   const { replicas: sets } = levelAll(short, setting);
-  // The old leader stays in front, even a removed one, so that the planner knows which choices are changes.
-  const placed = levelLeaders(
-    rows.map((row, i) => ({ ...row, replicas: ledBy(row.replicas[0]!, sets[i]!) })),
-    setting,
-  );
+  // A removed leader stays in front, so that the planner has no favourite among the others.
+  const whole = rows.map((row, i): Row => {
+    const leader = row.replicas[0]!;
+    return { ...row, replicas: ledBy(leader, sets[i]!), ...(!removed.includes(leader) && { pin: FIXED }) };
+  });
+  const placed = levelLeaders(whole, setting);
   return { ...placed, replicas: placed.replicas.map((replicas) => without(replicas, removed)) };
 }
 

@@ -21,15 +21,22 @@ export interface Batch {
  * @param movesPerBroker the most partitions of a batch that one broker receives, sends as their leader, or drops
  */
 export function batchesOf(changes: readonly Change[], { live }: Brokers, movesPerBroker: number): Batch[] {
-  const byKind = groupBy(changes, (change): Batch['kind'] => {
-    if (gained(change).length === 0) return 'reorder';
-    return change.partition.replicas.every((id) => live.has(id)) ? 'copy' : 'restore';
-  });
-  return (['reorder', 'restore', 'copy'] as const).flatMap((kind) => {
-    const own = byKind.get(kind) ?? [];
-    const parts = kind === 'reorder' ? inChunks(own) : packed(own, movesPerBroker);
-    return parts.map((part) => ({ kind, changes: part }));
-  });
+  const copies = (change: Change): boolean => gained(change).length > 0;
+  const reorders = inChunks(changes.filter((change) => !copies(change)));
+  const batches = reorders.map((part): Batch => ({ kind: 'reorder', changes: part }));
+  // Changes of the leader go first: a new follower would offer other leaders to a plan that is made half-way.
+  for (const isForLeaders of [true, false]) {
+    const phase = changes.filter((change) => copies(change) && changesLeader(change) === isForLeaders);
+    const byKind = groupBy(phase, ({ partition }) =>
+      partition.replicas.every((id) => live.has(id)) ? 'copy' : 'restore',
+    );
+    for (const kind of ['restore', 'copy'] as const) {
+      const last = batches.at(-1)?.kind === kind ? batches.pop()!.changes : [];
+      for (const part of packed([...last, ...(byKind.get(kind) ?? [])], movesPerBroker))
+        batches.push({ kind, changes: part });
+    }
+  }
+  return batches;
 }
 
 /** Divides partitions into as many as one call to Kafka should name. */
@@ -39,28 +46,22 @@ export function inChunks<Item>(items: readonly Item[]): Item[][] {
   );
 }
 
-/**
- * Puts each change into the first batch that has room. Changes of the leader go first: a new follower would offer
- * other leaders to a plan that is made half-way.
- */
+/** Puts each change into the first batch that has room. */
 function packed(changes: readonly Change[], limit: number): Change[][] {
   const batches: { changes: Change[]; moves: Map<number, number> }[] = [];
   /** By broker: no earlier batch has room for it. */
   const firstOpen = new Map<number, number>();
   const isFull = (at: number, id: number): boolean =>
     (batches[at]?.moves.get(id) ?? 0) >= limit || batches[at]?.changes.length === MAX_BATCH_PARTITIONS;
-  for (const phase of [changes.filter(changesLeader), changes.filter((change) => !changesLeader(change))]) {
-    const first = Math.max(0, batches.length - 1);
-    for (const change of phase) {
-      const ids = [...new Set([...gained(change), ...dropped(change), ...sendersOf(change)])];
-      let at = Math.max(first, ...ids.map((id) => firstOpen.get(id) ?? 0));
-      while (ids.some((id) => isFull(at, id))) at++;
-      const batch = (batches[at] ??= { changes: [], moves: new Map() });
-      batch.changes.push(change);
-      for (const id of ids) {
-        add(batch.moves, id);
-        while (isFull(firstOpen.get(id) ?? 0, id)) add(firstOpen, id);
-      }
+  for (const change of changes) {
+    const ids = [...new Set([...gained(change), ...dropped(change), ...sendersOf(change)])];
+    let at = Math.max(...ids.map((id) => firstOpen.get(id) ?? 0));
+    while (ids.some((id) => isFull(at, id))) at++;
+    const batch = (batches[at] ??= { changes: [], moves: new Map() });
+    batch.changes.push(change);
+    for (const id of ids) {
+      add(batch.moves, id);
+      while (isFull(firstOpen.get(id) ?? 0, id)) add(firstOpen, id);
     }
   }
   return batches.map((batch) => batch.changes);

@@ -1,3 +1,4 @@
+import { Failover } from '../failover.ts';
 import { add, groupBy, type Replicas } from '../model.ts';
 
 /**
@@ -8,15 +9,10 @@ import { add, groupBy, type Replicas } from '../model.ts';
  * @param fixed the lists of all other partitions
  */
 export function orderFollowers(free: readonly number[][], fixed: readonly Replicas[]): void {
-  const leaders = new Map<number, number>();
-  for (const [leader] of [...free, ...fixed]) add(leaders, leader!);
-  const fixedByLeader = groupBy(fixed, ([leader]) => leader);
-  for (const [leader, own] of groupBy(free, ([first]) => first)) {
-    const load = new Map(leaders);
-    for (const [, second] of [...own, ...(fixedByLeader.get(leader) ?? [])])
-      if (second !== undefined) add(load, second);
-    new Successors(own, load).level();
-  }
+  const failover = new Failover();
+  for (const lists of [free, fixed]) for (const list of lists) failover.count(list);
+  for (const [leader, own] of groupBy(free, (list) => list[0]!))
+    new Successors(own, failover.leadersWithout(leader)).level();
 }
 
 /** A list whose second replica would be replaced, and the broker that has that place now. */

@@ -36,7 +36,7 @@ export function defineLevels(command: CliCommand, environment: CliEnvironment): 
       const notes = [...listing.notes, ...brokers.notes];
       print(command, environment, {
         data: { ...levels, topics: levels.topics.map(topicData), notes },
-        text: (wide) => [levelsText(levels, wide), ...noteLines(notes)].join('\n'),
+        text: (wide) => [levelsText(levels, brokers.whyNotLive, wide), ...noteLines(notes)].join('\n'),
       });
     });
 }
@@ -45,7 +45,7 @@ function topicData(topic: TopicLevels): object {
   return { ...topic, leaders: Object.fromEntries(topic.leaders), copies: Object.fromEntries(topic.copies) };
 }
 
-function levelsText(levels: Levels, wide: boolean): string {
+function levelsText(levels: Levels, whyNotLive: string, wide: boolean): string {
   const { topics, leaderSpread, copySpread, leaderSpreadAfterFailure } = levels;
   const uneven = topics.filter((topic) => topic.leaderSpread > 1).length;
   const hasColumns = wide || levels.brokers.length <= MOST_SHOWN.brokers;
@@ -55,7 +55,7 @@ function levelsText(levels: Levels, wide: boolean): string {
       : 'A spread is the most on one broker minus the fewest; -o wide shows each broker.',
     table(topicColumns(levels, hasColumns), topics),
     '',
-    table(brokerColumns(levels.brokers), levels.brokers),
+    table(brokerColumns(levels.brokers, whyNotLive), levels.brokers),
     '',
     `topics with uneven leaders: ${uneven} of ${topics.length}`,
     `spread of all leaders: ${leaderSpread}, and ${leaderSpreadAfterFailure} after the worst failure of a broker; of all copies: ${copySpread}`,
@@ -78,7 +78,7 @@ function topicColumns({ brokers }: Levels, hasBrokers: boolean): Column<TopicLev
 }
 
 /** A column that no broker has a value for is left out. */
-function brokerColumns(brokers: readonly BrokerLevels[]): Column<BrokerLevels>[] {
+function brokerColumns(brokers: readonly BrokerLevels[], whyNotLive: string): Column<BrokerLevels>[] {
   const columns: Column<BrokerLevels>[] = [
     { name: 'BROKER', cell: ({ id }) => String(id) },
     { name: 'RACK', cell: ({ rack }) => rack },
@@ -86,7 +86,7 @@ function brokerColumns(brokers: readonly BrokerLevels[]): Column<BrokerLevels>[]
     { name: 'LEADS NOW', cell: ({ leadingNow }) => leadingNow },
     { name: 'COPIES', cell: ({ copies }) => copies },
     { name: 'SIZE', cell: ({ bytes }) => (bytes === null ? null : bytesText(bytes)) },
-    { name: 'STATE', cell: ({ live }) => (live ? null : 'not live') },
+    { name: 'STATE', cell: ({ live }) => (live ? null : whyNotLive) },
   ];
   return columns.filter((column) => brokers.some((row) => column.cell(row) !== null));
 }

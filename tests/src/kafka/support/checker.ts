@@ -117,7 +117,10 @@ function checkLeaders(start: State, end: State, request: Request): void {
   const targets = lacking([...request.live.keys()], request.remove);
   for (const name of new Set(start.map(({ topic }) => topic))) {
     const own = end.flatMap(({ topic, replicas }, i) => {
-      const choices = !isMovable(start[i]!, request) ? [] : request.only === undefined ? targets : replicas;
+      const stays = request.only === 'remove' && !request.remove.includes(start[i]!.replicas[0]!);
+      if (stays) expect(replicas[0]).toBe(start[i]!.replicas[0]);
+      const isFree = !stays && isMovable(start[i]!, request);
+      const choices = !isFree ? [] : request.only === undefined ? targets : replicas;
       return topic === name ? [{ leader: replicas[0], choices }] : [];
     });
     const count = (id: number) => own.filter(({ leader }) => leader === id).length;
