@@ -17,7 +17,7 @@ import type * as jsonModule from '../../src/platform/encoding/json-in-slices.ts'
 import { Semaphore } from '../../src/platform/semaphore.ts';
 import type * as turnsModule from '../../src/platform/net/limits/one-per-turn.ts';
 import type * as wireModule from '../../src/wire/index.ts';
-import { VirtualClock } from '../../tests/raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../tests/support/fakes/virtual-clock.ts';
 import { built } from '../support/built.ts';
 import { threadCpuMs } from '../support/loop-stops.ts';
 import {

@@ -1,8 +1,7 @@
 import { withAim, withHome } from '../../placement/model/index.ts';
 import { ADOPTED, adoptionProblem, MAX_DETAIL_CHARS, type Command } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
-import { cut } from './cut.ts';
-import { done, refuse, type Outcome } from './outcome.ts';
+import { cut, done, refuse, type Outcome } from './outcome.ts';
 import { servedBefore } from './row.ts';
 
 /** Makes a copy the leader of a shard and its only copy in sync, at a new epoch. The other copies follow it. */

@@ -7,6 +7,9 @@ import {
   SHARD_BYTES,
   stopsProblem,
   type CommandOf,
+  firstOf,
+  MAX_BROKERS,
+  type ClusterRows,
 } from '../command/index.ts';
 import {
   compareStrings,
@@ -15,12 +18,12 @@ import {
   splitShard,
   withAim,
   type Assignment,
+  type Resource,
+  modeChangeFields,
 } from '../../placement/model/index.ts';
 import type { ClusterState, ImportPart } from '../state/index.ts';
-import { keptProblem, resourcesWithRecords } from './import-kept.ts';
-import { fileTime, ImportedTimes } from './import-times.ts';
 import { bytesOf, growthProblem } from './growth.ts';
-import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
 import { newCreatedRevision } from './resource.ts';
 
 type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
@@ -211,4 +214,89 @@ function rebase(used: number, given: readonly number[]): (value: number) => numb
 
 function highest(values: readonly number[]): number {
   return values.reduce((most, value) => Math.max(most, value), 0);
+}
+
+/**
+ * Returns the keys of the resources that may have records: a copy is on a broker whose process or store is known. Only
+ * the cluster knows which of their copies are in sync now, so a file must not replace their rows.
+ */
+function* resourcesWithRecords(state: ClusterState): Sliced<Set<string>> {
+  const keys = new Set<string>();
+  const isKnown = (id: string): boolean => {
+    const broker = state.brokers.get(id);
+    return broker !== undefined && (!broker.imported || broker.storeId !== null);
+  };
+  for (const { shard, replicas } of state.assignments.list()) {
+    if (replicas.some(isKnown)) keys.add(splitShard(shard).resource);
+    yield;
+  }
+  return keys;
+}
+
+/** Refuses a file that has no place for all records of the `kept` resources, or for the brokers that stay. */
+function keptProblem(state: ClusterState, kept: ReadonlySet<string>, file: ClusterRows): Outcome | null {
+  if (kept.size === 0) return null;
+  const given = new Map(file.resources.map((row) => [resourceKey(row), row]));
+  const lost = [...state.resources]
+    .filter(([key, row]) => kept.has(key) && !covers(given.get(key), row))
+    .map(([key]) => key)
+    .sort(compareStrings);
+  if (lost.length > 0) {
+    return refuse(
+      'refused',
+      `the import would delete records of ${firstOf(lost, MAX_LISTED)}: the file must have each with the same name, id and durability, ` +
+        'and no fewer shards. Export again, delete them first, or give --discard-records to delete all records',
+    );
+  }
+  const brokers = state.brokers.size + file.brokers.filter(({ id }) => !state.brokers.has(id)).length;
+  if (brokers <= MAX_BROKERS) return null;
+  return refuse(
+    'limit_exceeded',
+    `the cluster and the file have ${brokers} brokers together, at most ${MAX_BROKERS} are allowed`,
+  );
+}
+
+function covers(given: Resource | undefined, { id, durable, shards }: Resource): boolean {
+  return given !== undefined && given.id === id && given.durable === durable && given.shards >= shards;
+}
+
+/**
+ * Converts the times of an imported file to the cluster time. What happened an hour before the file was written
+ * happened an hour before the import. Times before the start of this cluster become 0.
+ */
+class ImportedTimes {
+  readonly #shiftMs: number;
+  readonly #latestMs: number;
+
+  /**
+   * @param fileNowMs when the file was written, by the clock of its cluster
+   * @param nowMs the time of this cluster
+   */
+  constructor(fileNowMs: number, nowMs: number) {
+    this.#shiftMs = nowMs - fileNowMs;
+    this.#latestMs = nowMs + modeChangeFields.forMs.max;
+  }
+
+  /** Only the end of a broker's mode lies ahead. It stays within the time that an operator may give. */
+  at(fileMs: number): number {
+    return Math.min(Math.max(0, fileMs + this.#shiftMs), this.#latestMs);
+  }
+
+  /** Converts a time of registration. 0 means that the file does not have it, and stays 0. */
+  registeredAt(fileMs: number): number {
+    return fileMs === 0 ? 0 : this.at(fileMs);
+  }
+}
+
+/** Returns when the file was written, by its own clock: the latest of its `timeMs` and the times in its rows. */
+function* fileTime({ brokers, assignments }: ClusterRows, timeMs: number | null): Sliced<number> {
+  let latestMs = timeMs ?? 0;
+  for (const { registeredAtMs, downSinceMs } of brokers) {
+    latestMs = Math.max(latestMs, registeredAtMs, downSinceMs ?? 0);
+  }
+  for (const { move } of assignments) {
+    if (move !== null) latestMs = Math.max(latestMs, move.startedAtMs, move.progressAtMs);
+    yield;
+  }
+  return latestMs;
 }

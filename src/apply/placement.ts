@@ -19,8 +19,7 @@ import {
   type RowResult,
 } from '../command/index.ts';
 import type { AssignmentRow, ClusterState, Decision, Served } from '../state/index.ts';
-import { cut } from './cut.ts';
-import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { RECORDS_PER_MESSAGE, type LeadMessage } from './copy/protocol.ts';
+import { Followers, type FollowersOptions, type SendToCopy } from './copy/followers.ts';
 import {
   afterEvent,
   isWhole,
@@ -12,21 +12,19 @@ import {
   type InSyncState,
 } from './in-sync.ts';
 import { isAhead, type LogPosition } from './store/log-position.ts';
-import type { StoredRecord } from './store/record-codec.ts';
 import type { ShardLog } from './store/record-store.ts';
 import { appendRefusal } from '../client/index.ts';
 
 /** The most records in one append. */
 export const MAX_RECORDS_PER_APPEND = 1_000;
-/** How many messages a second a copy with a rate limit is sent. */
-const PARTS_PER_SECOND = 10;
 
-/** How records reach one copy. `InSyncState` knows which records the copy has. */
-interface Follower {
-  readonly incarnation: number;
-  send: ((message: LeadMessage) => void) | null;
-  /** A message has been sent and not acknowledged yet. */
-  isSending: boolean;
+interface LedShardOptions extends FollowersOptions {
+  readonly self: string;
+  readonly row: WatchedAssignment;
+  /** This broker's leadership of the epoch just before, if it had that. */
+  readonly before?: LedShard | undefined;
+  /** Called when there may be something to report. */
+  readonly onChange: () => void;
 }
 
 interface Waiter {
@@ -36,20 +34,17 @@ interface Waiter {
 }
 
 /**
- * A shard that this broker leads at one epoch, and at the fence that ends it. It takes records, sends them to the other
- * copies, acknowledges those that every required copy has on disk, and returns what the broker must report.
- * `InSyncState` decides which copies are required.
+ * A shard that this broker leads at one epoch, and at the fence that ends it. It takes records, and acknowledges those
+ * that every required copy has on disk. `Followers` sends them to the copies. `InSyncState` decides which copies are
+ * required, and which set the broker reports.
  */
 export class LedShard {
   /** The epoch of the records that it takes. */
   readonly recordEpoch: number;
   readonly log: ShardLog;
   readonly #clock: Clock;
-  readonly #copyRate: number;
-  /** Called when there may be something to report. */
   readonly #onChange: () => void;
-  readonly #onFailure: (error: unknown) => void;
-  readonly #followers = new Map<string, Follower>();
+  readonly #followers: Followers;
   readonly #waiters: Waiter[] = [];
   #row: WatchedAssignment;
   /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
@@ -60,28 +55,18 @@ export class LedShard {
   #appending = 0;
   #closed = false;
 
-  constructor(options: {
-    readonly self: string;
-    readonly row: WatchedAssignment;
-    readonly log: ShardLog;
-    readonly clock: Clock;
-    /** This broker's leadership of the epoch just before, if it had that. */
-    readonly before?: LedShard | undefined;
-    /** Limit for each copy that is not in sync, in records a second. */
-    readonly copyRate: number;
-    readonly onChange: () => void;
-    /** Called if the log cannot be read: this broker must stop. */
-    readonly onFailure: (error: unknown) => void;
-  }) {
-    this.#row = options.row;
-    this.recordEpoch = options.row.epoch;
-    this.log = options.log;
-    this.#opened = { lastEpoch: options.log.epochBefore(options.log.end), end: options.log.end };
-    this.#clock = options.clock;
-    this.#copyRate = options.copyRate;
+  constructor(options: LedShardOptions) {
+    const { self, row, log, clock, copyRate, before } = options;
+    this.#row = row;
+    this.recordEpoch = row.epoch;
+    this.log = log;
+    this.#opened = { lastEpoch: log.epochBefore(log.end), end: log.end };
+    this.#clock = clock;
     this.#onChange = options.onChange;
-    this.#onFailure = options.onFailure;
-    const { self, row, log, clock, before } = options;
+    const onFailure = (error: unknown): void => {
+      if (!this.#closed) options.onFailure(error);
+    };
+    this.#followers = new Followers({ log, clock, copyRate, onFailure }, () => this.#row);
     this.#state = openInSync({
       self,
       row,
@@ -145,15 +130,16 @@ export class LedShard {
   update(row: WatchedAssignment): void {
     if (row.epoch !== this.epoch) this.#beginFence();
     this.#row = row;
-    for (const id of this.#followers.keys()) if (!row.replicas.includes(id)) this.#followers.delete(id);
+    const { byBroker } = this.#followers;
+    for (const id of byBroker.keys()) if (!row.replicas.includes(id)) byBroker.delete(id);
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
-    for (const id of this.#followers.keys()) this.#pump(id);
+    this.#followers.sendToAll(this.#state);
   }
 
   /** Ends the epoch. The next leader may or may not have the records that still wait. */
   close(): void {
     this.#closed = true;
-    this.#followers.clear();
+    this.#followers.byBroker.clear();
     this.#giveUp(
       `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
     );
@@ -185,21 +171,15 @@ export class LedShard {
     const done = new Promise<void>((resolve, reject) => this.#waiters.push({ end, resolve, reject }));
     if (this.#closed) this.close();
     this.#take({ type: 'appended', end, nowMs: this.#clock.now() });
-    for (const id of this.#followers.keys()) this.#pump(id);
+    this.#followers.sendToAll(this.#state);
     await done;
     return end - payloads.length;
   }
 
   /** A copy asks for all records from its end on. */
-  follow(
-    broker: string,
-    incarnation: number,
-    end: number,
-    lastEpoch: number,
-    send: (m: LeadMessage) => void,
-  ): void {
+  follow(broker: string, incarnation: number, end: number, lastEpoch: number, send: SendToCopy): void {
     const { shard, replicas } = this.#row;
-    const known = this.#followers.get(broker);
+    const known = this.#followers.byBroker.get(broker);
     const isOld = known !== undefined && known.incarnation > incarnation;
     this.#compare(broker, { lastEpoch, end });
     if (this.#closed || this.#isBehind || isOld || !replicas.includes(broker)) {
@@ -211,24 +191,24 @@ export class LedShard {
       send({ type: 'truncate', shard, epoch: this.epoch, to });
       return;
     }
-    this.#followers.set(broker, { incarnation, send, isSending: false });
+    this.#followers.byBroker.set(broker, { incarnation, send, isSending: false });
     this.#take({ type: 'attached', copy: broker, end, nowMs: this.#clock.now() });
     this.#onChange();
-    this.#pump(broker);
+    this.#followers.sendTo(broker, this.#state);
   }
 
   acknowledge(broker: string, incarnation: number, end: number): void {
-    const follower = this.#followers.get(broker);
+    const follower = this.#followers.byBroker.get(broker);
     if (follower === undefined || follower.incarnation !== incarnation || end > this.log.end) return;
     follower.isSending = false;
     this.#take({ type: 'acked', copy: broker, end, nowMs: this.#clock.now() });
     if (isWhole(this.#state, broker)) this.#onChange();
-    this.#pump(broker);
+    this.#followers.sendTo(broker, this.#state);
   }
 
   /** The copy's connection is closed. Its records stay on its disk. */
-  detach(broker: string, send: (message: LeadMessage) => void): void {
-    const follower = this.#followers.get(broker);
+  detach(broker: string, send: SendToCopy): void {
+    const follower = this.#followers.byBroker.get(broker);
     if (follower?.send !== send) return;
     follower.send = null;
     this.#take({ type: 'detached', copy: broker });
@@ -236,9 +216,9 @@ export class LedShard {
 
   /** A broker registered again: the offsets of its older incarnation no longer count. */
   forget(broker: string, olderThan: number): void {
-    const follower = this.#followers.get(broker);
+    const follower = this.#followers.byBroker.get(broker);
     if (follower === undefined || follower.incarnation >= olderThan) return;
-    this.#followers.delete(broker);
+    this.#followers.byBroker.delete(broker);
     this.#take({ type: 'forgotten', copy: broker, nowMs: this.#clock.now() });
     this.#onChange();
   }
@@ -286,7 +266,7 @@ export class LedShard {
 
   #beginFence(): void {
     const nowMs = this.#clock.now();
-    this.#followers.clear();
+    this.#followers.byBroker.clear();
     for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
     this.#onChange();
   }
@@ -359,36 +339,5 @@ export class LedShard {
     if (end === 0) return 0;
     if (end <= this.log.end && this.log.epochBefore(end) === lastEpoch) return end;
     return Math.min(end - 1, this.log.endOfEpoch(lastEpoch));
-  }
-
-  /** Sends the next message of records. A copy that is not required gets them at the set rate. */
-  #pump(broker: string): void {
-    const follower = this.#followers.get(broker);
-    const from = this.#state.copies.get(broker)?.end ?? null;
-    if (this.#closed || follower === undefined || from === null) return;
-    const { send } = follower;
-    if (follower.isSending || send === null || from >= this.log.end) return;
-    follower.isSending = true;
-    const isLimited = !requiredCopies(this.#state).includes(broker);
-    const part = isLimited ? Math.ceil(this.#copyRate / PARTS_PER_SECOND) : RECORDS_PER_MESSAGE;
-    const count = Math.min(RECORDS_PER_MESSAGE, part);
-    const delayMs = isLimited ? (Math.min(count, this.log.end - from) / this.#copyRate) * 1_000 : 0;
-    const isOver = (): boolean => this.#closed || this.#followers.get(broker) !== follower;
-    const sendNext = (): void => {
-      if (isOver()) return;
-      this.log.read(from, count).then(
-        (records: StoredRecord[]) => {
-          if (isOver()) return;
-          const { shard } = this.#row;
-          const rows = records.map(({ epoch, payload }) => [epoch, payload] as const);
-          send({ type: 'records', shard, epoch: this.epoch, from, records: rows });
-        },
-        (error: unknown) => {
-          if (!this.#closed) this.#onFailure(error);
-        },
-      );
-    };
-    if (delayMs > 0) this.#clock.setTimeout(sendNext, delayMs);
-    else sendNext();
   }
 }

@@ -1,6 +1,5 @@
 export { Control } from './control.ts';
-export type { ControlLog } from './control-log.ts';
-export type { ControlOptions } from './options.ts';
+export type { ControlLog, ControlOptions } from './options.ts';
 export type { LastPlan, PassStats } from './passes.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
 export { InlinePlanner, type OpenPlan, type PlanInput, type PlannerHost } from './planner/host.ts';

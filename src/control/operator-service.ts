@@ -9,6 +9,7 @@ import type {
   MoveAnswer,
   MoveParams,
   ShardParams,
+  BrokerContacts,
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
@@ -18,7 +19,6 @@ import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
-import { brokerContacts } from './brokers/contacts.ts';
 
 /** Reasons to wait that do not pass without an operator. */
 const BLOCKING: ReadonlySet<string> = new Set([
@@ -207,4 +207,17 @@ async function abandon(
   const command = { type: 'abandonShard', shard, expectedGeneration: generation } as const;
   const { revision } = await leaderTerm.propose(command, request ?? undefined, by);
   return { revision, shard };
+}
+
+/** Returns what this leader has heard of the brokers that should be running. */
+function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContacts {
+  const { liveness } = leaderTerm;
+  const brokers = [...state.brokers.values()]
+    .filter(({ lifecycle, imported }) => !imported && (lifecycle === 'live' || lifecycle === 'draining'))
+    .map((row) => ({
+      id: row.id,
+      connected: liveness.sessionLives(row),
+      heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
+    }));
+  return { nowMs: leaderTerm.nowMs(), brokers };
 }

@@ -1,6 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
 import type { ControlNode } from '../node/index.ts';
-import type { ControlLog } from './control-log.ts';
 import type { PlannerHost } from './planner/host.ts';
 import type { BrokerTimings } from './brokers/timings.ts';
 
@@ -11,4 +10,11 @@ export interface ControlOptions {
   readonly timings: BrokerTimings;
   readonly planner: PlannerHost;
   readonly log: ControlLog;
+}
+
+/** The methods of a logger that this folder calls. */
+export interface ControlLog {
+  info(fields: Readonly<Record<string, unknown>>, message: string): void;
+  warn(fields: Readonly<Record<string, unknown>>, message: string): void;
+  error(fields: Readonly<Record<string, unknown>>, message: string): void;
 }

@@ -7,9 +7,9 @@ import type { StateView } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { nextTurn } from '../platform/slices.ts';
 import type { OpenPlan, PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects } from './planner/host.ts';
-import type { ControlLog } from './control-log.ts';
+import type { ControlLog } from './options.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
-import { Pace } from './pace.ts';
+import { FinishEstimate } from './finish-estimate.ts';
 import { entriesOf, type LayoutCommand, type PlacementCommand } from './placement-rows.ts';
 
 /** How many entries of a pass may be proposed and not yet applied. */
@@ -81,7 +81,7 @@ export class Passes {
   /** Since when the passes fail, and when the plan in hand was asked for; ms on this node's clock. */
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
-  readonly #paces = { leaderMoves: new Pace(), copies: new Pace() };
+  readonly #estimates = { leaderMoves: new FinishEstimate(), copies: new FinishEstimate() };
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
 
@@ -109,7 +109,10 @@ export class Passes {
     const isStopped = plan?.stops?.some(({ needed, optional }) => needed + optional > 0) === true;
     if (plan?.pending !== null || isHeld || isStopped) return null;
     const nowMs = this.#options.nowMs();
-    const [leadersMs, copiesMs] = [this.#paces.leaderMoves.leftMs(nowMs), this.#paces.copies.leftMs(nowMs)];
+    const [leadersMs, copiesMs] = [
+      this.#estimates.leaderMoves.leftMs(nowMs),
+      this.#estimates.copies.leftMs(nowMs),
+    ];
     // Hand-overs run beside the copies, and some wait for them.
     if (copiesMs === null || (leadersMs === null && copiesMs === 0)) return null;
     return Math.max(leadersMs ?? 0, copiesMs);
@@ -254,7 +257,7 @@ export class Passes {
     const wasBusy = state.moving.size > 0 || (this.#last?.plan.steps ?? 0) > 0;
     const isMoving = wasBusy && last.layout?.id === this.#last?.layout?.id;
     for (const kind of ['leaderMoves', 'copies'] as const) {
-      this.#paces[kind].note({ atMs: nowMs(), left: last.plan.left[kind], isMoving });
+      this.#estimates[kind].note({ atMs: nowMs(), left: last.plan.left[kind], isMoving });
     }
     this.#last = last;
     for (const resolve of this.#waiters.splice(0)) resolve();

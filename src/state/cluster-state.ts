@@ -1,8 +1,5 @@
 import {
-  brokerEvent,
   MoveSlots,
-  policyEvent,
-  resourceEvent,
   resourceKey,
   splitShard,
   stopsAfter,
@@ -16,6 +13,7 @@ import {
 import { CopyIndex } from './tables/copy-index.ts';
 import { hashRow, StateHash, type RowHash } from './hash/hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
+import { layoutEventOf } from './layout-events.ts';
 import { History } from './tables/history.ts';
 import {
   canonicalBroker,
@@ -24,7 +22,7 @@ import {
   canonicalValue,
   hashAssignment,
 } from './hash/rows.ts';
-import { PreviousRows } from './tables/previous-rows.ts';
+import { PreviousRows } from './view/previous-rows.ts';
 import { ResourceIds } from './tables/resource-ids.ts';
 import { Sessions } from './tables/sessions.ts';
 import { ShardMap, type ShardRows } from './tables/shard-map.ts';
@@ -57,7 +55,8 @@ interface FrozenState {
 
 /**
  * The replicated state. Only `src/apply` writes it, one entry at a time: it calls `begin`, any number of writes, and
- * `end`, which returns the changes. Every write also updates the hash, the counts and the indexes.
+ * `end`, which returns the changes. Every write also updates the hash, the counts and the indexes, and notes
+ * the event that `layoutEventOf` finds in it.
  */
 export class ClusterState implements StateView {
   readonly #hash = new StateHash();
@@ -243,10 +242,6 @@ export class ClusterState implements StateView {
   putBroker(broker: Omit<BrokerRow, 'revision'>): void {
     const row = { ...broker, revision: this.appliedIndex };
     const previous = this.#brokers.put(row.id, row);
-    const cause = brokerEvent(previous, row);
-    // The layout of an import already counts on its brokers.
-    const isExpected = previous?.imported === true && previous.lifecycle === row.lifecycle;
-    if (!isExpected || cause?.event !== 'broker_registered') this.noteEvent(cause);
     this.#changed({ kind: 'broker', broker: row, previous });
   }
 
@@ -254,7 +249,6 @@ export class ClusterState implements StateView {
     const row = this.#brokers.delete(id);
     if (row === undefined) return;
     this.#header.incarnationFloor = Math.max(this.#header.incarnationFloor, row.incarnation);
-    this.noteEvent({ event: 'broker_removed', broker: id });
     this.#changed({ kind: 'brokerRemoved', id });
   }
 
@@ -265,7 +259,6 @@ export class ClusterState implements StateView {
     const previous = this.#resources.put(resourceKey(row), row);
     this.#ids.add(row);
     this.#shardCount += row.shards - (previous?.shards ?? 0);
-    this.noteEvent(resourceEvent(replaces ?? previous, row));
     this.#changed({ kind: 'resource', resource: row, previous: replaces ?? previous });
   }
 
@@ -274,7 +267,6 @@ export class ClusterState implements StateView {
     if (row === undefined) return;
     this.#shardCount -= row.shards;
     this.#ids.delete(row);
-    if (renamedTo === undefined) this.noteEvent({ event: 'resource_deleted', resource: key });
     this.#changed({ kind: 'resourceRemoved', resource: key, ...(renamedTo && { renamedTo }) });
   }
 
@@ -298,7 +290,6 @@ export class ClusterState implements StateView {
   }
 
   setPolicy(policy: Policy): void {
-    this.noteEvent(policyEvent(this.policy, policy));
     this.#changed({ kind: 'policy', policy, previous: this.policy });
     this.#header.policy = policy;
     this.#header.policyRevision = this.appliedIndex;
@@ -373,6 +364,7 @@ export class ClusterState implements StateView {
   }
 
   #changed(change: Change): void {
+    this.noteEvent(layoutEventOf(change));
     this.#changes.push(change);
     this.markRevision();
   }

@@ -1,4 +1,4 @@
-import type { PlannedMove } from '../../placement/model/index.ts';
+import type { PlannedMove, Assignment } from '../../placement/model/index.ts';
 
 type Moved = Record<'leaderMoves' | 'copies' | 'drops', number>;
 type Flow = Record<'leadersIn' | 'leadersOut' | 'copiesIn' | 'copiesOut', number>;
@@ -53,4 +53,15 @@ export class MoveCount {
 
 function sorted<Row>(rows: ReadonlyMap<string, Row>): Record<string, Row> {
   return Object.fromEntries([...rows].sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** `abandoned`: the move failed, an operator cancelled it, or a failover made it pointless. */
+export const MOVE_RESULTS = ['finished', 'abandoned'] as const;
+export type MoveResult = (typeof MOVE_RESULTS)[number];
+
+/** Returns how the move of a shard ended with one write, or null if it had none or the move continues. */
+export function moveResult({ move }: Assignment, next: Assignment): MoveResult | null {
+  if (move === null || (next.move?.to === move.to && next.move.role === move.role)) return null;
+  const hasArrived = move.role === 'leader' ? next.leader === move.to : next.inSync.includes(move.to);
+  return hasArrived ? 'finished' : 'abandoned';
 }

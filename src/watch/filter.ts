@@ -6,7 +6,10 @@ export interface WatchFilter {
 }
 
 /** The kinds of change that broker watches receive. */
-export type WatchedChange = Extract<Change, { kind: 'assignment' | 'removed' | 'broker' | 'brokerRemoved' }>;
+export type WatchedRowChange = Extract<
+  Change,
+  { kind: 'assignment' | 'removed' | 'broker' | 'brokerRemoved' }
+>;
 
 /** Whether a watch wants this row: its broker has a copy, or is about to get one. */
 export function matchesFilter(row: AssignmentRow, filter: WatchFilter): boolean {
@@ -20,8 +23,8 @@ export function matchesFilter(row: AssignmentRow, filter: WatchFilter): boolean 
  * watcher learns that it lost the row. Every broker is sent, because a copy needs the addresses of the
  * others. The function needs no memory of the watch: each change carries the previous row.
  */
-export function filterChanges(changes: readonly Change[], filter: WatchFilter): WatchedChange[] {
-  return changes.filter((change): change is WatchedChange => {
+export function filterChanges(changes: readonly Change[], filter: WatchFilter): WatchedRowChange[] {
+  return changes.filter((change): change is WatchedRowChange => {
     switch (change.kind) {
       case 'assignment':
         return (

@@ -1,4 +1,3 @@
-export { filterChanges, matchesFilter, type WatchedChange, type WatchFilter } from './filter.ts';
-export { ChangeRing, type RingLimits } from './ring.ts';
-export * from './types.ts';
+export { filterChanges, matchesFilter, type WatchedRowChange, type WatchFilter } from './filter.ts';
+export { ChangeRing, type ChangeFeed, type RingLimits } from './ring.ts';
 export { Replay } from './replay.ts';

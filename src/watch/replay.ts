@@ -1,5 +1,5 @@
 import type { ChangeSet } from '../state/index.ts';
-import type { ChangeFeed } from './types.ts';
+import type { ChangeFeed } from './ring.ts';
 
 /** Short revisions from the past that a watch sends in one turn of the event loop: a few milliseconds. */
 export const REPLAY_PER_TURN = 64;

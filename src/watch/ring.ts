@@ -1,5 +1,4 @@
 import type { ChangeSet, ChangeSink } from '../state/index.ts';
-import type { ChangeFeed } from './types.ts';
 
 /** How many recent changes the ring keeps for watchers that reconnect, in change sets and in rows. */
 export interface RingLimits {
@@ -113,4 +112,18 @@ export class ChangeRing implements ChangeFeed, ChangeSink {
     }
     return low;
   }
+}
+
+/** A feed of recent and new changes. Change sets arrive in revision order, each once. */
+export interface ChangeFeed {
+  /** Subscribers that have seen this revision or a later one can continue without a gap. */
+  readonly floor: number;
+  readonly revision: number;
+  /**
+   * Calls `onChanges` with every change set after `afterRevision`, then with each new one while it is
+   * applied, synchronously and in order. Calls `onLost` once instead if the next changes are no longer
+   * available or a snapshot was installed.
+   * @returns a function that unsubscribes
+   */
+  subscribe(afterRevision: number, onChanges: (set: ChangeSet) => void, onLost: () => void): () => void;
 }

@@ -9,7 +9,7 @@ import {
   type Snapshot,
   type StateMachine,
 } from '../../raft/index.ts';
-import { VirtualClock } from './support/virtual-clock.ts';
+import { VirtualClock } from '../support/fakes/virtual-clock.ts';
 
 /** Takes `turnsOf(index)` calls to finish an entry, and one turn for each chunk of a restore. */
 class SlowMachine implements StateMachine {

@@ -1,8 +1,7 @@
 import { splitShard } from '../../../placement/model/index.ts';
 import type { Command, CommandEnvelope } from '../../command/index.ts';
 import type { ClusterState, HistoryRow, Phrase } from '../../state/index.ts';
-import { cut } from '../cut.ts';
-import { done, type Outcome, type Sliced } from '../outcome.ts';
+import { cut, done, type Outcome, type Sliced } from '../outcome.ts';
 import { FINDS_PER_WRITE } from '../row.ts';
 import type { Applied, Fact, Recorder } from './fact.ts';
 import { RECORDERS } from './recorders.ts';

@@ -7,7 +7,7 @@ import { isOldBrokerIdentity } from '../../upgrade/3a7cf9e/broker-directory.ts';
 const FORMAT_VERSION = 2;
 const STORE_ID_WORDS = 4;
 
-export interface Identity {
+export interface IdentityRecord {
   readonly formatVersion: number;
   readonly clusterId: string;
   readonly broker: string;
@@ -37,10 +37,10 @@ export class StoreIdentity {
   readonly #disk: Disk;
   readonly #file: string;
   readonly #random: Random;
-  #identity: Identity;
+  #identity: IdentityRecord;
   #last: Promise<unknown> = Promise.resolve();
 
-  private constructor(disk: Disk, file: string, random: Random, identity: Identity) {
+  private constructor(disk: Disk, file: string, random: Random, identity: IdentityRecord) {
     this.#disk = disk;
     this.#file = file;
     this.#random = random;
@@ -104,13 +104,13 @@ export class StoreIdentity {
     await this.#replace((was) => ({ ...was, storeId: newStoreId(this.#random), starts: 0 }));
   }
 
-  #replace(change: (was: Identity) => Identity): Promise<Identity> {
+  #replace(change: (was: IdentityRecord) => IdentityRecord): Promise<IdentityRecord> {
     const done = this.#last.then(() => this.#write(change(this.#identity)));
     this.#last = done.catch(() => {});
     return done;
   }
 
-  async #write(next: Identity): Promise<Identity> {
+  async #write(next: IdentityRecord): Promise<IdentityRecord> {
     await this.#disk.replaceFile(this.#file, Buffer.from(JSON.stringify(next)));
     this.#identity = next;
     return next;
@@ -125,10 +125,10 @@ function newStoreId(random: Random): string {
 }
 
 /** @throws `corrupt` or `newer_format`. */
-export function parseIdentity(file: string, data: Uint8Array): Identity {
-  let identity: Partial<Identity>;
+export function parseIdentity(file: string, data: Uint8Array): IdentityRecord {
+  let identity: Partial<IdentityRecord>;
   try {
-    identity = { ...(JSON.parse(Buffer.from(data).toString('utf8')) as Partial<Identity>) };
+    identity = { ...(JSON.parse(Buffer.from(data).toString('utf8')) as Partial<IdentityRecord>) };
   } catch {
     throw new EvenkeelError(
       'corrupt',
@@ -157,7 +157,7 @@ export function parseIdentity(file: string, data: Uint8Array): Identity {
   };
 }
 
-function read(file: string, data: Uint8Array, expected: Owner): Identity {
+function read(file: string, data: Uint8Array, expected: Owner): IdentityRecord {
   const identity = parseIdentity(file, data);
   const { clusterId, broker } = identity;
   if (clusterId === expected.clusterId && broker === expected.id) return identity;

@@ -3,7 +3,7 @@ import type { Disk } from '../../platform/disk/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
 import type { LogPosition } from './log-position.ts';
 import type { DroppedLog } from './record-store.ts';
-import { parseIdentity, type Identity } from './identity.ts';
+import { parseIdentity, type IdentityRecord } from './identity.ts';
 
 /** What a sound data directory of a broker has. */
 export interface BrokerContent {
@@ -22,7 +22,7 @@ export interface BrokerContent {
 
 /** A broker's data directory whose identity was read, and a function that checks all the rest. */
 export interface BrokerInspection {
-  readonly identity: Identity;
+  readonly identity: IdentityRecord;
   /** @throws EvenkeelError like a start of the broker on this directory */
   check(): Promise<BrokerContent>;
 }

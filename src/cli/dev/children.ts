@@ -23,8 +23,9 @@ export class Child {
     this.name = name;
     this.logPath = logPath;
     const [main = ''] = process.argv.slice(1);
-    const leash = new URL(`./leash${import.meta.filename.endsWith('.ts') ? '.ts' : '.js'}`, import.meta.url);
-    const child = spawn(process.execPath, [...process.execArgv, '--import', leash.href, main, ...args], {
+    const extension = import.meta.filename.endsWith('.ts') ? '.ts' : '.js';
+    const preload = new URL(`./exit-with-parent${extension}`, import.meta.url);
+    const child = spawn(process.execPath, [...process.execArgv, '--import', preload.href, main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       // The user's shell may have the credentials of another cluster.
       env: { ...process.env, ...Object.fromEntries(CREDENTIAL_VARIABLES.map((name) => [name, undefined])) },

@@ -1,7 +1,7 @@
 import { painted } from '../framework/output/colour.ts';
 import { printableLines } from '../framework/output/output.ts';
 import { levelsText } from '../commands/placement/command.ts';
-import { countText, type Display, type Frame, type Setting } from './frame.ts';
+import { countText, type Display, type Frame, type Setting } from './screen/frame.ts';
 import { suggestions } from './suggestions.ts';
 
 /** Prints a line for each event, for a pipe or a file. */

@@ -4,9 +4,9 @@ import { EvenkeelError } from '../../errors.ts';
 import type { PlacementStatus } from '../../node/index.ts';
 import type { BrokerItem, MemberRow } from '../../wire/index.ts';
 import { listShards } from '../commands/shard/command.ts';
-import type { Frame } from './frame.ts';
+import type { Frame } from './screen/frame.ts';
 import type { Group } from './group.ts';
-import { MoveCounter } from './moves.ts';
+import { MoveCounter } from './screen/moves.ts';
 import type { Dev } from './start.ts';
 
 /** A cluster that is not level is shown as waiting once nothing has moved for this time, ms. */

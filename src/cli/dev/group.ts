@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { tlsPathsIn } from '../../platform/tls/files.ts';
 import type { SecurityDirectory } from '../commands/security/directory.ts';
 import { Child } from './children.ts';
-import type { DevBroker } from './layout.ts';
+import type { DevBroker } from './topology.ts';
 import type { NodePorts } from './ports.ts';
 
 export const DEV_CLUSTER_ID = 'dev';

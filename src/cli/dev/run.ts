@@ -11,17 +11,17 @@ import { counted, pairsText } from '../framework/output/output.ts';
 import { waitingReasons } from '../framework/wait/reasons.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
-import type { Frame, Setting } from './frame.ts';
+import type { Frame, Setting } from './screen/frame.ts';
 import { Group } from './group.ts';
 import {
   DEFAULT_PORT,
-  keepLayout,
-  keptLayout,
-  newLayout,
-  type Layout,
-  type LayoutOptions,
-} from './layout.ts';
-import { Screen } from './screen.ts';
+  keepTopology,
+  keptTopology,
+  newTopology,
+  type Topology,
+  type TopologyOptions,
+} from './topology.ts';
+import { Screen } from './screen/screen.ts';
 import { credentialExports, prepareSecrets } from './secrets.ts';
 import { sleep, startCluster, type Dev } from './start.ts';
 import { programName } from './suggestions.ts';
@@ -32,7 +32,7 @@ const HOLD_MS = 3_000;
 /** The time limit of one call, long enough for an election. */
 const CALL_TIMEOUT_MS = 15_000;
 
-export interface DevOptions extends LayoutOptions {
+export interface DevOptions extends TopologyOptions {
   readonly dataDir?: string;
   readonly copyRate?: number;
   readonly secure?: boolean;
@@ -57,12 +57,12 @@ export async function runDev(
 ): Promise<number> {
   const { out, note } = environment;
   const { untilLevel = false } = options;
-  const kept = options.dataDir === undefined ? null : await keptLayout(options.dataDir, options);
-  const layout = kept ?? (await newLayout(environment, { cluster: lopsided(), ...options }));
+  const kept = options.dataDir === undefined ? null : await keptTopology(options.dataDir, options);
+  const topology = kept ?? (await newTopology(environment, { cluster: lopsided(), ...options }));
   const dataDirectory = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'evenkeel-dev-')));
-  await keepLayout(dataDirectory, layout);
-  const secrets = await prepareSecrets(dataDirectory, layout, options.secure);
-  const group = new Group({ ports: layout.ports, dataDirectory, copyRate: options.copyRate, secrets });
+  await keepTopology(dataDirectory, topology);
+  const secrets = await prepareSecrets(dataDirectory, topology, options.secure);
+  const group = new Group({ ports: topology.ports, dataDirectory, copyRate: options.copyRate, secrets });
   const credentials = secrets !== null && { ca: secrets.caFile, tokenFile: secrets.tokenFile };
   const connection = await connectionFrom({ endpoints: group.endpoints.join(), ...credentials }, environment);
   const client = new AdminClient({ ...connection, timeoutMs: CALL_TIMEOUT_MS });
@@ -75,13 +75,13 @@ export async function runDev(
   });
   // npm passes Ctrl-C on, so it may come twice. The second must not cut the clean-up short.
   process.on('SIGINT', ignore);
-  const plain = settingOf(environment, layout, group, kept === null && options.port === undefined);
+  const plain = settingOf(environment, topology, group, kept === null && options.port === undefined);
   const setting = { ...plain, exports: [...plain.exports, ...credentialExports(secrets, environment)] };
   const display = environment.terminal
     ? new Screen(environment, setting)
     : new EventLog(out, setting, !untilLevel);
   const ending = new AbortController();
-  const dev = { environment, layout, group, connection, client, display, signal: ending.signal };
+  const dev = { environment, topology, group, connection, client, display, signal: ending.signal };
   let failure: Failure | undefined;
   try {
     failure = await Promise.race([
@@ -115,7 +115,7 @@ function lopsided(): string {
 
 function settingOf(
   environment: CliEnvironment,
-  { ports, brokers }: Layout,
+  { ports, brokers }: Topology,
   group: Group,
   wantsUsualPorts: boolean,
 ): Setting {
@@ -135,7 +135,7 @@ function settingOf(
 
 /** Starts the cluster and shows it. With a time limit it ends once the cluster is level, else never. */
 async function show(dev: Dev, dataDirectory: string, limitMs: number | null, seen: Seen): Promise<Failure> {
-  const { environment, layout, group, client, display } = dev;
+  const { environment, topology, group, client, display } = dev;
   const mustResume = await startCluster(dev);
   const take = await follow(dev);
   if (mustResume) {
@@ -148,7 +148,7 @@ async function show(dev: Dev, dataDirectory: string, limitMs: number | null, see
     // Frames are local reads. After this read, the node that serves them knows of the resume.
     await client.call('placement.policy.get');
   }
-  await keepLayout(dataDirectory, { ...layout, isNew: false });
+  await keepTopology(dataDirectory, { ...topology, isNew: false });
   const beganAtMs = environment.clock.now();
   while (group.nodes.some(({ running }) => running)) {
     const frame = await take();

@@ -5,7 +5,7 @@ import type { CliEnvironment } from '../framework/environment.ts';
 import { shellWord } from '../framework/output/output.ts';
 import type { SecurityDirectory } from '../commands/security/directory.ts';
 import { DEV_CLUSTER_ID } from './group.ts';
-import type { Layout } from './layout.ts';
+import type { Topology } from './topology.ts';
 
 /**
  * Gives each node and broker a new certificate, if that is asked for or the cluster was secured before.
@@ -13,7 +13,7 @@ import type { Layout } from './layout.ts';
  */
 export async function prepareSecrets(
   dataDirectory: string,
-  { ports, brokers }: Layout,
+  { ports, brokers }: Topology,
   isAsked = false,
 ): Promise<SecurityDirectory | null> {
   const path = resolve(dataDirectory, 'secrets');

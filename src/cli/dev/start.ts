@@ -1,13 +1,13 @@
 import { basename } from 'node:path';
 import type { AdminClient } from '../../client/index.ts';
-import type { Connection } from '../framework/connection.ts';
+import type { ClientSettings } from '../framework/connection.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { importCluster, readClusterFile } from '../commands/cluster/import-export.ts';
 import { listShards } from '../commands/shard/command.ts';
 import type { Child } from './children.ts';
-import type { Display } from './frame.ts';
+import type { Display } from './screen/frame.ts';
 import type { Group } from './group.ts';
-import type { Layout } from './layout.ts';
+import type { Topology } from './topology.ts';
 
 const POLL_MS = 100;
 /** After this time a start goes on without what it waits for, and the frames show what is missing. Ms. */
@@ -16,9 +16,9 @@ const PATIENCE_MS = 30_000;
 /** The parts of one run of `dev`. */
 export interface Dev {
   readonly environment: CliEnvironment;
-  readonly layout: Layout;
+  readonly topology: Topology;
   readonly group: Group;
-  readonly connection: Connection;
+  readonly connection: ClientSettings;
   readonly client: AdminClient;
   readonly display: Display;
   /** Aborted when the run ends. */
@@ -37,16 +37,16 @@ export async function sleep({ environment, signal }: Dev, ms: number): Promise<v
  * @returns whether placement is paused only for the start, so that the caller must resume it.
  */
 export async function startCluster(dev: Dev): Promise<boolean> {
-  const { layout, group, client, display } = dev;
+  const { topology, group, client, display } = dev;
   await group.startNodes();
   await waitFor(dev, 'starting', () => lacking(dev, group.nodes, ({ address }) => address !== null));
   if (!group.nodes.some(({ running }) => running)) await group.nodes[0]?.check();
   display.step('waiting for a quorum');
   const { items, leaderId } = await client.call('resource.list');
   display.step(`quorum up: ${leaderId} leads`);
-  const file = layout.isNew ? await readClusterFile(dev.environment, layout.cluster) : null;
+  const file = topology.isNew ? await readClusterFile(dev.environment, topology.cluster) : null;
   if (file !== null && items.length === 0) {
-    display.step(`importing ${basename(layout.cluster)}`);
+    display.step(`importing ${basename(topology.cluster)}`);
     // Paused, so that nothing moves before the brokers run.
     await importCluster(client, { ...file, policy: { ...file.policy, paused: true } }, { overwrite: true });
   } else display.step('the data directory has a cluster already: nothing is imported');
@@ -55,8 +55,8 @@ export async function startCluster(dev: Dev): Promise<boolean> {
 }
 
 async function startBrokers(dev: Dev): Promise<void> {
-  const { layout, group, client } = dev;
-  group.startBrokers(layout.brokers);
+  const { topology, group, client } = dev;
+  group.startBrokers(topology.brokers);
   await waitFor(dev, 'waiting for', async () => {
     // The row of an import or an earlier run says `live` too. Only a registration has the new address.
     const { items } = await client.call('broker.list');
@@ -67,7 +67,7 @@ async function startBrokers(dev: Dev): Promise<void> {
       ({ address }) => address !== null && known.some((one) => one.includes(address)),
     );
   });
-  if (!layout.isNew) return;
+  if (!topology.isNew) return;
   await waitFor(dev, 'opening the shards of', async () => {
     const { items } = await listShards(client, {});
     return [
@@ -78,11 +78,11 @@ async function startBrokers(dev: Dev): Promise<void> {
 
 /** Returns the running processes that are not there yet. A new cluster must not lose any. */
 async function lacking(
-  { layout }: Dev,
+  { topology }: Dev,
   children: readonly Child[],
   isThere: (child: Child) => boolean,
 ): Promise<string[]> {
-  if (layout.isNew) for (const child of children) await child.check();
+  if (topology.isNew) for (const child of children) await child.check();
   return children.filter((child) => child.running && !isThere(child)).map(({ name }) => name);
 }
 

@@ -1,7 +1,7 @@
 import { basename, relative } from 'node:path';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { resourceText } from '../framework/output/output.ts';
-import type { Frame, Setting } from './frame.ts';
+import type { Frame, Setting } from './screen/frame.ts';
 
 /** Returns the words that start this program from the current folder. */
 export function programName({ env }: CliEnvironment): string {

@@ -42,7 +42,7 @@ export const CREDENTIAL_VARIABLES: readonly string[] = [
 export const CLIENT_VARIABLES: readonly string[] = ['EVENKEEL_ENDPOINTS', ...CREDENTIAL_VARIABLES];
 
 /** What every client of a cluster is built from. */
-export type Connection = Omit<AdminClientOptions, 'timeoutMs'>;
+export type ClientSettings = Omit<AdminClientOptions, 'timeoutMs'>;
 type Settings = Profile & { token?: string };
 
 /** Adds the options that a profile can keep. */
@@ -64,7 +64,10 @@ export function addConnectionOptions(command: CliCommand): CliCommand {
  * Reads those options. Flags count first, then the environment, then the profile. `--profile` sets the environment
  * aside. Rejects with `invalid_argument`.
  */
-export async function connectionOf(command: CliCommand, environment: CliEnvironment): Promise<Connection> {
+export async function connectionOf(
+  command: CliCommand,
+  environment: CliEnvironment,
+): Promise<ClientSettings> {
   const { env } = environment;
   warnOfMistypedVariables(environment);
   const flags = command.opts<Profile & { profile?: string }>();
@@ -99,7 +102,7 @@ function merged(first: Settings, second: Settings): Settings {
 export async function connectionFrom(
   settings: Settings,
   { net, clock }: CliEnvironment,
-): Promise<Connection> {
+): Promise<ClientSettings> {
   const given = (settings.endpoints ?? DEFAULT_ENDPOINT)
     .split(',')
     .map((endpoint) => endpoint.trim())

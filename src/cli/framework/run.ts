@@ -3,7 +3,7 @@ import { ERRORS, EvenkeelError } from '../../errors.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { commandsWithVerb, findCommand, formatOf } from './command-line.ts';
 import type { CliCommand } from './command.ts';
-import { errorEnvelope } from './output/envelope.ts';
+import { errorEnvelope } from './output/print.ts';
 import type { CliEnvironment } from './environment.ts';
 import { serialize, shortened } from './output/output.ts';
 

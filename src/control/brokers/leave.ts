@@ -3,7 +3,7 @@ import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
 import { logGiveUp, timedOut } from '../../platform/give-up.ts';
 import type { StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
-import type { ControlLog } from '../control-log.ts';
+import type { ControlLog } from '../options.ts';
 import { firstOf } from '../../platform/text/lists.ts';
 import { recordContact, shutdown } from './session-service.ts';
 

@@ -1,8 +1,7 @@
 import { assignmentRow } from '../../../placement/model/index.ts';
-import type { AssignmentRow, Change, StateView } from '../../state/index.ts';
+import { type AssignmentRow, type Change, type StateView, ShardMap } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { ROWS_PER_MESSAGE, type StatePart } from './messages.ts';
-import { ShardQueue } from './shard-queue.ts';
 
 /**
  * Sends the state, and then its changes, in parts of at most 1,000 rows. It remembers only the ids of rows to send,
@@ -151,5 +150,35 @@ function take(from: Set<string>, atMost: number, each: (key: string) => void): v
     if (left-- <= 0) return;
     from.delete(key);
     each(key);
+  }
+}
+
+/** A queue of up to a million shards, each in it at most once. */
+export class ShardQueue {
+  readonly #waiting = new ShardMap<true>();
+  #shards: string[] = [];
+  #next = 0;
+
+  add(shard: string): void {
+    if (this.#waiting.has(shard)) return;
+    this.#waiting.set(shard, true);
+    this.#shards.push(shard);
+  }
+
+  /** Removes and returns the first shards of the queue. */
+  take(atMost: number): readonly string[] {
+    const taken = this.#shards.slice(this.#next, this.#next + atMost);
+    for (const shard of taken) this.#waiting.delete(shard);
+    this.#next += taken.length;
+    // Cut the taken half off, so that a queue that never empties does not grow. Amortized O(1).
+    if (this.#next * 2 >= this.#shards.length) {
+      this.#shards = this.#shards.slice(this.#next);
+      this.#next = 0;
+    }
+    return taken;
+  }
+
+  clear(): void {
+    this.take(this.#shards.length);
   }
 }

@@ -5,7 +5,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import type { ControlLog } from '../control-log.ts';
+import type { ControlLog } from '../options.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import {
   factsOf,

@@ -1,5 +1,5 @@
 import { orderingOf, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
-import { Words, type Plain } from './words.ts';
+import { RowEncoder, type Plain } from './row-encoder.ts';
 
 export type { Plain };
 
@@ -59,7 +59,7 @@ export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (ro
 }
 
 /** One field of many rows: each value once, and for each row its place among them, from 1. 0: the row lacks the field. */
-export interface Column {
+export interface PackedColumn {
   readonly values: readonly unknown[];
   readonly picks: readonly number[];
 }
@@ -71,7 +71,7 @@ export interface Column {
 export function blockHasherOf(
   table: string,
   fields: FieldTable,
-): (columns: ReadonlyMap<string, Column>, rows: number) => RowHash {
+): (columns: ReadonlyMap<string, PackedColumn>, rows: number) => RowHash {
   const writers = writersOf(fields);
   return (columns, rows) => {
     const block = new BlockHash(rows);
@@ -102,7 +102,7 @@ function writersOf(fields: FieldTable): { key: string; write: (value: unknown) =
 }
 
 /** Shared by all hashes, each of which is made at once. */
-const words = new Words();
+const words = new RowEncoder();
 
 /** A row's words go through two multiply-xor lanes with different odd constants, and murmur3's avalanche. */
 const START = { a: 0x9e3779b9 | 0, b: 0x85ebca6b | 0 };
@@ -128,7 +128,7 @@ class BlockHash {
     for (let at = 0; at < 2 * rows; at++) this.#lanes[at] = at % 2 === 0 ? START.a : START.b;
   }
 
-  mix({ values, picks }: Column, write: (value: unknown) => void): void {
+  mix({ values, picks }: PackedColumn, write: (value: unknown) => void): void {
     words.clear();
     const ends = [0];
     const sizes = [0];

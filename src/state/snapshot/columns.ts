@@ -1,6 +1,6 @@
 import { inOrder, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
 import { asInteger, Fields, Malformed } from '../read/fields.ts';
-import type { Column, Plain } from '../hash/hash.ts';
+import type { PackedColumn, Plain } from '../hash/hash.ts';
 import { fieldReaderOf } from '../read/table.ts';
 
 /** The pick of a row that lacks an optional field. */
@@ -39,7 +39,7 @@ function columnOf(rows: readonly PlainRow[], key: string): { values: Plain[]; pi
 /** The rows of a block, and the columns from which they were made. */
 export interface Block<Row> {
   readonly rows: Row[];
-  readonly columns: ReadonlyMap<string, Column>;
+  readonly columns: ReadonlyMap<string, PackedColumn>;
 }
 
 /** Returns a function that reads and checks a block of `columnWriterOf`. It throws `Malformed`. */
@@ -52,7 +52,7 @@ export function columnReaderOf<T extends FieldTable>(
   const required = fields.filter(({ isOptional }) => !isOptional).map(({ key }) => key);
   return (block, path) => {
     const written = new Fields(block, path);
-    const columns = new Map<string, Column>();
+    const columns = new Map<string, PackedColumn>();
     let length: number | undefined;
     for (const { key, isOptional, read } of fields) {
       if (isOptional && !written.has(key)) continue;
@@ -83,7 +83,11 @@ function checkPicks(
   }
 }
 
-function rowsOf(columns: ReadonlyMap<string, Column>, required: readonly string[], length: number): object[] {
+function rowsOf(
+  columns: ReadonlyMap<string, PackedColumn>,
+  required: readonly string[],
+  length: number,
+): object[] {
   // Copies of one object share its shape, and have the values that all rows share already.
   const first = Object.fromEntries(required.map((key) => [key, columns.get(key)?.values[0]]));
   const rows: Record<string, unknown>[] = [];
@@ -96,7 +100,7 @@ function rowsOf(columns: ReadonlyMap<string, Column>, required: readonly string[
 function fill(
   rows: readonly Record<string, unknown>[],
   key: string,
-  { values, picks }: Column,
+  { values, picks }: PackedColumn,
   present: number,
 ): void {
   for (let i = 0; i < picks.length; i++) {

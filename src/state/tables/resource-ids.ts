@@ -1,5 +1,5 @@
 import { resourceKey, shardKey, splitShard } from '../../../placement/model/index.ts';
-import { PreviousRows } from './previous-rows.ts';
+import { PreviousRows } from '../view/previous-rows.ts';
 import type { AssignmentRow, ResourceRow, StateView } from '../types.ts';
 
 /** The index of the resources whose id is not their key. Without renames it is empty. */

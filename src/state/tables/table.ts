@@ -1,17 +1,11 @@
 import { hashRow, type Plain, type RowHash, type StateHash } from '../hash/hash.ts';
-import { PreviousRows } from './previous-rows.ts';
-import { PreviousShards } from './previous-shards.ts';
+import { PreviousRows, PreviousShards, type FrozenRows } from '../view/previous-rows.ts';
 import { ShardMap, type ShardRows } from './shard-map.ts';
 
 interface Store<Key, Value> {
   get(key: Key): Value | undefined;
   set(key: Key, value: Value): unknown;
   delete(key: Key): unknown;
-}
-
-/** A frozen view of rows. It keeps each old row before the table overwrites it. */
-interface FrozenRows<Key, Row> {
-  keep(key: Key, row: Row | undefined): void;
 }
 
 /** A table of immutable rows that updates the state's hash with every change. */

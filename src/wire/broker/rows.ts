@@ -8,7 +8,7 @@ import {
   type BrokerRow,
   type StateView,
 } from '../../state/index.ts';
-import type { WatchedChange as WatchedRowChange } from '../../watch/index.ts';
+import type { WatchedRowChange } from '../../watch/index.ts';
 
 export function watchedBroker(row: BrokerRow): WatchedBroker {
   const { addresses, labels, storeId } = row;

@@ -5,7 +5,7 @@ import { storeData, wholeSnapshot } from '../../support/snapshot-data.ts';
 import { diskOf } from '../support/core-cluster.ts';
 import { bytes, ListMachine } from '../support/node-cluster.ts';
 import { OneCore, snapshotAt } from '../support/one-core.ts';
-import { VirtualClock } from '../support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 /** Nine entries of two bytes are committed, and none is applied. */
 async function applying(limits: Partial<RaftLimits>) {

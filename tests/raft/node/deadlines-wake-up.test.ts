@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { WakeUp } from '../../../raft/node/deadlines.ts';
-import { VirtualClock } from '../support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 it('a timer moves only to an earlier time, and fires once', async () => {
   const clock = new VirtualClock();

@@ -8,7 +8,7 @@ import { diskOf } from '../support/core-cluster.ts';
 import { bytes, HeldStorage, ListMachine } from '../support/node-cluster.ts';
 import { OneCore, snapshotAt } from '../support/one-core.ts';
 import { flush, Gate, outcomeOf } from '../support/outcome.ts';
-import { VirtualClock } from '../support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 /** A follower with two committed entries. A snapshot is due after each. `calls` has what it did to the data. */
 async function member() {

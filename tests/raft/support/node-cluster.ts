@@ -21,7 +21,7 @@ import {
   type TransportHandler,
 } from '../../../raft/index.ts';
 import { SeededRandom } from './random.ts';
-import { VirtualClock } from './virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 const PART_BYTES = 64;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { cut } from '../../../src/apply/cut.ts';
+import { cut } from '../../../src/apply/outcome.ts';
 
 it.each([
   ['abc', 'abc'],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fileTime, ImportedTimes } from '../../../src/apply/import-times.ts';
+import { fileTime, ImportedTimes } from '../../../src/apply/import.ts';
 import { drained } from '../../support/drained.ts';
 import { assignment, importedBroker, staged } from '../../support/rows.ts';
 

@@ -6,7 +6,7 @@ import type { WatchedAssignment } from '../../../src/protocol/index.ts';
 import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
 import { staged } from '../../support/rows.ts';
 import { outcomeOf } from '../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { shownRow } from '../../support/fakes/scripted-node.ts';
 
 const ROW = shownRow('s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'] });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SendQueue } from '../../../src/broker/send-queue.ts';
 import type { BrokerClient } from '../../../src/client/index.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 function queue(reply: (shards: readonly string[]) => Promise<void> | null) {
   const [clock, client] = [new VirtualClock({ thorough: true }), { isReady: true }];

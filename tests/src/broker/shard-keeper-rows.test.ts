@@ -5,7 +5,7 @@ import { BrokerView, type ViewUpdate } from '../../../src/client/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../../src/protocol/index.ts';
 import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
 import { outcomeOf, ScriptedNet } from '../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 const LED = shownRow('s/0', ['b1', 'b2']);

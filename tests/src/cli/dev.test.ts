@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../../../placement/index.ts';
-import { MoveCounter } from '../../../src/cli/dev/moves.ts';
+import { MoveCounter } from '../../../src/cli/dev/screen/moves.ts';
 import { choosePorts } from '../../../src/cli/dev/ports.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 import { assignment } from '../../support/rows.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { AdminWatch } from '../../../src/client/index.ts';
 import type { Connection, Net } from '../../../src/platform/net/net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { gapsOf, outcomeOf } from '../../support/fakes/scripted-net.ts';
 import { NodeForAdmins } from '../../support/fakes/scripted-node.ts';
 

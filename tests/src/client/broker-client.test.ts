@@ -3,7 +3,7 @@ import { JSON_SUBPROTOCOL } from '../../../src/protocol/messages.ts';
 import { BrokerClient } from '../../../src/client/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import type { Connection, Net } from '../../../src/platform/net/net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 interface Request {
   readonly id: number;

@@ -3,7 +3,7 @@ import { BrokerView } from '../../../src/client/index.ts';
 import { Shutdown } from '../../../src/client/shutdown.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../../src/protocol/index.ts';
 import { gapsOf, Latch, outcomeOf } from '../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { shownBroker, shownRow } from '../../support/fakes/scripted-node.ts';
 
 function stopping() {

@@ -14,7 +14,7 @@ import { EvenkeelError } from '../../../src/errors.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../../src/node/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
 import { decided } from '../../support/rows.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 export const TERM = 3;
 export const NOTHING_LEFT = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };

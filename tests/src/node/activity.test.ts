@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { Activity, reported, timeApply } from '../../../src/node/index.ts';
 import { ListMachine } from '../../raft/support/node-cluster.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 it('work is reported as ok, with the code of its error, or as an internal error', async () => {
   const endings: string[] = [];

@@ -5,7 +5,7 @@ import { LocalNode, serveSnapshot, type Applicant, type PeerCaller } from '../..
 import type { LocalNodeOptions } from '../../../src/node/local-node.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import { groupOf } from '../../raft/support/core-cluster.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 /** Node a, over a Raft node whose state the test sets and whose requests fail. */
 function local() {

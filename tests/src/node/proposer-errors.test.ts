@@ -2,7 +2,7 @@ import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import type { Command } from '../../../src/command/index.ts';
 import { resource } from '../../support/rows.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { Proposer, type ProposerParts } from '../../../src/node/proposer.ts';
 import { Activity } from '../../../src/node/activity.ts';
 import { MAX_STATE_BYTES } from '../../../src/command/limits.ts';

@@ -5,7 +5,7 @@ import { MAX_LABELS_BYTES, MAX_STATE_BYTES } from '../../../src/command/limits.t
 import { SILENT_LEADER_MS } from '../../../src/node/silent-leader.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { assignment, resource } from '../../support/rows.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { Proposer } from '../../../src/node/proposer.ts';
 import { Activity } from '../../../src/node/activity.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SILENT_LEADER_MS, unlessSilent } from '../../../src/node/silent-leader.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 const STEP_MS = SILENT_LEADER_MS / 4;
 

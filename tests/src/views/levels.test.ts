@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { countLevels, countSpreads } from '../../../src/views/levels.ts';
 import { Harness } from '../apply/harness.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countLoads, emptyLoad, ledAloneText } from '../../../src/views/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 it('the load of a broker counts its leaderships, its copies, those out of sync and those it leads alone', async () => {
   const state = new HandState('b1', 'b2', 'b3');

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countBelowMinInSync } from '../../../src/views/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 it('shards below a minInSync of more than one are counted, and the first in order is named', async () => {
   const state = new HandState();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { countReplication, sumReplication } from '../../../src/views/replication.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 import { decided } from '../../support/rows.ts';
 import { Harness } from '../apply/harness.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countRules } from '../../../src/views/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
 function cluster(): HandState {
   const state = new HandState();

@@ -6,7 +6,7 @@ import type {
   ListenOptions,
   Net,
 } from '../../../src/platform/net/net.ts';
-import type { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import type { VirtualClock } from './virtual-clock.ts';
 import { decode, encode } from '../clients/frames.ts';
 
 export type Message = Record<string, unknown>;

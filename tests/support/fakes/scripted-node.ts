@@ -2,7 +2,7 @@ import type { ErrorCode } from '../../../src/errors.ts';
 import type { WatchedAssignment, WatchedBroker } from '../../../src/protocol/index.ts';
 import { assignment, broker } from '../rows.ts';
 import { ScriptedNet, type Message, type ScriptedConnection } from './scripted-net.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from './virtual-clock.ts';
 
 /** Fields that replace those of the usual answer, the code of an error, or no answer. */
 export type Reply = Message | ErrorCode | 'silence';

@@ -8,7 +8,7 @@ import type {
 import { nextConfiguration } from '../../../raft/core/configuration.ts';
 import type { Applicant, ControlNode } from '../../../src/node/index.ts';
 import { groupOf } from '../../raft/support/core-cluster.ts';
-import { VirtualClock } from '../../raft/support/virtual-clock.ts';
+import { VirtualClock } from './virtual-clock.ts';
 import { SILENT_LOGGER, type Logger } from '../../../src/platform/logging/logger.ts';
 import type { Command, ProposeOptions } from '../../../src/command/index.ts';
 

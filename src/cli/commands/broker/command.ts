@@ -33,7 +33,6 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     (await import('./modes.ts')).addModes(noun, environment);
     (await import('./can-stop.ts')).addCanStop(noun, environment);
     (await import('./drain.ts')).addDrain(noun, environment);
-    (await import('./undrain.ts')).addUndrain(noun, environment);
     (await import('./remove.ts')).addRemove(noun, environment);
     (await import('./evict.ts')).addEviction(noun, environment);
     (await import('./run.ts')).addBrokerRun(noun, environment);

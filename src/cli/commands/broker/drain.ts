@@ -8,8 +8,9 @@ import { warnOfPauses } from '../placement/paused.ts';
 import { listShards } from '../shard/command.ts';
 import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
+import { waitUntilLevel } from '../../framework/wait/level.ts';
 
-/** Adds `broker drain`. */
+/** Adds `broker drain` and `broker undrain`. */
 export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
   const command = withWait(noun.command('drain <broker>'), 'it has no copies')
     .description('move everything off a broker and give it nothing new')
@@ -20,6 +21,7 @@ export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
     if (wait === true) await waitUntilEmpty(session, id, 'the drain continues');
     else await warnOfPauses(session);
   });
+  addUndrain(noun, environment);
 }
 
 /** @param afterwards - what an error says about the broker if the wait ends before it is empty. */
@@ -49,4 +51,25 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
 async function drainReasons(client: AdminClient, id: string): Promise<string[]> {
   const onBroker = new Set((await listShards(client, { broker: id })).items.map(({ shard }) => shard));
   return waitingReasons(client, (shard) => onBroker.has(shard));
+}
+
+function addUndrain(noun: CliCommand, environment: CliEnvironment): void {
+  const command = withWait(
+    noun.command('undrain <broker>'),
+    'the broker is live and the cluster is level again',
+  )
+    .description('end a drain, so that the broker gets shards again')
+    .printsNames()
+    .example('broker undrain b2 --wait');
+  clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
+    const { client, done } = session;
+    done(`${id} can get shards again`, await client.call('broker.undrain', { id }), [id]);
+    if (wait !== true) return;
+    await waitUntilLevel(
+      session,
+      id,
+      ({ lifecycle }) => lifecycle === 'live',
+      'the drain has ended all the same',
+    );
+  });
 }

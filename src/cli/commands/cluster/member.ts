@@ -4,7 +4,7 @@ import { clusterCommand, viewCommand, type Session } from '../../framework/clust
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { waitUntil, withWait, type Progress, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitUntil, withWait, type WaitProgress, type WaitOptions } from '../../framework/wait/wait.ts';
 
 export const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
   { name: 'ID', cell: ({ id }) => id },
@@ -159,7 +159,7 @@ function changeAndWait(session: Session, { id, line, change, obstacle, votes }: 
   });
 }
 
-async function catchUpProgress({ client }: Session, id: string, votes: boolean): Promise<Progress> {
+async function catchUpProgress({ client }: Session, id: string, votes: boolean): Promise<WaitProgress> {
   const { members } = await client.call('cluster.status', { consistency: 'local' });
   const member = members.find((each) => each.id === id);
   if (member === undefined) throw new EvenkeelError('not_found', `${id} is no longer a member`);

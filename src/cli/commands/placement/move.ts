@@ -10,7 +10,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 import { clusterCommand, viewCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { waitUntil, withWait, type Progress, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitUntil, withWait, type WaitProgress, type WaitOptions } from '../../framework/wait/wait.ts';
 import { withPause } from './paused.ts';
 import { addCancel } from './stop.ts';
 
@@ -102,7 +102,7 @@ function startedText(started: AdminResult<'move.start'>): string {
 }
 
 /** Rejects with `refused` if the move has ended and the destination does not have the shard. */
-async function moveProgress({ client }: Session, started: AdminResult<'move.start'>): Promise<Progress> {
+async function moveProgress({ client }: Session, started: AdminResult<'move.start'>): Promise<WaitProgress> {
   const { shard, role } = started;
   const to = started.to ?? '';
   const { assignment, decision } = await client.call('shard.show', { shard });

@@ -12,7 +12,7 @@ export interface TargetOptions {
 }
 
 /** One resource by its name, or many by their labels, as the methods take them. */
-export type Target =
+export type ResourceTarget =
   | { readonly kind: ResourceKind; readonly name: string; readonly expectedRevision: number | undefined }
   | {
       readonly kind: ResourceKind | undefined;
@@ -56,7 +56,7 @@ export function withTarget(command: CliCommand): CliCommand {
     .addOption(revisionOption().conflicts(['selector', 'all']));
 }
 
-export function targetOf(command: CliCommand): Target {
+export function targetOf(command: CliCommand): ResourceTarget {
   const { kind, selector, all, expectedRevision } = command.opts<TargetOptions>();
   const [name] = command.args;
   if ([name, selector, all].filter((given) => given !== undefined).length !== 1) {

@@ -1,8 +1,9 @@
 import { EvenkeelError } from '../../../errors.ts';
-import type { Session } from '../cluster-command.ts';
+import type { CliCommand } from '../command.ts';
+import type { CliEnvironment } from '../environment.ts';
 import { hasColour, paint } from './colour.ts';
-import { envelope } from './envelope.ts';
-import { render, type View } from './output.ts';
+import { envelope } from './print.ts';
+import { render, type Format, type View } from './output.ts';
 import { poll } from '../wait/poll.ts';
 
 const POLL_MS = 1_000;
@@ -16,14 +17,22 @@ const CLEAR_BELOW = '\u001b[J';
 const WRAP_OFF = '\u001b[?7l';
 const WRAP_ON = '\u001b[?7h';
 
+/** The part of a `Session` that prints. */
+interface Printer {
+  readonly command: CliCommand;
+  readonly environment: CliEnvironment;
+  readonly format: Format;
+  readonly show: (view: View) => void;
+}
+
 /** Shows the newest view. `trouble` says why it is out of date. */
 type Show = (view: View, trouble: string | null) => void;
 
 /** Shows a view until a signal comes. After the first answer it outlasts elections and restarts of nodes. */
-export async function watchView(session: Session, read: () => Promise<View>): Promise<void> {
-  const { environment, format } = session;
+export async function watchView(printer: Printer, read: () => Promise<View>): Promise<void> {
+  const { environment, format } = printer;
   const isTable = format === 'table' || format === 'wide';
-  const show = environment.terminal && isTable ? redrawing(session) : appending(session);
+  const show = environment.terminal && isTable ? redrawing(printer) : appending(printer);
   let view: View | undefined;
   await poll(environment, { everyMs: POLL_MS }, async (signal) => {
     let trouble: string | null = null;
@@ -38,7 +47,7 @@ export async function watchView(session: Session, read: () => Promise<View>): Pr
   });
 }
 
-function redrawing({ command, environment, format }: Session): Show {
+function redrawing({ command, environment, format }: Printer): Show {
   let clear = CLEAR_SCREEN;
   return (view, trouble) => {
     const all = view.text(format === 'wide').split('\n');
@@ -59,7 +68,7 @@ function redrawing({ command, environment, format }: Session): Show {
 }
 
 /** Prints the view again whenever it has changed. JSON takes one line for each answer. */
-function appending({ command, environment, format, show }: Session): Show {
+function appending({ command, environment, format, show }: Printer): Show {
   let last: string | null = null;
   let lastTrouble: string | null = null;
   return (view, trouble) => {

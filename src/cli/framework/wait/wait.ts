@@ -40,7 +40,7 @@ export function dryRunOption(): Option {
 }
 
 /** How far a wait is. */
-export interface Progress {
+export interface WaitProgress {
   readonly done: boolean;
   /** One line, such as `b2: 1 leader, 2 copies left`. An empty one is not shown. */
   readonly text: string;
@@ -48,8 +48,8 @@ export interface Progress {
   readonly left?: number;
 }
 
-export interface Wait extends Pick<Unfinished, 'until' | 'afterwards'> {
-  check(): Promise<Progress>;
+export interface WaitCondition extends Pick<Unfinished, 'until' | 'afterwards'> {
+  check(): Promise<WaitProgress>;
   /** Returns lines that say why nothing advances. */
   reasons?(): Promise<readonly string[]>;
 }
@@ -60,7 +60,7 @@ export interface Wait extends Pick<Unfinished, 'until' | 'afterwards'> {
  *
  * @throws EvenkeelError `deadline_exceeded` after `--wait-timeout`, `refused` after a signal
  */
-export async function waitUntil({ command, environment }: Session, wait: Wait): Promise<void> {
+export async function waitUntil({ command, environment }: Session, wait: WaitCondition): Promise<void> {
   const { timeout, waitTimeout: limitMs = timeout } = command.opts<WaitOptions & { timeout?: number }>();
   const line = new ProgressLine(environment);
   let last = '';
@@ -100,7 +100,7 @@ function withoutDurations(reason: string): string {
   return reason.replace(/( [\d.]+ (ms|s|m|h|d)\b)+/g, '');
 }
 
-function troubleOf(error: unknown): Progress {
+function troubleOf(error: unknown): WaitProgress {
   if (!(error instanceof EvenkeelError) || !error.retriable) throw error;
   return { done: false, text: `waiting: ${error.message}` };
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Broker } from '../../../../placement/index.ts';
-import { departureFact } from '../../../../src/apply/history/departures.ts';
+import { departureFact } from '../../../../src/apply/history/brokers.ts';
 import { broker } from '../../../support/rows.ts';
 
 it.each<[Partial<Broker>, Partial<Broker>, RegExp]>([

@@ -3,7 +3,7 @@ import { CopySink } from '../../../../src/broker/copy/sink.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
 import { gapsOf, ScriptedNet } from '../../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 const shard = 's/0';
 const HELLO = { type: 'hello', clusterId: 'test', broker: 'b1', incarnation: 3 };

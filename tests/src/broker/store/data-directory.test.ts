@@ -5,7 +5,7 @@ import { recordKey } from '../../../../src/broker/store/record-codec.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { ManualDisk, someRecords } from '../../../support/fakes/manual-disk.ts';
 import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 const random = { nextUint32: () => 10 };
 const open = (disk: ManualDisk) => openBrokerDirectory(disk, 'data', { random, clusterId: 'test', id: 'b1' });

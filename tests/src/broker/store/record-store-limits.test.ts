@@ -3,7 +3,7 @@ import { decodeMeta, encodeRecord, metaKey, recordKey } from '../../../../src/br
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
 import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 async function stored(records: number) {
   const disk = new ManualStore();

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { painted } from '../../../../src/cli/framework/output/colour.ts';
 import { EventLog } from '../../../../src/cli/dev/event-log.ts';
-import type { Frame, Setting } from '../../../../src/cli/dev/frame.ts';
-import { picture } from '../../../../src/cli/dev/picture.ts';
-import { Screen } from '../../../../src/cli/dev/screen.ts';
+import type { Frame, Setting } from '../../../../src/cli/dev/screen/frame.ts';
+import { picture } from '../../../../src/cli/dev/screen/picture.ts';
+import { Screen } from '../../../../src/cli/dev/screen/screen.ts';
 import type { CliEnvironment } from '../../../../src/cli/index.ts';
 
 const setting: Setting = { banner: ['banner'], warnings: [], exports: [], program: 'evenkeel' };

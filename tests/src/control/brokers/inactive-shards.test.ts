@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { InactiveShards } from '../../../../src/control/brokers/inactive-shards.ts';
 import type { AssignmentRow } from '../../../../src/state/index.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { Harness } from '../../apply/harness.ts';
 import { importOf } from '../../apply/harness.ts';
 import { assignment, importedBroker, replicated } from '../../../support/rows.ts';

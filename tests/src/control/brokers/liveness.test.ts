@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { leasedUntil, Liveness } from '../../../../src/control/brokers/liveness.ts';
 import type { BrokerRow } from '../../../../src/state/index.ts';
 import { checkTimings, DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { Harness } from '../../apply/harness.ts';
 import type { Command, Proposed } from '../../../../src/command/index.ts';
 import { heartbeat, register } from '../../../../src/control/brokers/session-service.ts';

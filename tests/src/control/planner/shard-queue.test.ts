@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ShardQueue } from '../../../../src/control/planner/shard-queue.ts';
+import { ShardQueue } from '../../../../src/control/planner/state-feeder.ts';
 
 it('a shard queue returns each shard once, in order, and accepts it again afterwards', () => {
   const queue = new ShardQueue();

@@ -3,7 +3,7 @@ import { WorkerPlanner } from '../../../../src/control/index.ts';
 import { QUIET } from '../../../support/worlds/broker-world.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { outcomeOf } from '../../../support/fakes/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { input } from './fixture.ts';
 import { HandThread } from './hand-thread.ts';
 

@@ -6,7 +6,7 @@ import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
 import { SimProcess, SimWorld } from '../../../../sim/index.ts';
 import { Gate } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { levelsInto } from '../../../support/fakes/scripted-raft.ts';
 import { DiskWatch } from '../../../../src/node/disk/watch.ts';
 

@@ -3,7 +3,7 @@ import { NO_MEMBERS, type Configuration } from '../../../../raft/index.ts';
 import { findGroup, type BootstrapOptions } from '../../../../src/node/members/bootstrap.ts';
 import { groupOf, recordOf } from '../../../raft/support/core-cluster.ts';
 import { flush, outcomeOf } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { MemoryDisk } from '../../../support/fakes/memory-disk.ts';
 
 const THREE = groupOf(['a', 'b', 'c']);

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/node/members/membership.ts';
 import { groupOf, recordOf } from '../../../raft/support/core-cluster.ts';
 import { outcomeOf } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { peerOf, ScriptedLeader } from '../../../support/fakes/scripted-raft.ts';
 import type { MemberChange } from '../../../../src/node/services.ts';
 

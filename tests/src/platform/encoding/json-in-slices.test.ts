@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { jsonInSlices } from '../../../../src/platform/encoding/json-in-slices.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { MAX_ANSWER_BYTES } from '../../../../src/wire/rpc/limits/answer-memory.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 async function written(value: unknown): Promise<{ text: string; turns: number; longest: number }> {
   const clock = new VirtualClock();

@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../../../src/errors.ts';
 import { createWebSocketNet } from '../../../../src/platform/net/websocket-net.ts';
 import { waitingForOwnName } from '../../../../src/platform/net/own-name.ts';
 import { flush } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 test('a listener waits while its name is unknown or has an old address, and tells each reason once', async () => {
   const failures = ['EAI_AGAIN', 'ENOTFOUND', 'ENOTFOUND', 'EADDRNOTAVAIL'];

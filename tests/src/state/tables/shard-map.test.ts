@@ -1,11 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareShards } from '../../../../placement/index.ts';
-import { resourceFields } from '../../../../placement/index.ts';
+import { compareShards, resourceFields } from '../../../../placement/index.ts';
 import { MAX_RESOURCES, MAX_SHARDS } from '../../../../src/command/index.ts';
 import { hashRow, StateHash } from '../../../../src/state/hash/hash.ts';
 import { ShardMap } from '../../../../src/state/tables/shard-map.ts';
-import { ShardSet, SWEEP } from '../../../../src/state/tables/shard-set.ts';
+import { ShardSet, SWEEP } from '../../../../src/state/tables/copy-index.ts';
 import { ShardTable } from '../../../../src/state/tables/table.ts';
 
 const SHARD_NUMBERS = resourceFields.shards.max;

@@ -5,7 +5,7 @@ import { createBrokerSurface } from '../../../../src/wire/index.ts';
 import { HarnessNode } from '../../../support/fakes/admin-node.ts';
 import { openGuard } from '../../../support/fakes/open-guard.ts';
 import { Latch, ScriptedConnection, type Message } from '../../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 /** The surface for brokers of one node, with a leader that accepts everything and a principal that may do all. */
 export function surfaceRig() {

@@ -6,7 +6,7 @@ import { ClusterState, type AssignmentRow, type Change } from '../../../../src/s
 import { ChangeRing } from '../../../../src/watch/index.ts';
 import { BrokerWatch } from '../../../../src/wire/broker/watch.ts';
 import { assignmentRow, broker } from '../../../support/rows.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 const FULL = 64 * 1024 + 1;
 const row = (n: number, owner = 'b1'): AssignmentRow => assignmentRow(`stream:s/${n}`, [owner]);

@@ -5,7 +5,7 @@ import type { BrokerPush } from '../../../../src/protocol/messages.ts';
 import { MAX_WATCHES } from '../../../../src/wire/broker/session.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';
 import { BrokerWatch, PROGRESS_MS } from '../../../../src/wire/broker/watch.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { HarnessNode } from '../../../support/fakes/admin-node.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { assign, createStream } from '../../../support/plans/placed.ts';

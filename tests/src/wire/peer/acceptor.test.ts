@@ -15,7 +15,7 @@ import { encodeMessages, type HelloFrame, type Lane } from '../../../../src/wire
 import { LANE_RULES } from '../../../../src/wire/peer/lanes.ts';
 import { THREE } from '../../../raft/support/one-core.ts';
 import { flush } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { HandConnection, welcomeOf, type SingleFrame } from '../../../support/fakes/hand-net.ts';
 import { helloOf, identityOf } from '../../../support/clients/peer-client.ts';
 import { levelsInto } from '../../../support/fakes/scripted-raft.ts';

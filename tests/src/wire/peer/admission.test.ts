@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { newGroup, type Configuration, type Message } from '../../../../raft/index.ts';
 import { Admission } from '../../../../src/wire/peer/admission.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { helloOf, identityOf } from '../../../support/clients/peer-client.ts';
 
 /** A group in which each member has the directory that `identityOf` gives it, or another one. */

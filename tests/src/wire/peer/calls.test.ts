@@ -3,7 +3,7 @@ import { MAX_CALL_BYTES } from '../../../../src/node/index.ts';
 import { OutgoingCalls } from '../../../../src/wire/peer/calls.ts';
 import type { RequestFrame } from '../../../../src/wire/peer/codec.ts';
 import { outcomeOf } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 function calling() {
   const clock = new VirtualClock();

@@ -5,7 +5,7 @@ import { encodeChunk } from '../../../../src/wire/peer/chunks.ts';
 import { PeerLink, type PeerLinkOptions } from '../../../../src/wire/peer/link.ts';
 import { snapshotAt, THREE } from '../../../raft/support/one-core.ts';
 import { flush, outcomeOf } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import {
   HandNet,
   welcomeOf,

@@ -5,7 +5,7 @@ import { encodeMessages, type HelloFrame } from '../../../../src/wire/peer/codec
 import { MemberNames } from '../../../../src/wire/peer/member-names.ts';
 import { PeerTransport, type PeerTransportOptions } from '../../../../src/wire/peer/transport.ts';
 import { flush } from '../../../raft/support/outcome.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { loggerInto } from '../../../support/certificates.ts';
 import { HandNet, welcomeOf, type HandConnection } from '../../../support/fakes/hand-net.ts';
 import { helloOf, identityOf } from '../../../support/clients/peer-client.ts';

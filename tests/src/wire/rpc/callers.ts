@@ -9,7 +9,7 @@ import { findMethod } from '../../../../src/wire/rpc/registry.ts';
 import { HarnessNode } from '../../../support/fakes/admin-node.ts';
 import type { HandState } from '../../../support/fakes/hand-state.ts';
 import { openGuard } from '../../../support/fakes/open-guard.ts';
-import { VirtualClock } from '../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import type { CallOptions } from '../../../../src/wire/rpc/context.ts';
 
 export function parsed<T = Record<string, unknown>>({ pieces }: Reply): T {

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { onePerTurn } from '../../../../../src/platform/net/limits/one-per-turn.ts';
-import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 
 test('the clock runs one deferred callback per turn, in order', async () => {
   const clock = new VirtualClock();

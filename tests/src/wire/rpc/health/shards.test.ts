@@ -4,7 +4,7 @@ import type { AssignmentRow, BrokerRow } from '../../../../../src/state/index.ts
 import { shardChecks } from '../../../../../src/wire/rpc/health/shards.ts';
 import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { staged } from '../../../../support/rows.ts';
-import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 
 const [S0, S1] = ['stream:s/0', 'stream:s/1'];
 const { nowMs: NOW_MS } = NO_CONCERNS;

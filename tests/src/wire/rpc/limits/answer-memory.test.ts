@@ -6,7 +6,7 @@ import {
   MAX_OUTBOUND_BYTES,
   textOf,
 } from '../../../../../src/wire/rpc/limits/answer-memory.ts';
-import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 
 const SMALL_BYTES = 16 * 1024;
 const ofBytes = (bytes: number): string => 'x'.repeat(bytes - 2);

@@ -5,7 +5,7 @@ import { AnswerMemory, textOf } from '../../../../../src/wire/rpc/limits/answer-
 import { Permit } from '../../../../../src/wire/rpc/limits/permit.ts';
 import { Outbox } from '../../../../../src/wire/rpc/limits/outbox.ts';
 import { READ_WINDOW_MS } from '../../../../../src/wire/rpc/limits/read-pace.ts';
-import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 
 /** A client that has read `read` bytes, and a clock that the test moves. */
 function world() {

@@ -8,7 +8,7 @@ import { noQuota } from '../../../../../src/access/quota.ts';
 import { Semaphore } from '../../../../../src/platform/semaphore.ts';
 import { BrokerWatch, CHANGES_AT_ONCE } from '../../../../../src/wire/broker/watch.ts';
 import { ROWS_PER_NOTIFICATION, WATCH_METHODS } from '../../../../../src/wire/rpc/methods/watch.ts';
-import { VirtualClock } from '../../../../raft/support/virtual-clock.ts';
+import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { assignmentRow } from '../../../../support/rows.ts';
 
 interface Pushed {

@@ -8,7 +8,7 @@ const MAX_UTF8_BYTES = 3;
 const NOT_ASCII = 0xff80ff80 | 0;
 
 /** Spells plain values as 32-bit words for the state's hash. Different values have different words. */
-export class Words {
+export class RowEncoder {
   /** Valid up to `length`. It is replaced when it grows. */
   list = new Int32Array(1_024);
   length = 0;

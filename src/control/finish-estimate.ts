@@ -2,7 +2,7 @@
 const SAMPLES = 32;
 
 /** Estimates when a shrinking number of moves will reach zero. */
-export class Pace {
+export class FinishEstimate {
   #samples: { readonly atMs: number; readonly left: number }[] = [];
 
   /** Notes how many moves are left. If nothing is moving, the time so far says nothing about the pace. */

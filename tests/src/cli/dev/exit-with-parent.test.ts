@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 
-const LEASH = new URL('../../../../src/cli/dev/leash.ts', import.meta.url).href;
-/** Loads the leash only once the parent's end of the channel is closed, and then runs until it is ended. */
+const PRELOAD = new URL('../../../../src/cli/dev/exit-with-parent.ts', import.meta.url).href;
+/** Loads the module only once the parent's end of the channel is closed, and then runs until it is ended. */
 const CHILD = `
-  const begin = () => import(${JSON.stringify(LEASH)}).then(() => setInterval(() => {}, 1_000));
+  const begin = () => import(${JSON.stringify(PRELOAD)}).then(() => setInterval(() => {}, 1_000));
   if (process.connected) process.once('disconnect', begin); else begin();
 `;
 

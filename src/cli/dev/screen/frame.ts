@@ -1,6 +1,6 @@
-import { splitShard, type Levels } from '../../../placement/model/index.ts';
-import type { BrokerItem } from '../../wire/index.ts';
-import type { FinishedMove } from './moves.ts';
+import { splitShard, type Levels } from '../../../../placement/model/index.ts';
+import type { BrokerItem } from '../../../wire/index.ts';
+import type { ShownMove } from './moves.ts';
 
 /** The state of the cluster at one moment. */
 export interface Frame {
@@ -17,7 +17,7 @@ export interface Frame {
   /** Leaderships by resource and broker: at the start, and after the moves in `finished`. */
   readonly before: Levels['leaders'];
   readonly now: Levels['leaders'];
-  readonly finished: readonly FinishedMove[];
+  readonly finished: readonly ShownMove[];
   /** The fewest leadership moves needed from the start; `null` if that cannot be proven. */
   readonly minimum: number | null;
   /** As `evenkeel placement levels` shows them. */

@@ -1,6 +1,6 @@
-import { compareStrings } from '../../../placement/model/index.ts';
-import { paint } from '../framework/output/colour.ts';
-import { resourceText } from '../framework/output/output.ts';
+import { compareStrings } from '../../../../placement/model/index.ts';
+import { paint } from '../../framework/output/colour.ts';
+import { resourceText } from '../../framework/output/output.ts';
 import type { Frame } from './frame.ts';
 
 const GAP = '   ';

@@ -1,9 +1,9 @@
-import { paint, painted, type Tone } from '../framework/output/colour.ts';
-import { counted, resourceText } from '../framework/output/output.ts';
+import { paint, painted, type Tone } from '../../framework/output/colour.ts';
+import { counted, resourceText } from '../../framework/output/output.ts';
 import { countText, type Frame, type Setting } from './frame.ts';
 import { clipped, leaderTable } from './leader-table.ts';
-import type { FinishedMove } from './moves.ts';
-import { suggestions } from './suggestions.ts';
+import type { ShownMove } from './moves.ts';
+import { suggestions } from '../suggestions.ts';
 
 const MAX_MOVES = 15;
 
@@ -125,7 +125,7 @@ function status({ state, brokers, finished: { length: done }, minimum }: Frame):
   }
 }
 
-function moveText({ shard, from, to, reason, led }: FinishedMove): string {
+function moveText({ shard, from, to, reason, led }: ShownMove): string {
   const counts = reason === 'balance' ? `: led ${led[0]} against ${led[1]}` : '';
   return `${resourceText(shard)} ${from} → ${to}, ${reason}${counts}`;
 }

@@ -1,8 +1,8 @@
-import { splitShard, type Assignment, type Levels, type Reason } from '../../../placement/model/index.ts';
-import type { Notification } from '../../client/index.ts';
-import { moveResult } from '../../views/index.ts';
+import { splitShard, type Assignment, type Levels, type Reason } from '../../../../placement/model/index.ts';
+import type { Notification } from '../../../client/index.ts';
+import { moveResult } from '../../../views/index.ts';
 
-export interface FinishedMove {
+export interface ShownMove {
   readonly shard: string;
   readonly from: string;
   readonly to: string;
@@ -16,7 +16,7 @@ export class MoveCounter {
   readonly #rows = new Map<string, Assignment>();
   /** By resource, then by broker. */
   readonly #leaders = new Map<string, Map<string, number>>();
-  readonly finished: FinishedMove[] = [];
+  readonly finished: ShownMove[] = [];
   /** Every change up to this revision was counted. */
   revision: number;
 

@@ -1,8 +1,16 @@
+import { ShardMap, type ShardRows } from '../tables/shard-map.ts';
+
 /**
- * A view of a map as it was before a half-applied entry. It keeps only the rows that the entry has replaced or
- * removed, so reading is O(1). Once readers no longer use this view, they see the whole entry at once.
+ * A table as it was before a half-applied entry. It keeps only the rows that the entry has replaced or removed, so
+ * reading is O(1). Once readers no longer use this view, they see the whole entry at once.
  */
-export class PreviousRows<Key, Row> implements ReadonlyMap<Key, Row> {
+export interface FrozenRows<Key, Row> {
+  /** Call this before a row is written or removed. Only the first call for a key counts. */
+  keep(key: Key, row: Row | undefined): void;
+}
+
+/** The frozen rows of a `Map`. */
+export class PreviousRows<Key, Row> implements FrozenRows<Key, Row>, ReadonlyMap<Key, Row> {
   readonly size: number;
   readonly #now: ReadonlyMap<Key, Row>;
   /** The old row of every key written since; `undefined` if there was none. */
@@ -13,7 +21,6 @@ export class PreviousRows<Key, Row> implements ReadonlyMap<Key, Row> {
     this.size = now.size;
   }
 
-  /** Call this before a row is written or removed. Only the first call for a key counts. */
   keep(key: Key, row: Row | undefined): void {
     if (!this.#before.has(key)) this.#before.set(key, row);
   }
@@ -53,5 +60,35 @@ export class PreviousRows<Key, Row> implements ReadonlyMap<Key, Row> {
 
   forEach(each: (row: Row, key: Key, map: ReadonlyMap<Key, Row>) => void): void {
     for (const [key, row] of this.entries()) each(row, key, this);
+  }
+}
+
+/** The frozen rows of a `ShardMap`. */
+export class PreviousShards<Row> implements FrozenRows<string, Row>, ShardRows<Row> {
+  readonly size: number;
+  readonly #now: ShardMap<Row>;
+  /** The old row of every shard written since; `null` if it had none. */
+  readonly #before = new ShardMap<Row | null>();
+
+  constructor(now: ShardMap<Row>) {
+    this.#now = now;
+    this.size = now.size;
+  }
+
+  keep(shard: string, row: Row | undefined): void {
+    if (!this.#before.has(shard)) this.#before.set(shard, row ?? null);
+  }
+
+  get(shard: string): Row | undefined {
+    const before = this.#before.get(shard);
+    return before === undefined ? this.#now.get(shard) : (before ?? undefined);
+  }
+
+  has(shard: string): boolean {
+    return this.get(shard) !== undefined;
+  }
+
+  list(): Row[] {
+    return this.#now.listBefore(this.#before, this.size);
   }
 }

@@ -27,7 +27,7 @@ export type DevBroker = RowOf<typeof devBrokerFields>;
 const devBroker = inOrder(devBrokerFields);
 
 /** The processes and their ports. The data directory keeps them, so that nodes find each other after a restart. */
-export interface Layout {
+export interface Topology {
   readonly ports: readonly NodePorts[];
   readonly brokers: readonly DevBroker[];
   /** The cluster file to start with. */
@@ -36,22 +36,22 @@ export interface Layout {
   readonly isNew: boolean;
 }
 
-export interface LayoutOptions {
+export interface TopologyOptions {
   readonly nodes?: number;
   readonly brokers?: number;
   readonly cluster?: string;
   readonly port?: number;
 }
 
-const layoutSchema = z.strictObject({
+const topologySchema = z.strictObject({
   ports: z.array(z.strictObject({ client: z.int(), peer: z.int() })).min(1),
   brokers: z.array(rowSchema(devBrokerFields, FILE_VALUES)),
   cluster: z.string(),
   isNew: z.boolean().default(false),
 });
 
-/** Returns the layout of a data directory that was used before, else `null`. */
-export async function keptLayout(directory: string, options: LayoutOptions): Promise<Layout | null> {
+/** Returns the topology of a data directory that was used before, else `null`. */
+export async function keptTopology(directory: string, options: TopologyOptions): Promise<Topology | null> {
   const path = join(directory, LAYOUT_FILE);
   const text = await readFile(path, 'utf8').catch(() => null);
   if (text === null) return null;
@@ -62,24 +62,27 @@ export async function keptLayout(directory: string, options: LayoutOptions): Pro
     const message = `${directory} has a cluster already: start it without ${given.map((key) => `--${key}`).join(', ')}`;
     throw new EvenkeelError('invalid_argument', message);
   }
-  const layout = readLayout(text, path);
-  await checkFree(layout.ports, `the cluster in ${directory} runs already, or another program has its ports`);
-  return layout;
+  const topology = readTopology(text, path);
+  await checkFree(
+    topology.ports,
+    `the cluster in ${directory} runs already, or another program has its ports`,
+  );
+  return topology;
 }
 
-function readLayout(text: string, path: string): Layout {
+function readTopology(text: string, path: string): Topology {
   try {
-    return layoutSchema.parse(JSON.parse(text));
+    return topologySchema.parse(JSON.parse(text));
   } catch {
     throw new EvenkeelError('corrupt', `${path} is damaged: start with another --data-dir`);
   }
 }
 
-/** Returns the layout that the options describe, or throws if one is out of range. */
-export async function newLayout(
+/** Returns the topology that the options describe, or throws if one is out of range. */
+export async function newTopology(
   environment: CliEnvironment,
-  options: LayoutOptions & { readonly cluster: string },
-): Promise<Layout> {
+  options: TopologyOptions & { readonly cluster: string },
+): Promise<Topology> {
   const { cluster } = options;
   const nodes = inRange('--nodes', options.nodes ?? DEFAULT_NODES, MAX_NODES);
   const file = await readClusterFile(environment, cluster);
@@ -87,12 +90,12 @@ export async function newLayout(
   return { ports: await choosePorts(nodes, options.port, DEFAULT_PORT), brokers, cluster, isNew: true };
 }
 
-/** Writes the layout to the data directory. Rejects with `invalid_argument` if that fails. */
-export async function keepLayout(directory: string, layout: Layout): Promise<void> {
+/** Writes the topology to the data directory. Rejects with `invalid_argument` if that fails. */
+export async function keepTopology(directory: string, topology: Topology): Promise<void> {
   try {
     await mkdir(directory, { recursive: true });
     const path = join(directory, LAYOUT_FILE);
-    await writeFile(`${path}.new`, `${JSON.stringify(layout, null, 2)}\n`);
+    await writeFile(`${path}.new`, `${JSON.stringify(topology, null, 2)}\n`);
     await rename(`${path}.new`, path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

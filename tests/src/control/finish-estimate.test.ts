@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Pace } from '../../../src/control/pace.ts';
+import { FinishEstimate } from '../../../src/control/finish-estimate.ts';
 
 it('the time left follows the last moves, without the time in which nothing moved', () => {
-  const pace = new Pace();
+  const pace = new FinishEstimate();
   pace.note({ atMs: 0, left: 100, isMoving: false });
   pace.note({ atMs: 60_000, left: 100, isMoving: false });
   expect(pace.leftMs(60_500)).toBeNull();
@@ -15,7 +15,7 @@ it('the time left follows the last moves, without the time in which nothing move
 });
 
 it('the pace is measured again when more moves are left than before', () => {
-  const pace = new Pace();
+  const pace = new FinishEstimate();
   for (const [atMs, left] of [
     [0, 10],
     [1_000, 9],
@@ -28,7 +28,7 @@ it('the pace is measured again when more moves are left than before', () => {
 });
 
 it('the time left grows while no move finishes, however many passes run', () => {
-  const pace = new Pace();
+  const pace = new FinishEstimate();
   expect(pace.leftMs(0)).toBe(0);
   pace.note({ atMs: 0, left: 3, isMoving: true });
   for (let n = 1; n <= 100; n++) pace.note({ atMs: 10 * n, left: 2, isMoving: true });
@@ -36,7 +36,7 @@ it('the time left grows while no move finishes, however many passes run', () => 
 });
 
 it('a slow move counts for the pace until 32 others have finished', () => {
-  const pace = new Pace();
+  const pace = new FinishEstimate();
   pace.note({ atMs: 0, left: 64, isMoving: true });
   for (let left = 63; left >= 32; left--) pace.note({ atMs: 1_000, left, isMoving: true });
   expect(pace.leftMs(1_000)).toBe(1_000);

@@ -1,7 +1,7 @@
-import type { Timer } from '../../platform/clock.ts';
-import { hasColour, painted } from '../framework/output/colour.ts';
-import type { CliEnvironment } from '../framework/environment.ts';
-import { printableLines } from '../framework/output/output.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import { hasColour, painted } from '../../framework/output/colour.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { printableLines } from '../../framework/output/output.ts';
 import { rewound, type Display, type Frame, type Setting } from './frame.ts';
 import { picture, startPicture } from './picture.ts';
 
