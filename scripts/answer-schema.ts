@@ -19,6 +19,14 @@ const profile = z
 const paused = z.boolean().describe('whether placement is paused');
 const resourceChanges = [answerOf('resources.apply').partial().meta({ id: 'ResourceChanges' })];
 
+const newGroup = z.object({
+  clusterId: z.string(),
+  nodeId: z.string(),
+  address: z.string().describe('its peer address'),
+  revision: count.describe('the revision at which the new group begins'),
+  fromRevision: count.describe('the last revision that it has of the old one'),
+});
+
 const kafkaNotes = z
   .array(z.object({ code: z.string(), detail: z.string(), names: z.array(z.string()) }))
   .describe('what the operator should know; each code is stable');
@@ -39,6 +47,23 @@ const kafkaCost = z.object({
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
+  'backup create': [z.object({ member: z.string(), revision: count, bytes: count })],
+  'backup verify': [
+    z.object({
+      clusterId: z.string(),
+      member: z.string().describe('the member whose state it is'),
+      release: z.string().describe('the release that wrote it'),
+      createdAtMs: count.describe('ms since 1970'),
+      revision: count,
+      brokers: count,
+      resources: count,
+      shards: count,
+      tokens: count,
+      events: count,
+    }),
+  ],
+  restore: [newGroup],
+  recover: [newGroup],
   history: [answerOf('history.list')],
   'broker append': [z.object({ offset: count.describe('the offset of the first new record'), epoch: count })],
   'broker can-stop': [answerOf('broker.canStop')],

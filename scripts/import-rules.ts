@@ -15,7 +15,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   log: 'errors platform raft',
   command: 'errors platform placement state version',
   upgrade: 'errors platform raft placement state log',
-  apply: 'errors raft placement state command upgrade',
+  apply: 'errors raft placement state command upgrade version',
   'cluster-file': 'errors platform placement state command',
   kafka: 'errors platform placement command',
   client: 'errors platform raft placement protocol',
@@ -24,9 +24,10 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   access: 'errors platform raft protocol state command node',
   control: 'errors platform raft placement protocol state watch command node',
   wire: 'errors platform raft placement protocol state watch command node access views cluster-file upgrade version',
+  backup: 'errors platform raft state apply log node upgrade version',
   metrics: 'platform raft state command node access views control placement wire version',
-  cli: 'errors platform raft placement protocol state command apply log node access views cluster-file kafka wire client broker upgrade version',
-  sim: 'errors platform raft placement protocol state command node cluster-file wire log control broker config server',
+  cli: 'errors backup platform raft placement protocol state command apply log node access views cluster-file kafka wire client broker upgrade version',
+  sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control broker config server',
 };
 
 /**

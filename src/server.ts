@@ -30,6 +30,7 @@ import {
   watchDisk,
   type Surfaces,
 } from './node/index.ts';
+import { serveBackups } from './backup/index.ts';
 import type { ServeConfig } from './config.ts';
 import { Control, InlinePlanner, type PlannerHost } from './control/index.ts';
 import type { EvenkeelError } from './errors.ts';
@@ -183,6 +184,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   timeApply(machine, node.activity, clock);
   serveTransfer(node, { raft, clock });
   serveSnapshot(node, raft);
+  stoppers.add(serveBackups(node, machine, clock));
   const membership = {
     node,
     raft,

@@ -18,6 +18,7 @@ import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.t
 import { endModes, overrideBroker, setMode } from './broker-modes.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
+import { resumeShards, takeInventory } from './inventory.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import type { Outcome, Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
@@ -181,6 +182,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'alterResources':
     case 'deleteResources':
     case 'applyResources':
+    case 'takeInventory':
+    case 'resumeShards':
     case 'importCommit':
       return Infinity;
     case 'setPause':
@@ -237,6 +240,8 @@ const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'report',
   'confirm',
   'adoptShard',
+  'takeInventory',
+  'resumeShards',
   'renameResource',
   'importCommit',
 ]);
@@ -306,6 +311,10 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return abandonShard(state, command);
     case 'adoptShard':
       return adoptShard(state, command);
+    case 'takeInventory':
+      return yield* takeInventory(state, command);
+    case 'resumeShards':
+      return yield* resumeShards(state, command);
     case 'importPart':
       return importPart(state, command);
     case 'importCommit':

@@ -15,6 +15,7 @@ import { CopySource } from './copy/source.ts';
 import { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES, serveData } from './data-api.ts';
 import { openBrokerDirectory, storeCountOf, type BrokerDirectory } from './store/data-directory.ts';
 import type { LedShard } from './led-shard.ts';
+import { Catalog } from './store/catalog.ts';
 import { Reporter } from './reporter.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { SyncTimes } from '../platform/disk/sync-times.ts';
@@ -38,6 +39,8 @@ export interface BrokerOptions extends Partial<BrokerSettings> {
   readonly seedRecords: number;
   /** How long a copy that the cluster has taken away stays on disk before it is deleted, ms. A day by default. */
   readonly keepDroppedMs?: number | undefined;
+  /** Deletes the copies that it has set aside for good after a restore. */
+  readonly deleteKept?: boolean | undefined;
   readonly net: Net;
   /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
   readonly controlNet?: Net;
@@ -206,7 +209,7 @@ export class Broker {
         {},
         'the data directory is older than the one this broker last registered with: it copies all its shards again',
       );
-    const client = new BrokerClient({
+    const client: BrokerClient = new BrokerClient({
       net: this.#options.controlNet ?? net,
       clock,
       random,
@@ -214,7 +217,19 @@ export class Broker {
       token: this.#options.token,
       clusterId,
       registration: this.#registration(listener.address),
-      store: storeCountOf(directory),
+      store: storeCountOf(directory, {
+        inventory: () => {
+          keeper.startOver();
+          return catalog.inventory(directory.records);
+        },
+        keep: async (shards) => {
+          log.warn(
+            { shards },
+            'the restored cluster went on without these copies: they are set aside for good',
+          );
+          await Promise.all(shards.map((shard) => directory.records.keepShard(shard)));
+        },
+      }),
       handlers: {
         onRegistered: (incarnation, resumed, revision) => {
           log.info({ incarnation, resumed }, 'registered');
@@ -232,7 +247,7 @@ export class Broker {
           confirmer.beat();
           this.#term = term;
           this.#reportDisk(client);
-          this.#tidy(directory);
+          this.#tidy(directory, catalog);
         },
         onRefused: (error) => {
           // It keeps asking a cluster that went back: health then names it, and it resumes if the newest disks return.
@@ -248,6 +263,7 @@ export class Broker {
           ),
       },
     });
+    const catalog = new Catalog(this.#options.disk, this.#options.dataDir, client.view);
     const keeper = new ShardKeeper({
       self: id,
       clusterId,
@@ -271,11 +287,13 @@ export class Broker {
   }
 
   /** Runs with each heartbeat, so nothing is deleted while the cluster refuses this broker. */
-  #tidy({ records }: BrokerDirectory): void {
+  #tidy({ records }: BrokerDirectory, catalog: Catalog): void {
     if (this.#isTidying) return;
     this.#isTidying = true;
-    const { clock, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
-    Promise.all([records.flushSeen(), records.purge(clock.wallNow() - keepDroppedMs)]).then(
+    const { clock, deleteKept, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
+    const purged = records.purge(clock.wallNow() - keepDroppedMs, deleteKept);
+    // The next heartbeat writes the catalog again.
+    Promise.all([records.flushSeen(), purged, catalog.save().catch(() => {})]).then(
       () => (this.#isTidying = false),
       // A failed write has stopped the broker already.
       () => {},

@@ -31,10 +31,20 @@ export class CopyReporter {
     const { assignments, brokers } = this.#client.view;
     const serves = (id: string): boolean => isServing(brokers.get(id));
     const copies: CopyReportMessage[] = [];
+    let aside: ReadonlySet<string> | undefined;
     for (const { shard, generation, inSync, resourceRevision } of assignments.values()) {
       if (inSync.some(serves)) continue;
       const log = this.#records.get(shard);
-      copies.push({ shard, generation, end: log?.resourceRevision === resourceRevision ? log.end : 0 });
+      const end = log?.resourceRevision === resourceRevision ? log.end : 0;
+      aside ??= new Set(this.#records.dropped.map((each) => `${each.shard} ${each.resourceRevision}`));
+      const setAside = end === 0 && aside.has(`${shard} ${resourceRevision}`);
+      copies.push({
+        shard,
+        generation,
+        end,
+        lastEpoch: log?.epochBefore(end) ?? 0,
+        ...(setAside && { setAside }),
+      });
     }
     return copies;
   }

@@ -78,6 +78,21 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./commands/history/watch.ts')).defineWatch,
   },
   {
+    name: 'backup',
+    summary: 'write or check a backup of the whole state',
+    load: async () => (await import('./commands/backup/backup.ts')).defineBackup,
+  },
+  {
+    name: 'restore',
+    summary: 'make the first node of a new quorum from a backup',
+    load: async () => (await import('./commands/backup/restore.ts')).defineRestore,
+  },
+  {
+    name: 'recover',
+    summary: 'make the last node of a lost quorum the first of a new one',
+    load: async () => (await import('./commands/backup/restore.ts')).defineRecover,
+  },
+  {
     name: 'export',
     summary: 'print the cluster as a cluster file',
     load: async () => (await import('./commands/cluster/import-export.ts')).defineExport,

@@ -9,6 +9,7 @@ import {
   type BrokerPush,
   type CopyReportMessage,
   type HistoryPosition,
+  type Inventory,
   type ShardReportMessage,
 } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
@@ -18,6 +19,7 @@ import { CLOSE } from '../platform/net/close-codes.ts';
 import { BrokerConnection } from './broker-connection.ts';
 import type { BrokerClientOptions } from './broker-client-options.ts';
 import { BrokerView } from './broker-view.ts';
+import { inventoryParts } from './inventory.ts';
 import { Lease } from './lease.ts';
 import { readToken } from './token-source.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
@@ -293,7 +295,11 @@ export class BrokerClient {
     await connection.request('watch', { filter, ...from }, REQUEST_TIMEOUT_MS);
   }
 
-  async #register(connection: BrokerConnection): Promise<BrokerAnswers['register'] | undefined> {
+  /** @param inventoryFor the lineage of the restored cluster that has just got the whole inventory */
+  async #register(
+    connection: BrokerConnection,
+    inventoryFor?: number,
+  ): Promise<BrokerAnswers['register'] | undefined> {
     const { clusterId, registration, store, handlers } = this.#options;
     const resumes = this.#incarnation;
     if (resumes === null && this.#lease.isGivenUp) throw new Error('a closing broker does not register');
@@ -307,6 +313,7 @@ export class BrokerClient {
       broker,
       ...(resumes !== null && { incarnation: resumes }),
       ...(this.#seen !== null && { seen: this.#seen }),
+      ...(inventoryFor !== undefined && { inventoryFor }),
       ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
     };
     const sentAtMs = resumes === null ? this.#unanswered.sent() : null;
@@ -318,6 +325,13 @@ export class BrokerClient {
       const isRefused = error instanceof EvenkeelError && !error.retriable;
       if (sentAtMs !== null && isRefused) this.#unanswered.answered(sentAtMs);
       if (resumes === null && (code === 'evicted' || code === 'wrong_cluster')) await store?.takeBack();
+      const restored = inventoryFor === undefined ? restoredLineage(error) : null;
+      if (restored !== null && store?.inventory !== undefined && this.#connection === connection) {
+        this.#incarnation = null;
+        this.#lease.end();
+        await this.#sendInventory(connection, await store.inventory(), lineage);
+        return this.#register(connection, restored);
+      }
       if (resumes === null && code === 'broker_connected') {
         await store?.takeBack();
         // Before the first registration, the id may belong to the previous process. Without a store id, the other
@@ -349,6 +363,19 @@ export class BrokerClient {
     this.#heartbeatMs = answer.heartbeatMs;
     handlers.onRegistered?.(answer.incarnation, resumes !== null, answer.revision);
     return answer;
+  }
+
+  async #sendInventory(
+    connection: BrokerConnection,
+    inventory: Inventory,
+    lineage: number | null,
+  ): Promise<void> {
+    const { registration, store } = this.#options;
+    const whose = { broker: registration.id, storeId: store?.storeId, lineage };
+    for (const part of inventoryParts(inventory)) {
+      const { keep } = await connection.request('inventory', { ...whose, ...part }, REQUEST_TIMEOUT_MS);
+      if (keep.length > 0) await store?.keep?.(keep);
+    }
   }
 
   /** A recovery has taken the store over, and its revisions have nothing to do with those seen before. */
@@ -439,4 +466,10 @@ export class BrokerClient {
     this.#timer = null;
     this.#heartbeats?.stop();
   }
+}
+
+/** Returns the lineage of the cluster if it refuses a registration because it was restored, and wants an inventory. */
+function restoredLineage(error: unknown): number | null {
+  if (!(error instanceof EvenkeelError) || error.data['reason'] !== 'restored') return null;
+  return Number(error.data['lineage']);
 }

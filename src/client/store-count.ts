@@ -1,4 +1,4 @@
-import type { HistoryPosition } from '../protocol/index.ts';
+import type { HistoryPosition, Inventory } from '../protocol/index.ts';
 
 /**
  * Proves that a broker that registers again still has its records: the store's id, and a count of its registrations. The broker
@@ -29,4 +29,8 @@ export interface StoreCount {
   see?(position: HistoryPosition): void;
   /** Whether the store has any record. Without a lineage, only a cluster that knows the store accepts one that has. */
   readonly hasRecords?: boolean;
+  /** Returns what the store has. A cluster that was restored from a backup accepts the store only with that. */
+  inventory?(): Promise<Inventory>;
+  /** Sets these copies aside for good, and resolves once that is synced. They may have records that their shards lack. */
+  keep?(shards: readonly string[]): Promise<void>;
 }

@@ -102,6 +102,24 @@ export interface Selection extends RowOf<typeof selection.of> {}
 const unchangedSince = { ...counter, nullable: true } as const;
 const newResource = { type: 'record', of: newResourceFields } as const;
 
+const inventoryResourceFields = {
+  id: text,
+  name: { ...text, optional: true },
+  resourceRevision: counter,
+  shards: counter,
+  replicationFactor: counter,
+  minInSync: { ...counter, optional: true },
+} as const satisfies FieldTable;
+
+const resumedFields = {
+  shard,
+  expectedGeneration: counter,
+  replicas: { type: 'list', of: broker },
+  inSync: { type: 'list', of: broker },
+  /** How many the leader has, for people. */
+  records: counter,
+} as const satisfies FieldTable;
+
 /** Every command of the log, with its fields. Commands carry decisions: applying only validates and writes them. */
 export const COMMANDS = {
   registerBroker: {
@@ -205,6 +223,20 @@ export const COMMANDS = {
     /** What is lost, for people. */
     loss: text,
   }),
+  /** One part of what a broker has from before a restore (`Inventory`). */
+  takeInventory: since(2, {
+    broker,
+    /** It has returned without its records. */
+    isEmpty: flag,
+    brokers: { type: 'list', of: broker },
+    resources: { type: 'list', of: { type: 'record', of: inventoryResourceFields } },
+    copies: {
+      type: 'list',
+      of: { type: 'record', of: { shard, resourceRevision: counter, lastEpoch: counter } },
+    },
+  }),
+  /** Ends the wait of shards after a restore. The first of `inSync` leads. */
+  resumeShards: since(2, { shards: { type: 'list', of: { type: 'record', of: resumedFields } } }),
   importPart: {
     importId: text,
     part: counter,

@@ -20,9 +20,10 @@ import {
 } from '../../placement/model/index.ts';
 import { fieldLimitProblem, reasonProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
-import { idProblem, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';
+import { idProblem, parseResource, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';
 import { rulesProblem } from './placement-rules.ts';
 import { invalid, over, type Problem } from './problem.ts';
+import { MAX_INVENTORY_ITEMS } from './restore.ts';
 import { selectorProblem } from './selector.ts';
 import { pauseProblem } from './stops.ts';
 import type { Command, Selection } from './types.ts';
@@ -69,6 +70,10 @@ export function commandProblem(command: Command): Problem | null {
     case 'abandonShard':
     case 'adoptShard':
       return parseShard(command.shard) === null ? invalid(notAShard(command.shard)) : null;
+    case 'takeInventory':
+      return inventoryProblem(command);
+    case 'resumeShards':
+      return tooMany('shards to resume', command.shards.length, MAX_INVENTORY_ITEMS);
     case 'importPart':
       return importPartProblem(command);
     case 'importCommit':
@@ -253,6 +258,23 @@ function selectionProblem(selection: Selection | null): Problem | null {
 }
 
 /** Checks the rows one by one. The commit checks them together. */
+function inventoryProblem(part: Extract<Command, { type: 'takeInventory' }>): Problem | null {
+  const { broker, brokers, resources, copies } = part;
+  const longest = Math.max(brokers.length, resources.length, copies.length);
+  return (
+    tooMany('items in a list of an inventory', longest, MAX_INVENTORY_ITEMS) ??
+    firstProblem([broker, ...brokers], (id) => wrap(idProblem('broker id', id))) ??
+    firstProblem(resources, ({ id }) =>
+      parseResource(id.replace(/@\d{1,9}$/, '')) === null
+        ? invalid(`${quote(id)} is not the id of a resource`)
+        : null,
+    ) ??
+    firstProblem(copies, ({ shard, lastEpoch }) =>
+      lastEpoch > limits.MAX_KEPT_COUNTER ? invalid(`${quote(shard)}: epoch ${lastEpoch} is too high`) : null,
+    )
+  );
+}
+
 function importPartProblem(part: Extract<Command, { type: 'importPart' }>): Problem | null {
   return (
     tooMany('part number of an import', part.part, limits.MAX_IMPORT_PARTS - 1) ??

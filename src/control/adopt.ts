@@ -26,6 +26,11 @@ export async function adopt(
   // The last leader must have no lease any more, as for an abandonment.
   const refused = await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);
+  if (leaderTerm.nowMs() < leaderTerm.oldLeasesEndMs)
+    throw new EvenkeelError(
+      'unavailable',
+      'a broker may still serve on a lease from before the restore; retry',
+    );
   const copies = leaderTerm.reports.copies(row);
   const leaderRecords = leaderTerm.reports.offsets(shard)?.leaderOffset ?? null;
   const loss = lossText(row, from, copies, leaderRecords);

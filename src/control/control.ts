@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../errors.ts';
-import { disconnected, heartbeat, register, shutdown } from './brokers/session-service.ts';
+import { disconnected, heartbeat, inventory, register, shutdown } from './brokers/session-service.ts';
 import { leave } from './brokers/leave.ts';
 import { newPassStats, type LastPlan, type PassStats } from './passes.ts';
 import { serveOperators } from './operator-service.ts';
@@ -98,6 +98,7 @@ export class Control {
     const { node, timings } = this.#options;
     const { state } = node;
     node.serve('broker.register', (params) => register(this.leaderTerm(), state, timings, params));
+    node.serve('broker.inventory', (params) => inventory(this.leaderTerm(), state, params));
     node.serve('broker.heartbeat', (params) => heartbeat(this.leaderTerm(), state, timings, params));
     node.serve('broker.report', (params) => report(this.leaderTerm(), state, params));
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));

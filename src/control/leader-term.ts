@@ -13,6 +13,7 @@ import { ReportBook } from './brokers/reports.ts';
 import { RestartLoops } from './brokers/restart-loops.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
+import { oldLeasesEndMs, Recovery } from './brokers/recovery.ts';
 import { RefusedBrokers } from './brokers/refused-brokers.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
 
@@ -41,6 +42,7 @@ export class LeaderTerm {
   readonly failover: Failover;
   readonly inactive: InactiveShards;
   readonly unresponsive: Unresponsive;
+  readonly recovery: Recovery;
   /** Shards with a move in flight. */
   readonly moving = new Map<string, AssignmentRow>();
   /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
@@ -60,6 +62,7 @@ export class LeaderTerm {
     this.term = term;
     this.liveness = new Liveness(clock, timings);
     this.#restartLoops = new RestartLoops(timings);
+    this.recovery = new Recovery(node.state);
     this.inactive = new InactiveShards(clock);
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
@@ -98,6 +101,11 @@ export class LeaderTerm {
   /** Cluster time in whole ms, as rows store it. */
   nowMs(): number {
     return Math.floor(this.#options.node.clusterTimeMs());
+  }
+
+  /** Until when a broker may serve on a lease from before a restore, cluster time in ms. */
+  get oldLeasesEndMs(): number {
+    return oldLeasesEndMs(this.#options.node.state, this.#options.timings);
   }
 
   start(): void {

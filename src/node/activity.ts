@@ -27,6 +27,8 @@ export interface OpenWatch {
 /** The parts of a node report their work here, and the metrics listen. Nothing is decided by it. */
 export class Activity extends EventEmitter<Events> {
   readonly watches = new Set<OpenWatch>();
+  /** When this process last sent the end of a backup, ms since 1970; 0 if it never did. */
+  lastBackupAtMs = 0;
 }
 
 /** Reports how some work ends. Returns the same promise, so that its caller continues in the same turn. */

@@ -1,5 +1,5 @@
 import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/model/index.ts';
-import type { CopyReportMessage, HistoryPosition, ShardResult } from '../protocol/index.ts';
+import type { CopyReportMessage, HistoryPosition, Inventory, ShardResult } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
 export interface SessionRef {
@@ -26,6 +26,15 @@ export interface RegisterParams {
   readonly seen?: HistoryPosition;
   /** Whether its store has records. Absent: it does not say. */
   readonly hasRecords?: boolean;
+  /** The lineage of the restored cluster to which it has just sent its whole inventory. */
+  readonly inventoryFor?: number;
+}
+
+/** One part of an inventory, and the store that it is of. */
+export interface InventoryParams extends Inventory {
+  readonly broker: string;
+  readonly storeId: string;
+  readonly lineage: number | null;
 }
 
 /** A broker that was refused because the cluster does not know its records. */
@@ -97,6 +106,7 @@ export interface LeaveAnswer {
 /** The services that broker sessions call on the Raft leader. */
 export interface BrokerServices {
   'broker.register': (params: RegisterParams) => Promise<RegisterAnswer>;
+  'broker.inventory': (params: InventoryParams) => Promise<{ readonly keep: readonly string[] }>;
   'broker.heartbeat': (params: SessionParams) => Promise<HeartbeatAnswer>;
   'broker.report': (params: ReportParams) => Promise<ShardResults>;
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;

@@ -99,6 +99,35 @@ export interface CopyReportMessage {
   readonly generation: number;
   /** The offset after its last record. */
   readonly end: number;
+  /** The epoch of that record. A restored cluster compares copies by it. */
+  readonly lastEpoch?: number;
+  /** The copy is empty, but the broker has set an earlier one aside. */
+  readonly setAside?: true;
+}
+
+/** What a broker knows of one creation of a resource. The counts are the least that its shards show. */
+export interface InventoryResource {
+  /** The key in the ids of its shards, such as `stream:orders`. */
+  readonly id: string;
+  /** Its present key, if that differs. */
+  readonly name?: string;
+  readonly resourceRevision: number;
+  readonly shards: number;
+  readonly replicationFactor: number;
+  readonly minInSync?: number;
+}
+
+/** What a broker has from before a restore of its cluster. */
+export interface Inventory {
+  /** The brokers that it knew, apart from those that had left. */
+  readonly brokers: readonly string[];
+  readonly resources: readonly InventoryResource[];
+  /** `lastEpoch` is 0 for an empty copy. */
+  readonly copies: readonly {
+    readonly shard: string;
+    readonly resourceRevision: number;
+    readonly lastEpoch: number;
+  }[];
 }
 
 /** The result for one shard of a `report` or `confirm`. */
@@ -119,6 +148,8 @@ export interface BrokerAnswers {
     readonly revision: number;
   };
   readonly lastStart: { readonly starts: number };
+  /** `keep`: the copies that come too late to be compared. The broker sets them aside, and never deletes them. */
+  readonly inventory: { readonly keep: readonly string[] };
   readonly heartbeat: { readonly lifecycle: Lifecycle; readonly leaseMs: number; readonly term: number };
   readonly watch: { readonly watchId: number; readonly revision: number };
   readonly unwatch: Readonly<Record<string, never>>;

@@ -78,11 +78,26 @@ export const importedResourceFields = {
 
 export interface ImportedResource extends RowOf<typeof importedResourceFields> {}
 
+/** The last restore of the cluster, from a backup or from one node. */
+const restoreFields = {
+  lineage: { type: 'counter', meaning: 'the lineage of the cluster that it replaced' },
+  knownUpTo: { type: 'counter', meaning: 'the backup knew every resource up to this `createdRevision`' },
+  floor: {
+    type: 'counter',
+    meaning: 'the counters of the old cluster are below this, and the new ones begin here',
+  },
+  atMs: { type: 'counter', meaning: 'cluster time' },
+  lost: { type: 'list', of: { type: 'id' }, meaning: 'the brokers that have returned without their records' },
+} as const satisfies FieldTable;
+
+export interface Restore extends RowOf<typeof restoreFields> {}
+
 /** What tells this cluster from an earlier or later one with the same cluster id. */
 export const originFields = {
   lineage: { type: 'counter', optional: true, meaning: 'chosen at the first registration; brokers store it' },
   recovers: { type: 'counter', optional: true, meaning: 'the lineage whose stores an import has taken over' },
   createdFloor: { type: 'counter', optional: true, meaning: 'the highest imported `createdRevision`' },
+  restore: { type: 'record', of: restoreFields, optional: true, meaning: 'its last restore' },
 } as const satisfies FieldTable;
 
 export interface Origin extends RowOf<typeof originFields> {}

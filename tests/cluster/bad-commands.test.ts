@@ -138,6 +138,10 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['profile list p', 2, /too many arguments/],
   ['profile set p/q', 3, /profile "p\/q" must/],
   ['profile use p', 3, /no profile named p;/],
+  ['backup create missing/file', 3, /cannot write missing.file: its directory does not exist/],
+  ['backup verify missing', 3, /no such file: missing \(not_found\)/],
+  ['restore missing --data-dir new', 3, /no such file: missing \(not_found\)/],
+  ['recover --data-dir missing', 3, /missing is not the data directory of a node/],
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
   ['broker list b1', 2, /too many arguments/],
   ['broker undrain', 2, /missing required argument 'broker'/],
@@ -188,6 +192,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
 const TAKEN: Readonly<Record<string, readonly string[]>> = {
   '*': ['endpoints'],
   dev: ['data-dir'],
+  export: ['out'],
   'broker run': ['id', 'cluster-id', 'data-dir', 'listen', 'zone', 'label'],
 };
 
@@ -209,7 +214,8 @@ function spoiled(path: string, command: Command): string[][] {
     if (!option.required) lines.push([...words, ...given, ...rest, `--${name}=${LONG}`]);
     else for (const value of values) lines.push([...words, ...given, ...rest, `--${name}`, value]);
   }
-  if (given.length === 0) return lines;
+  // Any name will do for a new file.
+  if (given.length === 0 || path === 'backup create') return lines;
   const complete = needed.flatMap(({ long }) => [long ?? '', 'good.json']);
   return [...lines, ...values.map((value) => [...words, ...given.map(() => value), ...complete])];
 }
@@ -243,7 +249,7 @@ describe('an invalid command', () => {
     '%s',
     async (_, line, code, says) => {
       const alone =
-        /^(plan|completion|dev|doctor|broker run|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
+        /^(plan|completion|dev|doctor|backup verify|restore|recover|broker run|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
           line,
         );
       const args = [...line.split(' '), ...(alone ? [] : ['--endpoints', cluster.endpoints])];

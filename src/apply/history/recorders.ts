@@ -1,5 +1,6 @@
 import type { Command } from '../../command/index.ts';
 import type { Recorder } from './fact.ts';
+import { inventoryFacts, resumeFacts } from './restore.ts';
 import { renameFacts, rowChanges } from './rows.ts';
 import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
 
@@ -45,6 +46,8 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   adoptShard: ({ command: { shard, broker, loss } }) => [
     { event: 'shard_adopted', shard, brokers: [broker], detail: ['given', loss] },
   ],
+  takeInventory: inventoryFacts,
+  resumeShards: resumeFacts,
   importCommit: ({ state: { brokers, resources, assignments } }) => [
     {
       event: 'imported',

@@ -53,8 +53,12 @@ export async function openBrokerDirectory(
 }
 
 /** Returns what the cluster needs to know about a directory. A position counts only in the lineage that it came from. */
-export function storeCountOf({ identity, records }: BrokerDirectory): StoreCount {
+export function storeCountOf(
+  { identity, records }: BrokerDirectory,
+  restoring: Pick<StoreCount, 'inventory' | 'keep'> = {},
+): StoreCount {
   return {
+    ...restoring,
     get storeId() {
       return identity.storeId;
     },

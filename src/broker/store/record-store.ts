@@ -25,6 +25,9 @@ const CHECKED_PER_READ = 64;
 /** The most operations in one synced write. */
 const MAX_BATCH_OPERATIONS = 4_096;
 
+/** The `droppedAtMs` of a log that no age makes due for deletion: the last moment that a date can name. */
+const KEPT_FOR_GOOD = 8.64e15;
+
 /** A log that the broker no longer serves or copies, and has not deleted yet. */
 export interface DroppedLog extends LogPosition {
   readonly shard: string;
@@ -163,6 +166,13 @@ export class RecordStore {
     await log.drop();
   }
 
+  /** Sets the shard's log aside for good. */
+  async keepShard(shard: string): Promise<void> {
+    const log = this.#logs.get(shard);
+    this.#logs.delete(shard);
+    await log?.drop(KEPT_FOR_GOOD);
+  }
+
   /**
    * Takes the shard's log that was set aside last back into use, unless the shard has a log with records.
    *
@@ -184,10 +194,11 @@ export class RecordStore {
     return true;
   }
 
-  /** Deletes the logs that were set aside at or before that time, ms since 1970. */
-  async purge(untilMs: number): Promise<void> {
+  /** Deletes the logs that were set aside at or before that time, ms since 1970, and with `deleteKept` those kept for good. */
+  async purge(untilMs: number, deleteKept = false): Promise<void> {
     for (const meta of this.#dropped.values()) {
-      if (meta.dropped.atMs > untilMs) return;
+      const { atMs } = meta.dropped;
+      if (atMs === KEPT_FOR_GOOD ? !deleteKept : atMs > untilMs) continue;
       this.#dropped.delete(meta.id);
       // The description goes first: after a crash, a log that has lost some records must not come back into use.
       await this.#write([{ type: 'delete', key: metaKey(meta.id) }]);
@@ -207,7 +218,7 @@ export class RecordStore {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
         fail: (error) => this.#fail(error),
-        setAside: (old) => this.#setAside(old),
+        setAside: (old, atMs) => this.#setAside(old, atMs),
       },
       meta,
     );
@@ -216,13 +227,13 @@ export class RecordStore {
   }
 
   /** Returns the description of an empty log that can take the place of this one. */
-  async #setAside(meta: ShardMeta): Promise<ShardMeta> {
+  async #setAside(meta: ShardMeta, atMs = Math.floor(this.wallNow())): Promise<ShardMeta> {
     const { id, shard, resourceRevision, end } = meta;
     if (end === 0) {
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
       return meta;
     }
-    const aside = { ...meta, shard: `dropped:${id}`, dropped: { shard, atMs: Math.floor(this.wallNow()) } };
+    const aside = { ...meta, shard: `dropped:${id}`, dropped: { shard, atMs } };
     await this.#write([{ type: 'put', key: metaKey(id), value: encodeMeta(aside) }]);
     this.#dropped.set(id, aside);
     return { id: ++this.#lastId, shard, resourceRevision, end: 0, epochs: [] };
@@ -317,7 +328,7 @@ interface Access {
   readonly write: KeyValueStore['write'];
   /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
   readonly fail: (error: unknown) => Error;
-  readonly setAside: (meta: ShardMeta) => Promise<ShardMeta>;
+  readonly setAside: (meta: ShardMeta, atMs?: number) => Promise<ShardMeta>;
 }
 
 /** One shard's records. Changes run one after the other. */
@@ -413,10 +424,10 @@ export class ShardLog {
   }
 
   /** Sets the log aside. Later calls reject. */
-  drop(): Promise<void> {
+  drop(atMs?: number): Promise<void> {
     return this.#inTurn(async () => {
       this.#isDropped = true;
-      await this.#setAside();
+      await this.#setAside(atMs);
     });
   }
 
@@ -467,9 +478,9 @@ export class ShardLog {
     await deleteRecords(this.#store.write, id, end, before);
   }
 
-  async #setAside(): Promise<void> {
+  async #setAside(atMs?: number): Promise<void> {
     this.#truncations++;
-    this.#meta = await this.#store.setAside(this.#meta);
+    this.#meta = await this.#store.setAside(this.#meta, atMs);
   }
 
   #inTurn<T>(run: () => Promise<T>): Promise<T> {

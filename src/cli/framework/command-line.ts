@@ -25,7 +25,10 @@ export async function findCommand(program: CliCommand, args: readonly string[]):
       command = child;
       await command.load();
     } else if (word === 'help') options.push('--help');
-    else if (!word.startsWith('-')) return { command, rest: [word] };
+    else if (command.defaultVerb !== null && !/^-./.test(word)) {
+      command = command.defaultVerb;
+      words.unshift(word);
+    } else if (!word.startsWith('-')) return { command, rest: [word] };
     else options.push(word, ...words.splice(0, (await takesValue(command, word)) ? 1 : 0));
   }
   await command.loadAll();

@@ -19,7 +19,7 @@ export interface CliEnvironment {
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Prints data to standard output. */
-  readonly out: (text: string) => void;
+  readonly out: (data: string | Uint8Array) => void;
   /** Prints messages to standard error. Control characters are escaped. */
   readonly note: (text: string) => void;
   /** Whether `out` is a terminal. */

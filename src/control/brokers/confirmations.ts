@@ -1,3 +1,4 @@
+import { waitsForDisks } from '../../command/index.ts';
 import type { AssignmentRow, Served, StateView } from '../../state/index.ts';
 
 /** The most shards that `overdue` returns. */
@@ -25,8 +26,9 @@ export class Confirmations {
   }
 
   /** @param restarted only the leader's process is new, so its time goes on */
-  note({ shard, state, epoch }: AssignmentRow, nowMs: number, { restarted } = { restarted: false }): void {
-    if (state !== 'assigning') {
+  note(row: AssignmentRow, nowMs: number, { restarted } = { restarted: false }): void {
+    const { shard, state, epoch } = row;
+    if (state !== 'assigning' || waitsForDisks(row)) {
       this.#awaited.delete(shard);
       return;
     }

@@ -1,4 +1,4 @@
-import { MAX_BROKERS } from '../../command/index.ts';
+import { isAwaited, MAX_BROKERS } from '../../command/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
@@ -18,7 +18,7 @@ export const MAX_FORGOTTEN_AT_ONCE = 64;
  * @returns at most `MAX_FORGOTTEN_AT_ONCE` rows, in no order
  */
 export function brokersToForget(
-  state: Pick<StateView, 'brokers' | 'copies'>,
+  state: Pick<StateView, 'brokers' | 'copies'> & Partial<Pick<StateView, 'origin'>>,
   nowMs: number,
   timings: BrokerTimings,
 ): readonly BrokerRow[] {
@@ -31,6 +31,8 @@ export function brokersToForget(
     // A drain, an eviction, modes and overrides must still apply when the broker returns.
     const isMarked =
       row.drain || (row.maintenance ?? row.cordon ?? row.registered ?? row.evicted) !== undefined;
+    // After a restore, it may have copies that no assignment names.
+    if (state.origin?.restore !== undefined && isAwaited(row)) continue;
     if (isGone && !isMarked && !state.copies.has(row.id) && forgetAtMs(row, afterMs) <= nowMs)
       found.push(row);
   }

@@ -27,10 +27,11 @@ export async function report(
   if (disk !== known) await leaderTerm.propose({ type: 'setCondition', broker, incarnation, disk });
   const { copies = [] } = params;
   if (isAhead(state, params.shards) || isAhead(state, copies)) await leaderTerm.readBarrier();
-  for (const { shard, generation, end } of copies) {
-    const row = assignmentWithId(state, shard);
-    if (row?.generation === generation && row.replicas.includes(broker))
-      leaderTerm.reports.noteCopy(row, broker, end);
+  for (const copy of copies) {
+    const row = assignmentWithId(state, copy.shard);
+    if (row?.generation !== copy.generation || !row.replicas.includes(broker)) continue;
+    leaderTerm.reports.noteCopy(row, broker, copy.end);
+    leaderTerm.recovery.note(row, broker, copy);
   }
   const results = new Map<number, ShardResult>();
   const changes: { at: number; shard: ShardReportParams }[] = [];

@@ -2,15 +2,16 @@ import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type {
   HeartbeatAnswer,
+  InventoryParams,
   ParamsOf,
   RegisterAnswer,
   RegisterParams,
   SessionParams,
 } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
-import { breakOf, refusalOf } from './continuity.ts';
+import { breakOf, predatesRestore, refusalOf } from './continuity.ts';
 import type { BrokerTimings } from './timings.ts';
-import { evictionProblem } from '../../command/index.ts';
+import { awaitedBrokers, evictionProblem } from '../../command/index.ts';
 
 /** `error.data` for a connection that a newer one of the same registration has replaced. */
 const REPLACED = { replaced: true } as const;
@@ -34,6 +35,9 @@ export async function register(
   params: RegisterParams,
 ): Promise<RegisterAnswer> {
   const { broker } = params;
+  const { restore } = state.origin;
+  if (restore !== undefined && params.incarnation !== null && params.incarnation <= restore.floor)
+    throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
   if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
   if (params.incarnation !== null) {
     const row = currentRow(state, broker.id, params.incarnation);
@@ -56,6 +60,15 @@ export async function register(
       );
     }
   }
+  const isFirstContact = known?.imported ?? state.brokers.size === 0;
+  if (
+    isFirstContact &&
+    params.inventoryFor === undefined &&
+    predatesRestore(state, { ...broker, lineage: params.lineage ?? null })
+  ) {
+    const nothing = { brokers: [], resources: [], copies: [] };
+    await leaderTerm.propose({ type: 'takeInventory', broker: broker.id, isEmpty: true, ...nothing });
+  }
   const before = known?.incarnation ?? 0;
   const { revision } = await leaderTerm.proposeEnding(
     broker.id,
@@ -74,6 +87,25 @@ export async function register(
   return openSession(leaderTerm, row, timings, { revision, origin: state.origin });
 }
 
+/**
+ * Takes one part of what a broker has from before a restore.
+ *
+ * @throws EvenkeelError `wrong_cluster` unless its store is from before a restore of this cluster
+ */
+export async function inventory(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { storeId, lineage, ...part }: InventoryParams,
+): Promise<{ readonly keep: readonly string[] }> {
+  if (!predatesRestore(state, { id: part.broker, storeId, lineage }))
+    throw new EvenkeelError(
+      'wrong_cluster',
+      'this store is not from before a restore of this cluster: register instead',
+    );
+  const { value } = await leaderTerm.propose({ type: 'takeInventory', isEmpty: false, ...part });
+  return value as { readonly keep: readonly string[] };
+}
+
 /** Throws unless the cluster continues the broker's history. A leader may lag, so it first applies all that is committed. */
 async function refuseUnknown(
   leaderTerm: LeaderTerm,
@@ -85,7 +117,16 @@ async function refuseUnknown(
   const found = breakOf(state, params);
   if (found === null) return;
   leaderTerm.refusedBrokers.add({ broker: params.broker.id, why: found.why });
-  throw refusalOf(params.broker.id, found);
+  if (
+    found.reason === 'other_lineage' &&
+    state.origin.restore !== undefined &&
+    awaitedBrokers(state).length > 0
+  )
+    throw new EvenkeelError(
+      'unavailable',
+      `no broker has named ${params.broker.id} since the restore; retry`,
+    );
+  throw refusalOf(params.broker.id, found, state);
 }
 
 /**

@@ -31,6 +31,7 @@ export class BrokerUpkeep {
   /** The unheard brokers and unconfirmed shards of the last tick. */
   #silence = '';
   #isEndingModes = false;
+  #isResuming = false;
   #isStoringDefault = false;
   #ticker: Timer | null = null;
 
@@ -63,6 +64,7 @@ export class BrokerUpkeep {
     }
     this.#forget();
     this.#endModes();
+    this.#resumeShards();
     this.#ticker = this.#options.clock.setTimeout(() => this.#tick(), liveness.tickMs);
   }
 
@@ -105,6 +107,17 @@ export class BrokerUpkeep {
       .propose({ type: 'endModes' })
       .catch((error: unknown) => this.#warn({}, 'could not end the modes of brokers', error))
       .finally(() => (this.#isEndingModes = false));
+  }
+
+  #resumeShards(): void {
+    if (this.#isResuming || this.#leaderTerm.nowMs() < this.#leaderTerm.oldLeasesEndMs) return;
+    const shards = this.#leaderTerm.recovery.due();
+    if (shards.length === 0) return;
+    this.#isResuming = true;
+    this.#leaderTerm
+      .propose({ type: 'resumeShards', shards })
+      .catch((error: unknown) => this.#warn({}, 'could not resume shards after the restore', error))
+      .finally(() => (this.#isResuming = false));
   }
 
   #forget(): void {

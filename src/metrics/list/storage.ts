@@ -48,6 +48,11 @@ export const STORAGE_METRICS = [
     'Size at which commands that enlarge the state are refused',
     ({ node }) => node.maxStateBytes,
   ),
+  gauge(
+    'backup_last_timestamp_seconds',
+    'When this node last served a whole backup. 0 if it has served none since it started',
+    ({ node }) => Math.floor(node.activity.lastBackupAtMs / 1_000),
+  ),
   gauge('state_resources', 'Streams and caches', ({ node }) => node.state.resources.size),
   gauge('state_assignments', 'Shards placed', ({ node }) => node.state.assignments.size),
 ];

@@ -36,6 +36,8 @@ export const MAJOR_EVENTS = [
   'resource_deleted',
   'policy_changed',
   'imported',
+  'restored',
+  'copy_kept',
   'shard_abandoned',
   'shard_adopted',
   'version_raised',

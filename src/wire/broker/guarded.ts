@@ -60,6 +60,7 @@ function flat(request: BrokerRequest, params: object): object {
 export const BROKER_REQUEST_ROLES = {
   register: 'broker',
   lastStart: 'broker',
+  inventory: 'broker',
   heartbeat: 'broker',
   report: 'broker',
   confirm: 'broker',
@@ -77,7 +78,7 @@ export const BROKER_REQUEST_ROLES = {
  */
 export function needOf(request: BrokerRequest, role: Role | null): Need {
   if (request.type === 'register') return brokerRole(request.broker.id);
-  if (request.type === 'lastStart') return brokerRole(request.broker);
+  if (request.type === 'lastStart' || request.type === 'inventory') return brokerRole(request.broker);
   const isOwn = request.type === 'watch' && request.broker !== null && role === brokerRole(request.broker);
   return BROKER_REQUEST_ROLES[isOwn ? 'watch (own shards)' : request.type];
 }

@@ -4,10 +4,10 @@ import {
   type BrokerRegistration,
   type DiskHealth,
 } from '../../../placement/model/index.ts';
-import type { ShardReportParams } from '../../node/index.ts';
+import type { InventoryParams, ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { checkLengths } from '../../platform/encoding/lengths.ts';
-import type { CopyReportMessage, HistoryPosition } from '../../protocol/index.ts';
+import type { CopyReportMessage, HistoryPosition, InventoryResource } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
 /** One request, with every field checked. */
@@ -19,9 +19,11 @@ export type BrokerRequest =
       readonly lineage?: number;
       readonly seen?: HistoryPosition;
       readonly hasRecords?: boolean;
+      readonly inventoryFor?: number;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
+  | ({ readonly type: 'inventory' } & InventoryParams)
   | { readonly type: 'heartbeat'; readonly incarnation: number }
   | {
       readonly type: 'watch';
@@ -84,6 +86,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return readRegister(f);
     case 'lastStart':
       return { type, broker: string(f, 'broker'), storeId: string(f, 'storeId') };
+    case 'inventory':
+      return readInventory(f);
     case 'heartbeat':
       return { type, incarnation: integer(f, 'incarnation') };
     case 'watch': {
@@ -105,7 +109,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         incarnation: integer(f, 'incarnation'),
         shards: shards(f).map(readShardReport),
         ...(disk && { disk }),
-        ...(copies && { copies: copies.map((copy) => ({ ...readShard(copy), end: integer(copy, 'end') })) }),
+        ...(copies && { copies: copies.map(readCopy) }),
       };
     }
     case 'confirm':
@@ -132,6 +136,7 @@ function readRegister(f: Fields): BrokerRequest {
   const lineage = optional(f, 'lineage', integer);
   const seen = optional(f, 'seen', map);
   const hasRecords = optional(f, 'hasRecords', boolean);
+  const inventoryFor = optional(f, 'inventoryFor', integer);
   return {
     type: 'register',
     clusterId: string(f, 'clusterId'),
@@ -139,7 +144,50 @@ function readRegister(f: Fields): BrokerRequest {
     ...(lineage !== null && { lineage }),
     ...(seen !== null && { seen: { revision: integer(seen, 'revision'), ...readStamp(seen) } }),
     ...(hasRecords !== null && { hasRecords }),
+    ...(inventoryFor !== null && { inventoryFor }),
     broker: readBroker(map(f, 'broker')),
+  };
+}
+
+function readInventory(f: Fields): BrokerRequest {
+  const { brokers } = f;
+  if (!Array.isArray(brokers) || !brokers.every((id) => typeof id === 'string'))
+    throw invalid('brokers', 'a list of broker ids');
+  return {
+    type: 'inventory',
+    broker: string(f, 'broker'),
+    storeId: string(f, 'storeId'),
+    lineage: optional(f, 'lineage', integer),
+    brokers,
+    resources: shards(f, 'resources').map(readInventoryResource),
+    copies: shards(f, 'copies').map((copy) => ({
+      shard: string(copy, 'shard'),
+      resourceRevision: integer(copy, 'resourceRevision'),
+      lastEpoch: integer(copy, 'lastEpoch'),
+    })),
+  };
+}
+
+function readInventoryResource(f: Fields): InventoryResource {
+  const name = optional(f, 'name', string);
+  const minInSync = optional(f, 'minInSync', integer);
+  return {
+    id: string(f, 'id'),
+    resourceRevision: integer(f, 'resourceRevision'),
+    shards: integer(f, 'shards'),
+    replicationFactor: integer(f, 'replicationFactor'),
+    ...(name !== null && { name }),
+    ...(minInSync !== null && { minInSync }),
+  };
+}
+
+function readCopy(f: Fields): CopyReportMessage {
+  const lastEpoch = optional(f, 'lastEpoch', integer);
+  return {
+    ...readShard(f),
+    end: integer(f, 'end'),
+    ...(lastEpoch !== null && { lastEpoch }),
+    ...(optional(f, 'setAside', boolean) === true && { setAside: true }),
   };
 }
 

@@ -163,6 +163,10 @@ export class BrokerSession {
       }
       case 'lastStart':
         return lastStart(node, request);
+      case 'inventory': {
+        const { type: _type, ...params } = request;
+        return this.#ask('broker.inventory', params);
+      }
       case 'resolve':
         return resolve(node, request);
       case 'watch':

@@ -1,4 +1,5 @@
 import { AUDIT_METHODS } from './methods/audit.ts';
+import { BACKUP_METHODS } from './methods/backup.ts';
 import { BROKER_METHODS } from './methods/broker.ts';
 import { BROKER_MODE_METHODS } from './methods/broker-modes.ts';
 import { CLUSTER_METHODS } from './methods/cluster.ts';
@@ -34,6 +35,7 @@ const ADMIN_METHODS = [
   ...HISTORY_METHODS,
   ...SESSION_METHODS,
   ...IMPORT_METHODS,
+  ...BACKUP_METHODS,
   ...SECURITY_METHODS,
   ...AUDIT_METHODS,
   ...WATCH_METHODS,

@@ -48,6 +48,7 @@ function rowsOf(head: string): string[][] {
 const BROKER_FIELDS: Readonly<Record<string, object>> = {
   register: { ...registration('b1'), incarnation: 9 },
   lastStart: { broker: 'b1', storeId: 's' },
+  inventory: { broker: 'b1', storeId: 's', brokers: [], resources: [], copies: [] },
   'watch (own shards)': { filter: { broker: 'b1' } },
   unwatch: { watchId: 99 },
   shutdown: { incarnation: 1, step: 'stopping' },
@@ -89,7 +90,7 @@ function probes(address: string): Probe[] {
   const requests = rowsOf("broker's request").map(([what = '', need = '']): Probe => ({
     what,
     need,
-    passed: ['ok', 'must_register', 'not_found'],
+    passed: ['ok', 'must_register', 'not_found', 'wrong_cluster'],
     send: (_, open) =>
       open('/broker').request(what.split(' ')[0]!, BROKER_FIELDS[what] ?? { incarnation: 9, shards: [] }),
   }));

@@ -36,6 +36,9 @@ const fileOf = (counter: number) => ({
   ],
 });
 
+/** Only a restored cluster takes these. tests/src/backup reads its snapshots. */
+const AFTER_A_RESTORE = ['takeInventory', 'resumeShards'];
+
 describe('after random commands the state', () => {
   it('can be read from its snapshot and imported from its export', () => {
     const accepted = new Set<string>();
@@ -62,7 +65,7 @@ describe('after random commands the state', () => {
       }),
       { numRuns: scaled(150) },
     );
-    expect(Object.keys(COMMANDS).filter((type) => !accepted.has(type))).toEqual([]);
+    expect(Object.keys(COMMANDS).filter((type) => !accepted.has(type))).toEqual(AFTER_A_RESTORE);
   });
 
   it('uses one generation and one incarnation for each import of its own export', () => {

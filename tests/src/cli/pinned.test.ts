@@ -22,7 +22,7 @@ const SCHEMA = await answerSchema();
 const validate = new Ajv2020({ strict: false }).compile(JSON.parse(SCHEMA));
 
 /** These succeed only with real processes or disks: tests/cluster, and doctor.test.ts beside this file, pin that. */
-const SUCCEED_ELSEWHERE = ['serve', 'dev', 'broker run', 'broker undrop', 'doctor'];
+const SUCCEED_ELSEWHERE = ['serve', 'dev', 'broker run', 'broker undrop', 'recover', 'doctor'];
 
 /** Fields that change with the timing or the encoding of the log, which are not the subject here. */
 const UNSTABLE =
@@ -38,6 +38,7 @@ function masked(text: string): string {
     .replaceAll(VERSION, 'x.y.z')
     .replace(/\b(revision:?|commit|applied|last|entry) \d+( of \d+)?/g, '$1 #')
     .replace(/(?<=\b(?:for|in) )(?:\d+ m )?[\d.]+ s\b|[\d.]+ s(?= ago)/g, '# s')
+    .replace(/(?<=of n\d: )[\d.]+ \w+$/m, '# KiB')
     .replace(/CONTACT +/, 'CONTACT        ')
     .replace(/"(\w+)":( ?)(\d[\d.]*|"[^"]*")/g, (all, key: string, gap: string) =>
       UNSTABLE.test(key) ? `"${key}":${gap}#` : all,

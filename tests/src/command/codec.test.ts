@@ -114,6 +114,18 @@ const COMMANDS: readonly Command[] = [
   { type: 'raiseVersion', to: 2 },
   { type: 'abandonShard', shard: 'stream:s/0', expectedGeneration: 9 },
   {
+    type: 'takeInventory',
+    broker: 'b1',
+    isEmpty: false,
+    brokers: ['b2'],
+    resources: [{ id: 'stream:s', name: 'stream:t', resourceRevision: 4, shards: 2, replicationFactor: 1 }],
+    copies: [{ shard: 'stream:s/1', resourceRevision: 4, lastEpoch: 7 }],
+  },
+  {
+    type: 'resumeShards',
+    shards: [{ shard: 'stream:s/1', expectedGeneration: 9, replicas: ['b1'], inSync: ['b1'], records: 3 }],
+  },
+  {
     type: 'importPart',
     importId: 'i',
     part: 0,

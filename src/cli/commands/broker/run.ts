@@ -22,6 +22,7 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly copyRate: number;
   readonly seedRecords: number;
   readonly keepDropped?: number;
+  readonly deleteKept?: boolean;
   readonly shutdownTimeout?: number;
   readonly logLevel: LogLevel;
 }
@@ -52,6 +53,7 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       'how long a copy that the cluster took away stays on disk (24h)',
       parseDuration,
     )
+    .option('--delete-kept', 'delete the copies that it has set aside for good after a restore')
     .option(
       '--shutdown-timeout <duration>',
       'how long it may hand leaderships over after a signal (20s, at most 5m)',
@@ -100,6 +102,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     copyRate,
     seedRecords,
     keepDroppedMs: options.keepDropped,
+    deleteKept: options.deleteKept,
     random: createSystemRandom(),
     disk: createLevelDisk(),
     log,

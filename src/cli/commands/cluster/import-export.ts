@@ -9,6 +9,8 @@ import { serialize, table, type Column } from '../../framework/output/output.ts'
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import { yamlInPieces } from '../../framework/output/yaml.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
+import { suggestLocal } from '../backup/backup.ts';
 import { durationText } from '../../../views/duration.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
@@ -18,15 +20,35 @@ const MOST_INDENTED_ROWS = 10_000;
 const ROWS_PER_WRITE = 1_000;
 
 export function defineExport(command: CliCommand, environment: CliEnvironment): void {
-  clusterCommand(command.example('export > cluster.json'), environment, async ({ client, format }) => {
-    const cluster = await exportCluster(client);
-    // A cluster file is JSON or YAML, without the envelope of an answer.
-    const { brokers, resources, assignments } = cluster;
-    const isLarge = brokers.length + resources.length + assignments.length > MOST_INDENTED_ROWS;
-    if (format === 'yaml') for (const piece of yamlInPieces(cluster)) environment.out(piece);
-    else if (isLarge) for (const piece of rowPerLine(cluster)) environment.out(piece);
-    else environment.out(serialize(cluster, 'json'));
-  });
+  command
+    .example('export --out cluster.json')
+    .option('--out <path>', 'write this file instead; an earlier one stays until the new one is whole')
+    .option('--local', 'take the state of the node that answers, without a quorum; it may be behind');
+  clusterCommand(
+    command,
+    environment,
+    async ({ client, format }, { out = '-', local = false }: ExportOptions) => {
+      const { cluster } = await client
+        .call('export', local ? { consistency: 'local' } : {})
+        .catch(suggestLocal(local));
+      const pieces = piecesOf(cluster, format === 'yaml');
+      if (out === '-') for (const piece of pieces) environment.out(piece);
+      else await writeWholeFile(out, pieces);
+    },
+  );
+}
+
+interface ExportOptions {
+  readonly out?: string;
+  readonly local?: boolean;
+}
+
+/** A cluster file is JSON or YAML, without the envelope of an answer. */
+function piecesOf(cluster: ClusterFile, isYaml: boolean): Iterable<string> {
+  if (isYaml) return yamlInPieces(cluster);
+  const { brokers, resources, assignments } = cluster;
+  const isLarge = brokers.length + resources.length + assignments.length > MOST_INDENTED_ROWS;
+  return isLarge ? rowPerLine(cluster) : [serialize(cluster, 'json')];
 }
 
 /** Writes a cluster file as JSON, in pieces. */

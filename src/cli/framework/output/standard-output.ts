@@ -5,7 +5,7 @@ const STANDARD_OUTPUT = 1;
 /** The standard output of a command. */
 export interface StandardOutput {
   /** Writes all of the text, or reports the failure. */
-  write(text: string): void;
+  write(text: string | Uint8Array): void;
   /** Resolves once all output has left this process; a regular file is then on disk. */
   flush(): Promise<void>;
 }

@@ -34,6 +34,8 @@ beforeAll(async () => {
     speaks: { min: 1, max: 2 },
     hold,
   }));
+  admin.node.serve('backup.begin', async () => ({ backupId: 1, revision: 5 }));
+  admin.node.serve('backup.read', async () => ({ data: '', done: true }));
   admin.node.serve('raft.snapshot', async () => ({ id: 'n1', index: 5 }));
   admin.node.serve('broker.contacts', async () => ({ nowMs: 0, brokers: [] }));
   admin.node.serve('cluster.concerns', async () => NO_CONCERNS);
@@ -153,6 +155,8 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'history.list': { limit: 5 },
   'audit.tail': { limit: 5 },
   export: {},
+  'backup.begin': {},
+  'backup.read': { member: 'n1', backupId: 1, chunk: 0 },
   'import.begin': {},
   'import.part': { importId: '1', part: 0 },
   'import.commit': { importId: '1', parts: 1, timeMs: 7, policy: DEFAULT_POLICY, overwrite: true },

@@ -1,0 +1,4 @@
+export { checkedParts, decodeBackup, type Backup } from './file.ts';
+export { recoverDirectory, restoreDirectory } from './new-group.ts';
+export { serveBackups } from './serve.ts';
+export { backupOfDirectory, type Place } from './stopped-node.ts';

@@ -1,0 +1,98 @@
+import { join } from 'node:path';
+import { DEFAULT_LIMITS, newGroup } from '../../raft/index.ts';
+import { restoredState } from '../apply/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import { openDataDirectory, type DataDirectory } from '../log/index.ts';
+import { encodeSnapshot, type ClusterState } from '../state/index.ts';
+import { decodeBackup, type Backup } from './file.ts';
+import { backupOf, openNode, type Place } from './stopped-node.ts';
+
+/** File systems put this into the root of a new volume. */
+const LOST_AND_FOUND = 'lost+found';
+
+/** The only member of a new group. The others join it on empty directories. */
+export interface Founder {
+  readonly nodeId: string;
+  /** Its peer address. */
+  readonly address: string;
+}
+
+/**
+ * Makes an empty directory that of a new group's only member, with the state of a backup.
+ *
+ * @returns the revision at which the new group begins
+ * @throws EvenkeelError `already_exists` if the directory is not empty
+ */
+export async function restoreDirectory(backup: Backup, founder: Founder, place: Place): Promise<number> {
+  const { disk, directory, wallMs } = place;
+  const { clusterId, createdAtMs } = backup.header;
+  if ((await disk.list(directory)).some((name) => name !== LOST_AND_FOUND))
+    throw new EvenkeelError(
+      'already_exists',
+      `${directory} is not empty: restore into a new directory. If it has a node's log, \`evenkeel recover\` loses less`,
+    );
+  const state = restoredState(backup.state, wallMs, `a backup of ${new Date(createdAtMs).toISOString()}`);
+  const opened = await openDataDirectory({ ...place, clusterId, memberId: founder.nodeId });
+  try {
+    await opened.storage.load();
+    await found(opened, { state, term: backup.header.term + 1, address: founder.address }, place);
+  } finally {
+    await opened.storage.close();
+  }
+  return state.revision;
+}
+
+/**
+ * Makes a stopped node the only member of a new group, with all that its log has. It first saves a backup of that in the
+ * directory.
+ *
+ * @param address its peer address
+ * @returns the revision at which the new group begins, and the path of the backup
+ */
+export async function recoverDirectory(
+  address: string,
+  place: Place,
+): Promise<{ readonly revision: number; readonly saved: string }> {
+  const opened = await openNode(place);
+  try {
+    const file = await backupOf(opened, place);
+    const { header, state: old } = decodeBackup(file, place.directory);
+    const state = restoredState(old, place.wallMs, `the data directory of ${header.member}`);
+    const saved = join(place.directory, `before-recovery-${old.revision}.backup`);
+    await place.disk.replaceFile(saved, file);
+    await found(opened, { state, term: header.term + 1, address }, place);
+    return { revision: state.revision, saved };
+  } finally {
+    await opened.storage.close();
+  }
+}
+
+/** Replaces the log by a snapshot, in one write. The group gets a new id, so members of the old one are refused. */
+async function found(
+  { storage, identity }: DataDirectory,
+  { state, term, address }: { readonly state: ClusterState; readonly term: number; readonly address: string },
+  { disk, directory }: Place,
+): Promise<void> {
+  const { memberId: id, directoryId } = identity;
+  const index = state.appliedIndex;
+  const configuration = newGroup({ [id]: { address, directory: directoryId } });
+  const writer = await storage.createSnapshot({ index, term, configuration });
+  const data = encodeSnapshot(state);
+  const { snapshotChunkBytes } = DEFAULT_LIMITS;
+  for (let at = 0; at < data.length; at += snapshotChunkBytes)
+    await writer.append(data.subarray(at, at + snapshotChunkBytes));
+  const snapshot = await writer.finish();
+  await storage.write({
+    hardState: { term, votedFor: null, commit: index },
+    entries: [],
+    snapshot,
+    pinned: [],
+  });
+  const group = {
+    version: 1,
+    id: `${directoryId}-${index}`,
+    joinedAt: 0,
+    members: [{ id, address, directoryId }],
+  };
+  await disk.replaceFile(join(directory, 'group.json'), Buffer.from(`${JSON.stringify(group, null, 2)}\n`));
+}
