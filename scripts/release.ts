@@ -24,7 +24,8 @@ function numbersOf(version: string): number[] {
 }
 
 function isNewer(version: string, than: string): boolean {
-  const [a, b] = [numbersOf(version), numbersOf(than)];
+  const a = numbersOf(version);
+  const b = numbersOf(than);
   const at = a.findIndex((number, i) => number !== b[i]);
   return at >= 0 && (a[at] ?? 0) > (b[at] ?? 0);
 }

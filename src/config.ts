@@ -242,7 +242,11 @@ export function readServeConfig(
   const own = members.get(nodeId);
   if (own === undefined) throw invalid(`--members does not name this node, ${quote(nodeId)}`);
   const config: ServeConfig = {
-    ...{ clusterId, listen, dataDir, initialClusterState, logLevel },
+    clusterId,
+    listen,
+    dataDir,
+    initialClusterState,
+    logLevel,
     tls: tlsOf(parsed.data),
     allowedHosts: rest.allowedHosts,
     maxConnectionsPerAddress: rest.maxConnectionsPerAddress,

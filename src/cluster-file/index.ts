@@ -1,7 +1,7 @@
 export { andMore, parseBounded } from './bounded.ts';
 export { exportCluster } from './export.ts';
-export { checkEventLimits } from './event-limits.ts';
-export { parseEvents } from './events.ts';
+export { checkEventLimits } from './events/limits.ts';
+export { parseEvents } from './events/parse.ts';
 export { parseClusterFile, readClusterFile } from './parse.ts';
 export { inputSchemas, rowSchema, type ValueSchemas } from './table-schema.ts';
 export { FILE_VALUES } from './schema.ts';

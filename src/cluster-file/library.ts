@@ -2,5 +2,5 @@
 export type { ClusterFile } from '../../placement/model/index.ts';
 export type { SimEvent, WhatIfEvent } from '../../placement/index.ts';
 export { EvenkeelError } from '../errors.ts';
-export { parseEvents } from './events.ts';
+export { parseEvents } from './events/parse.ts';
 export { parseClusterFile, readClusterFile } from './parse.ts';

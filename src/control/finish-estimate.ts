@@ -14,7 +14,8 @@ export class FinishEstimate {
 
   /** The time that the rest takes, ms; `null` until a move has finished. It grows while none does. */
   leftMs(nowMs: number): number | null {
-    const [first, last] = [this.#samples[0], this.#samples.at(-1)];
+    const first = this.#samples[0];
+    const last = this.#samples.at(-1);
     if (first === undefined || last === undefined || last.left === 0) return 0;
     if (first === last) return null;
     return Math.round((last.left * (nowMs - first.atMs)) / (first.left - last.left));

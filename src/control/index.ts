@@ -2,6 +2,7 @@ export { Control } from './control.ts';
 export type { ControlLog, ControlOptions } from './options.ts';
 export type { LastPlan, PassStats } from './passes.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
-export { InlinePlanner, type OpenPlan, type PlanInput, type PlannerHost } from './planner/host.ts';
+export { InlinePlanner, type OpenPlan, type PlannerHost } from './planner/host.ts';
+export type { PlanInput } from './planner/messages.ts';
 export { checkTimings, DEFAULT_BROKER_TIMINGS, type BrokerTimings } from './brokers/timings.ts';
 export { WorkerPlanner, type WorkerPlannerOptions } from './planner/worker-planner.ts';

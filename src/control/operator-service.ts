@@ -40,7 +40,7 @@ export function serveOperators(
   node.serve('cluster.concerns', async () => concerns(leaderTerm(), state, timings));
   node.serve('cluster.time', async () => leaderTerm().nowMs());
   node.serve('placement.plan', async () => leaderTerm().passes.planNow());
-  node.serve('placement.price', async (intent) => leaderTerm().passes.ask('price', intent));
+  node.serve('placement.price', async (intent) => leaderTerm().passes.ask('preview', intent));
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
   node.serve('move.cancelAll', async (params) => cancelAll(leaderTerm(), state, params));

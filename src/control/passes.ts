@@ -6,7 +6,9 @@ import type { Concerns } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { nextTurn } from '../platform/slices.ts';
-import type { OpenPlan, PlanInput, PlannerAnswers, PlannerHost, PlannerSubjects } from './planner/host.ts';
+import type { OpenPlan, PlannerHost } from './planner/host.ts';
+import type { PlanInput } from './planner/messages.ts';
+import type { PlannerAnswers, PlannerSubjects } from './planner/questions.ts';
 import type { ControlLog } from './options.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
 import { FinishEstimate } from './finish-estimate.ts';
@@ -109,10 +111,8 @@ export class Passes {
     const isStopped = plan?.stops?.some(({ needed, optional }) => needed + optional > 0) === true;
     if (plan?.pending !== null || isHeld || isStopped) return null;
     const nowMs = this.#options.nowMs();
-    const [leadersMs, copiesMs] = [
-      this.#estimates.leaderMoves.leftMs(nowMs),
-      this.#estimates.copies.leftMs(nowMs),
-    ];
+    const leadersMs = this.#estimates.leaderMoves.leftMs(nowMs);
+    const copiesMs = this.#estimates.copies.leftMs(nowMs);
     // Hand-overs run beside the copies, and some wait for them.
     if (copiesMs === null || (leadersMs === null && copiesMs === 0)) return null;
     return Math.max(leadersMs ?? 0, copiesMs);
@@ -121,7 +121,8 @@ export class Passes {
   /** Resolves with a plan that has seen every change before the call, or with a first placement that is being written. */
   async current(): Promise<LastPlan> {
     const { state, stats } = this.#options;
-    const [{ revision }, { failedPasses }] = [state, stats];
+    const { revision } = state;
+    const { failedPasses } = stats;
     while (!this.#closed) {
       if (stats.failedPasses > failedPasses) {
         throw new EvenkeelError(

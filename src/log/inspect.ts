@@ -70,7 +70,8 @@ export async function inspectDataDirectory(
 
 /** Reads all data of a snapshot. The storage checks each chunk, and this the whole. */
 async function checkData(storage: RaftStorage, snapshot: Snapshot, directory: string): Promise<void> {
-  let [offset, crc] = [0, 0];
+  let offset = 0;
+  let crc = 0;
   while (offset < snapshot.bytes) {
     const chunk = await storage.readChunk(snapshot, offset);
     if (chunk === null) break;

@@ -116,7 +116,9 @@ export class SnapshotStore {
   #writer(record: SnapshotRecord, isReceived: boolean): ChunkWriter {
     const { store } = this.#options;
     return new ChunkWriter({
-      ...{ store, record, isReceived },
+      store,
+      record,
+      isReceived,
       onChange: (changed, isWhole) => {
         this.#whole = this.#whole.filter(({ id }) => id !== changed.id);
         if (isWhole) this.#whole.push(changed);

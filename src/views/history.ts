@@ -28,12 +28,16 @@ export function filterHistory(rows: readonly HistoryRow[], filter: HistoryFilter
 function ofResource(rows: readonly HistoryRow[], key: string | undefined): readonly HistoryRow[] {
   if (key === undefined) return rows;
   const found: HistoryRow[] = [];
-  let [name, renamedAt] = [key, Infinity];
+  let name = key;
+  let renamedAt = Infinity;
   for (const row of rows.toReversed()) {
     if (row.resource !== name || row.revision === renamedAt) continue;
     found.push(row);
     const [code, from = ''] = row.detail;
-    if (code === 'renamedFrom') [name, renamedAt] = [key.replace(/(?<=:).*/, from), row.revision];
+    if (code === 'renamedFrom') {
+      name = key.replace(/(?<=:).*/, from);
+      renamedAt = row.revision;
+    }
   }
   return found.reverse();
 }

@@ -28,7 +28,8 @@ async function takeReplication(state: StateView, clock: Clock): Promise<Replicat
   const rows = new Map<string, { -readonly [K in keyof ReplicationRow]: ReplicationRow[K] }>();
   const lifecycles = new Map(Array.from(state.brokers, ([id, { lifecycle }]) => [id, lifecycle]));
   // Rows are immutable, so these lists show the state as it is now.
-  const [resources, assignments] = [[...state.resources], state.assignments.list()];
+  const resources = [...state.resources];
+  const assignments = state.assignments.list();
   await inSlices(resources, clock, ([key, resource]) => {
     const { shards, replicationFactor } = resource;
     wanted.set(key, replicationFactor);

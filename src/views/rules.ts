@@ -38,12 +38,14 @@ export const countRules = perRevisionInSlices(async (state, clock): Promise<Rule
     (each) => (each.constraints ?? firstZoneOf(each)) !== undefined,
   );
   if (ruled.length === 0) return [];
-  const [brokers, assignments] = [new Map(state.brokers), state.assignments.list()];
+  const brokers = new Map(state.brokers);
+  const assignments = state.assignments.list();
   const live = [...brokers.values()].filter(isLive);
   const tallies = new Map<string, Tally>();
   const add = (rules: Resource): void => {
     const fitting = rules.constraints ? live.filter((broker) => mayHold(broker, rules)).length : Infinity;
-    const [resource, brokersLacking] = [resourceKey(rules), Math.max(0, rules.replicationFactor - fitting)];
+    const resource = resourceKey(rules);
+    const brokersLacking = Math.max(0, rules.replicationFactor - fitting);
     tallies.set(resource, {
       rules,
       firstZone: firstZoneOf(rules),

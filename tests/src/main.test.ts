@@ -45,13 +45,13 @@ test('the binary starts without loading any noun', () => {
   expect(NOUN_FILES.filter((file) => loadedBy('src/program.ts').has(file))).toEqual([]);
 });
 
-// `plan` and `simulate` need the planner.
-test.each(
-  ['src/program.ts', ...new Set(NOUN_FILES)].filter(
-    (file) => file !== 'src/cli/commands/placement/offline.ts',
-  ),
-)('%s loads no whole room, and no package but commander and ws', (file) =>
-  expect([...packagesOf(file), ...roomsOf(file)].filter((name) => !LIGHT.includes(name))).toEqual([]),
+// `plan`, `simulate` and `kafka` need the planner.
+const PLANNING = ['src/cli/commands/placement/offline.ts', 'src/cli/commands/kafka/command.ts'];
+
+test.each(['src/program.ts', ...new Set(NOUN_FILES)].filter((file) => !PLANNING.includes(file)))(
+  '%s loads no whole room, and no package but commander and ws',
+  (file) =>
+    expect([...packagesOf(file), ...roomsOf(file)].filter((name) => !LIGHT.includes(name))).toEqual([]),
 );
 
 test('a node loads what a client command does not', () => {

@@ -1,8 +1,7 @@
 import { isServing, MODES, overridableFields, type Broker } from '../../../placement/model/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { differences } from './differences.ts';
-import type { Fact } from './fact.ts';
-import { ending, lasting } from './times.ts';
+import { type Fact, ending, lasting } from './fact.ts';
 
 /** A simulated broker has no store: it always returns with its data. */
 type Row = Broker & Partial<Pick<BrokerRow, 'imported' | 'storeId'>>;
@@ -18,7 +17,8 @@ export function* brokerFacts(before: Row | undefined, after: Row, nowMs: number)
   yield* processFacts(before, after, nowMs);
   if (before.drain !== after.drain) yield { event: after.drain ? 'broker_drained' : 'broker_undrained' };
   for (const mode of MODES) {
-    const [was, is] = [before[mode], after[mode]];
+    const was = before[mode];
+    const is = after[mode];
     const downs = mode === 'damping' && { because: ['downs', after.downsAtMs?.length ?? 0] as const };
     if (is !== undefined && is.untilMs !== was?.untilMs)
       yield { event: `${mode}_began`, ...lasting(is, nowMs), ...downs };

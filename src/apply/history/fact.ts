@@ -4,7 +4,7 @@ import type { Command } from '../../command/index.ts';
 import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
 
 /** A command that has changed something, right after it was applied. */
-export interface Applied<T extends Command['type']> {
+export interface AppliedCommand<T extends Command['type']> {
   readonly command: Extract<Command, { type: T }>;
   /** The value of its result. */
   readonly value: unknown;
@@ -29,7 +29,7 @@ export interface Fact extends Pick<HistoryRow, 'event'> {
 }
 
 /** Tells what a command did. One that may have much to tell is a generator, so that it runs in slices. */
-export type Recorder<T extends Command['type']> = (applied: Applied<T>) => Iterable<Fact>;
+export type Recorder<T extends Command['type']> = (applied: AppliedCommand<T>) => Iterable<Fact>;
 
 export function causesPhrase(causes: readonly Cause[]): Phrase {
   return [
@@ -38,4 +38,16 @@ export function causesPhrase(causes: readonly Cause[]): Phrase {
       `${event} ${broker ?? resource ?? shard ?? ''}`.trim(),
     ),
   ];
+}
+
+type Phrases = Pick<Fact, 'detail' | 'because'>;
+
+/** Describes the start of a mode or pause. */
+export function lasting({ untilMs, reason }: { untilMs: number; reason: string }, nowMs: number): Phrases {
+  return { detail: ['lasts', Math.max(0, untilMs - nowMs)], because: ['given', reason] };
+}
+
+/** Describes its end. */
+export function ending({ untilMs }: { untilMs: number | null }, nowMs: number): Phrases {
+  return untilMs !== null && untilMs <= nowMs ? { detail: ['expired'] } : {};
 }

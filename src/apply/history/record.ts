@@ -3,7 +3,7 @@ import type { Command, CommandEnvelope } from '../../command/index.ts';
 import type { ClusterState, HistoryRow, Phrase } from '../../state/index.ts';
 import { cut, done, type Outcome, type Sliced } from '../outcome.ts';
 import { FINDS_PER_WRITE } from '../row.ts';
-import type { Applied, Fact, Recorder } from './fact.ts';
+import type { AppliedCommand, Fact, Recorder } from './fact.ts';
 import { RECORDERS } from './recorders.ts';
 import { stopChanges } from './stops.ts';
 
@@ -69,7 +69,10 @@ export function stored(phrase: Phrase | undefined): string[] {
   return texts;
 }
 
-function* factsOf<T extends Command['type']>(recorder: Recorder<T>, applied: Applied<T>): Iterable<Fact> {
+function* factsOf<T extends Command['type']>(
+  recorder: Recorder<T>,
+  applied: AppliedCommand<T>,
+): Iterable<Fact> {
   yield* recorder(applied);
   // Stops only change their name with their resource.
   if (applied.command.type !== 'renameResource') yield* stopChanges(applied);
@@ -78,7 +81,8 @@ function* factsOf<T extends Command['type']>(recorder: Recorder<T>, applied: App
 function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {
   const groups: Group[] = [];
   const open = new Map<string, Group>();
-  let [seen, omitted] = [0, 0];
+  let seen = 0;
+  let omitted = 0;
   for (const fact of facts) {
     if (++seen % FINDS_PER_WRITE === 0) yield;
     const shard = fact.shard === undefined ? null : splitShard(fact.shard);

@@ -1,12 +1,12 @@
 import { BY_HAND, type Assignment, type LayoutHeader } from '../../../placement/model/index.ts';
 import type { PlacementRow, RowResult } from '../../command/index.ts';
 import type { Phrase } from '../../state/index.ts';
-import { causesPhrase, type Applied, type Fact } from './fact.ts';
+import { causesPhrase, type AppliedCommand, type Fact } from './fact.ts';
 
 type Taken = Omit<PlacementRow, 'resourceRevision'>;
 
 /** Records the steps that were accepted. */
-export function* stepsTaken({ command, value, changes, state }: Applied<'placement'>): Iterable<Fact> {
+export function* stepsTaken({ command, value, changes, state }: AppliedCommand<'placement'>): Iterable<Fact> {
   const results = value as readonly RowResult[];
   const previous = new Map<string, Assignment | null>();
   for (const change of changes)
@@ -51,7 +51,7 @@ function decisionOf({ step, reason, rule, detail }: Taken, layout: number): Pick
 }
 
 /** Records the copies that a leader reported in or out of sync. */
-export function* syncChanges({ changes }: Applied<'report'>): Iterable<Fact> {
+export function* syncChanges({ changes }: AppliedCommand<'report'>): Iterable<Fact> {
   for (const change of changes)
     if (change.kind === 'assignment' && change.previous !== null)
       yield* syncFacts(change.previous, change.assignment.inSync);
@@ -70,7 +70,7 @@ export function* syncFacts(
 }
 
 /** Records a new layout. */
-export function layoutMade({ state: { layout, revision } }: Applied<'layout'>): Fact[] {
+export function layoutMade({ state: { layout, revision } }: AppliedCommand<'layout'>): Fact[] {
   return layout?.revision === revision ? [layoutFact(layout)] : [];
 }
 

@@ -1,13 +1,13 @@
 import type { Stop } from '../../../placement/model/index.ts';
-import { causesPhrase, type Fact, type Written } from './fact.ts';
-import { ending, lasting } from './times.ts';
+import { causesPhrase, type Fact, type Written, ending, lasting } from './fact.ts';
 
 /** Records the pauses and cancellations that began or ended. Any command may end some. */
 export function* stopChanges({ changes, state }: Written): Iterable<Fact> {
   for (const change of changes) {
     if (change.kind !== 'stops') continue;
     const { stops, previous = [], because = [] } = change;
-    const [before, after] = [new Set(previous), new Set(stops)];
+    const before = new Set(previous);
+    const after = new Set(stops);
     const begun = stops.filter((stop) => !before.has(stop));
     // The cancellation of one shard is told by its `move_cancelled`.
     for (const stop of begun) if (stop.scope !== 'shard') yield beginOf(stop, state.timeMs);

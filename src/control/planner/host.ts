@@ -1,35 +1,10 @@
-import {
-  abandonRefusal,
-  Cluster,
-  operatorCancel,
-  operatorCancelAll,
-  operatorMove,
-  type Cancellations,
-  type Facts,
-  type MoveRequest,
-  type OperatorAnswer,
-} from '../../../placement/walk/index.ts';
-import { explainShard, plan, Planner, type Explanation } from '../../../placement/index.ts';
-import type {
-  AimRow,
-  Plan,
-  Reports,
-  Scope,
-  PlacementSnapshot,
-  Step,
-} from '../../../placement/model/index.ts';
-import type { Intent, Preview } from '../../node/index.ts';
+import { Cluster, type Facts } from '../../../placement/walk/index.ts';
+import { plan, Planner } from '../../../placement/index.ts';
+import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summaryOf, type PlanSummary } from './plan-summary.ts';
-import { priceOf } from './price.ts';
-import { STEPS_PER_MESSAGE } from './messages.ts';
-
-/** A planner's input besides the state. */
-export interface PlanInput {
-  /** Cluster time, whole ms. */
-  readonly nowMs: number;
-  readonly reports: Reports;
-}
+import { answerQuestion, questionOf, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
+import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
 
 /** A plan whose steps are read in slices: it may have a million. */
 export interface OpenPlan {
@@ -41,62 +16,6 @@ export interface OpenPlan {
   readonly slices: AsyncIterable<readonly Step[]>;
   /** The aims of `summary.decided`, in the same way. */
   readonly aims: AsyncIterable<readonly AimRow[]>;
-}
-
-/** The answers to operators' questions, by kind of question. */
-export interface PlannerAnswers {
-  move: OperatorAnswer;
-  cancel: OperatorAnswer;
-  cancelAll: Cancellations;
-  /** Why the shard may not be abandoned; `null` if it may. */
-  abandon: string | null;
-  /** `null` if the shard does not exist. */
-  explain: Explanation | null;
-  price: Preview;
-}
-
-/** The subject of each question: a requested move, or a shard. */
-export interface PlannerSubjects {
-  move: MoveRequest;
-  cancel: string;
-  cancelAll: Scope;
-  abandon: string;
-  explain: string;
-  price: Intent;
-}
-
-export type PlannerQuestion = {
-  [K in keyof PlannerSubjects]: { readonly kind: K; readonly subject: PlannerSubjects[K] };
-}[keyof PlannerSubjects];
-
-/** Returns the answer to an operator's question. Both planner hosts use it. */
-export function answerQuestion(
-  snapshot: PlacementSnapshot,
-  reports: Reports,
-  question: PlannerQuestion,
-): PlannerAnswers[keyof PlannerAnswers] {
-  switch (question.kind) {
-    case 'move':
-      return operatorMove(snapshot, reports, question.subject);
-    case 'cancel':
-      return operatorCancel(snapshot, reports, question.subject);
-    case 'cancelAll':
-      return operatorCancelAll(snapshot, reports, question.subject);
-    case 'abandon':
-      return abandonRefusal(snapshot, reports, question.subject);
-    case 'price':
-      return priceOf(snapshot, reports, question.subject);
-    case 'explain':
-      return explainShard(snapshot, reports, question.subject);
-  }
-}
-
-/** Joins a kind and its subject into one question. */
-export function questionOf<K extends keyof PlannerSubjects>(
-  kind: K,
-  subject: PlannerSubjects[K],
-): PlannerQuestion {
-  return { kind, subject } as PlannerQuestion;
 }
 
 /** Makes plans, on this thread (`InlinePlanner`) or in a worker thread (`WorkerPlanner`). */

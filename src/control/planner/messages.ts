@@ -1,6 +1,6 @@
-import type { AimRow, Assignment, Broker, Plan, Resource } from '../../../placement/model/index.ts';
+import type { AimRow, Assignment, Broker, Plan, Reports, Resource } from '../../../placement/model/index.ts';
 import type { Facts } from '../../../placement/walk/index.ts';
-import type { PlanInput, PlannerQuestion } from './host.ts';
+import type { PlannerQuestion } from './questions.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
 /** Rows in one message. A message of 100,000 rows would block the sender for 80 ms. */
@@ -12,6 +12,13 @@ export const STEPS_PER_MESSAGE = 250;
  * resource.
  */
 export const COUNTS_PER_MESSAGE = 5_000;
+
+/** A planner's input besides the state. */
+export interface PlanInput {
+  /** Cluster time, whole ms. */
+  readonly nowMs: number;
+  readonly reports: Reports;
+}
 
 /** The lists of a plan, which grow with the cluster. Each is read once, in slices, from its start. */
 export interface PlanLists extends Pick<

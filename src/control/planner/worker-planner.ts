@@ -7,18 +7,10 @@ import type { ChangeFeed } from '../../watch/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../options.ts';
 import { nextTurn } from '../../platform/slices.ts';
-import {
-  factsOf,
-  InlinePlanner,
-  questionOf,
-  type OpenPlan,
-  type PlanInput,
-  type PlannerAnswers,
-  type PlannerHost,
-  type PlannerSubjects,
-} from './host.ts';
+import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.ts';
+import { questionOf, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { PlannerLink } from './link.ts';
-import type { PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
+import type { PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
 import { spawnPlanner } from './thread.ts';
 import { StateFeeder } from './state-feeder.ts';
 

@@ -2,7 +2,7 @@ import { parentPort } from 'node:worker_threads';
 import { Cluster } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
 import { resourceKey, type Assignment, type PlacementSnapshot } from '../../../placement/model/index.ts';
-import { answerQuestion } from './host.ts';
+import { answerQuestion } from './questions.ts';
 import {
   COUNTS_PER_MESSAGE,
   STEPS_PER_MESSAGE,

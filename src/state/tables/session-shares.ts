@@ -54,7 +54,10 @@ export class SessionShares {
     if (most < fair) {
       for (const [owner, share] of this.#byOwner) {
         const size = sizeOf(share);
-        if (size > most || (size === most && owner < payer)) [payer, most] = [owner, size];
+        if (size > most || (size === most && owner < payer)) {
+          payer = owner;
+          most = size;
+        }
       }
     }
     const share = this.#byOwner.get(payer);

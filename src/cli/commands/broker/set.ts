@@ -5,7 +5,7 @@ import { waitUntilLevel } from '../../framework/wait/level.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { showPrice, statePrice, type Trial } from '../placement/price.ts';
+import { showDryRun, notePreview, type DryRun } from '../placement/preview.ts';
 import { dryRunOption, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 
 type Setting = (typeof OVERRIDABLE)[number];
@@ -55,9 +55,9 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
       ...(label && { labels: label }),
       ...(unset && { unset: unset === true ? OVERRIDABLE : unset }),
     };
-    const trial: Trial = (how) => session.client.call('broker.set', { ...params, ...how });
-    if (options.dryRun) return showPrice(session, trial, `would change ${id}`);
-    await statePrice(session, trial);
+    const callDryRun: DryRun = (how) => session.client.call('broker.set', { ...params, ...how });
+    if (options.dryRun) return showDryRun(session, callDryRun, `would change ${id}`);
+    await notePreview(session, callDryRun);
     session.done(`changed ${id}`, await session.client.call('broker.set', params), [id]);
     if (options.wait !== true) return;
     await waitUntilLevel(

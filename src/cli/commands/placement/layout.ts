@@ -67,7 +67,8 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
 
 function statusText(status: Status, withBar: boolean): string {
   const { layout, pending, leaderMoves, copies, movesInFlight, timeLeftMs } = status;
-  const [done, total] = [leaderMoves.done + copies.done, leaderMoves.total + copies.total];
+  const done = leaderMoves.done + copies.done;
+  const total = leaderMoves.total + copies.total;
   const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout)];
   if (total > 0) lines.push(`${withBar ? `${barText(done, total)} ` : ''}${progressText(status)}`);
   if (done < total) {

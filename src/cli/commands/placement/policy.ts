@@ -6,7 +6,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 import { parseSetting, settingText } from './policy-settings.ts';
-import { showPrice, statePrice, type Trial } from './price.ts';
+import { showDryRun, notePreview, type DryRun } from './preview.ts';
 import { dryRunOption, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitUntilPlaced } from '../../framework/wait/placed.ts';
 
@@ -58,9 +58,9 @@ async function change(session: Session, settings: readonly string[], options: Po
     ...Object.fromEntries(settings.map(parseSetting)),
     expectedRevision: options.expectedRevision,
   };
-  const trial: Trial = (how) => client.call('placement.policy.set', { ...params, ...how });
-  if (options.dryRun) return showPrice(session, trial, `would set ${settings.join(' ')}`);
-  if ('leaderZones' in params) await statePrice(session, trial);
+  const callDryRun: DryRun = (how) => client.call('placement.policy.set', { ...params, ...how });
+  if (options.dryRun) return showDryRun(session, callDryRun, `would set ${settings.join(' ')}`);
+  if ('leaderZones' in params) await notePreview(session, callDryRun);
   session.done(`set ${settings.join(' ')}`, await client.call('placement.policy.set', params));
   if (options.wait === true) await waitUntilPlaced(session, []);
 }

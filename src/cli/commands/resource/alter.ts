@@ -8,7 +8,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { resourceText } from '../../framework/output/output.ts';
 import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
-import { changeMany, priceRules, showPreview } from './changes.ts';
+import { changeMany, previewRules, showPreview } from './changes.ts';
 import { settingsOf, withSettings } from './settings.ts';
 import { addVerb, targetOf, withTarget } from './verb.ts';
 
@@ -59,10 +59,11 @@ async function alter(session: Session, patch: ResourcePatch, done: string): Prom
     return waitIfAsked(session, keys);
   }
   const { dryRun } = command.opts<{ dryRun?: true }>();
-  const trial = (how: { dryRun: true }) => client.call('resource.alter', { ...target, ...patch, ...how });
-  if (dryRun) return showPreview(session, trial);
+  const callDryRun = (how: { dryRun: true }) =>
+    client.call('resource.alter', { ...target, ...patch, ...how });
+  if (dryRun) return showPreview(session, callDryRun);
   if (patch.constraints !== undefined || patch.leaderZones !== undefined)
-    await priceRules(session, await trial({ dryRun: true }), trial);
+    await previewRules(session, await callDryRun({ dryRun: true }), callDryRun);
   const key = resourceKey(target);
   session.done(`${done} ${resourceText(key)}`, await client.call('resource.alter', { ...target, ...patch }), [
     key,

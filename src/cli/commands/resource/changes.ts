@@ -2,14 +2,14 @@ import type { Resource } from '../../../../placement/model/index.ts';
 import type { ResourceChangeItem } from '../../../wire/index.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
-import { PRICED, priceLines, statePrice, type Trial } from '../placement/price.ts';
+import { WITH_PREVIEW, previewLines, notePreview, type DryRun } from '../placement/preview.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 
 /** What a field means that a row lacks, if not `null`. */
 const IF_ABSENT: Partial<Resource> = { protected: false, minInSync: 1 };
 
 /** The answer of a dry run. */
-export interface Preview {
+export interface DryRunAnswer {
   readonly revision: number;
   readonly changes?: readonly ResourceChangeItem[] | undefined;
 }
@@ -17,26 +17,30 @@ export interface Preview {
 /** Calls a method that changes resources, with these parameters added. */
 type Call = (
   how: { readonly dryRun: true } | { readonly unchangedSince: number },
-) => Promise<Preview & Record<'created' | 'altered' | 'deleted', number>>;
+) => Promise<DryRunAnswer & Record<'created' | 'altered' | 'deleted', number>>;
 
 /** Prints the result of `--dry-run`: the changes, and the layout that would follow. */
-export async function showPreview({ show }: Session, trial: Trial<Preview>): Promise<void> {
-  const preview = await trial(PRICED);
+export async function showPreview({ show }: Session, callDryRun: DryRun<DryRunAnswer>): Promise<void> {
+  const preview = await callDryRun(WITH_PREVIEW);
   const { changes = [], price } = preview;
   const lines =
     changes.length === 0 ? ['nothing would change'] : changes.map((each) => `would ${changeText(each)}`);
   show({
     data: preview,
     names: changes.map(({ resource }) => resource),
-    text: () => [...lines, ...priceLines(price)].join('\n'),
+    text: () => [...lines, ...previewLines(price)].join('\n'),
   });
 }
 
 /** States what new constraints or leader zones cost, if the changes have any. */
-export async function priceRules(session: Session, { changes = [] }: Preview, trial: Trial): Promise<void> {
+export async function previewRules(
+  session: Session,
+  { changes = [] }: DryRunAnswer,
+  callDryRun: DryRun,
+): Promise<void> {
   const rulesOf = (row: Resource | null): string => JSON.stringify([row?.constraints, row?.leaderZones]);
   if (changes.every(({ before, after }) => after === null || rulesOf(before) === rulesOf(after))) return;
-  await statePrice(session, trial, changes);
+  await notePreview(session, callDryRun, changes);
 }
 
 /**
@@ -58,7 +62,7 @@ export async function changeMany(
     return keys;
   }
   for (const change of changes) session.environment.note(`to ${changeText(change)}\n`);
-  await priceRules(session, preview, call);
+  await previewRules(session, preview, call);
   const loss = lossText(changes, isFromFile);
   const weaker = isFromFile ? lowerMinInSyncText(changes) : '';
   // A script that needs no --yes otherwise is only warned.
@@ -75,11 +79,15 @@ export async function changeMany(
 
 /** Words what needs a confirmation. A file lowers a replication factor by merely leaving it out, so that counts too. */
 function lossText(changes: readonly ResourceChangeItem[], isFromFile: boolean): string {
-  let [resources, shards, copies] = [0, 0, 0];
+  let resources = 0;
+  let shards = 0;
+  let copies = 0;
   for (const { before, after } of changes) {
     if (before === null) continue;
-    if (after === null) [resources, shards] = [resources + 1, shards + before.shards];
-    else if (isFromFile)
+    if (after === null) {
+      resources = resources + 1;
+      shards = shards + before.shards;
+    } else if (isFromFile)
       copies += before.shards * Math.max(0, before.replicationFactor - after.replicationFactor);
   }
   return [

@@ -8,7 +8,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 import { dryRunOption, waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
-import { priceRules, showPreview } from './changes.ts';
+import { previewRules, showPreview } from './changes.ts';
 import { settingsOf, withSettings } from './settings.ts';
 import { addVerb, type TargetOptions } from './verb.ts';
 
@@ -40,10 +40,10 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
       durable: ephemeral !== true,
       ...(protect && { protected: true }),
     };
-    const trial = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
-    if (options.dryRun) return showPreview(session, trial);
+    const callDryRun = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
+    if (options.dryRun) return showPreview(session, callDryRun);
     if (resource.constraints || resource.leaderZones)
-      await priceRules(session, await trial({ dryRun: true }), trial);
+      await previewRules(session, await callDryRun({ dryRun: true }), callDryRun);
     const { items } = await client.call('broker.list');
     const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
     const closed = items.filter((row) => row.lifecycle === 'live' && whyNoNewCopies(row) !== null);

@@ -53,7 +53,8 @@ export class SecurityDirectory {
 
   /** Makes the CA and the first admin token, unless they exist. */
   async prepare(clusterId?: string): Promise<void> {
-    const [idFile, verifierFile] = [join(this.#path, 'cluster-id'), join(this.#path, 'admin.verifier')];
+    const idFile = join(this.#path, 'cluster-id');
+    const verifierFile = join(this.#path, 'admin.verifier');
     if (!existsSync(idFile)) {
       const foreign = [this.caFile, this.caKeyFile, this.tokenFile].find((file) => existsSync(file));
       if (foreign !== undefined)

@@ -63,7 +63,7 @@ describe('WorkerPlanner', () => {
     const host = (worker = workerFor(f));
     host.start();
     const order: string[] = [];
-    const prices = ['a', 'b', 'c'].map((name) => host.ask('price', {}, input).then(() => order.push(name)));
+    const prices = ['a', 'b', 'c'].map((name) => host.ask('preview', {}, input).then(() => order.push(name)));
     await Promise.all([...prices, host.plan(input).then(() => order.push('pass'))]);
     expect(order).toEqual(['pass', 'a', 'b', 'c']);
   });

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { snapshotOf } from '../../../../src/control/planner/host.ts';
-import { priceOf } from '../../../../src/control/planner/price.ts';
+import { priceOf } from '../../../../src/control/planner/questions.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { AdminNode } from '../../../support/fakes/admin-node.ts';
 

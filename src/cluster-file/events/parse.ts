@@ -17,8 +17,8 @@ import {
   type Mode,
   type PauseChange,
   type Resource,
-} from '../../placement/model/index.ts';
-import type { WhatIfEvent } from '../../placement/index.ts';
+} from '../../../placement/model/index.ts';
+import type { WhatIfEvent } from '../../../placement/index.ts';
 import {
   brokerProblem,
   clusterProblem,
@@ -33,15 +33,15 @@ import {
   resourceNameProblem,
   resourceProblem,
   type Problem,
-} from '../command/index.ts';
-import { parseDocument } from '../platform/encoding/document.ts';
-import { didYouMean, similar } from '../platform/text/similar.ts';
-import { givenSettings, invalid, withoutProblem, type Reader } from './event-reader.ts';
-import { checked } from './parse.ts';
-import { checkAsLive, MANY_READERS, resourcePatchSchema } from './resource-events.ts';
-import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from './schema.ts';
-import { rowSchema } from './table-schema.ts';
-import { EXTENSION_KEY } from './usual-forms.ts';
+} from '../../command/index.ts';
+import { parseDocument } from '../../platform/encoding/document.ts';
+import { didYouMean, similar } from '../../platform/text/similar.ts';
+import { givenSettings, invalid, withoutProblem, type Reader } from './reader.ts';
+import { checked } from '../parse.ts';
+import { checkAsLive, MANY_READERS, resourcePatchSchema } from './resources.ts';
+import { brokerSchema, policyPatchSchema, resourceSchema, FILE_VALUES } from '../schema.ts';
+import { rowSchema } from '../table-schema.ts';
+import { EXTENSION_KEY } from '../usual-forms.ts';
 
 const MAX_EVENTS = 1_000_000;
 

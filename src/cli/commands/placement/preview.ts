@@ -6,31 +6,31 @@ import { findingsLines, layoutText } from './plan-text.ts';
 /** In a larger cluster only a dry run waits for the layout. */
 const MAX_SHARDS_UNASKED = 20_000;
 
-/** The parameters that ask a method for its price. */
-export const PRICED = { dryRun: true, price: true } as const;
+/** The parameters that ask a method for a preview of the layout, which it returns as `price`. */
+export const WITH_PREVIEW = { dryRun: true, price: true } as const;
 
 /** Calls a method with these parameters added. */
-export type Trial<Answer = object> = (
-  how: typeof PRICED,
+export type DryRun<Answer = object> = (
+  how: typeof WITH_PREVIEW,
 ) => Promise<Answer & { readonly price?: PreviewItem }>;
 
-export function priceLines(price: PreviewItem): string[] {
-  if (price === undefined) return [];
+export function previewLines(preview: PreviewItem): string[] {
+  if (preview === undefined) return [];
   const moves =
-    price.layout === null ? [] : [layoutText({ ...price.layout, because: [] }, 'the next layout')];
-  return [...moves, ...findingsLines({ ...price, waiting: [], unspread: [] })];
+    preview.layout === null ? [] : [layoutText({ ...preview.layout, because: [] }, 'the next layout')];
+  return [...moves, ...findingsLines({ ...preview, waiting: [], unspread: [] })];
 }
 
 /** Carries out `--dry-run` for a change that one line describes. */
-export async function showPrice({ show }: Session, trial: Trial, line: string): Promise<void> {
-  const data = await trial(PRICED);
-  show({ data, text: () => [line, ...priceLines(data.price)].join('\n') });
+export async function showDryRun({ show }: Session, callDryRun: DryRun, line: string): Promise<void> {
+  const data = await callDryRun(WITH_PREVIEW);
+  show({ data, text: () => [line, ...previewLines(data.price)].join('\n') });
 }
 
-/** Prints the price on stderr, before the change is written. */
-export async function statePrice(
+/** Prints the preview on stderr, before the change is written. */
+export async function notePreview(
   { client, environment }: Session,
-  trial: Trial,
+  callDryRun: DryRun,
   changes: readonly ResourceChangeItem[] = [],
 ): Promise<void> {
   const resources = [
@@ -40,6 +40,6 @@ export async function statePrice(
   const isLarge = resources.reduce((sum, { shards }) => sum + shards, 0) > MAX_SHARDS_UNASKED;
   const lines = isLarge
     ? ['`evenkeel placement plan` will show the moves and conflicts']
-    : priceLines((await trial(PRICED)).price);
+    : previewLines((await callDryRun(WITH_PREVIEW)).price);
   for (const line of lines) environment.note(`${line}\n`);
 }

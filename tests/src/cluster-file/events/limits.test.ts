@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { clusterFile, DEFAULT_POLICY, type SimAction } from '../../../placement/index.ts';
-import { checkEventLimits } from '../../../src/cluster-file/index.ts';
-import { MAX_BROKERS, MAX_SHARDS } from '../../../src/command/index.ts';
-import { broker, resource } from '../../support/rows.ts';
+import { clusterFile, DEFAULT_POLICY, type SimAction } from '../../../../placement/index.ts';
+import { checkEventLimits } from '../../../../src/cluster-file/index.ts';
+import { MAX_BROKERS, MAX_SHARDS } from '../../../../src/command/index.ts';
+import { broker, resource } from '../../../support/rows.ts';
 
 const brokers = Array.from({ length: MAX_BROKERS }, (_, i) => broker(`b${i}`));
 const resources = [resource('s', MAX_SHARDS - 10)];

@@ -1,7 +1,7 @@
-import { resourceKey, type ClusterFile } from '../../placement/model/index.ts';
-import type { WhatIfEvent } from '../../placement/index.ts';
-import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
+import { resourceKey, type ClusterFile } from '../../../placement/model/index.ts';
+import type { WhatIfEvent } from '../../../placement/index.ts';
+import { MAX_BROKERS, MAX_RESOURCES, MAX_SHARDS } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
 
 /**
  * Checks that no event gives the simulated cluster more brokers, resources or shards than a cluster may have.

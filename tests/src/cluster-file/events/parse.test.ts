@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseEvents } from '../../../src/cluster-file/index.ts';
-import { EvenkeelError } from '../../../src/errors.ts';
+import { parseEvents } from '../../../../src/cluster-file/index.ts';
+import { EvenkeelError } from '../../../../src/errors.ts';
 
 const parse = (events: unknown) => parseEvents(JSON.stringify(events), 'e.json');
 

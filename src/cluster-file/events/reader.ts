@@ -1,7 +1,7 @@
-import type { WhatIfAction } from '../../placement/what-if/index.ts';
-import type { Problem } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
-import { present, type Present } from './schema.ts';
+import type { WhatIfAction } from '../../../placement/what-if/index.ts';
+import type { Problem } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { present, type Present } from '../schema.ts';
 
 /** Reads the value of one kind of event. `name` is its place in the file, for errors. */
 export type Reader = (value: unknown, name: string) => WhatIfAction;

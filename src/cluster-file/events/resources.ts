@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { type WhatIfAction, type WhatIfRows, EventRefused } from '../../placement/what-if/index.ts';
-import { KINDS, newResourceFields, type Resource } from '../../placement/model/index.ts';
+import { type WhatIfAction, type WhatIfRows, EventRefused } from '../../../placement/what-if/index.ts';
+import { KINDS, newResourceFields, type Resource } from '../../../placement/model/index.ts';
 import {
   commandProblem,
   idlePolicyRefusal,
@@ -9,11 +9,11 @@ import {
   resourcePatchFields,
   type ResourceCommand,
   type Selection,
-} from '../command/index.ts';
-import { givenSettings, invalid, withoutProblem, type Reader } from './event-reader.ts';
-import { checked } from './parse.ts';
-import { FILE_VALUES } from './schema.ts';
-import { inputSchemas, rowSchema } from './table-schema.ts';
+} from '../../command/index.ts';
+import { givenSettings, invalid, withoutProblem, type Reader } from './reader.ts';
+import { checked } from '../parse.ts';
+import { FILE_VALUES } from '../schema.ts';
+import { inputSchemas, rowSchema } from '../table-schema.ts';
 
 export const resourcePatchSchema = rowSchema(resourcePatchFields, FILE_VALUES);
 
@@ -33,7 +33,8 @@ const applying = z.strictObject({
 export const MANY_READERS: Readonly<Record<ManyType, Reader>> = {
   setResources: (value, name) => {
     const { kind, selector, all, ...given } = checked(altering, value, name);
-    const [selection, patch] = [selectionIn({ kind, selector, all }, name), givenSettings(given, name)];
+    const selection = selectionIn({ kind, selector, all }, name);
+    const patch = givenSettings(given, name);
     return actionOf('setResources', { type: 'alterResources', selection, patch, unchangedSince: null }, name);
   },
   deleteResources: (value, name) => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { simulate, type Phase } from '../../../placement/index.ts';
-import { checkEventLimits, parseClusterFile, parseEvents } from '../../../src/cluster-file/index.ts';
-import { MAX_SHARDS } from '../../../src/command/index.ts';
+import { simulate, type Phase } from '../../../../placement/index.ts';
+import { checkEventLimits, parseClusterFile, parseEvents } from '../../../../src/cluster-file/index.ts';
+import { MAX_SHARDS } from '../../../../src/command/index.ts';
 
 const FILE = parseClusterFile(
   JSON.stringify({

@@ -1,0 +1,102 @@
+import {
+  abandonRefusal,
+  operatorCancel,
+  operatorCancelAll,
+  operatorMove,
+  type Cancellations,
+  type MoveRequest,
+  type OperatorAnswer,
+} from '../../../placement/walk/index.ts';
+import { explainShard, plan, type Explanation } from '../../../placement/index.ts';
+import {
+  resourceKey,
+  splitShard,
+  withAim,
+  type Reports,
+  type PlacementSnapshot,
+  type Scope,
+} from '../../../placement/model/index.ts';
+import type { Intent, Preview } from '../../node/index.ts';
+
+/** The answers to operators' questions, by kind of question. */
+export interface PlannerAnswers {
+  move: OperatorAnswer;
+  cancel: OperatorAnswer;
+  cancelAll: Cancellations;
+  /** Why the shard may not be abandoned; `null` if it may. */
+  abandon: string | null;
+  /** `null` if the shard does not exist. */
+  explain: Explanation | null;
+  preview: Preview;
+}
+
+/** The subject of each question: a requested move, or a shard. */
+export interface PlannerSubjects {
+  move: MoveRequest;
+  cancel: string;
+  cancelAll: Scope;
+  abandon: string;
+  explain: string;
+  preview: Intent;
+}
+
+export type PlannerQuestion = {
+  [K in keyof PlannerSubjects]: { readonly kind: K; readonly subject: PlannerSubjects[K] };
+}[keyof PlannerSubjects];
+
+/** Returns the answer to an operator's question. Both planner hosts use it. */
+export function answerQuestion(
+  snapshot: PlacementSnapshot,
+  reports: Reports,
+  question: PlannerQuestion,
+): PlannerAnswers[keyof PlannerAnswers] {
+  switch (question.kind) {
+    case 'move':
+      return operatorMove(snapshot, reports, question.subject);
+    case 'cancel':
+      return operatorCancel(snapshot, reports, question.subject);
+    case 'cancelAll':
+      return operatorCancelAll(snapshot, reports, question.subject);
+    case 'abandon':
+      return abandonRefusal(snapshot, reports, question.subject);
+    case 'preview':
+      return previewOf(snapshot, reports, question.subject);
+    case 'explain':
+      return explainShard(snapshot, reports, question.subject);
+  }
+}
+
+/** Joins a kind and its subject into one question. */
+export function questionOf<K extends keyof PlannerSubjects>(
+  kind: K,
+  subject: PlannerSubjects[K],
+): PlannerQuestion {
+  return { kind, subject } as PlannerQuestion;
+}
+
+/** Lays the cluster out as it would be after changes that are not written. */
+export function previewOf(snapshot: PlacementSnapshot, reports: Reports, intent: Intent): Preview {
+  const { changes = [], policy = snapshot.policy, broker } = intent;
+  const resources = new Map(snapshot.resources.map((row) => [resourceKey(row), row]));
+  for (const { resource, after } of changes) {
+    if (after === null) resources.delete(resource);
+    else resources.set(resource, after);
+  }
+  const rows = {
+    brokers: snapshot.brokers.map((row) => (row.id === broker?.id ? broker : row)),
+    resources: [...resources.values()],
+    assignments: snapshot.assignments
+      .filter(({ shard }) => resources.has(splitShard(shard).resource))
+      .map((row) => withAim(row, undefined)),
+  };
+  // A new cluster would otherwise wait for more brokers, and say nothing about new shards.
+  const facts = { policy: { ...policy, settleMs: 0 }, layout: null, events: [] };
+  const made = plan({ ...snapshot, ...rows, ...facts }, reports);
+  const unplaceable = new Map<string, Preview['unplaceable'][number]>();
+  for (const row of made.unplaceable) {
+    const key = `${splitShard(row.shard).resource} ${row.reason}`;
+    const first = unplaceable.get(key) ?? { ...row, count: 0 };
+    unplaceable.set(key, { ...first, count: first.count + 1 });
+  }
+  return { layout: made.layout, unplaceable: [...unplaceable.values()], conflicts: made.conflicts };
+}
