@@ -1,5 +1,5 @@
 import type { Brokers } from '../brokers.ts';
-import { groupBy, isSameOrder, without, type Partition, type RackPolicy, type Replicas } from '../model.ts';
+import { ascending, groupBy, isSameOrder, without, type Partition, type RackPolicy, type Replicas } from '../model.ts';
 import { place, type Placed, type Row } from './planner.ts';
 import type { Scope, ScopeOptions } from './scope.ts';
 
@@ -26,9 +26,6 @@ interface Setting {
   readonly fixed: readonly Row[];
 }
 
-/** Places the movable rows. They come first in the result. */
-type Step = (rows: readonly Row[], setting: Setting) => Placed;
-
 /** Asks the planner where the movable partitions should be. */
 export function arrange(
   all: readonly Partition[],
@@ -40,11 +37,7 @@ export function arrange(
   const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)));
   const setting = { brokers, policy, fixed };
   const start = [...movable].map(([partition, factor]) => rowOf(partition, factor));
-  const level = hasMixedFactors([...start, ...fixed]) ? levelMixed : levelAll;
-  const placed =
-    only === 'remove'
-      ? replaceRemoved(start, setting)
-      : untilStable(only === 'leaders' ? levelLeaders : level, start, setting);
+  const placed = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved }[only ?? 'all'](start, setting);
   return {
     replicas: new Map(partitions.map((partition, i) => [partition, placed.replicas[i]!])),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
@@ -77,11 +70,12 @@ function rowOf({ topic, replicas, state }: Partition, factor: number): Row {
   return { group: topic, factor, replicas, inSync };
 }
 
-/** Repeats a step until it moves nothing, so that planning again from the result finds nothing. */
-function untilStable(step: Step, start: readonly Row[], setting: Setting): Placed {
+/** Lays the rows out until nothing moves, so that planning again from the result finds nothing. */
+function levelUntilStable(start: readonly Row[], setting: Setting): Placed {
+  const step = hasMixedFactors([...start, ...setting.fixed]) ? levelMixed : levelAll;
   const first = step(start, setting);
   const isSame = (a: Replicas, b: Replicas): boolean =>
-    a === b || (a[0] === b[0] && isSameOrder(a.toSorted(), b.toSorted()));
+    a === b || (a[0] === b[0] && isSameOrder(ascending(a), ascending(b)));
   let rows = start;
   let placed = first;
   for (let round = 1; round < MOST_ROUNDS && !placed.isPerfect; round++) {
@@ -101,7 +95,10 @@ function levelAll(rows: readonly Row[], { brokers, policy, fixed }: Setting): Pl
 function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
   const pin = { leader: false, copies: true };
   // With a factor of 1 a topic is one resource, and nothing but its leaders is weighed.
-  const leaders = [...rows.map((row) => ({ pin, ...row })), ...fixed].map((row) => ({ ...row, factor: 1 }));
+  const leaders = [
+    ...rows.map((row) => ({ pin, ...row, factor: 1 })),
+    ...fixed.map((row) => ({ ...row, factor: 1, replicas: row.replicas.slice(0, 1) })),
+  ];
   const placed = place(leaders, brokers, policy);
   const replicas = rows.map((row, i) => ledBy(placed.replicas[i]![0]!, row.replicas));
   return { ...placed, replicas, copiesLowerBound: 0 };
