@@ -1,5 +1,13 @@
 import type { Brokers } from '../brokers.ts';
-import { ascending, groupBy, isSameOrder, without, type Partition, type RackPolicy, type Replicas } from '../model.ts';
+import {
+  ascending,
+  groupBy,
+  isSameOrder,
+  without,
+  type Partition,
+  type RackPolicy,
+  type Replicas,
+} from '../model.ts';
 import { place, type Placed, type Row } from './planner.ts';
 import type { Scope, ScopeOptions } from './scope.ts';
 
@@ -37,7 +45,10 @@ export function arrange(
   const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)));
   const setting = { brokers, policy, fixed };
   const start = [...movable].map(([partition, factor]) => rowOf(partition, factor));
-  const placed = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved }[only ?? 'all'](start, setting);
+  const placed = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved }[only ?? 'all'](
+    start,
+    setting,
+  );
   return {
     replicas: new Map(partitions.map((partition, i) => [partition, placed.replicas[i]!])),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
