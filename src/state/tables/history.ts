@@ -1,4 +1,5 @@
 import { inOrder } from '../../../placement/model/index.ts';
+import { Queue } from '../../platform/queue.ts';
 import { hashRow, type RowHash, type StateHash } from '../hash/hash.ts';
 import { historyFields, MAJOR_EVENTS, type HistoryRow } from './history-row.ts';
 
@@ -21,8 +22,7 @@ interface Kept {
 }
 
 class BoundedQueue {
-  /** The oldest first. */
-  readonly items: Kept[] = [];
+  readonly items = new Queue<Kept>();
   bytes = 0;
   readonly #most: typeof LATEST;
   readonly #onOverflow: (oldest: Kept) => void;
@@ -35,7 +35,7 @@ class BoundedQueue {
   push(item: Kept): void {
     this.items.push(item);
     this.bytes += item.hash.bytes;
-    while (this.items.length > this.#most.rows || this.bytes > this.#most.bytes) {
+    while (this.items.size > this.#most.rows || this.bytes > this.#most.bytes) {
       const oldest = this.items.shift() as Kept;
       this.bytes -= oldest.hash.bytes;
       this.#onOverflow(oldest);
@@ -47,7 +47,7 @@ class BoundedQueue {
 export class History {
   readonly #hash: StateHash;
   /** The major events of both queues, the oldest first. */
-  readonly #major: Kept[] = [];
+  readonly #major = new Queue<Kept>();
   readonly #earlier = new BoundedQueue(EARLIER, ({ hash }) => {
     this.#hash.remove(hash);
     this.#major.shift();
@@ -63,11 +63,12 @@ export class History {
 
   /** The id of the newest event, which is always kept; 0 if there is none. */
   get lastId(): number {
-    return this.#latest.items.at(-1)?.row.id ?? 0;
+    const { items } = this.#latest;
+    return items.at(items.size - 1)?.row.id ?? 0;
   }
 
   get size(): number {
-    return this.#earlier.items.length + this.#latest.items.length;
+    return this.#earlier.items.size + this.#latest.items.size;
   }
 
   /** The size of the events in a snapshot, at most. */
@@ -77,7 +78,7 @@ export class History {
 
   /** Returns the events, the oldest first. */
   list(): HistoryRow[] {
-    return this.#earlier.items.concat(this.#latest.items).map(({ row }) => row);
+    return this.#earlier.items.list().concat(this.#latest.items.list()).map(({ row }) => row);
   }
 
   /** Returns the last event up to a revision, and the last major one, if they are still kept. */
@@ -100,13 +101,13 @@ export class History {
   }
 }
 
-function searchLast(items: readonly Kept[], revision: number): HistoryRow | undefined {
+function searchLast(items: Queue<Kept>, revision: number): HistoryRow | undefined {
   let low = 0;
-  let high = items.length;
+  let high = items.size;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if ((items[middle] as Kept).row.revision <= revision) low = middle + 1;
+    if ((items.at(middle) as Kept).row.revision <= revision) low = middle + 1;
     else high = middle;
   }
-  return items[low - 1]?.row;
+  return items.at(low - 1)?.row;
 }
