@@ -1,11 +1,8 @@
 import { MAX_STATE_BYTES, SHARD_BYTES } from '../command/index.ts';
-import { canonicalValue, hashRow, type ClusterState } from '../state/index.ts';
+import type { ClusterState } from '../state/index.ts';
 import { refuse, type Outcome } from './outcome.ts';
 
-/** Returns the size of a row in a snapshot, as the state counts it. */
-export function bytesOf(row: unknown): number {
-  return hashRow('', canonicalValue(row)).bytes;
-}
+export { bytesOf } from '../state/index.ts';
 
 /**
  * Refuses a command that would make the state too large for a snapshot. Shards that are not placed yet count as

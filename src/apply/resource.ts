@@ -51,7 +51,7 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       });
       return;
     case 'alter':
-      state.putResource({ ...after, createdRevision: before.createdRevision });
+      state.putResource({ createdRevision: before.createdRevision, ...after });
       if (after.minInSync !== before.minInSync) yield* resend(state, before);
       return;
     case 'delete':

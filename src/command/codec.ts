@@ -37,12 +37,19 @@ export function readEntry(value: unknown): CommandEnvelope {
     return read;
   });
   const inTerm = f.nullable('inTerm', (key) => f.integer(key));
-  const limit = f.has('maxStateBytes') && { maxStateBytes: f.integer('maxStateBytes') };
-  const wall = f.has('wallMs') && { wallMs: f.integer('wallMs') };
-  const asker = f.has('by') && { by: f.string('by') };
   const command = f.read('command', readCommand);
+  const envelope: { -readonly [K in keyof CommandEnvelope]: CommandEnvelope[K] } = {
+    version,
+    timeMs,
+    request,
+    inTerm,
+    command,
+  };
+  if (f.has('maxStateBytes')) envelope.maxStateBytes = f.integer('maxStateBytes');
+  if (f.has('wallMs')) envelope.wallMs = f.integer('wallMs');
+  if (f.has('by')) envelope.by = f.string('by');
   f.end();
-  return { version, timeMs, request, inTerm, command, ...limit, ...wall, ...asker };
+  return envelope;
 }
 
 /** Returns the largest size in bytes of an entry with this command. */

@@ -21,6 +21,7 @@ export function idProblem(what: string, id: string): string | null {
  * @returns what is wrong, or null
  */
 export function resourceNameProblem(name: string): string | null {
+  if (SEGMENT.test(name)) return null;
   const segments = name.split('/');
   if (segments.length > MAX_SEGMENTS) {
     return `resource name ${quote(name)} has ${segments.length} segments, at most ${MAX_SEGMENTS} are allowed`;

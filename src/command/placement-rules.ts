@@ -16,6 +16,7 @@ const MAX_LISTED = 10;
 
 /** Returns why rules are malformed, empty or contradict each other in any cluster, or null. */
 export function rulesProblem({ constraints, leaderZones }: Rules): string | null {
+  if (!constraints && !leaderZones) return null;
   const { brokers = {}, notBrokers = {}, zones, notZones } = constraints ?? {};
   const malformed =
     zonesProblem('constraints.zones', zones) ??

@@ -5,7 +5,10 @@ import { COMMANDS, type Command } from './types.ts';
 type Reader = (value: unknown, path: string) => object;
 
 const READERS: ReadonlyMap<string, Reader> = new Map(
-  Object.entries(COMMANDS).map(([type, fields]) => [type, readerOf(fields)]),
+  Object.entries(COMMANDS).map(([type, fields]) => [
+    type,
+    readerOf({ type: { type: 'text', meaning: 'which command it is' }, ...fields }),
+  ]),
 );
 
 /**
@@ -20,13 +23,12 @@ export class UnknownCommand extends EvenkeelError {
 }
 
 export function readCommand(value: unknown, path: string): Command {
-  const { type: given, ...fields } = asMap(value, path);
-  const type = asString(given, `${path}.type`);
+  const type = asString(asMap(value, path)['type'], `${path}.type`);
   const read = READERS.get(type);
   if (read === undefined) {
     throw new UnknownCommand(
       `command type ${JSON.stringify(type.slice(0, 80))} is not known to this version`,
     );
   }
-  return { type, ...read(fields, path) } as Command;
+  return read(value, path) as Command;
 }

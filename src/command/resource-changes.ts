@@ -2,7 +2,6 @@ import {
   compareStrings,
   resourceKey,
   type Broker,
-  patched,
   patchLabels,
   resourceRow,
   resourceSettings,
@@ -21,6 +20,8 @@ import { resourceProblem } from './validate.ts';
 type OfOne = CommandOf<'createResource' | 'alterResource' | 'deleteResource'>;
 type OfMany = CommandOf<'alterResources' | 'deleteResources' | 'applyResources'>;
 type Steps<T> = Generator<void, T, void>;
+
+const NO_RULES = '';
 
 /** The commands that create, alter or delete resources. */
 export type ResourceCommand = OfOne | OfMany;
@@ -174,7 +175,7 @@ export function creating(resource: Resource): ResourceChange {
 /** Changes the settings in the patch, and keeps the others. */
 export function altering(before: ResourceRow, patch: ResourcePatch): ResourceChange {
   const labels = patchLabels(before.labels, patch.labels ?? {});
-  return { action: 'alter', before, after: withoutUnused({ ...before, ...patch, labels }) };
+  return { action: 'alter', before, after: withoutUnused(Object.assign({}, before, patch, { labels })) };
 }
 
 /** Gives a resource exactly these settings. Only its protection stays unless it is named: nobody should lose that by an omission. */
@@ -210,7 +211,7 @@ export function changeChecker(
   brokers: ReadonlyMap<string, Broker>,
 ): (change: ResourceChange) => Refusal | null {
   // Many resources have the same rules, and each check reads every broker.
-  const accepted = new Set([rulesText({})]);
+  const accepted = new Set([NO_RULES]);
   return (change) => {
     const key = keyOfChange(change);
     if (change.action === 'delete') return protectionRefusal(change.before);
@@ -242,10 +243,15 @@ export function protectionRefusal(resource: Resource): Refusal | null {
 }
 
 /** Equal settings have one form: ordered, and without the optional ones that are switched off. */
-function withoutUnused({ protected: isProtected, ...resource }: Resource): Resource {
-  return resourceRow(patched<Resource>(resource, isProtected === true ? { protected: true } : {}));
+function withoutUnused(resource: Resource): Resource {
+  const row: { -readonly [K in keyof Resource]: Resource[K] } = resourceRow(resource);
+  if (row.protected === false) delete row.protected;
+  if (row.constraints === null) delete row.constraints;
+  if (row.leaderZones === null) delete row.leaderZones;
+  return row;
 }
 
 function rulesText({ constraints, leaderZones }: Partial<Resource>): string {
+  if (!constraints && !leaderZones) return NO_RULES;
   return JSON.stringify(canonicalValue([constraints, leaderZones]));
 }

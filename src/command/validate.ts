@@ -166,11 +166,15 @@ export function assignmentCountersProblem(assignment: Assignment): Problem | nul
 }
 
 export function labelsProblem(what: string, labels: Readonly<Record<string, string>>): Problem | null {
+  let mostBytes = 2;
   for (const [key, value] of Object.entries(labels)) {
     if (key === '__proto__') return invalid(`${what}: a label cannot be named "__proto__"`);
     const bad = textProblem(`${what}: label`, key) ?? textProblem(`${what}: label ${quote(key)} with`, value);
     if (bad !== null) return invalid(bad);
+    // Without control characters, a UTF-16 unit takes at most three bytes in JSON. Six are quotes and signs.
+    mostBytes += 3 * (key.length + value.length) + 6;
   }
+  if (mostBytes <= limits.MAX_LABELS_BYTES) return null;
   const bytes = Buffer.byteLength(JSON.stringify(labels));
   return bytes <= limits.MAX_LABELS_BYTES
     ? null
@@ -243,12 +247,10 @@ function storeProblem(broker: {
 
 function alterProblem(command: Extract<Command, { type: 'alterResource' }>): Problem | null {
   const { name, shards, replicationFactor, labels = {} } = command;
-  // A null value removes a label.
-  const set = Object.entries(labels).filter((entry): entry is [string, string] => entry[1] !== null);
   return (
     (shards === undefined ? null : shardCountProblem(name, shards)) ??
     (replicationFactor === undefined ? null : replicationFactorProblem(name, replicationFactor)) ??
-    labelsProblem(`resource ${name}`, Object.fromEntries(set))
+    labelsProblem(`resource ${name}`, patchLabels({}, labels))
   );
 }
 

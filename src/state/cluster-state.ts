@@ -240,7 +240,7 @@ export class ClusterState implements StateView {
   }
 
   putBroker(broker: Omit<BrokerRow, 'revision'>): void {
-    const row = { ...broker, revision: this.appliedIndex };
+    const row = this.#withRevision(broker);
     const previous = this.#brokers.put(row.id, row);
     this.#changed({ kind: 'broker', broker: row, previous });
   }
@@ -254,7 +254,7 @@ export class ClusterState implements StateView {
 
   /** @param replaces its row under the old name, if this is a rename */
   putResource(resource: Omit<ResourceRow, 'revision'>, replaces?: ResourceRow): void {
-    const row = { ...resource, revision: this.appliedIndex };
+    const row = this.#withRevision(resource);
     if (replaces !== undefined) this.deleteResource(resourceKey(replaces), resourceKey(row));
     const previous = this.#resources.put(resourceKey(row), row);
     this.#ids.add(row);
@@ -272,7 +272,7 @@ export class ClusterState implements StateView {
 
   /** @param replaces its row under the old key, if this is a rename */
   putAssignment(assignment: Omit<AssignmentRow, 'revision'>, replaces?: AssignmentRow): void {
-    const row = { ...assignment, revision: this.appliedIndex };
+    const row: { -readonly [K in keyof AssignmentRow]: AssignmentRow[K] } = this.#withRevision(assignment);
     const id = this.keysById.size > 0 ? this.resources.get(splitShard(row.shard).resource)?.id : undefined;
     if (id !== undefined) row.resourceId = id;
     if (replaces !== undefined) this.deleteAssignment(replaces.shard, row.shard);
@@ -351,6 +351,11 @@ export class ClusterState implements StateView {
   loadAssignments(rows: readonly AssignmentRow[], sumOfHashes: RowHash): void {
     this.#assignments.load(rows, sumOfHashes);
     for (const row of rows) this.#tally(row, null);
+  }
+
+  /** Not `{ ...row, revision }`: in Node 20 a key that is added after a spread gives every row a hidden class of its own. */
+  #withRevision<Row extends object>(row: Row): Row & { revision: number } {
+    return Object.assign({}, row, { revision: this.appliedIndex });
   }
 
   #release(): void {

@@ -2,6 +2,7 @@ export { ClusterState } from './cluster-state.ts';
 export { asMap, asString, Fields, Malformed } from './read/fields.ts';
 export { readerOf } from './read/table.ts';
 export { hashRow } from './hash/hash.ts';
+export { bytesOf } from './hash/row-encoder.ts';
 export { EMPTY_HEADER } from './header.ts';
 export {
   GROUP_EVENTS,

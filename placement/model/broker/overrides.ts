@@ -1,5 +1,6 @@
 import { overridableFields, type Broker } from './broker.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
+import { mapOf } from '../fields/order.ts';
 
 /** The names of the settings that an operator may override. */
 export const OVERRIDABLE = ['zone', 'maxShards', 'weight', 'labels'] as const;
@@ -60,6 +61,11 @@ export function patchLabels(
   labels: Readonly<Record<string, string>>,
   patch: Readonly<Record<string, string | null>>,
 ): Record<string, string> {
-  const merged = Object.entries({ ...labels, ...patch });
-  return Object.fromEntries(merged.filter((entry): entry is [string, string] => entry[1] !== null));
+  const valueAt = (key: string): string | null | undefined =>
+    Object.hasOwn(patch, key) ? patch[key] : labels[key];
+  const added = Object.keys(patch).filter((key) => !Object.hasOwn(labels, key));
+  const keys = Object.keys(labels)
+    .concat(added)
+    .filter((key) => valueAt(key) !== null);
+  return mapOf(keys, valueAt) as Record<string, string>;
 }

@@ -39,12 +39,25 @@ export function inOrder<T extends FieldTable>(table: T): (row: RowOf<T>) => RowO
 /** Returns what `inOrder` does to a value of this field; `undefined` if the value has only one order. */
 export function orderingOf(field: Field | Shape): Copy | undefined {
   if (field.type === 'record') return inOrder(field.of);
-  if (field.type === 'map') return sortedMap;
+  if (field.type === 'map') return (map) => sortedMap(map, (value) => value);
   if (field.type !== 'list') return undefined;
   const copy = orderingOf(field.of);
   return copy === undefined ? undefined : (list: readonly never[]) => list.map(copy);
 }
 
-function sortedMap(map: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(map).sort(([a], [b]) => compareStrings(a, b)));
+/** Returns a copy of a map with sorted keys, in which `to` has made each value. */
+export function sortedMap<From, To>(
+  map: Readonly<Record<string, From>>,
+  to: (value: From) => To,
+): Record<string, To> {
+  return mapOf(Object.keys(map).sort(), (key) => to(map[key] as From));
+}
+
+/** Returns a map with these keys. It does what `Object.fromEntries` does, several times faster. */
+export function mapOf<T>(keys: readonly string[], valueAt: (key: string) => T): Record<string, T> {
+  // Assigning to this key would set the prototype.
+  if (keys.includes('__proto__')) return Object.fromEntries(keys.map((key) => [key, valueAt(key)]));
+  const map: Record<string, T> = {};
+  for (const key of keys) map[key] = valueAt(key);
+  return map;
 }

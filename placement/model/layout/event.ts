@@ -197,5 +197,9 @@ function hasSameLabels({ labels: a = {} }: Broker, { labels: b = {} }: Broker): 
 }
 
 function differs<Row>(before: Row, after: Row, keys: readonly (keyof Row)[]): boolean {
-  return keys.some((key) => JSON.stringify(before[key] ?? null) !== JSON.stringify(after[key] ?? null));
+  return keys.some(
+    (key) =>
+      before[key] !== after[key] &&
+      JSON.stringify(before[key] ?? null) !== JSON.stringify(after[key] ?? null),
+  );
 }

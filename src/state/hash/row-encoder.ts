@@ -26,7 +26,7 @@ export class RowEncoder {
     else if (typeof value === 'number') this.#number(value);
     else if (typeof value === 'string') this.text(value);
     else if (isList(value)) {
-      this.#word(6, value.length < 16 ? 1 : 5);
+      this.#word(6, listHeaderBytes(value.length));
       this.#word(value.length);
       for (const item of value) this.value(item);
     } else {
@@ -60,14 +60,12 @@ export class RowEncoder {
       list[at++] = word;
     }
     this.length = at;
-    const isAscii = (bits & NOT_ASCII) === 0;
-    const header = isAscii && text.length < 32 ? 1 : 5;
-    this.bytes += header + (isAscii ? text.length : MAX_UTF8_BYTES * text.length);
+    this.bytes += textBytes(text.length, (bits & NOT_ASCII) === 0);
   }
 
   /** Every number of the state is a safe integer. */
   #number(value: number): void {
-    this.#word(4, value < 128 ? 1 : value <= 0xffffffff ? 5 : 9);
+    this.#word(4, numberBytes(value));
     this.#word(value | 0);
     this.#word(Math.floor(value / 0x100000000));
   }
@@ -86,6 +84,31 @@ export class RowEncoder {
     }
     return this.list;
   }
+}
+
+/** Returns the `bytes` that `RowEncoder` counts for a value, in any order of its keys. `undefined` counts as `null`. */
+export function bytesOf(value: unknown): number {
+  if (typeof value === 'string') return textBytes(value.length, Buffer.byteLength(value) === value.length);
+  if (typeof value === 'number') return numberBytes(value);
+  if (typeof value !== 'object' || value === null) return 1;
+  if (Array.isArray(value))
+    return value.reduce((sum: number, item) => sum + bytesOf(item), listHeaderBytes(value.length));
+  let bytes = MAP_HEADER_BYTES;
+  for (const key in value) bytes += bytesOf(key) + bytesOf((value as Record<string, unknown>)[key]);
+  return bytes;
+}
+
+function textBytes(length: number, isAscii: boolean): number {
+  if (!isAscii) return 5 + MAX_UTF8_BYTES * length;
+  return (length < 32 ? 1 : 5) + length;
+}
+
+function numberBytes(value: number): number {
+  return value < 128 ? 1 : value <= 0xffffffff ? 5 : 9;
+}
+
+function listHeaderBytes(length: number): number {
+  return length < 16 ? 1 : 5;
 }
 
 function isList(value: readonly Plain[] | { readonly [key: string]: Plain }): value is readonly Plain[] {

@@ -1,7 +1,7 @@
 import {
-  compareStrings,
   inOrder,
   policyFields,
+  sortedMap,
   stopRow,
   type FieldTable,
   type RowOf,
@@ -62,12 +62,6 @@ export function canonicalValue(value: unknown): Plain {
   if (value === null || value === undefined) return null;
   if (typeof value === 'boolean' || typeof value === 'number' || typeof value === 'string') return value;
   if (Array.isArray(value)) return value.map(canonicalValue);
-  if (typeof value === 'object') {
-    return Object.fromEntries(
-      Object.entries(value)
-        .sort(([x], [y]) => compareStrings(x, y))
-        .map(([key, item]) => [key, canonicalValue(item)]),
-    );
-  }
+  if (typeof value === 'object') return sortedMap(value as Readonly<Record<string, unknown>>, canonicalValue);
   throw new Error(`a ${typeof value} cannot be part of the replicated state`);
 }

@@ -1,3 +1,5 @@
+import { mapOf } from '../../../placement/model/index.ts';
+
 /** Thrown for data of the wrong shape. A node never proposes such a command, and stops if it finds one in the log. */
 export class Malformed extends Error {
   constructor(path: string, message: string) {
@@ -126,9 +128,8 @@ export function asMapOf<T>(
   path: string,
   read: (item: unknown, path: string) => T,
 ): Record<string, T> {
-  return Object.fromEntries(
-    Object.entries(asMap(value, path)).map(([key, item]) => [key, read(item, `${path}.${key}`)]),
-  );
+  const map = asMap(value, path);
+  return mapOf(Object.keys(map), (key) => read(map[key], `${path}.${key}`));
 }
 
 function isPlainMap(value: unknown): value is Record<string, unknown> {

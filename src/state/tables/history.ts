@@ -78,7 +78,10 @@ export class History {
 
   /** Returns the events, the oldest first. */
   list(): HistoryRow[] {
-    return this.#earlier.items.list().concat(this.#latest.items.list()).map(({ row }) => row);
+    return this.#earlier.items
+      .list()
+      .concat(this.#latest.items.list())
+      .map(({ row }) => row);
   }
 
   /** Returns the last event up to a revision, and the last major one, if they are still kept. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../clock.ts';
+import { Queue } from '../../queue.ts';
 
 /**
  * Returns a clock that runs one deferred callback per turn, in the order of the calls. Otherwise the slices
@@ -6,17 +7,10 @@ import type { Clock } from '../../clock.ts';
  * sliced.
  */
 export function onePerTurn(clock: Clock): Clock {
-  let waiting: (() => void)[] = [];
-  let next = 0;
+  const waiting = new Queue<() => void>();
   const run = (): void => {
-    const callback = waiting[next];
-    next += 1;
-    // Dropping the finished half costs amortized O(1), even if the list never becomes empty.
-    if (next * 2 >= waiting.length) {
-      waiting = waiting.slice(next);
-      next = 0;
-    }
-    if (waiting.length > 0) clock.defer(run);
+    const callback = waiting.shift();
+    if (waiting.size > 0) clock.defer(run);
     callback?.();
   };
   return {
@@ -26,7 +20,7 @@ export function onePerTurn(clock: Clock): Clock {
     clearTimeout: (timer) => clock.clearTimeout(timer),
     defer(callback) {
       waiting.push(callback);
-      if (waiting.length === 1) clock.defer(run);
+      if (waiting.size === 1) clock.defer(run);
     },
   };
 }
