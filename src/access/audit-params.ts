@@ -1,3 +1,6 @@
+import { withoutSecrets } from '../platform/text/secrets.ts';
+
+const MAX_METHOD_CHARS = 200;
 const SECRET_KEY = /token|secret|password|authorization|verifier/i;
 const MAX_KEYS = 32;
 const MAX_KEY_CHARS = 64;
@@ -6,17 +9,23 @@ const MAX_DEPTH = 3;
 const MAX_PARAM_CHARS = 1_024;
 const MAX_PARAMS_CHARS = 4_096;
 
-/** Returns unchecked parameters as the audit log shows them: bounded in size, and without secret fields. */
-export function auditedParams(params: unknown): Record<string, unknown> {
-  if (typeof params !== 'object' || params === null) return {};
+/**
+ * Returns an unchecked request as the audit log shows it: bounded in size, and without secrets.
+ * @returns the JSON of the keys `method`, `params` and `requestId`, without braces
+ */
+export function auditedRequest(method: string, params: unknown): string {
+  const shown: string[] = [];
+  let requestId = 'null';
   let left = MAX_PARAMS_CHARS;
-  return mapFields(params, (given) => {
-    const value = pruned(given, 1);
-    const { length } = JSON.stringify(value);
-    if (length > Math.min(left, MAX_PARAM_CHARS)) return '[too long]';
-    left -= length;
-    return value;
-  });
+  for (const [key, value] of typeof params === 'object' && params !== null ? fieldsOf(params, 1) : []) {
+    let json = JSON.stringify(value);
+    if (json.length > Math.min(left, MAX_PARAM_CHARS)) json = '"[too long]"';
+    else left -= json.length;
+    if (key === 'requestId') requestId = json.startsWith('"') ? json : 'null';
+    else if (key !== 'deadlineMs') shown.push(`${JSON.stringify(key)}:${json}`);
+  }
+  const name = JSON.stringify(method.slice(0, MAX_METHOD_CHARS));
+  return withoutSecrets(`"method":${name},"params":{${shown.join(',')}},"requestId":${requestId}`);
 }
 
 function pruned(value: unknown, depth: number): unknown {
@@ -24,15 +33,18 @@ function pruned(value: unknown, depth: number): unknown {
   if (typeof value === 'number' || typeof value === 'boolean') return value;
   if (typeof value !== 'object' || value === null) return null;
   if (depth >= MAX_DEPTH || value instanceof Uint8Array) return '[omitted]';
-  if (!Array.isArray(value)) return mapFields(value, (field) => pruned(field, depth + 1));
+  if (!Array.isArray(value)) return Object.fromEntries(fieldsOf(value, depth + 1));
   return value.length > MAX_KEYS ? `[${value.length} items]` : value.map((item) => pruned(item, depth + 1));
 }
 
-function mapFields(from: object, shown: (value: unknown) => unknown): Record<string, unknown> {
-  const all = Object.entries(from);
-  const fields = all
-    .slice(0, MAX_KEYS)
-    .map(([key, value]) => [key.slice(0, MAX_KEY_CHARS), SECRET_KEY.test(key) ? '[redacted]' : shown(value)]);
-  if (all.length > MAX_KEYS) fields.push(['[more]', all.length - MAX_KEYS]);
-  return Object.fromEntries(fields) as Record<string, unknown>;
+/** @param depth of the fields' values */
+function fieldsOf(from: object, depth: number): Map<string, unknown> {
+  const keys = Object.keys(from);
+  const fields = new Map<string, unknown>();
+  for (const key of keys.slice(0, MAX_KEYS)) {
+    const value = SECRET_KEY.test(key) ? '[redacted]' : pruned((from as Record<string, unknown>)[key], depth);
+    fields.set(key.slice(0, MAX_KEY_CHARS), value);
+  }
+  if (keys.length > MAX_KEYS) fields.set('[more]', keys.length - MAX_KEYS);
+  return fields;
 }

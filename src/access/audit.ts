@@ -1,12 +1,10 @@
 import type { Clock } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
-import { withoutSecrets } from '../platform/text/secrets.ts';
-import { auditedParams } from './audit-params.ts';
+import { auditedRequest } from './audit-params.ts';
 
 /** The lines that a node keeps in memory for `audit.tail`. */
 export const AUDIT_TAIL_LINES = 1_000;
 const STRANGER_TAIL_LINES = 100;
-const MAX_METHOD_CHARS = 200;
 
 /** Takes the lines of the audit log. `write` may throw. */
 export interface AuditSink {
@@ -60,25 +58,14 @@ export class AuditLog {
     this.#options = options;
   }
 
-  record({ principal, address, method, params: given, ...outcome }: AuditEvent): void {
+  record({ principal, address, method, params, result, revision, tokenId, failures }: AuditEvent): void {
     const nowMs = Math.floor(this.#options.clock.wallNow());
     // It follows the clock, so that it also grows across a restart.
     const sequence = (this.#sequence = Math.max(this.#sequence + 1, nowMs * 1_000));
-    const { requestId, deadlineMs: _routine, ...params } = auditedParams(given);
-    const asked = {
-      method: method.slice(0, MAX_METHOD_CHARS),
-      params,
-      requestId: typeof requestId === 'string' ? requestId : null,
-    };
-    const line = JSON.stringify({
-      time: new Date(nowMs).toISOString(),
-      node: this.#options.nodeId,
-      sequence,
-      principal,
-      address,
-      ...(JSON.parse(withoutSecrets(JSON.stringify(asked))) as object),
-      ...outcome,
-    });
+    const node = this.#options.nodeId;
+    const head = JSON.stringify({ time: new Date(nowMs).toISOString(), node, sequence, principal, address });
+    const outcome = JSON.stringify({ result, revision, tokenId, failures });
+    const line = `${head.slice(0, -1)},${auditedRequest(method, params)},${outcome.slice(1)}`;
     const recent = principal === null ? this.#ofStrangers : this.#recent;
     if (recent.push({ sequence, line }) > (principal === null ? STRANGER_TAIL_LINES : AUDIT_TAIL_LINES))
       recent.shift();

@@ -61,7 +61,8 @@ export function grantedAuthorization(
   const { node, tokens, audit } = host;
   const record: Authorization['record'] = (request, result, revision = node.state.revision) =>
     audit.record({
-      ...request,
+      method: request.method,
+      params: request.params,
       principal: principal.name,
       address,
       result,

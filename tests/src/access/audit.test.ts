@@ -10,13 +10,15 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { auditedParams } from '../../../src/access/audit-params.ts';
+import { auditedRequest } from '../../../src/access/audit-params.ts';
 import { AUDIT_TAIL_LINES, AuditLog } from '../../../src/access/audit.ts';
 import { createLogger, createSystemClock } from '../../../src/index.ts';
 import { ROTATED_FILES, RotatingFile } from '../../../src/platform/disk/rotating-file.ts';
 import { loggerInto } from '../../support/certificates.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
 import { createIssuer } from '../../support/fakes/issuer.ts';
+
+const auditedParams = (params: unknown): unknown => JSON.parse(`{${auditedRequest('m', params)}}`).params;
 
 it('audited parameters are bounded, and padding does not hide the target of a call', () => {
   const wide = Object.fromEntries(Array.from({ length: 1_000 }, (_, n) => [`k${n}`, 'x'.repeat(1_000)]));
