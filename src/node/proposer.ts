@@ -107,18 +107,23 @@ export class Proposer {
   async accept(data: Uint8Array, deadlineMs: number): Promise<Uint8Array> {
     const { leaderId } = this.#node.leadership();
     if (leaderId !== this.#node.nodeId) throw noLeader(leaderId);
-    const { maxStateBytes: _ofFollower, ...envelope } = decodeForwarded(data);
+    const envelope = decodeForwarded(data);
     if (envelope.inTerm !== null) {
       throw new EvenkeelError('protocol_error', 'a command bound to one term must not be forwarded');
     }
     checkCommand(envelope.command);
     this.#checkSpace(envelope.command);
-    // Use the leader's time, because a follower's cluster time stands still.
+    const { version, request, command, by } = envelope;
+    // Use the leader's limit, and its time, because a follower's cluster time stands still.
     const entry = encodeCommand({
-      ...envelope,
-      ...this.#limit,
+      version,
       timeMs: this.#timeMs(),
+      request,
+      inTerm: null,
+      command,
       wallMs: this.#wallMs(),
+      ...(by !== undefined && { by }),
+      ...this.#limit,
     });
     return encodeStored(await this.#proposeHere(entry, deadlineMs));
   }

@@ -103,8 +103,14 @@ function endOfRun(values: readonly unknown[], from: number): number {
   return Math.max(next, from + 1);
 }
 
-function isSmall(value: unknown): boolean {
-  return nodes(value, NODES_AT_ONCE + 1) <= NODES_AT_ONCE;
+/** Whether a value takes so little time to write that it needs no slices. */
+export function isSmall(value: unknown): boolean {
+  return hasAtMostNodes(value, NODES_AT_ONCE);
+}
+
+/** Whether a value and all values in it are at most this many. It looks at no more than that. */
+export function hasAtMostNodes(value: unknown, most: number): boolean {
+  return nodes(value, most + 1) <= most;
 }
 
 /** Counts the nodes of a value. Stops soon after `most`. */

@@ -80,9 +80,12 @@ function scan(json: string, name: string, { maxDepth, maxItems }: JsonLimits): s
 
 /** Returns the offset of the closing quote, or the length of the text if there is none. */
 function endOfString(json: string, start: number): number {
-  let at = start + 1;
-  while (at < json.length && json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
-  return at;
+  for (let at = json.indexOf('"', start + 1); at !== -1; at = json.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (json[at - 1 - backslashes] === '\\') backslashes += 1;
+    if (backslashes % 2 === 0) return at;
+  }
+  return json.length;
 }
 
 function addKey(keys: Set<string>, written: string): string | null {

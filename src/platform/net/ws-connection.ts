@@ -71,7 +71,7 @@ export class WebSocketConnection implements Connection {
   send(data: string | Uint8Array, more = false): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     // A `close` event follows a failed send.
-    this.#socket.send(data, { binary: typeof data !== 'string', fin: !more }, () => {});
+    this.#socket.send(data, { binary: typeof data !== 'string', fin: !more });
     this.#gather();
   }
 

@@ -76,7 +76,9 @@ export class Caller {
           ? await within(clock, context.endMs - clock.now(), work, () => tooLate(method, params))
           : work;
       const result = method.isDocument ? answer : this.#withEnvelope(answer);
-      const reply = await this.answers.write(result, options.maxBytes?.(), authorization.quota);
+      const reply =
+        this.answers.writeShort(result) ??
+        (await this.answers.write(result, options.maxBytes?.(), authorization.quota));
       // 6. Audit.
       if (method.kind === 'write') authorization.record(audited, 'ok', result.revision);
       return reply;

@@ -59,7 +59,10 @@ export class CallContext implements RpcContext {
     this.endMs = host.clock.now() + deadlineMs;
     if (requestId !== undefined) {
       const request = parseRequestId(requestId);
-      this.request = this.principal === null ? request : { ...request, principal: this.principal };
+      this.request =
+        this.principal === null
+          ? request
+          : { session: request.session, n: request.n, principal: this.principal };
     }
   }
 

@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
-import { joined, MAX_BATCH_BYTES, textOf, type Reply } from './limits/answer-memory.ts';
+import { joined, MAX_BATCH_BYTES, textOf, wrapped, type Reply } from './limits/answer-memory.ts';
 import type { Caller, WireError } from './call.ts';
 import { writtenIds } from './ids.ts';
 import { findMethod } from './registry.ts';
@@ -38,7 +38,7 @@ export async function answerJsonRpc(text: string, caller: Caller, client: Client
   }
   if (!Array.isArray(message)) {
     const written = mayBeRounded(message) ? writtenIds(text, false).get(0) : undefined;
-    return new Answering(caller, client, null).one(message, written);
+    return await new Answering(caller, client, null).one(message, written);
   }
   const answering = new Answering(caller, client, MAX_BATCH_BYTES);
   if (message.length === 0) return answering.fault(NO_ID, INVALID_REQUEST, 'the batch is empty');
@@ -86,30 +86,37 @@ class Answering {
     if (typeof method !== 'string') return this.fault(known, INVALID_REQUEST, '"method" must be a string');
     // To a method without params, OpenRPC tools send an empty list, and clients in Go and Rust `null`.
     const isEmpty = params === null || (Array.isArray(params) && params.length === 0);
-    const reply = await this.#run(known, method, isEmpty ? {} : params);
+    let reply: Reply;
+    if (params !== undefined && !isEmpty && (typeof params !== 'object' || Array.isArray(params))) {
+      reply = this.fault(known, INVALID_PARAMS, '"params" must be an object with a key for each parameter');
+    } else {
+      try {
+        reply = this.#success(known, await this.#call(method, isEmpty ? {} : params));
+      } catch (error) {
+        if (!(error instanceof EvenkeelError)) throw error;
+        reply = this.refusal(known, error);
+      }
+    }
     if (id !== undefined) return reply;
     reply.release();
     return null;
   }
 
-  async #run(id: Id, name: string, params: unknown): Promise<Reply> {
-    if (params !== undefined && (typeof params !== 'object' || Array.isArray(params))) {
-      return this.fault(id, INVALID_PARAMS, '"params" must be an object with a key for each parameter');
-    }
-    try {
-      const method = findMethod(name);
-      if (method === undefined)
-        throw new EvenkeelError('unknown_method', `the method ${quote(name)} does not exist`);
-      const result = await this.#caller.call(method, params, {
-        client: this.#client,
-        ...(this.#left !== null && { maxBytes: () => this.#left ?? 0 }),
-      });
-      if (this.#left !== null) this.#left -= result.bytes;
-      return joined(`{"jsonrpc":"2.0","id":${id},"result":`, [result], '', '}');
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-      return this.refusal(id, error);
-    }
+  #call(name: string, params: unknown): Promise<Reply> {
+    const method = findMethod(name);
+    if (method === undefined)
+      throw new EvenkeelError('unknown_method', `the method ${quote(name)} does not exist`);
+    const client = this.#client;
+    return this.#caller.call(
+      method,
+      params,
+      this.#left === null ? { client } : { client, maxBytes: () => this.#left ?? 0 },
+    );
+  }
+
+  #success(id: Id, result: Reply): Reply {
+    if (this.#left !== null) this.#left -= result.bytes;
+    return wrapped(`{"jsonrpc":"2.0","id":${id},"result":`, result, '}');
   }
 
   refusal(id: Id, error: EvenkeelError): Reply {
@@ -122,12 +129,7 @@ class Answering {
   }
 
   #failure(id: Id, error: WireError): Reply {
-    return joined(
-      `{"jsonrpc":"2.0","id":${id},"error":`,
-      [this.#caller.answers.keep(textOf(error))],
-      '',
-      '}',
-    );
+    return wrapped(`{"jsonrpc":"2.0","id":${id},"error":`, this.#caller.answers.keep(textOf(error)), '}');
   }
 }
 

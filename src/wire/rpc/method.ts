@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Clock } from '../../platform/clock.ts';
 import type { Guard, Authorization } from '../../access/index.ts';
+import { hasAtMostNodes } from '../../platform/encoding/json-in-slices.ts';
 import { andMore, parseBounded } from '../../cluster-file/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../node/index.ts';
@@ -16,6 +17,9 @@ export const MAX_DEADLINE_MS = 60_000;
 const MAX_ISSUES_SHOWN = 5;
 /** The path of a problem may contain a caller's key of any length. */
 const MAX_PARAM_CHARS = 256;
+
+/** Parameters of this many values are within every general limit of length and depth. */
+const MAX_SHORT_PARAMS_NODES = 32;
 
 /** Where a `watch` sends its notifications: the WebSocket of its request. */
 export interface Subscriber {
@@ -174,6 +178,7 @@ function define<
 >(kind: K, common: C, definition: Definition<N, P, A>): TypedMethod<N, K, P & C, A> {
   // Made at the first use: a node that starts needs none of them.
   let params: z.ZodObject<P & C> | undefined;
+  let compiled: z.ZodObject | undefined;
   let answer: z.ZodObject<A> | undefined;
   const paramsSchema = (): z.ZodObject<P & C> =>
     (params ??= z.strictObject({ ...definition.params, ...common }));
@@ -191,13 +196,17 @@ function define<
     isDocument: definition.isDocument ?? false,
     http: definition.http,
     // The schema has every key of `Params` and of `P`.
-    parse: (raw) => parseParams(definition.name, paramsSchema(), raw) as Params,
+    parse: (raw) =>
+      parseParams(definition.name, (compiled ??= z.compile(paramsSchema())), raw ?? {}) as Params,
     handle: (context, checked: object) => definition.handler(context, checked as z.output<z.ZodObject<P>>),
   };
 }
 
 function parseParams(method: string, schema: z.ZodObject, raw: unknown): Record<string, unknown> {
-  const result = parseBounded(schema, raw ?? {}, method, (part, value) =>
+  // `parseBounded` bounds the work for a long value, and words the problems.
+  const short = hasAtMostNodes(raw, MAX_SHORT_PARAMS_NODES) ? schema.safeParse(raw) : null;
+  if (short?.success === true) return short.data;
+  const result = parseBounded(schema, raw, method, (part, value) =>
     part.safeParse(value, { error: boundProblem, reportInput: true }),
   );
   if (result.success) return result.data;

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { resourceEvent, resourceRow } from '../../../placement/model/index.ts';
+import { mapOf, resourceEvent, resourceRow } from '../../../placement/model/index.ts';
 import {
   commandProblem,
   countChanges,
@@ -61,9 +61,9 @@ export async function writeResources(
 }
 
 /** Returns the settings among the parameters of a call. Throws `invalid_argument` if there is none. */
-export function patchIn(params: object): ResourcePatch {
-  const given = Object.entries(params).filter(([key]) => Object.hasOwn(resourcePatchParams, key));
-  if (given.length > 0) return Object.fromEntries(given);
+export function patchIn(params: Readonly<Record<string, unknown>>): ResourcePatch {
+  const given = Object.keys(params).filter((key) => Object.hasOwn(resourcePatchParams, key));
+  if (given.length > 0) return mapOf(given, (key) => params[key]);
   const settings = Object.keys(resourcePatchParams);
   const keys = settings.map((key) => `"${key}"`);
   throw new EvenkeelError(

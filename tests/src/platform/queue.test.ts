@@ -11,6 +11,11 @@ test('a queue behaves like an array while it grows, shrinks and runs empty', () 
       array.push(step);
     } else expect(queue.shift()).toBe(array.shift());
     expect(queue.list()).toEqual(array);
-    expect([queue.size, queue.at(0), queue.at(-1), queue.at(3)]).toEqual([array.length, array[0], undefined, array[3]]);
+    expect([queue.size, queue.at(0), queue.at(-1), queue.at(3)]).toEqual([
+      array.length,
+      array[0],
+      undefined,
+      array[3],
+    ]);
   }
 });

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../platform/clock.ts';
 import type { Quota } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { jsonInSlices, type JsonText } from '../../../platform/encoding/json-in-slices.ts';
+import { isSmall, jsonInSlices, type JsonText } from '../../../platform/encoding/json-in-slices.ts';
 import { Semaphore } from '../../../platform/semaphore.ts';
 
 /** Each piece is a frame and a write of its own, so a response up to this size is sent as one. */
@@ -24,7 +24,7 @@ export const MAX_LARGE_CALLS = 2;
 
 /** An answer as text. Its bytes count as unread until `release`. */
 export interface Reply extends JsonText {
-  release(): void;
+  readonly release: () => void;
 }
 
 /** Limits the memory for answers that a node has written and its admin clients have not read yet. */
@@ -44,6 +44,12 @@ export class AnswerMemory {
 
   get isFull(): boolean {
     return this.#bytes >= MAX_OUTBOUND_BYTES;
+  }
+
+  /** Turns an answer into text at once if it is always sent, as most are. Otherwise returns `null`: call `write`. */
+  writeShort(value: unknown): Reply | null {
+    const text = isSmall(value) ? textOf(value) : null;
+    return text !== null && text.bytes <= SMALL_ANSWER_BYTES ? this.keep(text) : null;
   }
 
   /**
@@ -79,6 +85,14 @@ export class AnswerMemory {
 export function textOf(value: unknown): JsonText {
   const text = JSON.stringify(value);
   return { pieces: [text], bytes: Buffer.byteLength(text) };
+}
+
+/** Returns an answer with a text before and after it. */
+export function wrapped(before: string, reply: Reply, after: string): Reply {
+  const bytes = Buffer.byteLength(before) + reply.bytes + Buffer.byteLength(after);
+  const pieces =
+    bytes <= MAX_JOINED_BYTES ? [before + reply.pieces.join('') + after] : [before, ...reply.pieces, after];
+  return { pieces, bytes, release: reply.release };
 }
 
 /** Joins several answers into one text. */

@@ -31,7 +31,7 @@ const expectedRevision = counterSchema
 
 /** `resourceRevision` is the revision of the resource's last change, to give as `expectedRevision`. */
 function resourceView(row: ResourceRow): ResourceItem {
-  return { ...resourceRow(row), resourceRevision: row.revision };
+  return Object.assign(resourceRow(row), { resourceRevision: row.revision });
 }
 
 const list = defineRead({
@@ -84,8 +84,8 @@ const alter = defineWrite({
   params: { ...byName, expectedRevision, ...resourcePatchParams, ...dryRunParams },
   answer: { changes, price: previewSchema },
   http: { verb: 'PATCH', path: '/resources/{kind}/{name}' },
-  handler(context, { kind, name, ...params }) {
-    const named = { kind, name, expectedRevision: params.expectedRevision ?? null };
+  handler(context, params) {
+    const named = { kind: params.kind, name: params.name, expectedRevision: params.expectedRevision ?? null };
     return writeResources(context, { type: 'alterResource', ...named, ...patchIn(params) }, params);
   },
 });
