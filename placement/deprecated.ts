@@ -1,4 +1,20 @@
 // Names that `evenkeel/placement` still exports, but does not document. Inside the project, import them from their folder.
+import * as layout from './layout/index.ts';
+import { hashText, wholeReports, wholeSnapshot } from './model/index.ts';
+import type {
+  Assignment,
+  Broker,
+  Move,
+  PlacementSnapshot,
+  Plan,
+  Reports,
+  Resource,
+  Step,
+} from './model/index.ts';
+import type { OlderPolicy, OlderReports, OlderSnapshot } from './model/index.ts';
+import { plan } from './plan.ts';
+import * as walk from './walk/index.ts';
+
 export {
   /** @deprecated */ admittedFromMs,
   /** @deprecated */ afterEndedModes,
@@ -186,18 +202,10 @@ export {
   /** @deprecated */ type ZoneConflict,
   /** @deprecated */ type ZonePolicy,
 } from './model/index.ts';
+export { /** @deprecated */ Balance, /** @deprecated */ NO_CAP } from './layout/index.ts';
 export {
-  /** @deprecated */ Balance,
-  /** @deprecated */ NO_CAP,
-  /** @deprecated */ shares,
-  /** @deprecated */ type Shares,
-} from './layout/index.ts';
-export {
-  /** @deprecated */ abandonRefusal,
   /** @deprecated */ isNearEnough,
-  /** @deprecated */ operatorCancel,
   /** @deprecated */ operatorCancelAll,
-  /** @deprecated */ operatorMove,
   /** @deprecated */ stopWait,
   /** @deprecated */ type Cancellations,
   /** @deprecated */ type Facts,
@@ -214,3 +222,140 @@ export {
   /** @deprecated */ type WhatIfStep as SimStep,
   /** @deprecated */ type SimulateOptions,
 } from './what-if/index.ts';
+
+/** @deprecated No row has `moved`: `aim` says where a shard is going. */
+export interface Moved {
+  readonly phase: number;
+  readonly leader: boolean;
+  readonly copies: readonly MovedCopy[];
+}
+
+/** @deprecated No row has `moved`. */
+export interface MovedCopy {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** @deprecated No step has a `vector`: `why` explains it. */
+export type Vector = readonly [number, number, number, number, number, number];
+
+/** @deprecated */
+export function moveRow({
+  role,
+  from,
+  to,
+  step,
+  reason,
+  copied,
+  drops,
+  startedAtMs,
+  progressAtMs,
+}: Move): Move {
+  return { role, from, to, step, reason, copied, drops, startedAtMs, progressAtMs };
+}
+
+/** @deprecated */
+export interface Shares extends layout.Shares {
+  /** The sum of the floors. */
+  readonly whole: number;
+  /** The number of brokers whose ceiling is above their floor. */
+  readonly open: number;
+  /** Whether a cap holds some broker below the share of its weight. */
+  readonly capped: boolean;
+}
+
+/** @deprecated */
+export function shares(
+  total: number,
+  brokers: { readonly live: Uint8Array; readonly weight: Int32Array; readonly cap: Int32Array },
+): Shares {
+  const { live, weight, cap } = brokers;
+  const found = layout.shares(total, brokers);
+  const weights = weight.reduce((sum, each, b) => sum + each * live[b]!, 0);
+  return {
+    ...found,
+    whole: found.floor.reduce((sum, each) => sum + each, 0),
+    open: found.ceiling.filter((each, b) => each > found.floor[b]!).length,
+    capped: cap.some((each, b) => live[b] === 1 && each * weights < total * weight[b]!),
+  };
+}
+
+/** @deprecated */
+export function operatorMove(
+  snapshot: PlacementSnapshot | OlderSnapshot,
+  reports: Reports | OlderReports,
+  request: walk.MoveRequest,
+): walk.OperatorAnswer {
+  return walk.operatorMove(wholeSnapshot(snapshot), wholeReports(reports), request);
+}
+
+/** @deprecated */
+export function operatorCancel(
+  snapshot: PlacementSnapshot | OlderSnapshot,
+  reports: Reports | OlderReports,
+  shard: string,
+): walk.OperatorAnswer {
+  return walk.operatorCancel(wholeSnapshot(snapshot), wholeReports(reports), shard);
+}
+
+/** @deprecated */
+export function abandonRefusal(
+  snapshot: PlacementSnapshot | OlderSnapshot,
+  reports: Reports | OlderReports,
+  shard: string,
+): string | null {
+  return walk.abandonRefusal(wholeSnapshot(snapshot), wholeReports(reports), shard);
+}
+
+type StepOrRefusal = Step | { readonly refused: string };
+
+/** @deprecated */
+export interface Operator {
+  startMove(snapshot: OlderSnapshot, reports: OlderReports, request: walk.MoveRequest): StepOrRefusal;
+  cancelMove(snapshot: OlderSnapshot, reports: OlderReports, shard: string): StepOrRefusal;
+}
+
+/** @deprecated `simulate` needs no operator. */
+export const operator: Operator = {
+  startMove: (snapshot, reports, request) => stepOf(operatorMove(snapshot, reports, request)),
+  cancelMove: (snapshot, reports, shard) => stepOf(operatorCancel(snapshot, reports, shard)),
+};
+
+function stepOf(answer: walk.OperatorAnswer): StepOrRefusal {
+  return 'refused' in answer ? answer : answer.step;
+}
+
+/** @deprecated A `Planner` follows a `Cluster` row by row. */
+export interface QuietCluster {
+  write(row: Assignment): void;
+  wantsNothing(): boolean;
+}
+
+/** @deprecated Use `plan`, or a `Planner`. `quiet` is always `null`, so the caller plans again after each change. */
+export function planAndFollow(
+  snapshot: PlacementSnapshot | OlderSnapshot,
+  reports: Reports | OlderReports,
+): { readonly plan: Plan; readonly quiet: QuietCluster | null } {
+  return { plan: plan(snapshot, reports), quiet: null };
+}
+
+/** @deprecated A fingerprint of rows, for the `phaseOf` of a cluster file. Readers ignore that key. */
+export class PhaseMark {
+  #high = 0;
+  #low = 0;
+
+  constructor(policy: OlderPolicy) {
+    this.add(policy);
+  }
+
+  add(row: Broker | Resource | OlderPolicy): void {
+    const text = JSON.stringify(row);
+    this.#high = hashText(`${this.#high}${text}`);
+    this.#low = hashText(`${text}${this.#low}`);
+  }
+
+  /** 16 hexadecimal digits. */
+  get text(): string {
+    return [this.#high, this.#low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
+  }
+}

@@ -4,6 +4,10 @@ import {
   splitShard,
   tooFewInSync,
   WAITS,
+  wholeSnapshot,
+  type OlderReports,
+  type OlderSnapshot,
+  type Plan,
   type PlannedMove,
   type Reports,
   type PlacementSnapshot,
@@ -25,15 +29,21 @@ export interface Explanation {
   readonly waiting: readonly WaitingRow[];
 }
 
-/** Explains one shard. Returns `null` if the cluster has no such shard. */
+/**
+ * Explains one shard. Returns `null` if the cluster has no such shard.
+ *
+ * @param known The plan of these rows, if the caller has it already.
+ */
 export function explainShard(
-  snapshot: PlacementSnapshot,
-  reports: Reports,
+  rows: PlacementSnapshot | OlderSnapshot,
+  reports: Reports | OlderReports,
   shard: string,
+  known?: Plan,
 ): Explanation | null {
+  const snapshot = wholeSnapshot(rows);
   const place = reasons(snapshot).place(shard);
   if (place === null) return null;
-  const made = plan(snapshot, reports);
+  const made = known ?? plan(snapshot, reports);
   const named = (row: { readonly shard: string }): boolean => row.shard === shard;
   const waiting = [
     ...(snapshot.policy.paused ? [{ shard, reason: 'paused', detail: WAITS.paused }] : []),

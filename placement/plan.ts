@@ -3,11 +3,15 @@ import {
   compareShards,
   stopText,
   WAITS,
+  wholeReports,
+  wholeSnapshot,
   writeStep,
   type Levels,
   type Plan,
   type PlannedMove,
   type Reports,
+  type OlderReports,
+  type OlderSnapshot,
   type PlacementSnapshot,
   type Step,
 } from './model/index.ts';
@@ -23,11 +27,12 @@ const MOST_EXPLAINED = 5_000;
  * The function is pure: the same rows and reports give the same plan on every machine, in whatever order the
  * rows come. A converged cluster yields no moves and no steps.
  *
- * @param snapshot The cluster's rows and the cluster time. If it has no layout, it gets one.
+ * @param rows The cluster's rows and the cluster time. If it has no layout, it gets one.
  * @param reports What leaders have reported to this Raft leader.
  */
-export function plan(snapshot: PlacementSnapshot, reports: Reports): Plan {
-  const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
+export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports | OlderReports): Plan {
+  const snapshot = wholeSnapshot(rows);
+  const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, wholeReports(reports));
   const { result, queue, preview } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   let explainer: Reasons | undefined;

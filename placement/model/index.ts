@@ -28,3 +28,4 @@ export * from './shard/row.ts';
 export * from './shard/step.ts';
 export * from './shard/write.ts';
 export * from './snapshot.ts';
+export * from './deprecated.ts';

@@ -14,6 +14,7 @@ import {
   policyFields,
   resourceFields,
   type FieldTable,
+  wholePolicy,
 } from '../model/index.ts';
 import { plan } from '../plan.ts';
 import { Planner } from '../planner.ts';
@@ -22,6 +23,7 @@ import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from '.
 import type { WhatIfObserver } from './changes.ts';
 import { WhatIfCluster, type WhatIfMove } from './cluster.ts';
 import { finishShutdowns } from './departures.ts';
+import { checkOlderPlanner, type OlderPlanner } from './deprecated.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
 export const DEFAULT_MAX_PASSES = 100_000;
@@ -97,12 +99,12 @@ export interface Simulation {
 export function simulate(
   file: ClusterFile,
   { events: given, maxPasses, observer }: SimulateOptions,
-  plannerOf = (rows: Cluster): Pick<Planner, 'pass'> => new Planner(rows),
+  plannerOf?: ((rows: Cluster) => Pick<Planner, 'pass'>) | OlderPlanner,
 ): Simulation {
-  checkWhole(file);
-  const cluster = new WhatIfCluster(file);
+  if (typeof plannerOf !== 'function') checkOlderPlanner(plannerOf);
+  const cluster = new WhatIfCluster(whole(file));
   cluster.observer = observer;
-  const planner = plannerOf(cluster);
+  const planner = typeof plannerOf === 'function' ? plannerOf(cluster) : new Planner(cluster);
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
@@ -134,14 +136,23 @@ export function simulate(
  * @example
  * const { moves } = planFile(parseClusterFile(await readFile('cluster.json', 'utf8')));
  */
-export function planFile(file: ClusterFile): Plan & { readonly later: readonly DueRow[] } {
-  checkWhole(file);
-  const cluster = new WhatIfCluster(file);
+export function planFile(
+  file: ClusterFile,
+  planner?: OlderPlanner,
+): Plan & { readonly later: readonly DueRow[] } {
+  checkOlderPlanner(planner);
+  const cluster = new WhatIfCluster(whole(file));
   cluster.beginPass();
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
   if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
   return Object.assign(plan(snapshot, cluster.reports()), { later: due.list() });
+}
+
+function whole(given: ClusterFile): ClusterFile {
+  const file = { ...given, policy: wholePolicy(given.policy) };
+  checkWhole(file);
+  return file;
 }
 
 function happen(cluster: WhatIfCluster, event: WhatIfEvent, number: number): WhatIfStep[] {
