@@ -20,12 +20,17 @@ export interface LeaseTerms {
  */
 export class Lease {
   readonly #clock: Clock;
+  readonly #ownMarginMs: number | undefined;
   #since: Moment | null = null;
   #terms: LeaseTerms = { leaseMs: 0, marginMs: 0 };
   #isGivenUp = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock);
+  /** @deprecated The cluster sets the margin, through `renew`. This one counts only if it is smaller. */
+  constructor(clock: Clock, marginMs: number | undefined);
+  constructor(clock: Clock, marginMs?: number) {
     this.#clock = clock;
+    this.#ownMarginMs = marginMs;
   }
 
   /** Reads both clocks. Call it right before sending a heartbeat. */
@@ -34,7 +39,11 @@ export class Lease {
   }
 
   /** Extends the lease: the heartbeat sent at that moment was answered. An old answer that arrives late shortens nothing. */
-  renew(sentAt: Moment, terms: LeaseTerms): void {
+  renew(sentAt: Moment, terms: LeaseTerms): void;
+  /** @deprecated Pass the cluster's `leaseMs` and `marginMs` as `LeaseTerms`. */
+  renew(sentAt: Moment, leaseMs: number): void;
+  renew(sentAt: Moment, given: LeaseTerms | number): void {
+    const terms = typeof given === 'number' ? { leaseMs: given, marginMs: this.#ownMarginMs ?? 0 } : given;
     const before = this.#since === null ? -Infinity : this.#since.monotonicMs + this.#terms.leaseMs;
     if (sentAt.monotonicMs + terms.leaseMs < before) return;
     this.#since = sentAt;
@@ -62,6 +71,9 @@ export class Lease {
     const ranMs = this.#clock.now() - this.#since.monotonicMs;
     const { leaseMs, marginMs } = this.#terms;
     if (ranMs >= leaseMs) return false;
-    return Math.abs(this.#clock.wallNow() - this.#since.wallMs - ranMs) <= marginMs;
+    return (
+      Math.abs(this.#clock.wallNow() - this.#since.wallMs - ranMs) <=
+      Math.min(marginMs, this.#ownMarginMs ?? marginMs)
+    );
   }
 }

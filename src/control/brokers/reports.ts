@@ -122,11 +122,11 @@ export class ReportBook {
   }
 
   /** Returns the last reported offsets of a shard, to show; `null` if this leader has had no report. */
-  offsets(shard: string): Pick<ShardOffsets, 'generation' | 'leaderOffset' | 'followers'> | null {
+  offsets(shard: string): Omit<ShardOffsets, 'rate' | 'inSyncAtFence'> | null {
     const known = this.#shards.get(shard);
     if (known === undefined) return null;
-    const { generation, leaderOffset, followers } = known;
-    return { generation, leaderOffset, followers };
+    const { rate: _rate, inSyncAtFence: _inSyncAtFence, ...offsets } = known;
+    return offsets;
   }
 
   /** Whether the destination of a fenced shard was in sync during this fence, and no longer is. */

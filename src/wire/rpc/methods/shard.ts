@@ -29,6 +29,7 @@ import {
   nameSchema,
   shardSchema,
 } from '../schemas/common.ts';
+import { deprecatedOffsetFields } from '../schemas/deprecated.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { plannedMoveSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
 import { leaderHint } from '../leader-hint.ts';
@@ -51,6 +52,7 @@ const offsets = z.object({
   generation: counterSchema.describe('the generation of the report'),
   leaderOffset: counterSchema.describe("the end of the leader's log"),
   followers: z.record(z.string(), counterSchema).describe("the end of each follower's log"),
+  ...deprecatedOffsetFields,
 });
 
 interface Wanted {
