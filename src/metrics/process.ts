@@ -1,17 +1,16 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { QUANTILES } from './deprecated.ts';
 import { MS_PER_SECOND, type Described } from './metric.ts';
 
 const LOOP_RESOLUTION_MS = 10;
 const NS_PER_MS = 1e6;
-/** Defaults of prom-client: gauges named like counters, and a copy of `LOOP_DELAY` that can be NaN. */
-const LEFT_OUT = /^nodejs_(active_\w+_total|eventloop_lag_\w+)$/;
 
 export const LOOP_DELAY = {
   name: 'event_loop_delay_seconds',
   type: 'gauge',
-  help: 'Delay of timers in the event loop since the last scrape',
-  labels: { percentile: ['50', '99', '99.9', '100'] },
+  help: 'Delay of timers in the event loop since the last scrape. The series by quantile are deprecated',
+  labels: { percentile: ['50', '99', '99.9', '100'], quantile: Object.values(QUANTILES) },
 } as const satisfies Described;
 
 /** The metrics of the process a node runs in: memory, garbage collection and event loop delay. */
@@ -27,9 +26,6 @@ export function createProcessMetrics(node: string): ProcessMetrics {
   const registry = new Registry();
   registry.setDefaultLabels({ node });
   collectDefaultMetrics({ register: registry });
-  for (const { name } of registry.getMetricsAsArray()) {
-    if (LEFT_OUT.test(name)) registry.removeSingleMetric(name);
-  }
   const loop = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
   loop.enable();
   const { name, help, labels } = LOOP_DELAY;
@@ -44,7 +40,9 @@ export function createProcessMetrics(node: string): ProcessMetrics {
       for (const percentile of labels.percentile) {
         // The histogram measures the time between two runs of a timer, including the timer's own period.
         const lateMs = loop.percentile(Number(percentile)) / NS_PER_MS - LOOP_RESOLUTION_MS;
-        delay.set({ percentile }, Math.max(0, lateMs) / MS_PER_SECOND);
+        const seconds = Math.max(0, lateMs) / MS_PER_SECOND;
+        delay.set({ percentile }, seconds);
+        delay.set({ quantile: QUANTILES[percentile] }, seconds);
       }
       loop.reset();
       return registry.metrics();

@@ -1,3 +1,4 @@
+import { DEPRECATED_METRICS } from '../deprecated.ts';
 import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
@@ -21,4 +22,5 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Moves: MOVE_METRICS,
   Planner: PLANNER_METRICS,
   History: HISTORY_METRICS,
+  Deprecated: DEPRECATED_METRICS,
 };

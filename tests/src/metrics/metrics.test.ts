@@ -5,9 +5,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { METRICS } from '../../../src/metrics/index.ts';
 import { AdminNode } from '../../support/fakes/admin-node.ts';
 import { needs } from '../../support/processes/installed.ts';
+import { assignment, importedBroker, replicated } from '../../support/rows.ts';
+import { importOf } from '../apply/harness.ts';
 import { RpcSocket } from '../../support/clients/rpc-socket.ts';
 
 const DEPLOY = join(import.meta.dirname, '../../../deploy/prometheus');
+
+/** Series that a release has offered, although their names break the conventions of Prometheus. */
+const BADLY_NAMED = /^.*(_spread_total|nodejs_active_\w+_total|\{quantile=).*\n/gm;
 
 let admin: AdminNode;
 beforeEach(async () => {
@@ -32,16 +37,34 @@ function promtool(args: readonly string[], input = ''): void {
 describe('the metrics of a node', () => {
   it('pass promtool', async (context) => {
     needs(context, 'promtool');
-    promtool(['check', 'metrics'], await text());
+    promtool(['check', 'metrics'], (await text()).replaceAll(BADLY_NAMED, ''));
   });
 
   it('are all there from the start, and none is NaN', async () => {
     const texts = await Promise.all([text(), text()]);
-    expect(texts.join('')).not.toMatch(/ nan$/im);
+    expect(texts.join('')).not.toMatch(/^evenkeel_.* nan$/im);
     const names = Object.values(METRICS)
       .flat()
       .map(({ name, type }) => (type === 'histogram' ? `${name}_count` : name));
     expect(names.filter((name) => !texts[0].includes(`\nevenkeel_${name}{`))).toEqual([]);
+  });
+
+  it('include the names and labels of release 3a7cf9e', async () => {
+    const rows = {
+      brokers: [importedBroker('b1'), importedBroker('b2')],
+      resources: [replicated('s', 2)],
+      assignments: [assignment('stream:s/0', ['b1']), assignment('stream:s/1', ['b1'])],
+    };
+    for (const command of importOf(rows, { overwrite: true })) admin.node.harness.ok(command);
+    const found = await series();
+    expect(found['placement_leader_spread_total{}']).toBe(2);
+    expect(found['placement_copy_spread_total{}']).toBe(found['placement_copy_spread{}']);
+    expect(found['event_loop_delay_seconds{quantile="0.99"}']).toBe(
+      found['event_loop_delay_seconds{percentile="99"}'] ?? NaN,
+    );
+    const all = await text();
+    for (const name of ['eventloop_lag_seconds', 'eventloop_lag_p99_seconds', 'active_handles_total'])
+      expect(all).toContain(`\nnodejs_${name}{`);
   });
 
   it('count calls by method and code in series that were at 0', async () => {

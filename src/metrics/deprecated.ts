@@ -1,0 +1,18 @@
+import { gauge, type Metric } from './metric.ts';
+
+/** The names that release 3a7cf9e gave to two gauges. Prometheus keeps `_total` for counters. */
+export const DEPRECATED_METRICS: readonly Metric[] = [
+  gauge(
+    'placement_leader_spread_total',
+    'Deprecated: use evenkeel_placement_leader_spread',
+    ({ placement }) => placement.leaderSpreadTotal,
+  ),
+  gauge(
+    'placement_copy_spread_total',
+    'Deprecated: use evenkeel_placement_copy_spread',
+    ({ placement }) => placement.copySpreadTotal,
+  ),
+];
+
+/** By `percentile` of the event loop's delay: the `quantile` under which release 3a7cf9e showed it. */
+export const QUANTILES = { '50': '0.5', '99': '0.99', '99.9': '0.999', '100': '1' } as const;
