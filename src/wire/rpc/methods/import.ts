@@ -8,14 +8,13 @@ import {
   brokerRowSchema,
   counterSchema,
   importedBrokerSchema,
-  importedPolicySchema,
   importedResourceSchema,
   layoutSchema,
   policySchema,
   resourceRowSchema,
   stopSchema,
 } from '../schemas/common.ts';
-import { deprecatedAssignmentFields } from '../schemas/deprecated.ts';
+import { importedAssignmentSchema, importedPolicySchema } from '../schemas/deprecated.ts';
 import { inTurns } from '../../../platform/slices.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
@@ -94,10 +93,7 @@ const part = defineWrite({
       .describe('the number of this part, from 0'),
     brokers: z.array(importedBrokerSchema).default([]).describe('brokers to stage'),
     resources: z.array(importedResourceSchema).default([]).describe('streams and caches to stage'),
-    assignments: z
-      .array(assignmentRowSchema.extend(deprecatedAssignmentFields))
-      .default([])
-      .describe('assignments to stage'),
+    assignments: z.array(importedAssignmentSchema).prefault([]).describe('assignments to stage'),
   },
   answer: {},
   http: { verb: 'PUT', path: '/imports/{importId}/parts/{part}' },
@@ -107,7 +103,7 @@ const part = defineWrite({
       const message = `import.part: the part has ${bytes} bytes; split it, the limit is ${MAX_IMPORT_PART_BYTES}`;
       throw new EvenkeelError('limit_exceeded', message);
     }
-    const rows = { brokers, resources, assignments: assignments.map(({ moved: _moved, ...row }) => row) };
+    const rows = { brokers, resources, assignments };
     const { revision } = await context.propose({ type: 'importPart', importId: id, part: number, ...rows });
     return { revision };
   },
@@ -124,7 +120,7 @@ const commit = defineWrite({
       .nullable()
       .default(null)
       .describe('the cluster time at which the file was exported'),
-    policy: importedPolicySchema.describe('the policy of the file; missing keys get their defaults'),
+    policy: importedPolicySchema.describe('the policy of the file'),
     stops: z.array(stopSchema).readonly().optional().describe('the pauses and cancellations of the file'),
     overwrite: z.boolean().default(false).describe('replace a cluster that is not empty'),
     discardRecords: z

@@ -90,7 +90,6 @@ export const resourceRowSchema = rowSchema(resourceFields, VALUES).meta({ id: 'R
 export const importedBrokerSchema = rowSchema(importedBrokerFields, VALUES);
 export const importedResourceSchema = rowSchema(importedResourceFields, VALUES);
 export const policySchema = rowSchema(policyFields, VALUES).meta({ id: 'Policy' });
-export const importedPolicySchema = z.strictObject(inputSchemas(policyFields, VALUES));
 export const layoutSchema = rowSchema(layoutFields, VALUES).meta({ id: 'Layout' });
 export const causesSchema = z
   .array(rowSchema(causeFields, VALUES))

@@ -1,11 +1,26 @@
 /** Fields that only clients of release 3a7cf9e send or read. */
 import * as z from 'zod';
-import { counterSchema } from './common.ts';
+import { wholePolicy, type OlderPolicy } from '../../../../placement/model/index.ts';
+import { assignmentRowSchema, counterSchema, policySchema } from './common.ts';
 
-/** In an assignment of `import.part`. */
-export const deprecatedAssignmentFields = {
-  moved: z.unknown().optional().describe('deprecated and ignored'),
-};
+/** Converts an object before it is checked. The published schema stays the same. */
+function converting<S extends z.ZodObject>(
+  schema: S,
+  convert: (given: z.input<S>) => object,
+): z.ZodType<z.output<S>, z.input<S>> {
+  const isObject = (given: unknown): boolean =>
+    typeof given === 'object' && given !== null && !Array.isArray(given);
+  return z.preprocess((given: z.input<S>) => (isObject(given) ? convert(given) : given), schema);
+}
+
+/** An assignment of `import.part`. Its `moved` is ignored. */
+export const importedAssignmentSchema = converting(assignmentRowSchema, (given) => {
+  const { moved: _moved, ...row }: typeof given & { moved?: unknown } = given;
+  return row;
+});
+
+/** The policy of `import.commit`. The newer keys have defaults. */
+export const importedPolicySchema = converting(policySchema, (given) => wholePolicy(given as OlderPolicy));
 
 /** In the `offsets` of `shard.explain`. */
 export const deprecatedOffsetFields = {
