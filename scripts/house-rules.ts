@@ -9,12 +9,17 @@ const SOURCE = /^(raft|placement|src|sim)\/.*\.ts$/;
 /** The changelog keeps what it said; the table of retired words has to name them. */
 const EXEMPT =
   /^(CHANGELOG\.md|LICENSE|package-lock\.json|docs\/glossary\.md|scripts\/words\.ts|tests\/tidy\.test\.ts)$/;
+/** These have the names of earlier releases. */
+const OLDER_NAMES = /^surface\/|\/deprecated(\.test)?\.ts$/;
 
 const tracked = execFileSync('git', ['ls-files', '--', ...process.argv.slice(2)], { encoding: 'utf8' });
 const files = tracked.split('\n').filter((file) => file !== '' && !EXEMPT.test(file) && existsSync(file));
 const problems = files.flatMap((file) => {
   const text = readFileSync(file, 'utf8');
-  return [...(SOURCE.test(file) ? importProblems(file, text) : []), ...wordProblems(file, text)];
+  return [
+    ...(SOURCE.test(file) ? importProblems(file, text) : []),
+    ...(OLDER_NAMES.test(file) ? [] : wordProblems(file, text)),
+  ];
 });
 for (const problem of problems) console.error(problem);
 process.exitCode = problems.length === 0 ? 0 : 1;

@@ -28,6 +28,8 @@ import {
   successors,
   timeApply,
   watchDisk,
+  deprecatedNames,
+  type DeprecatedNames,
   type Surfaces,
 } from './node/index.ts';
 import { serveBackups } from './backup/index.ts';
@@ -85,7 +87,7 @@ export interface NodeOptions {
 }
 
 /** A control-plane node that is serving. */
-export interface RunningNode {
+export interface RunningNode extends DeprecatedNames {
   readonly node: LocalNode;
   readonly raft: RaftNode;
   /** The bound address for brokers, RPC and HTTP. */
@@ -234,6 +236,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   let gaveUp: EvenkeelError | null = null;
   return {
     node,
+    ...deprecatedNames(node),
     raft,
     address: clients.address,
     peerAddress: peers.address,

@@ -23,3 +23,4 @@ export { logLeadership, recordElections } from './members/group-history.ts';
 export { HoldFile, holdsAt, nextHold } from './version/hold.ts';
 export { raiseWhenPossible } from './version/rise.ts';
 export { commonVersion, obstacles, serveVersion, surveyVersions, type Survey } from './version/survey.ts';
+export { deprecatedNames, type DeprecatedNames } from './deprecated.ts';

@@ -1,0 +1,11 @@
+import type { LocalNode } from './local-node.ts';
+
+/** What a running node of release 3a7cf9e offered under another name. */
+export interface DeprecatedNames {
+  /** @deprecated Use `node`. */
+  readonly plane: LocalNode;
+}
+
+export function deprecatedNames(node: LocalNode): DeprecatedNames {
+  return { plane: node };
+}
