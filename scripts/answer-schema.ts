@@ -45,6 +45,9 @@ const kafkaCost = z.object({
   bytes: count.nullable(),
 });
 
+/** The head of a broker's reply. */
+const FRAME = { id: count.describe('deprecated'), type: z.string().describe('deprecated') };
+
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'backup create': [z.object({ member: z.string(), revision: count, bytes: count })],
@@ -65,10 +68,13 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   restore: [newGroup],
   recover: [newGroup],
   history: [answerOf('history.list')],
-  'broker append': [z.object({ offset: count.describe('the offset of the first new record'), epoch: count })],
+  'broker append': [
+    z.object({ ...FRAME, offset: count.describe('the offset of the first new record'), epoch: count }),
+  ],
   'broker can-stop': [answerOf('broker.canStop')],
   'broker read': [
     z.object({
+      ...FRAME,
       records: z.array(z.object({ offset: count, epoch: count, value: z.string() })),
       end: count.describe('the offset after the last acknowledged record'),
     }),
@@ -192,7 +198,7 @@ export function fieldsOf(command: string): readonly z.ZodObject[] {
 }
 
 /** Returns the commands, from this one down, that print an answer. `export` prints a cluster file instead. */
-async function answering(command: CliCommand): Promise<string[]> {
+export async function answering(command: CliCommand): Promise<string[]> {
   await command.loadAll();
   if (command.commands.length > 0) return (await Promise.all(command.commands.map(answering))).flat();
   const hasFormats = command.options.some(({ long }) => long === '--output');

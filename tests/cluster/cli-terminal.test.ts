@@ -69,7 +69,7 @@ describe('the Tab key', () => {
 describe('on a terminal', () => {
   it('a destructive command asks, unless its input is not the terminal', async (context) => {
     const tmux = terminal(context, 100, 24);
-    tmux.type('echo y | evenkeel stream delete spare; evenkeel stream delete spare', 'Enter');
+    tmux.type('echo y | evenkeel stream delete --all; evenkeel stream delete spare', 'Enter');
     await tmux.shows(/add --yes to confirm.*\nThis will delete stream:spare .* \[y\/N\]$/);
     expect(admin.node.state.resources.has('stream:spare')).toBe(true);
     tmux.type('y', 'Enter');

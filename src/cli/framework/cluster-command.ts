@@ -26,6 +26,8 @@ export interface Session {
    * nobody can be asked. The command must be `destructive`.
    */
   readonly confirm: (action: string) => Promise<void>;
+  /** The same, but only warns if nobody can be asked. For commands that a release has run without `--yes`. */
+  readonly confirmOrWarn: (action: string) => Promise<void>;
 }
 
 type Action<Given, Result> = (session: Session, options: Given, args: readonly string[]) => Promise<Result>;
@@ -60,6 +62,7 @@ export function clusterCommand<Given extends object>(
         written = { data, names, text: () => line };
       },
       confirm: (action) => confirm(command, environment, action),
+      confirmOrWarn: (action) => confirmOrWarn(command, environment, action),
     };
     try {
       await run(session, options, command.args);
@@ -90,6 +93,16 @@ export function viewCommand<Given extends object>(
 
 export function watchOption(): Option {
   return new Option('-w, --watch', 'keep the output up to date until interrupted');
+}
+
+async function confirmOrWarn(
+  command: CliCommand,
+  environment: CliEnvironment,
+  action: string,
+): Promise<void> {
+  if (environment.ask !== null || command.opts<{ yes?: true }>().yes === true)
+    return confirm(command, environment, action);
+  environment.note(`warning: about to ${action}; add --yes to confirm this in a script\n`);
 }
 
 async function confirm(command: CliCommand, { ask }: CliEnvironment, action: string): Promise<void> {

@@ -69,7 +69,7 @@ export class CliCommand extends Command {
 
   /** Adds `--yes`. The command calls `Session.confirm` before it destroys anything. */
   destructive(): this {
-    return this.option('-y, --yes', 'do not ask; required without a terminal');
+    return this.option('-y, --yes', 'do not ask; for scripts');
   }
 
   /** Defers the command's verbs, options and action until `load`. `define` may defer its rarer verbs in turn. */

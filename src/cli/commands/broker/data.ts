@@ -63,7 +63,7 @@ async function askLeader(session: Session, shard: string, request: object): Prom
     throw new EvenkeelError('refused', message);
   }
   const asked = { ...request, shard: assignment.shard };
-  const { id: _id, type: _type, ...answer } = await askBroker(session.environment, address, asked);
+  const answer = await askBroker(session.environment, address, asked);
   return { revision, term, leaderId, ...answer };
 }
 

@@ -30,10 +30,10 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
       command.error('error: give the id of a broker, or --down for all that are gone');
     }
     if (id === undefined) return removeGone(session);
-    const { client, confirm, done } = session;
+    const { client, confirmOrWarn, done } = session;
     // A wrong name fails before the question.
     await client.call('broker.show', { id });
-    await confirm(`remove broker ${id}`);
+    await confirmOrWarn(`remove broker ${id}`);
     if (options.wait === true) await waitUntilEmpty(session, id, 'the broker was not removed');
     const answer = await client.call('broker.remove', { id, force: options.force });
     done(`removed ${id}`, { ...answer, removed: [id] }, [id]);

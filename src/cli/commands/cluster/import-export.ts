@@ -106,7 +106,7 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
 }
 
 async function importFile(
-  { client, environment, confirm, done }: Session,
+  { client, environment, confirm, confirmOrWarn, done }: Session,
   file: string,
   options: ImportOptions,
 ): Promise<void> {
@@ -115,7 +115,8 @@ async function importFile(
   const what = discardRecords
     ? 'delete all records, and replace every broker, resource and assignment'
     : 'replace the policy and the resources';
-  if (overwrite) await confirm(`${what} with those of ${sourceOf(file)}`);
+  const ask = discardRecords ? confirm : confirmOrWarn;
+  if (overwrite) await ask(`${what} with those of ${sourceOf(file)}`);
   const answer = await importCluster(client, cluster, { overwrite, discardRecords });
   const { brokers, resources, assignments } = cluster;
   const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;

@@ -107,7 +107,7 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     if (dryRun) return showPreview(session, (how) => client.call('resource.delete', { ...seen, ...how }));
     await client.call('resource.delete', { ...seen, dryRun: true });
     const key = resourceKey(target);
-    await session.confirm(`delete ${key} and the records of its ${counted(shards, 'shard')}`);
+    await session.confirmOrWarn(`delete ${key} and the records of its ${counted(shards, 'shard')}`);
     session.done(`deleted ${key}`, await client.call('resource.delete', seen), [key]);
     return waitIfAsked(session);
   });

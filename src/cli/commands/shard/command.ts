@@ -132,7 +132,7 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
     environment,
     async (
-      { client, confirm, done },
+      { client, confirmOrWarn, done },
       { expectedGeneration }: { expectedGeneration?: number },
       [shard = ''],
     ) => {
@@ -140,7 +140,7 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
       const [behind] = assignment.replicas.filter((id) => !assignment.inSync.includes(id));
       const instead =
         behind === undefined ? '' : ` (\`evenkeel shard adopt ${shard} --from ${behind}\` keeps those)`;
-      await confirm(
+      await confirmOrWarn(
         `delete all records of ${assignment.shard}, also those on copies that are behind${instead}`,
       );
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
