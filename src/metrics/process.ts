@@ -10,7 +10,7 @@ export const LOOP_DELAY = {
   name: 'event_loop_delay_seconds',
   type: 'gauge',
   help: 'Delay of timers in the event loop since the last scrape. The series by quantile are deprecated',
-  labels: { percentile: ['50', '99', '99.9', '100'], quantile: Object.values(QUANTILES) },
+  labels: { percentile: ['50', '99', '99.9', '100'], quantile: Object.values(QUANTILES).sort() },
 } as const satisfies Described;
 
 /** The metrics of the process a node runs in: memory, garbage collection and event loop delay. */
