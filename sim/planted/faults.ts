@@ -413,7 +413,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 55,
     edits: [
       {
-        file: 'src/apply/broker.ts',
+        file: 'src/apply/brokers/lifecycle.ts',
         find: "if ((before.imported && before.storeId === null) || store === 'same') {",
         replace:
           "if ((before.imported && before.storeId === null) || store === 'same' || before.incarnation > 0) {",

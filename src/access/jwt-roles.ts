@@ -1,4 +1,4 @@
-import { OPERATOR_ROLES, type Role } from '../protocol/index.ts';
+import { OPERATOR_ROLES, type PrincipalRole } from '../protocol/index.ts';
 import type { JwtConfig, RoleRule } from './options.ts';
 import { isRole } from './principal.ts';
 
@@ -32,7 +32,7 @@ export function parseRoleMap(text: string): RoleRule[] | string {
 export function roleOf(
   claims: Claims,
   { rolesClaim, roleMap = [] }: JwtConfig,
-): { readonly role: Role | null; readonly isShared: boolean } {
+): { readonly role: PrincipalRole | null; readonly isShared: boolean } {
   const named = claimAt(claims, rolesClaim);
   const rules = roleMap.filter((rule) => matches(rule, claims));
   const roles = [

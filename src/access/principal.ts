@@ -1,13 +1,13 @@
 import { idProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import { OPERATOR_ROLES, type Role } from '../protocol/index.ts';
+import { OPERATOR_ROLES, type PrincipalRole } from '../protocol/index.ts';
 
 /** A caller that has proven who it is. */
 export interface Principal {
   /** `token:<name>`, `cert:<role>/<name>` or `jwt:<subject>`. Limits, sessions and the audit log go by it. */
   readonly name: string;
   /** `null`: its JWT names none. */
-  readonly role: Role | null;
+  readonly role: PrincipalRole | null;
   /** Ms since 1970; `null`: never. */
   readonly expiresAtMs: number | null;
   /** The id of its token in the replicated state, if it has one. */
@@ -18,15 +18,15 @@ export interface Principal {
 export const ANONYMOUS: Principal = { name: 'anonymous', role: null, expiresAtMs: null, tokenId: null };
 
 /** What a request needs: a role, the role of some broker, or any role. */
-export type Need = Role | 'broker' | 'any';
+export type Need = PrincipalRole | 'broker' | 'any';
 
-export function isRole(text: string): text is Role {
+export function isRole(text: string): text is PrincipalRole {
   if (text.startsWith('broker:')) return idProblem('broker', text.slice('broker:'.length)) === null;
   return rankOf(text) >= 0;
 }
 
 /** Whether a principal with this role may make a request with this need. */
-export function grants(role: Role | null, need: Need): boolean {
+export function grants(role: PrincipalRole | null, need: Need): boolean {
   if (role === null) return false;
   if (need === 'any' || need === role) return true;
   if (need === 'broker') return role.startsWith('broker:');

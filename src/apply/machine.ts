@@ -14,24 +14,22 @@ import {
 } from '../state/index.ts';
 import { applyCarriedEntry, isCarriedEntry } from '../upgrade/3a7cf9e/entry.ts';
 import { adoptShard } from './adopt.ts';
-import { registerBroker, removeBroker, setDrain, setLifecycle } from './broker.ts';
-import { endModes, overrideBroker, setMode } from './broker-modes.ts';
+import { registerBroker, removeBroker, setDrain, setLifecycle } from './brokers/lifecycle.ts';
+import { endModes, overrideBroker, setMode } from './brokers/modes.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
-import { resumeShards, takeInventory } from './inventory.ts';
+import { resumeShards, takeInventory } from './restore/inventory.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import type { Outcome, Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
-import { setPolicy } from './policy.ts';
+import { setPolicy, cancelMoves, setPause, raiseVersion } from './settings.ts';
 import { renameResource } from './rename.ts';
 import { abandonShard, changeResources } from './resource.ts';
 import { confirm, report, setCondition } from './report.ts';
 import { once, openSession } from './session.ts';
-import { cancelMoves, setPause } from './stop.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
-import { raiseVersion } from './version.ts';
 import { liveView } from './view.ts';
-import { evictBroker, readmitBroker } from './eviction.ts';
+import { evictBroker, readmitBroker } from './brokers/eviction.ts';
 
 /** After about this many rows, and at most twice as many, `apply` returns so that other work can run. */
 export const ROWS_PER_SLICE = 200;

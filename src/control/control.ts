@@ -7,7 +7,7 @@ import type { ControlOptions } from './options.ts';
 import { confirm, report } from './brokers/report-service.ts';
 import { LeaderTerm } from './leader-term.ts';
 import { checkTimings } from './brokers/timings.ts';
-import { BrokerUpkeep } from './brokers/upkeep.ts';
+import { BrokerUpkeep } from './upkeep/upkeep.ts';
 
 /**
  * Runs the duties of the Raft leader: it tracks brokers, declares silent ones down, plans and writes placements, and

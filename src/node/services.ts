@@ -1,9 +1,9 @@
 import type { Configuration } from '../../raft/index.ts';
+import type { VersionRange } from '../version.ts';
 import type { BrokerServices } from './broker-services.ts';
 import type { DiskStatus } from './disk/watch.ts';
 import type { NoParams, OperatorServices } from './operator-services.ts';
 import type { Hold } from './version/hold.ts';
-import type { Statement } from './version/survey.ts';
 
 /** What an operator may do with one member. `by` is the principal, for the history. */
 export type MemberChange = { readonly by?: string } & (
@@ -76,6 +76,13 @@ export interface LeaderServices extends BrokerServices, OperatorServices {
   'member.change': (params: MemberChange & { readonly deadlineMs: number }) => Promise<MemberChanged>;
   /** Called by a member while its disk is nearly full or slow. */
   'disk.report': (params: DiskReport) => Promise<Record<string, never>>;
+}
+
+/** What a member says about itself. */
+export interface Statement {
+  readonly release: string | null;
+  readonly speaks: VersionRange;
+  readonly hold: Hold;
 }
 
 export interface NodeStatus {

@@ -6,7 +6,7 @@ export const OPERATOR_ROLES = ['view', 'operate', 'admin'] as const;
 export type OperatorRole = (typeof OPERATOR_ROLES)[number];
 
 /** What a principal may do. `broker:<id>` acts as that broker, and includes no operator's role. */
-export type Role = OperatorRole | `broker:${string}`;
+export type PrincipalRole = OperatorRole | `broker:${string}`;
 
 /** A browser cannot set headers on a WebSocket. It offers this prefix and its token as one more subprotocol. */
 export const BEARER_SUBPROTOCOL_PREFIX = 'evenkeel.bearer.';

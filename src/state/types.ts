@@ -18,7 +18,6 @@ import type { ErrorCode } from '../errors.ts';
 import type { HistoryView } from './tables/history.ts';
 import type { HistoryRow } from './tables/history-row.ts';
 import type { ShardRows } from './tables/shard-map.ts';
-import type { StagedImport } from './tables/staged-imports.ts';
 import type { TokenRow } from './tables/tokens.ts';
 
 const revision = { type: 'counter', meaning: 'log index of its last change' } as const;
@@ -162,6 +161,16 @@ export const layoutPartFields = {
 } as const satisfies FieldTable;
 
 export interface LayoutPart extends RowOf<typeof layoutPartFields> {}
+
+/** An import that is not committed yet, as readers see it. */
+export interface StagedImport {
+  readonly importId: string;
+  /** Log index of its first part. */
+  readonly firstIndex: number;
+  readonly parts: number;
+  readonly rows: number;
+  readonly lastPartAtMs: number;
+}
 
 /**
  * A read-only view of the replicated state. The maps are live: do not use one across an `await`. Rows are immutable

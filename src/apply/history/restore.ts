@@ -1,5 +1,5 @@
 import { assignmentWithId } from '../../state/index.ts';
-import type { Applied, Fact } from './fact.ts';
+import type { AppliedCommand, Fact } from './fact.ts';
 import { rowChanges } from './rows.ts';
 
 /** Records the resources that a broker has brought back, and its copies that came too late. */
@@ -8,7 +8,7 @@ export function* inventoryFacts({
   value,
   changes,
   state,
-}: Applied<'takeInventory'>): Iterable<Fact> {
+}: AppliedCommand<'takeInventory'>): Iterable<Fact> {
   const brokers = [command.broker];
   const ofResources = changes.filter(({ kind }) => kind === 'resource' || kind === 'resourceRemoved');
   for (const fact of rowChanges({ changes: ofResources, state }))
@@ -24,7 +24,7 @@ export function* inventoryFacts({
   }
 }
 
-export function* resumeFacts({ changes }: Applied<'resumeShards'>): Iterable<Fact> {
+export function* resumeFacts({ changes }: AppliedCommand<'resumeShards'>): Iterable<Fact> {
   for (const change of changes) {
     if (change.kind !== 'assignment') continue;
     const { shard, leader } = change.assignment;

@@ -7,14 +7,8 @@ import {
   type VersionRange,
 } from '../../version.ts';
 import type { ControlNode } from '../control-node.ts';
+import type { Statement } from '../services.ts';
 import { laterHold, NEVER_HELD, type Hold, type HoldFile } from './hold.ts';
-
-/** What a member says about itself. */
-export interface Statement {
-  readonly release: string | null;
-  readonly speaks: VersionRange;
-  readonly hold: Hold;
-}
 
 /** A member with its release and range. Both are null if it has not answered. */
 export interface MemberVersion {

@@ -2,7 +2,9 @@ import type { Assignment } from '../../../placement/model/index.ts';
 import type { StateHash } from '../hash/hash.ts';
 import { canonicalValue } from '../hash/rows.ts';
 import { Table } from './table.ts';
-import type { ImportedBroker, ImportedResource } from '../types.ts';
+import type { ImportedBroker, ImportedResource, StagedImport } from '../types.ts';
+
+export type { StagedImport };
 
 /** The most imports at the same time. One more drops the oldest. */
 export const MAX_STAGED_IMPORTS = 4;
@@ -23,16 +25,6 @@ export interface StagedPart extends ImportPart {
   readonly firstIndex: number;
   /** Cluster time at which it was staged. */
   readonly stagedAtMs: number;
-}
-
-/** An import that is not committed yet, as readers see it. */
-export interface StagedImport {
-  readonly importId: string;
-  /** Log index of its first part. */
-  readonly firstIndex: number;
-  readonly parts: number;
-  readonly rows: number;
-  readonly lastPartAtMs: number;
 }
 
 interface Import {

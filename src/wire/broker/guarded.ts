@@ -1,7 +1,7 @@
 import type { Guard, Authorization, Need } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { readRequest, type BrokerRequest } from './requests.ts';
-import type { BrokerRequestType, Role } from '../../protocol/index.ts';
+import type { BrokerRequestType, PrincipalRole } from '../../protocol/index.ts';
 
 /** For the pace, this many shards of a report or a confirmation count as one more request. */
 const SHARDS_PER_REQUEST = 20;
@@ -76,7 +76,7 @@ export const BROKER_REQUEST_ROLES = {
  * Returns what a request needs from a sender with this role. Requests that name no broker act for the one that has
  * registered on their connection, and a connection never changes its principal.
  */
-export function needOf(request: BrokerRequest, role: Role | null): Need {
+export function needOf(request: BrokerRequest, role: PrincipalRole | null): Need {
   if (request.type === 'register') return brokerRole(request.broker.id);
   if (request.type === 'lastStart' || request.type === 'inventory') return brokerRole(request.broker);
   const isOwn = request.type === 'watch' && request.broker !== null && role === brokerRole(request.broker);
@@ -84,6 +84,6 @@ export function needOf(request: BrokerRequest, role: Role | null): Need {
 }
 
 /** The id is not checked yet. One that is cut here is still too long to be valid. */
-function brokerRole(id: string): Role {
+function brokerRole(id: string): PrincipalRole {
   return `broker:${id.slice(0, 200)}`;
 }

@@ -1,3 +1,6 @@
+import { changedPolicy, type CommandOf } from '../command/index.ts';
+import type { ClusterState } from '../state/index.ts';
+import { done, refuse, type Outcome } from './outcome.ts';
 import {
   tooManyStops,
   withCancellation,
@@ -5,10 +8,24 @@ import {
   type Scope,
   type Stop,
 } from '../../placement/model/index.ts';
-import type { CommandOf } from '../command/index.ts';
 import { noneNamed, noResource } from '../errors.ts';
-import type { ClusterState } from '../state/index.ts';
-import { done, refuse, type Outcome } from './outcome.ts';
+
+export function setPolicy(state: ClusterState, command: CommandOf<'setPolicy'>): Outcome {
+  const policy = changedPolicy(state, command);
+  if ('code' in policy) return refuse(policy.code, policy.message);
+  state.setPolicy(policy);
+  return done({ policy });
+}
+
+/** Raises the cluster's version. It never falls. */
+export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersion'>): Outcome {
+  if (to > state.clusterVersion) {
+    state.setClusterVersion(to);
+    // The history of a new cluster does not begin with this.
+    if (state.history.size > 0) state.markRevision();
+  }
+  return done({ version: state.clusterVersion });
+}
 
 /** Begins, prolongs or ends the pause of a broker or resource. */
 export function setPause(state: ClusterState, command: CommandOf<'setPause'>): Outcome {

@@ -10,19 +10,19 @@ import {
   withDrain,
   withoutCondition,
   withoutCopy,
-} from '../../placement/model/index.ts';
+} from '../../../placement/model/index.ts';
 import {
   evictionProblem,
   firstOf,
   MAX_BROKERS,
   MAX_STORE_ID_BYTES,
   type CommandOf,
-} from '../command/index.ts';
-import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../state/index.ts';
-import { bytesOf, growthProblem } from './growth.ts';
-import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
-import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from './row.ts';
-import { noneNamed } from '../errors.ts';
+} from '../../command/index.ts';
+import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../../state/index.ts';
+import { bytesOf, growthProblem } from '../growth.ts';
+import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from '../outcome.ts';
+import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from '../row.ts';
+import { noneNamed } from '../../errors.ts';
 
 /** Registers a broker as a new incarnation (`docs/reference/protocol.md`). */
 export function* registerBroker(

@@ -4,7 +4,7 @@ import {
   brokersToForget,
   FORGET_BROKER_AFTER_MS,
   MAX_FORGOTTEN_AT_ONCE,
-} from '../../../../src/control/brokers/forget.ts';
+} from '../../../../src/control/upkeep/forget.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
 import { silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';

@@ -1,6 +1,6 @@
 import { isAwaited, MAX_BROKERS } from '../../command/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+import { silenceUntilFreeMs, type BrokerTimings } from '../brokers/timings.ts';
 
 /** How long a broker that is down or has left stays listed once no assignment names it, ms of cluster time. */
 export const FORGET_BROKER_AFTER_MS = 3_600_000;

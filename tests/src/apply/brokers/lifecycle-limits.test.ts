@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { MAX_COUNTER } from '../../../placement/index.ts';
-import { registerBroker } from '../../../src/apply/broker.ts';
-import { MAX_BROKERS } from '../../../src/command/index.ts';
-import { ClusterState } from '../../../src/state/index.ts';
-import { drained } from '../../support/drained.ts';
-import { importedBroker, registration } from '../../support/rows.ts';
-import { type Harness, importOf, serving } from './harness.ts';
+import { MAX_COUNTER } from '../../../../placement/index.ts';
+import { registerBroker } from '../../../../src/apply/brokers/lifecycle.ts';
+import { MAX_BROKERS } from '../../../../src/command/index.ts';
+import { ClusterState } from '../../../../src/state/index.ts';
+import { drained } from '../../../support/drained.ts';
+import { importedBroker, registration } from '../../../support/rows.ts';
+import { type Harness, importOf, serving } from '../harness.ts';
 
 let h: Harness;
 

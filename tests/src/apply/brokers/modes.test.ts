@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ClusterFile, Mode, Override } from '../../../placement/index.ts';
-import { exportCluster } from '../../../src/cluster-file/index.ts';
-import type { Command } from '../../../src/command/index.ts';
-import { brokersToForget } from '../../../src/control/brokers/forget.ts';
-import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
-import { broker } from '../../support/rows.ts';
-import { Harness, importOf } from './harness.ts';
+import type { ClusterFile, Mode, Override } from '../../../../placement/index.ts';
+import { exportCluster } from '../../../../src/cluster-file/index.ts';
+import type { Command } from '../../../../src/command/index.ts';
+import { brokersToForget } from '../../../../src/control/upkeep/forget.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';
+import { broker } from '../../../support/rows.ts';
+import { Harness, importOf } from '../harness.ts';
 
 const MINUTE = 60_000;
 const YEAR = 365 * 24 * 60 * MINUTE;

@@ -1,6 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Harness, importOf } from './harness.ts';
-import { assignment, decided, importedBroker, registration, replicated, staged } from '../../support/rows.ts';
+import { Harness, importOf } from '../harness.ts';
+import {
+  assignment,
+  decided,
+  importedBroker,
+  registration,
+  replicated,
+  staged,
+} from '../../../support/rows.ts';
 
 let h: Harness;
 

@@ -4,13 +4,13 @@ import {
   evictionUnderWay,
   isServing,
   readmitted,
-} from '../../placement/model/index.ts';
-import type { CommandOf } from '../command/index.ts';
-import type { BrokerRow, ClusterState } from '../state/index.ts';
-import { silenceCopies, unknownBroker } from './broker.ts';
-import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
-import { resourceOf } from './resource.ts';
-import { rowsOn } from './row.ts';
+} from '../../../placement/model/index.ts';
+import type { CommandOf } from '../../command/index.ts';
+import type { BrokerRow, ClusterState } from '../../state/index.ts';
+import { silenceCopies, unknownBroker } from './lifecycle.ts';
+import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
+import { resourceOf } from '../resource.ts';
+import { rowsOn } from '../row.ts';
 
 /**
  * Evicts a broker. The entry itself checks what depends on the broker, so two evictions at once cannot take the last two

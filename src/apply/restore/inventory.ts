@@ -6,7 +6,7 @@ import {
   withAim,
   withHome,
   type Resource,
-} from '../../placement/model/index.ts';
+} from '../../../placement/model/index.ts';
 import {
   awaitedBrokers,
   evictionProblem,
@@ -16,7 +16,7 @@ import {
   SHARD_BYTES,
   waitsForDisks,
   type CommandOf,
-} from '../command/index.ts';
+} from '../../command/index.ts';
 import {
   assignmentWithId,
   resourceWithId,
@@ -24,9 +24,9 @@ import {
   type ClusterState,
   type ResourceRow,
   type Restore,
-} from '../state/index.ts';
-import { growthProblem } from './growth.ts';
-import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+} from '../../state/index.ts';
+import { growthProblem } from '../growth.ts';
+import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
 import { holdUnplaced } from './restore.ts';
 
 type Inventory = CommandOf<'takeInventory'>;

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MAX_STOPPING_MS } from '../../../../placement/index.ts';
-import { FORGET_BROKER_AFTER_MS } from '../../../../src/control/brokers/forget.ts';
-import { BrokerUpkeep } from '../../../../src/control/brokers/upkeep.ts';
+import { FORGET_BROKER_AFTER_MS } from '../../../../src/control/upkeep/forget.ts';
+import { BrokerUpkeep } from '../../../../src/control/upkeep/upkeep.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { HandLeader, sessionOf, throwing } from '../hand-leader.ts';

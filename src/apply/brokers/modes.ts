@@ -4,12 +4,12 @@ import {
   stopsAt,
   withMode,
   withOverride,
-} from '../../placement/model/index.ts';
-import { labelsProblem, type CommandOf } from '../command/index.ts';
-import type { ClusterState } from '../state/index.ts';
-import { unknownBroker } from './broker.ts';
-import { bytesOf, growthProblem } from './growth.ts';
-import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+} from '../../../placement/model/index.ts';
+import { labelsProblem, type CommandOf } from '../../command/index.ts';
+import type { ClusterState } from '../../state/index.ts';
+import { unknownBroker } from './lifecycle.ts';
+import { bytesOf, growthProblem } from '../growth.ts';
+import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
 
 /** Begins, prolongs or ends a mode. A mode is small, and an operator needs it even if the state is full. */
 export function setMode(state: ClusterState, change: CommandOf<'setMode'>): Outcome {

@@ -4,12 +4,12 @@ import {
   splitShard,
   withoutCondition,
   type Assignment,
-} from '../../placement/model/index.ts';
-import { FOUND, MAX_KEPT_COUNTER, RESTORED } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
-import { ClusterState, type AssignmentRow, type BrokerRow, type ResourceRow } from '../state/index.ts';
-import { CLUSTER_VERSIONS } from '../version.ts';
-import type { Sliced } from './outcome.ts';
+} from '../../../placement/model/index.ts';
+import { FOUND, MAX_KEPT_COUNTER, RESTORED } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { ClusterState, type AssignmentRow, type BrokerRow, type ResourceRow } from '../../state/index.ts';
+import { CLUSTER_VERSIONS } from '../../version.ts';
+import type { Sliced } from '../outcome.ts';
 
 /**
  * Counters continue from this multiple of the wall time, so they also pass those of an earlier restore from the same

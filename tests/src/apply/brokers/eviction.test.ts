@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { brokersToForget } from '../../../src/control/brokers/forget.ts';
-import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/index.ts';
-import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
-import { decided } from '../../support/rows.ts';
-import { serving } from './harness.ts';
+import { brokersToForget } from '../../../../src/control/upkeep/forget.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';
+import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';
+import { decided } from '../../../support/rows.ts';
+import { serving } from '../harness.ts';
 
 const evict = (w: LoadedWorld, broker: string, force = false) =>
   w.ask('broker.evict', { broker, force, request: null }, 5_000);

@@ -1,6 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { assignment, decided, importedBroker, registration, replicated, staged } from '../../support/rows.ts';
-import { importOf, serving, type Harness } from './harness.ts';
+import {
+  assignment,
+  decided,
+  importedBroker,
+  registration,
+  replicated,
+  staged,
+} from '../../../support/rows.ts';
+import { importOf, serving, type Harness } from '../harness.ts';
 
 let h: Harness;
 

@@ -1,0 +1,38 @@
+import type { Command } from '../../command/index.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import type { ControlLog } from '../options.ts';
+
+/** The leader's own proposals of one kind that are in flight. A failure is only logged: the next tick tries again. */
+export class PendingProposals {
+  readonly #keys = new Set<string>();
+  readonly #leaderTerm: LeaderTerm;
+  readonly #log: ControlLog;
+  readonly #failure: string;
+
+  /** @param failure the message to log if one fails */
+  constructor(leaderTerm: LeaderTerm, log: ControlLog, failure: string) {
+    this.#leaderTerm = leaderTerm;
+    this.#log = log;
+    this.#failure = failure;
+  }
+
+  get isBusy(): boolean {
+    return this.#keys.size > 0;
+  }
+
+  has(key: string): boolean {
+    return this.#keys.has(key);
+  }
+
+  /** @param subject the broker or shard that it is about. It is the key for `has`, and a field of the log line */
+  propose(command: Command, subject: { readonly broker?: string; readonly shard?: string } = {}): void {
+    const key = subject.broker ?? subject.shard ?? '';
+    this.#keys.add(key);
+    this.#leaderTerm
+      .propose(command)
+      .catch((error: unknown) => {
+        if (!this.#leaderTerm.isOver) this.#log.warn({ ...subject, error: String(error) }, this.#failure);
+      })
+      .finally(() => this.#keys.delete(key));
+  }
+}

@@ -1,0 +1,64 @@
+import { unawaited } from '../../platform/unawaited.ts';
+import type { Suspect } from '../brokers/unresponsive.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import type { ControlOptions } from '../options.ts';
+import { PendingProposals } from './pending-proposals.ts';
+
+/**
+ * Reacts to brokers that are not heard and to shards that are not confirmed in time. It wakes the planner, fails over,
+ * places shards again that no broker ever served, and evicts unresponsive brokers.
+ */
+export class SilenceWatch {
+  readonly #leaderTerm: LeaderTerm;
+  readonly #options: ControlOptions;
+  readonly #abandoning: PendingProposals;
+  /** The unheard brokers and unconfirmed shards of the last tick. */
+  #silence = '';
+
+  constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
+    this.#leaderTerm = leaderTerm;
+    this.#options = options;
+    this.#abandoning = new PendingProposals(leaderTerm, options.log, 'could not place the shard again');
+  }
+
+  tick(): void {
+    const { liveness, confirmations, passes } = this.#leaderTerm;
+    const { state } = this.#options.node;
+    const nowMs = this.#leaderTerm.nowMs();
+    confirmations.scanMore(state, nowMs);
+    const overdue = this.#leaderTerm.overdue(nowMs);
+    const silence = JSON.stringify([liveness.unheard(state.brokers.values()), [...overdue.keys()]]);
+    // No log entry says that a broker falls silent or is heard again, or that a confirmation is overdue.
+    if (silence !== this.#silence) {
+      this.#silence = silence;
+      passes.wake();
+    }
+    unawaited(this.#leaderTerm.failover.tick(overdue));
+    for (const [shard, served] of overdue) if (served === 'never') this.#placeAgain(shard);
+    for (const suspect of this.#leaderTerm.unresponsive.takeDue(overdue.keys(), nowMs)) this.#evict(suspect);
+  }
+
+  #evict(suspect: Suspect): void {
+    const { broker, incarnation } = suspect;
+    this.#leaderTerm.evict({ broker, unresponsive: incarnation, force: false }).then(
+      () => this.#options.log.warn({ broker, incarnation }, 'evicted an unresponsive broker'),
+      (error: unknown) => {
+        suspect.spared = error instanceof Error ? error.message : String(error);
+        if (this.#leaderTerm.isOver) return;
+        this.#options.log.warn({ broker, error: String(error) }, 'did not evict an unresponsive broker');
+      },
+    );
+  }
+
+  /** A shard that no broker ever served has no records. If none of its copies is up, it is placed like a new one. */
+  #placeAgain(shard: string): void {
+    const { node, log } = this.#options;
+    const { assignments, brokers } = node.state;
+    const row = assignments.get(shard);
+    if (row === undefined || this.#abandoning.has(shard)) return;
+    const isUp = (id: string): boolean => ['live', 'draining'].includes(brokers.get(id)?.lifecycle ?? 'left');
+    if (row.inSync.some(isUp)) return;
+    log.info({ shard, leader: row.leader }, 'placing a shard again that no broker ever served');
+    this.#abandoning.propose({ type: 'abandonShard', shard, expectedGeneration: row.generation }, { shard });
+  }
+}

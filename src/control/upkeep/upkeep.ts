@@ -1,0 +1,154 @@
+import {
+  MAX_STOPPING_MS,
+  nextModeEndMs,
+  nextPauseEndMs,
+  policyInForce,
+} from '../../../placement/model/index.ts';
+import type { Timer } from '../../platform/clock.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import type { ControlOptions } from '../options.ts';
+import { brokersToForget } from './forget.ts';
+import { PendingProposals } from './pending-proposals.ts';
+import { SilenceWatch } from './silence.ts';
+
+/**
+ * While a mode is on, the log gets an entry at least this often, ms. The next Raft leader continues from the time of
+ * the last entry, so the mode would otherwise last longer by all the quiet time before the election.
+ */
+const KEEP_TIME_MS = 60_000;
+
+/**
+ * Proposes the leader's own entries about brokers. At every tick it declares silent brokers down, lets brokers leave
+ * that asked to, forgets brokers that no assignment names, and ends modes and shutdowns that have run out. If an entry
+ * fails, the next tick tries again.
+ */
+export class BrokerUpkeep {
+  readonly #leaderTerm: LeaderTerm;
+  readonly #options: ControlOptions;
+  readonly #declaring = new Set<string>();
+  readonly #silence: SilenceWatch;
+  readonly #forgetting: PendingProposals;
+  readonly #endingModes: PendingProposals;
+  readonly #endingShutdowns: PendingProposals;
+  readonly #resuming: PendingProposals;
+  readonly #storingDefault: PendingProposals;
+  /** By `broker#incarnation`: since when this leader has seen it stopping, cluster time in ms. */
+  #stoppingSinceMs = new Map<string, number>();
+  #ticker: Timer | null = null;
+
+  constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
+    this.#leaderTerm = leaderTerm;
+    this.#options = options;
+    this.#silence = new SilenceWatch(leaderTerm, options);
+    const pending = (failure: string): PendingProposals =>
+      new PendingProposals(leaderTerm, options.log, failure);
+    this.#storingDefault = pending('could not store the default of dampAfterDowns');
+    this.#endingModes = pending('could not end the modes of brokers');
+    this.#resuming = pending('could not resume shards after the restore');
+    this.#forgetting = pending('could not forget the broker');
+    this.#endingShutdowns = pending('could not end the shutdown');
+  }
+
+  start(): void {
+    this.#tick();
+  }
+
+  close(): void {
+    if (this.#ticker !== null) this.#options.clock.clearTimeout(this.#ticker);
+  }
+
+  #tick(): void {
+    const { liveness, leaving } = this.#leaderTerm;
+    liveness.tick();
+    for (const row of this.#options.node.state.brokers.values()) {
+      const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
+      const isSilent = serves && liveness.isSilent(row);
+      if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
+      if (isSilent) this.#declare(row.id, row.incarnation, 'down');
+    }
+    this.#endLongShutdowns();
+    this.#silence.tick();
+    for (const [broker, incarnation] of leaving) {
+      if (!this.#leaderTerm.isNamed(broker)) this.#declare(broker, incarnation, 'left');
+    }
+    this.#forget();
+    this.#endModes();
+    this.#resumeShards();
+    this.#ticker = this.#options.clock.setTimeout(() => this.#tick(), liveness.tickMs);
+  }
+
+  #declare(broker: string, incarnation: number, lifecycle: 'down' | 'left'): void {
+    const { log } = this.#options;
+    const { leaving } = this.#leaderTerm;
+    if (this.#declaring.has(broker)) return;
+    this.#declaring.add(broker);
+    log.info({ broker, incarnation, lifecycle }, 'declaring a broker gone');
+    this.#leaderTerm
+      .declare(broker, incarnation, lifecycle)
+      .then(() => leaving.delete(broker))
+      .catch((error: unknown) => {
+        if (!this.#leaderTerm.isOver)
+          log.warn({ broker, lifecycle, error: String(error) }, 'could not declare the broker gone');
+        // A refusal means that the incarnation has already ended.
+        if (error instanceof EvenkeelError && !error.retriable) leaving.delete(broker);
+      })
+      .finally(() => this.#declaring.delete(broker));
+  }
+
+  /** See `policyOfLog`. */
+  #storeDampingDefault(): void {
+    const { policy, policyRevision } = this.#options.node.state;
+    if (this.#storingDefault.isBusy || policy.dampAfterDowns !== undefined) return;
+    const { dampAfterDowns } = policyInForce(policy);
+    this.#storingDefault.propose({
+      type: 'setPolicy',
+      expectedRevision: policyRevision,
+      patch: { dampAfterDowns },
+    });
+  }
+
+  #endModes(): void {
+    const { brokers, stops, timeMs } = this.#options.node.state;
+    const endMs = Math.min(nextModeEndMs(brokers.values()), nextPauseEndMs(stops));
+    if (this.#endingModes.isBusy || endMs === Infinity) return;
+    if (this.#leaderTerm.nowMs() < Math.min(endMs, timeMs + KEEP_TIME_MS)) return;
+    this.#endingModes.propose({ type: 'endModes' });
+  }
+
+  #resumeShards(): void {
+    if (this.#resuming.isBusy || this.#leaderTerm.nowMs() < this.#leaderTerm.oldLeasesEndMs) return;
+    const shards = this.#leaderTerm.recovery.due();
+    if (shards.length === 0) return;
+    this.#resuming.propose({ type: 'resumeShards', shards });
+  }
+
+  #forget(): void {
+    if (this.#forgetting.isBusy) return;
+    const { log, node, timings } = this.#options;
+    const found = brokersToForget(node.state, this.#leaderTerm.nowMs(), timings);
+    for (const { id: broker, incarnation, lifecycle } of found) {
+      log.info({ broker, incarnation, lifecycle }, 'forgetting a broker that no assignment names');
+      this.#forgetting.propose({ type: 'removeBroker', broker, incarnation }, { broker });
+    }
+  }
+
+  /** Gives leaderships again to a broker that has announced its shutdown and then goes on running. */
+  #endLongShutdowns(): void {
+    const nowMs = this.#leaderTerm.nowMs();
+    const known = this.#stoppingSinceMs;
+    this.#stoppingSinceMs = new Map();
+    for (const { id: broker, incarnation, shutdown } of this.#options.node.state.brokers.values()) {
+      if (shutdown !== 'stopping') continue;
+      const key = `${broker}#${incarnation}`;
+      const sinceMs = known.get(key) ?? nowMs;
+      if (nowMs - sinceMs < MAX_STOPPING_MS) this.#stoppingSinceMs.set(key, sinceMs);
+      else {
+        this.#endingShutdowns.propose(
+          { type: 'setCondition', broker, incarnation, stopping: false },
+          { broker },
+        );
+      }
+    }
+  }
+}
