@@ -27,7 +27,7 @@ export class VirtualCluster {
   readonly world: SimWorld;
   readonly plan: Scenario;
   readonly network: SimNetwork;
-  readonly checks: RaftChecks;
+  checks: RaftChecks;
   readonly records = new RecordChecks();
   readonly copies: CopyChecks;
   readonly service: ServiceChecks;
@@ -63,6 +63,18 @@ export class VirtualCluster {
 
   get #founders(): readonly string[] {
     return this.plan.members.filter((id) => id !== this.plan.newcomer);
+  }
+
+  /** A restore has made a new group, whose log begins with a snapshot at that index. */
+  beginGroup(founder: string, index: number): void {
+    this.checks = new RaftChecks(this.plan.members, [founder], index);
+  }
+
+  /** Returns a process for an operator's command on a host. */
+  tool(id: string): SimProcess {
+    const host = this.#host(id);
+    host.lives++;
+    return this.#process(host);
   }
 
   startAll(): void {

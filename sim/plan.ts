@@ -4,6 +4,7 @@ import { drawActions, type Draw, type DrawBasis, type DrawnFaults } from './faul
 import { drawMemberDisks } from './faults/member-disks.ts';
 import { drawMembers } from './faults/members.ts';
 import { drawRenames } from './faults/renames.ts';
+import { drawRestore } from './faults/restore.ts';
 import { drawTopologies, isDisplaced } from './faults/topologies.ts';
 import { FAULTS_END_MS, KEYS, RENAMED, SHARDS, type Scenario, type SimSettings } from './scenario.ts';
 import { drawOperations, drawRecords } from './workload/draw.ts';
@@ -62,6 +63,7 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
     only,
   });
   const disks = drawMemberDisks(seed, basis, options.brokers ? (only ?? []) : []);
+  const restore = drawRestore(seed, basis, options.brokers ? (only ?? []) : []);
   const brokers = options.brokers ? drawBrokers(seed, basis, only) : NO_BROKERS;
   return {
     seed,
@@ -77,6 +79,7 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
       ...lasting.faults,
       ...behind.faults,
       ...disks.faults,
+      ...restore.faults,
       ...group.faults,
     ],
     actions: [
@@ -88,13 +91,17 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
       ].filter((action) => !isDisplaced(action, lasting.actions) && !isSecondLoss(action, group.faults)),
       ...lasting.actions,
       ...disks.actions,
+      ...restore.actions,
     ].sort((a, b) => a.atMs - b.atMs),
     operations,
     records: brokers.records,
     faultsEndMs: brokers.faults.some((kind) => LASTING.includes(kind)) ? LASTING_END_MS : FAULTS_END_MS,
     core: core.sort(),
     // After a change of the members, the core may not be a quorum of the voters.
-    outsiders: group.faults.length > 0 ? 'healed' : random.pick(['healed', 'killed', 'cut', 'deaf']),
+    outsiders:
+      group.faults.length + restore.faults.length > 0
+        ? 'healed'
+        : random.pick(['healed', 'killed', 'cut', 'deaf']),
   };
 }
 

@@ -35,14 +35,17 @@ export class RaftChecks {
   readonly #leaders = new Map<number, string>();
   /** `member term` → the candidate that got the vote. */
   readonly #votes = new Map<string, string>();
-  /** By index, from 1: the committed entry, and the term of the member that applied it first. */
+  /** From the index after `#baseIndex` on: the committed entry, and the term of the member that applied it first. */
   readonly #committed: { readonly term: number; readonly hash: number; readonly byTerm: number }[] = [];
   readonly #stateHashes = new Map<number, string>();
   /** The highest commit index that any member has sent or written. */
   #namedCommit = 0;
+  readonly #baseIndex: number;
   readonly members: MemberChecks;
 
-  constructor(members: readonly string[], founders = members) {
+  /** @param baseIndex the index of the snapshot with which a restored group begins */
+  constructor(members: readonly string[], founders = members, baseIndex = 0) {
+    this.#baseIndex = baseIndex;
     this.members = new MemberChecks(founders, {
       logsOf: (id) => [this.#shadow(id).durableLog, ...this.#shadow(id).lostLogs],
       termOf: (id) => this.#shadow(id).issuedTerm,
@@ -61,7 +64,7 @@ export class RaftChecks {
 
   /** The highest index that any member has applied. */
   get committedIndex(): number {
-    return this.#committed.length;
+    return this.#baseIndex + this.#committed.length;
   }
 
   /** The number of terms that had a leader. */
@@ -178,7 +181,7 @@ export class RaftChecks {
       );
       shadow.appliedIndex = entry.index;
       const hash = hashEntry(entry);
-      const known = this.#committed[entry.index - 1];
+      const known = this.#committed[entry.index - this.#baseIndex - 1];
       if (known === undefined) this.#commit(id, entry, hash, shadow.durable.term);
       else {
         assert(
@@ -199,7 +202,7 @@ export class RaftChecks {
       `${id} goes back from ${shadow.appliedIndex} to a snapshot at ${index}`,
     );
     assert(
-      index <= this.#committed.length,
+      index <= this.committedIndex,
       `${id} installs a snapshot at ${index}, past all that was committed`,
     );
     shadow.appliedIndex = index;
@@ -247,7 +250,7 @@ export class RaftChecks {
 
   #commit(id: string, entry: Entry, hash: number, byTerm: number): void {
     assert(
-      entry.index === this.#committed.length + 1,
+      entry.index === this.committedIndex + 1,
       `${id} applies ${entry.index} before the entries in front of it`,
     );
     this.members.committed(id, entry);
@@ -286,7 +289,7 @@ export class RaftChecks {
     while (last > 0 && (this.#committed[last - 1]?.byTerm ?? 0) >= term) last--;
     const committed = this.#committed[last - 1];
     assert(
-      committed === undefined || shadow.log.holds(last, committed.term),
+      committed === undefined || shadow.log.holds(this.#baseIndex + last, committed.term),
       `${id} leads term ${term} without the committed (${last}, t${committed?.term})`,
     );
   }

@@ -1,3 +1,4 @@
+import { waitsForDisks } from '../../src/command/index.ts';
 import type { AssignmentRow, ChangeSet, StateView } from '../../src/state/index.ts';
 
 /** Checks each write of an assignment when a member applies it. Throws at the first breach. */
@@ -23,7 +24,8 @@ export class RowChecks {
       }
     }
     for (const { assignment } of written) this.#saw(assignment.generation);
-    if (written.length > 0) this.#capsHold();
+    // After a restore, the rows name every copy that brokers have, whatever their caps.
+    if (written.length > 0 && this.#state.origin.restore === undefined) this.#capsHold();
   }
 
   #saw(generation: number): void {
@@ -51,7 +53,7 @@ function mayFollow(before: AssignmentRow, after: AssignmentRow): void {
   }
   if (leader === before.leader) return;
   if (epoch !== generation) throw new Error(`unsafe: ${shard} changes its leader without a new epoch`);
-  if (!before.inSync.includes(leader)) {
+  if (!before.inSync.includes(leader) && !waitsForDisks(before)) {
     throw new Error(`unsafe: ${shard} is led by ${leader}, which was not in sync`);
   }
 }

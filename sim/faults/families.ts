@@ -14,6 +14,7 @@ import { MOVES } from './moves.ts';
 import { NETWORK } from './network.ts';
 import { OPERATOR } from './operator.ts';
 import { RENAMING } from './renames.ts';
+import { RESTORE } from './restore.ts';
 import { TOPOLOGY } from './topologies.ts';
 
 /** Every family of faults. Their order is the order of the kinds in each pool. */
@@ -33,6 +34,7 @@ const FAMILIES = [
   BEHIND,
   MEMBERS,
   MEMBER_DISKS,
+  RESTORE,
 ] as const;
 
 type ActionOf<F> = F extends Family<infer A> ? A : never;

@@ -1,6 +1,7 @@
 import { DEFAULT_POLICY, isServing, type Lifecycle, type Resource } from '../../placement/model/index.ts';
 import type { Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import { DATA_ADDRESS } from '../../src/broker/index.ts';
+import { waitsForDisks } from '../../src/command/index.ts';
 import type { ServeConfig } from '../../src/config.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../src/control/index.ts';
 import { EvenkeelError } from '../../src/errors.ts';
@@ -179,7 +180,7 @@ class ServerMember implements Member, PlacementView {
     if (![...brokers.values()].every(({ lifecycle }) => isHere(lifecycle))) return [];
     return assignments
       .list()
-      .filter(({ inSync }) => inSync.length === 0)
+      .filter((row) => row.inSync.length === 0 && !waitsForDisks(row))
       .map(({ shard }) => shard);
   }
 
@@ -236,6 +237,22 @@ class ServerMember implements Member, PlacementView {
     const move = { shard, role: 'leader', from: null, to, dryRun: false } as const;
     const params = { ...move, expectedGeneration: null, request: null };
     await this.#node.askLeader('move.start', params, deadlineMs);
+  }
+
+  async backup(deadlineMs: number): Promise<Buffer> {
+    const node = this.#node;
+    const { backupId } = await node.askMember(node.nodeId, 'backup.begin', {}, deadlineMs);
+    const chunks: Buffer[] = [];
+    for (;;) {
+      const { data, done } = await node.askMember(
+        node.nodeId,
+        'backup.read',
+        { backupId, chunk: chunks.length },
+        deadlineMs,
+      );
+      chunks.push(Buffer.from(data, 'base64'));
+      if (done) return Buffer.concat(chunks);
+    }
   }
 
   async reimport(byMs: number, deadlineMs: number): Promise<void> {

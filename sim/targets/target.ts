@@ -88,6 +88,8 @@ export interface PlacementView {
   handOver(shard: string, to: string, deadlineMs: number): Promise<void>;
   /** Exports the cluster and imports it over itself, with all times shifted by `byMs`. */
   reimport(byMs: number, deadlineMs: number): Promise<void>;
+  /** Returns a backup file. */
+  backup(deadlineMs: number): Promise<Buffer>;
   rename(action: RenameRequest, deadlineMs: number): Promise<void>;
   evict(broker: string, force: boolean, deadlineMs: number): Promise<void>;
   readmitAll(deadlineMs: number): Promise<void>;

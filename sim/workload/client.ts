@@ -166,6 +166,14 @@ export class SimClient {
       this.#world.fail(new Error(`${this.name} got an error that is not an EvenkeelError`, { cause: error }));
       return { outcome: 'open' };
     }
+    // A restore ends all sessions, and a register may be missing until a broker has reported it.
+    if (
+      this.#cluster.plan.faults.includes('quorumRestored') &&
+      ['session_expired', 'not_found'].includes(error.code)
+    ) {
+      this.#session = 0;
+      return { outcome: 'open' };
+    }
     return error.retriable ? { outcome: 'open' } : { outcome: 'refused', error };
   }
 

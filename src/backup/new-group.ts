@@ -71,14 +71,13 @@ export async function recoverDirectory(
 async function found(
   { storage, identity }: DataDirectory,
   { state, term, address }: { readonly state: ClusterState; readonly term: number; readonly address: string },
-  { disk, directory }: Place,
+  { disk, directory, snapshotChunkBytes = DEFAULT_LIMITS.snapshotChunkBytes }: Place,
 ): Promise<void> {
   const { memberId: id, directoryId } = identity;
   const index = state.appliedIndex;
   const configuration = newGroup({ [id]: { address, directory: directoryId } });
   const writer = await storage.createSnapshot({ index, term, configuration });
   const data = encodeSnapshot(state);
-  const { snapshotChunkBytes } = DEFAULT_LIMITS;
   for (let at = 0; at < data.length; at += snapshotChunkBytes)
     await writer.append(data.subarray(at, at + snapshotChunkBytes));
   const snapshot = await writer.finish();

@@ -17,6 +17,8 @@ export interface Place {
   readonly directory: string;
   /** Now, ms since 1970. */
   readonly wallMs: number;
+  /** The size in which the members exchange snapshots, if it is not Raft's default. */
+  readonly snapshotChunkBytes?: number | undefined;
 }
 
 /**

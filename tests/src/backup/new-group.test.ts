@@ -1,7 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/backup/index.ts';
 import { checkWatchStart } from '../../../src/wire/watch-start.ts';
 import { positionAt } from '../../../src/state/index.ts';
+import { temporaryDirectory } from '../../support/data-directories.ts';
+import { readFixture, RELEASES, SCENES, unpack } from '../../support/fixtures.ts';
+import { runCli } from '../../support/worlds/cli.ts';
 import { resource } from '../../support/rows.ts';
 import { RestoredWorld } from './restored-world.ts';
 
@@ -238,3 +242,22 @@ describe('a recovered node', () => {
     await w.until('the state on n2', () => joined.node?.node.state.stateHash === w.state.stateHash);
   });
 });
+
+it.each(RELEASES.flatMap((release) => SCENES.map((scene) => [release, scene])))(
+  'a node of %s (%s) can be backed up and recovered',
+  async (release, scene) => {
+    const fixture = readFixture(release, scene);
+    const { path, remove } = await temporaryDirectory();
+    onTestFinished(remove);
+    unpack(fixture, path);
+    const [directory, file] = [join(path, 'n1'), join(path, 'backup')];
+    const countsOfBackup = async () => {
+      expect(await runCli(['backup', file, '--data-dir', directory])).toMatchObject({ code: 0 });
+      return JSON.parse((await runCli(['backup', 'verify', file, '-o', 'json'])).out);
+    };
+    const counts = { brokers: fixture.brokers.length, resources: fixture.resources.length };
+    expect(await countsOfBackup()).toMatchObject(counts);
+    expect(await runCli(['recover', '--data-dir', directory, '--force'])).toMatchObject({ code: 0 });
+    expect(await countsOfBackup()).toMatchObject({ ...counts, revision: expect.toSatisfy((n) => n > 1e12) });
+  },
+);

@@ -1,0 +1,84 @@
+import { decodeBackup, restoreDirectory } from '../../src/backup/index.ts';
+import type { VirtualCluster } from '../cluster.ts';
+import { SimRandom } from '../world/random.ts';
+import type { DrawBasis, DrawnFaults, Family } from './family.ts';
+import { OPERATOR_MS, type Injector } from './injector.ts';
+
+export const QUORUM_RESTORED = 'quorumRestored';
+/** By then the founder's directory is written. */
+const DOWN_MS = 1_000;
+const ASK_EVERY_MS = 300;
+
+/** An operator makes a backup. `afterMs` later all nodes lose their disks, and `founder` is restored from it. */
+export interface RestoreAction {
+  readonly type: 'restoreQuorum';
+  readonly atMs: number;
+  readonly afterMs: number;
+  readonly founder: string;
+}
+
+/** Only `--only` uses this kind. It goes with faults of brokers, which make the backup out of date. */
+export function drawRestore(
+  seed: number,
+  { members }: DrawBasis,
+  only: readonly string[],
+): DrawnFaults<RestoreAction> {
+  if (!only.includes(QUORUM_RESTORED)) return { faults: [], actions: [] };
+  const random = new SimRandom(seed, 'restore');
+  const atMs = Math.round(random.between(3_000, 12_000));
+  const afterMs = Math.round(random.between(500, 18_000));
+  return {
+    faults: [QUORUM_RESTORED],
+    actions: [{ type: 'restoreQuorum', atMs, afterMs, founder: random.pick(members) }],
+  };
+}
+
+export const RESTORE: Family<RestoreAction> = {
+  ownKinds: [QUORUM_RESTORED],
+  inject: {
+    restoreQuorum({ afterMs, founder }, injector) {
+      injector.operate(async (placement) => {
+        const file = await placement.backup(OPERATOR_MS);
+        injector.later(afterMs, () => injector.cluster.world.guard(restore(injector, founder, file)));
+      });
+    },
+  },
+};
+
+async function restore(injector: Injector, founder: string, file: Buffer): Promise<void> {
+  const { cluster } = injector;
+  const backup = decodeBackup(file, 'the backup');
+  // The registers go back to their values at the backup.
+  injector.hasImported = true;
+  for (const id of cluster.plan.members) {
+    cluster.kill(id, { powerCut: false, downMs: DOWN_MS });
+    cluster.disk(id).wipe();
+  }
+  const tool = cluster.tool(founder);
+  const index = await restoreDirectory(
+    backup,
+    { nodeId: founder, address: backup.header.members[founder] ?? '' },
+    {
+      disk: cluster.disk(founder).diskOf(tool),
+      random: tool.random,
+      directory: 'data',
+      snapshotChunkBytes: cluster.plan.settings.limits.snapshotChunkBytes,
+      wallMs: tool.clock.wallNow(),
+    },
+  );
+  cluster.beginGroup(founder, index);
+  await addMembers(cluster);
+}
+
+/** Runs `member add` until every node votes. It is refused until the node waits, and during another change. */
+async function addMembers(cluster: VirtualCluster): Promise<void> {
+  for (;;) {
+    await cluster.world.pause(ASK_EVERY_MS);
+    const { leader } = cluster;
+    const member = leader === null ? null : cluster.member(leader);
+    if (leader === null || member === null) continue;
+    const missing = cluster.plan.members.find((id) => !member.configuration.voters.includes(id));
+    if (missing === undefined) return;
+    cluster.process(leader)?.deliver(() => void member.changeMember('add', missing).catch(() => {}));
+  }
+}
