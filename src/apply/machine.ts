@@ -7,6 +7,7 @@ import {
   ClusterState,
   decodeInSteps,
   encodeSnapshot,
+  liveView,
   snapshotParts,
   type ChangeSink,
   type CommandResult,
@@ -28,7 +29,6 @@ import { abandonShard, changeResources } from './resource.ts';
 import { confirm, report, setCondition } from './report.ts';
 import { once, openSession } from './session.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
-import { liveView } from './view.ts';
 import { evictBroker, readmitBroker } from './brokers/eviction.ts';
 
 /** After about this many rows, and at most twice as many, `apply` returns so that other work can run. */

@@ -44,7 +44,8 @@ export function* resourceChanges(
     'unchangedSince' in command ? yield* changesOfMany(state, command) : changesOfOne(state, command);
   if ('code' in changes) return changes;
   const check = changeChecker(state.brokers);
-  let [resources, shards] = [state.resources.size, state.shardCount];
+  let resources = state.resources.size;
+  let shards = state.shardCount;
   for (const [i, change] of changes.entries()) {
     if (i > 0) yield;
     const refusal = check(change);

@@ -26,7 +26,7 @@ import { PreviousRows } from './view/previous-rows.ts';
 import { ResourceIds } from './tables/resource-ids.ts';
 import { Sessions } from './tables/sessions.ts';
 import { ShardMap, type ShardRows } from './tables/shard-map.ts';
-import { StagedImports, type StagedImport } from './tables/staged-imports.ts';
+import { StagedImports } from './tables/staged-imports.ts';
 import { ShardTable, Table } from './tables/table.ts';
 import type { TokenRow } from './tables/tokens.ts';
 import type {
@@ -37,6 +37,7 @@ import type {
   LayoutPart,
   Origin,
   ResourceRow,
+  StagedImport,
   StateView,
 } from './types.ts';
 

@@ -21,13 +21,9 @@ export { decodeInSteps, decodeSnapshot, encodeSnapshot } from './snapshot/snapsh
 export { ShardMap, type ShardRows } from './tables/shard-map.ts';
 export { inShardOrder } from './tables/shard-order.ts';
 export { snapshotParts } from './snapshot/parts.ts';
-export {
-  IMPORT_EXPIRY_MS,
-  MAX_STAGED_IMPORTS,
-  type ImportPart,
-  type StagedImport,
-} from './tables/staged-imports.ts';
+export { IMPORT_EXPIRY_MS, MAX_STAGED_IMPORTS, type ImportPart } from './tables/staged-imports.ts';
 export { storeOf } from './store-of.ts';
 export { tokenFields, type TokenRow } from './tables/tokens.ts';
 export * from './types.ts';
+export { liveView } from './view/live-view.ts';
 export { discontinuity, positionAt, STAMP_PATTERN } from './stamp.ts';

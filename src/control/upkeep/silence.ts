@@ -2,7 +2,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import type { Suspect } from '../brokers/unresponsive.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
-import { PendingProposals } from './pending-proposals.ts';
+import { UpkeepProposals } from './proposals.ts';
 
 /**
  * Reacts to brokers that are not heard and to shards that are not confirmed in time. It wakes the planner, fails over,
@@ -11,14 +11,14 @@ import { PendingProposals } from './pending-proposals.ts';
 export class SilenceWatch {
   readonly #leaderTerm: LeaderTerm;
   readonly #options: ControlOptions;
-  readonly #abandoning: PendingProposals;
+  readonly #abandoning: UpkeepProposals;
   /** The unheard brokers and unconfirmed shards of the last tick. */
   #silence = '';
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#options = options;
-    this.#abandoning = new PendingProposals(leaderTerm, options.log, 'could not place the shard again');
+    this.#abandoning = new UpkeepProposals(leaderTerm, options.log, 'could not place the shard again');
   }
 
   tick(): void {

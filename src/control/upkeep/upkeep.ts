@@ -9,7 +9,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';
-import { PendingProposals } from './pending-proposals.ts';
+import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
 
 /**
@@ -28,11 +28,11 @@ export class BrokerUpkeep {
   readonly #options: ControlOptions;
   readonly #declaring = new Set<string>();
   readonly #silence: SilenceWatch;
-  readonly #forgetting: PendingProposals;
-  readonly #endingModes: PendingProposals;
-  readonly #endingShutdowns: PendingProposals;
-  readonly #resuming: PendingProposals;
-  readonly #storingDefault: PendingProposals;
+  readonly #forgetting: UpkeepProposals;
+  readonly #endingModes: UpkeepProposals;
+  readonly #endingShutdowns: UpkeepProposals;
+  readonly #resuming: UpkeepProposals;
+  readonly #storingDefault: UpkeepProposals;
   /** By `broker#incarnation`: since when this leader has seen it stopping, cluster time in ms. */
   #stoppingSinceMs = new Map<string, number>();
   #ticker: Timer | null = null;
@@ -41,8 +41,8 @@ export class BrokerUpkeep {
     this.#leaderTerm = leaderTerm;
     this.#options = options;
     this.#silence = new SilenceWatch(leaderTerm, options);
-    const pending = (failure: string): PendingProposals =>
-      new PendingProposals(leaderTerm, options.log, failure);
+    const pending = (failure: string): UpkeepProposals =>
+      new UpkeepProposals(leaderTerm, options.log, failure);
     this.#storingDefault = pending('could not store the default of dampAfterDowns');
     this.#endingModes = pending('could not end the modes of brokers');
     this.#resuming = pending('could not resume shards after the restore');

@@ -4,8 +4,6 @@ import { canonicalValue } from '../hash/rows.ts';
 import { Table } from './table.ts';
 import type { ImportedBroker, ImportedResource, StagedImport } from '../types.ts';
 
-export type { StagedImport };
-
 /** The most imports at the same time. One more drops the oldest. */
 export const MAX_STAGED_IMPORTS = 4;
 

@@ -1,4 +1,4 @@
-import type { StateView } from '../state/index.ts';
+import type { StateView } from '../types.ts';
 
 const FIELDS = [
   'appliedIndex',

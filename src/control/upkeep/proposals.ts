@@ -3,7 +3,7 @@ import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlLog } from '../options.ts';
 
 /** The leader's own proposals of one kind that are in flight. A failure is only logged: the next tick tries again. */
-export class PendingProposals {
+export class UpkeepProposals {
   readonly #keys = new Set<string>();
   readonly #leaderTerm: LeaderTerm;
   readonly #log: ControlLog;
