@@ -18,7 +18,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   apply: 'errors raft placement state command upgrade version',
   'cluster-file': 'errors platform placement state command',
   kafka: 'errors platform placement command',
-  client: 'errors platform raft placement protocol',
+  client: 'errors platform raft placement protocol version',
   broker: 'errors platform raft placement protocol client upgrade',
   node: 'errors platform raft placement protocol state watch command version',
   access: 'errors platform raft protocol state command node',

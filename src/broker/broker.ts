@@ -68,6 +68,7 @@ const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
 const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'invalid_argument',
   'limit_exceeded',
+  'upgrade_required',
   'wrong_cluster',
 ]);
 

@@ -3,6 +3,7 @@ import { EvenkeelError, type ErrorCode } from '../errors.ts';
 import type { Net } from '../platform/net/net.ts';
 import { Backoff } from '../platform/backoff.ts';
 import { sleep } from '../platform/waits.ts';
+import { VERSION } from '../version.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
 import { JointWork } from './joint-work.ts';
@@ -159,6 +160,7 @@ export class AdminClient {
   async #retry(attempt: Attempt): Promise<AdminAnswer> {
     const write = 'requestId' in attempt.params;
     let uncertain = false;
+    const lacking = new Set<string>();
     const backoff = new Backoff(BACKOFF);
     for (let tries = 1; ; tries += 1) {
       const delayMs = backoff.next();
@@ -171,6 +173,14 @@ export class AdminClient {
         const sent = link !== null;
         uncertain ||= sent && UNCERTAIN.has(error.code);
         if (link !== null && ELSEWHERE.has(error.code)) this.#moveOn(link);
+        if (link !== null && error.code === 'unknown_method') {
+          // During an upgrade another node may have it.
+          if (lacking.has(link.endpoint) || this.#endpoints.length === 1)
+            throw conclude(olderNode(error, link.endpoint), { write, uncertain, tries });
+          lacking.add(link.endpoint);
+          this.#moveOn(link);
+          continue;
+        }
         // The node closes this connection. The next one reads the token again.
         if (error.code === 'unauthenticated') {
           this.#disconnect();
@@ -231,6 +241,11 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
 ]);
 /** After these errors another node may succeed. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
+
+function olderNode({ code, message, data }: EvenkeelError, endpoint: string): EvenkeelError {
+  const text = `${message}: it needs nodes of release ${VERSION}, like this client (asked: ${endpoint})`;
+  return new EvenkeelError(code, text, data);
+}
 
 function nullIfDenied(error: unknown): null {
   if (error instanceof EvenkeelError && error.code === 'permission_denied') return null;

@@ -405,8 +405,20 @@ export class BrokerClient {
     const { registration, store } = this.#options;
     if (store === undefined) return {};
     const fields = { broker: registration.id, storeId: store.storeId };
-    const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
-    return store.count(starts);
+    try {
+      const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
+      return await store.count(starts);
+    } catch (error) {
+      if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
+      // Such nodes never share a cluster with newer ones, so another endpoint does not help.
+      const refusal = new EvenkeelError(
+        'upgrade_required',
+        'the nodes run release 3a7cf9e, and this broker needs 5ce08ca or later: upgrade the nodes first (docs/guides/upgrade.md)',
+      );
+      this.stop();
+      this.#options.handlers.onRefused?.(refusal);
+      throw refusal;
+    }
   }
 
   #take(push: BrokerPush): void {

@@ -8,6 +8,7 @@ import type { ControlNode, LeaderStatus, RaftStatusView } from './control-node.t
 import { EvenkeelError } from '../errors.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { StateView } from '../state/index.ts';
+import { VERSION } from '../version.ts';
 import type { ChangeFeed } from '../watch/index.ts';
 import { askPeer, runService, serveToPeers, type PeerCaller } from './peer-caller.ts';
 import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } from './services.ts';
@@ -107,7 +108,14 @@ export class LocalNode implements ControlNode {
     const { leaderId } = this.#leadership;
     if (leaderId === null) throw new EvenkeelError('no_leader', NO_LEADER);
     const answer = this.#ask(leaderId, service, params, deadlineMs);
-    return await (leaderId === this.nodeId ? answer : unlessSilent(this, leaderId, answer));
+    try {
+      return await (leaderId === this.nodeId ? answer : unlessSilent(this, leaderId, answer));
+    } catch (error) {
+      if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method' || leaderId === this.nodeId)
+        throw error;
+      const text = `${service} needs release ${VERSION} on the Raft leader: upgrade ${leaderId}`;
+      throw new EvenkeelError(error.code, text);
+    }
   }
 
   askMember<K extends keyof MemberServices>(

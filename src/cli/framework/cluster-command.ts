@@ -68,6 +68,8 @@ export function clusterCommand<Given extends object>(
       await run(session, options, command.args);
       if (written !== undefined && format !== 'table' && format !== 'wide') session.show(written);
     } catch (error) {
+      if (error instanceof TypeError)
+        throw await (await import('./older-node.ts')).blameOlderNode(error, client);
       if (!(error instanceof EvenkeelError)) throw error;
       const { reworded } = await import('./reword.ts');
       throw await reworded(error, command, client);

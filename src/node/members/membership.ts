@@ -196,7 +196,7 @@ function additionOf(
     throw new EvenkeelError(
       'not_found',
       `${id} does not run yet: start it with \`evenkeel serve --node-id ${id} --initial-cluster-state existing\`, ` +
-        'with itself and a member in --members, then run this again',
+        'with itself and a member in --members, then run this again. If it runs, its log says why it is refused',
     );
   }
   const place = address ?? applicant?.address ?? '';

@@ -31,6 +31,17 @@ describe('an admin client', () => {
     expect(net.open).toEqual(['n2:1']);
   });
 
+  it('tries each node for a method that one lacks, and then names the release that it needs', async () => {
+    const { node, read } = admin();
+    node.next(READ, 'unknown_method');
+    expect(await read()).toHaveProperty('revision');
+    node.always[READ] = 'unknown_method';
+    expect(await read()).toMatchObject({
+      code: 'unknown_method',
+      message: expect.stringMatching(/needs nodes of release \d/),
+    });
+  });
+
   it('opens one connection for calls at the same time, and leaves none open', async () => {
     const { net, client, ended } = admin();
     await ended(Promise.all([client.call(READ), client.call(READ)]));

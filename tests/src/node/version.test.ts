@@ -102,7 +102,7 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
   expect(checks).toContainEqual({
     name: 'versions',
     ok: true,
-    detail: expect.stringContaining('held at version 1'),
+    detail: expect.stringContaining('on hold at version 1'),
   });
   await call('cluster.version.raise');
   await call('raft.snapshot', { member: 'n1' });

@@ -107,18 +107,26 @@ async function beginMaintenance(session: Session, id: string, options: ModeOptio
   if (options.wait === true) return waitUntilReadyToStop(session, id);
   // The mode has begun, so a failed look must not fail the command.
   const obstacles = ledAlone.count > 0 ? [] : await obstaclesTo(session, id).catch(() => []);
-  for (const { detail } of obstacles) environment.note(`warning: do not stop ${id} yet: ${detail}\n`);
+  if (obstacles === null) warnUnchecked(session, id);
+  for (const { detail } of obstacles ?? []) environment.note(`warning: do not stop ${id} yet: ${detail}\n`);
   await warnOfPauses(session);
 }
 
-/** During an upgrade the node may not have the method yet. Then only a shard that the broker leads keeps it. */
-async function obstaclesTo({ client }: Session, id: string): Promise<Obstacles> {
+/** Returns null if no node has the method yet, as at the start of an upgrade. */
+async function obstaclesTo({ client }: Session, id: string): Promise<Obstacles | null> {
   try {
     return (await client.call('broker.canStop', { id })).obstacles;
   } catch (error) {
-    if (error instanceof EvenkeelError && error.code === 'unknown_method') return [];
+    if (error instanceof EvenkeelError && error.code === 'unknown_method') return null;
     throw error;
   }
+}
+
+function warnUnchecked({ environment }: Session, id: string): void {
+  environment.note(
+    `warning: only nodes of release 0.2.0 or later check whether a shard needs the copy on ${id}: ` +
+      'make sure that `evenkeel shard list --unhealthy` lists nothing before you stop it\n',
+  );
 }
 
 function waitUntilCordoned(session: Session, id: string): Promise<void> {
@@ -134,11 +142,15 @@ function waitUntilCordoned(session: Session, id: string): Promise<void> {
 
 function waitUntilReadyToStop(session: Session, id: string): Promise<void> {
   let obstacles: Obstacles = [];
+  let hasWarned = false;
   return waitUntil(session, {
     until: `${id} leads nothing and can stop`,
     async check() {
       const { broker, arriving, leaving, text } = await lookAt(session, id, 'maintenance');
-      obstacles = await obstaclesTo(session, id);
+      const found = await obstaclesTo(session, id);
+      if (found === null && !hasWarned) warnUnchecked(session, id);
+      hasWarned ||= found === null;
+      obstacles = found ?? [];
       // First the broker hands over all that it can.
       if (leaving === 0 && broker.leaders <= broker.ledAlone.count)
         refuseIfPermanent(obstacles, `${id} stays in maintenance, but cannot stop`);

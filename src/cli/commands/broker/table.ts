@@ -51,6 +51,8 @@ function contactText(broker: BrokerItem, nowMs: number): string {
   const { lifecycle, connected, heardAgoMs, downSinceMs, restoreAtMs, copies } = broker;
   if (lifecycle === 'live' || lifecycle === 'draining') {
     if (heardAgoMs === null) return 'not registered yet';
+    // A node of the first release does not tell.
+    if (heardAgoMs === undefined) return 'unknown';
     return `heard ${durationText(heardAgoMs)} ago${connected === true ? '' : ', not connected'}`;
   }
   const age = durationText(Math.max(0, nowMs - (downSinceMs ?? nowMs)));

@@ -50,7 +50,7 @@ export function addVersion(cluster: CliCommand, environment: CliEnvironment): vo
 
 function headline({ version, held, possible, members }: Versions): string {
   const start = `cluster version ${version}`;
-  if (held) return `${start}, held`;
+  if (held) return `${start}, on hold`;
   if (possible !== null && possible > version) return `${start}, about to rise to ${possible}`;
   if (!members.some(({ speaks }) => speaks !== null && speaks.max > version)) return start;
   const awaited = members.filter(({ speaks }) => speaks === null || speaks.max <= version);

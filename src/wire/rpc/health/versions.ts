@@ -17,7 +17,7 @@ export async function versionChecks(
   if (!isMixed && !canRise && !isHeld) return [];
   const releases = answered.map(({ id, release }) => `${id} ${release}`).join(', ');
   const findings = [
-    `the cluster is ${isHeld ? 'held ' : ''}at version ${version}`,
+    `the cluster is ${isHeld ? 'on hold ' : ''}at version ${version}`,
     ...(isMixed ? [`members run mixed releases (${releases})`] : []),
     ...(canRise ? obstacles(survey, version) : []),
   ];
