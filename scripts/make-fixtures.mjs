@@ -1,10 +1,10 @@
 // Makes tests/fixtures/RELEASE with the code of that release: `npx tsx scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
 // RELEASE is a commit. CHECKOUT is a tree of it with node_modules; without one, the script takes it from git history.
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { buildRelease } from './build-release.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
 import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
 
@@ -18,15 +18,6 @@ if (release === undefined) throw new Error('usage: make-fixtures.mjs RELEASE [CH
 const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-fixtures-'));
 const target = join(ROOT, 'tests', 'fixtures', release);
 const data = join(scratch, 'data');
-
-function checkOut() {
-  const tree = join(scratch, 'release');
-  mkdirSync(tree);
-  const archive = execFileSync('git', ['archive', release], { cwd: ROOT, maxBuffer: 2 ** 30 });
-  execFileSync('tar', ['-x', '-C', tree], { input: archive });
-  execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: tree, stdio: 'inherit' });
-  return tree;
-}
 
 function write(name, value) {
   writeFileSync(join(target, `${name}.json.gz`), gzipSync(JSON.stringify(value), { level: 9 }));
@@ -101,7 +92,7 @@ async function midMove(cluster) {
 }
 
 try {
-  const tree = given === undefined ? checkOut() : resolve(given);
+  const tree = given === undefined ? buildRelease(release) : resolve(given);
   mkdirSync(target, { recursive: true });
   const cluster = await ReleaseCluster.load(tree, data);
   // Each scene continues on the directories of the one before.

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { Cluster, freePorts, rpc, until, type Process } from '../support/processes/cluster.ts';
+import { Cluster, freePorts, MAIN, rpc, until, type Process } from '../support/processes/cluster.ts';
 import { Link } from '../support/processes/link.ts';
 
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'] as const;
@@ -51,8 +51,8 @@ export class Rig {
     this.cluster = cluster;
   }
 
-  static async start(flags: Rig['flags'] = {}): Promise<Rig> {
-    const rig = new Rig(await Cluster.start({ flags: FLAGS }), flags);
+  static async start(flags: Rig['flags'] = {}, main = MAIN): Promise<Rig> {
+    const rig = new Rig(await Cluster.start({ flags: FLAGS, main }), flags);
     try {
       await rig.#fill();
     } catch (error) {

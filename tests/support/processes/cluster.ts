@@ -55,8 +55,8 @@ export class Process {
   stdout = '';
   stderr = '';
 
-  constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
-    this.child = spawn(process.execPath, [MAIN, ...args], {
+  constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, main = MAIN) {
+    this.child = spawn(process.execPath, [main, ...args], {
       env: { ...process.env, NO_COLOR: '1', ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -175,6 +175,8 @@ export interface ClusterStatus {
 
 export interface ClusterOptions {
   readonly nodes?: number;
+  /** The first value of `Cluster.main`. */
+  readonly main?: string;
   /** The nodes in `--members` of a node; by default all. */
   readonly membersOf?: (node: number) => readonly number[];
   /** More `serve` flags for every node. */
@@ -189,11 +191,14 @@ export class Cluster {
   readonly clusterId = 'test';
   readonly nodes: (Process | null)[] = [];
   readonly others: Process[] = [];
+  /** The binary of the processes that are started from now on. */
+  main: string;
   private readonly options: ClusterOptions;
   private ports: number[] = [];
 
   constructor(options: ClusterOptions = {}) {
     this.options = options;
+    this.main = options.main ?? MAIN;
   }
 
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
@@ -237,7 +242,7 @@ export class Cluster {
 
   /** Starts or restarts a node and waits for its ready line. */
   async startNode(node: number): Promise<Process> {
-    const started = new Process(this.serveArguments(node), this.options.env?.(node) ?? {});
+    const started = new Process(this.serveArguments(node), this.options.env?.(node) ?? {}, this.main);
     this.nodes[node] = started;
     await started.line(/^ready /);
     return started;
@@ -245,7 +250,7 @@ export class Cluster {
 
   /** Starts a process of the binary (`broker run`, a CLI command) that ends with the cluster. */
   run(args: readonly string[], env: Readonly<Record<string, string>> = {}): Process {
-    const started = new Process(args, { EVENKEEL_ENDPOINTS: this.endpoints, ...env });
+    const started = new Process(args, { EVENKEEL_ENDPOINTS: this.endpoints, ...env }, this.main);
     this.others.push(started);
     return started;
   }
