@@ -1,12 +1,14 @@
-import { answerWith, besideStanding, causesOf, overlooksLate, type Replanned } from './replan.ts';
+import { replan, besideStanding, causesOf, overlooksLate, type Replanned } from './replan.ts';
 import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
   compareShards,
   compareStrings,
   dueAtMs,
   EVENTS,
+  hasLevelLeaders,
   isLive,
   isOutdated,
+  namedObjective,
   type Assignment,
   type Findings,
   type Hold,
@@ -33,14 +35,34 @@ interface Memo {
   readonly findings: Findings;
   /** The layout that stood afterwards. */
   readonly layoutId: number | undefined;
-  /** What the shards without a leader were waiting on; `null` if some got one. */
-  readonly vacancyKey: string | null;
+  /** What the shards without a leader were waiting on; empty if some got one. */
+  readonly vacancyKey: readonly unknown[];
   readonly expiresAtMs: number;
   /** The first of the events that were left to settle. */
   readonly settling: number | undefined;
 }
 
-/** Runs passes over a cluster: answers its events with a layout, and walks to the layout that stands. */
+/** The states in which a pass computes a layout, and what becomes of it. The first that applies counts. */
+const STATES = {
+  /** No layout stands, it has expired, or the events have waited long enough. */
+  due: 'adopt',
+  /** The layout has placed or promoted a shard, so its aims must be written too. */
+  leaderGiven: 'adopt',
+  /** No event waits. Only the findings may have changed. */
+  quiet: 'discard',
+  /** The events move nothing, so they need not wait for others. */
+  nothingMoves: 'adopt',
+  /** The events wait for others that may follow. */
+  settling: 'preview',
+} as const;
+
+interface Replanning {
+  readonly adopted: Replanned | null;
+  readonly preview: Replanned | null;
+  readonly memo: Memo;
+}
+
+/** Runs passes over a cluster: makes a layout after its events, and walks to the layout that stands. */
 export class Planner {
   readonly #cluster: Cluster;
   #memo: Memo | null = null;
@@ -79,19 +101,19 @@ export class Planner {
       if (!vacant.has(row.shard) || !row.replicas.some((id) => mayLead(pass, row, id)))
         advanceMove(pass, row);
     }
-    const { answer, preview, memo } = this.#answer(pass, vacant);
+    const { adopted, preview, memo } = this.#replan(pass, vacant);
     this.#memo = memo;
-    const header = answer?.decided.header ?? cluster.facts.layout;
-    const queue = answer?.queue ?? cluster.queue;
-    const events = answer === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
+    const header = adopted?.decided.header ?? cluster.facts.layout;
+    const queue = adopted?.queue ?? cluster.queue;
+    const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const hold = holdOn(pass, header, isOutdated(events));
-    handOverForShutdown(pass, answer?.decided.aims ?? []);
+    handOverForShutdown(pass, adopted?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     const atMs = dueAtMs(events, policy);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
     const stops = pass.stopped.count(queue);
     const result = {
-      decided: answer?.decided ?? null,
+      decided: adopted?.decided ?? null,
       steps: pass.steps,
       waiting: [...pass.waiting.values()].sort((a, b) => compareShards(a.shard, b.shard)),
       findings: memo.findings,
@@ -106,24 +128,12 @@ export class Planner {
   }
 
   /** Computes a layout if something may ask for one, and gives leaders to the shards that lack one. */
-  #answer(
-    pass: Pass,
-    vacant: ReadonlyMap<string, Assignment>,
-  ): { answer: Replanned | null; preview: Replanned | null; memo: Memo } {
-    const { cluster, nowMs, policy } = pass;
+  #replan(pass: Pass, vacant: ReadonlyMap<string, Assignment>): Replanning {
+    const { cluster } = pass;
     const { layout: standing, events } = cluster.facts;
-    const dueMs = standing === null ? 0 : Math.min(dueAtMs(events, policy), standing.expiresAtMs ?? Infinity);
-    const hasRows = cluster.assignments.size > 0;
-    const isDue = hasRows && (nowMs >= dueMs || overlooksLate(pass));
     const vacancyKey = vacancyKeyOf(pass, vacant);
-    const known = this.#memo;
-    if (known !== null && !isDue && nowMs < known.expiresAtMs) {
-      // Only in a cluster at rest can events be answered early.
-      const mayBeIdle = cluster.queue.isEmpty && known.settling !== events[0]?.serial;
-      const isSeen = known.layoutId === standing?.id && !mayBeIdle;
-      if (isSeen && (known.vacancyKey ?? '') === vacancyKey)
-        return { answer: null, preview: null, memo: known };
-    }
+    if (this.#memo !== null && !isDue(pass) && isCurrent(this.#memo, pass, vacancyKey))
+      return { adopted: null, preview: null, memo: this.#memo };
     this.#reasons = null;
     const snapshot = afterSteps(pass);
     const beside = besideStanding(pass, snapshot);
@@ -132,13 +142,12 @@ export class Planner {
     const keepsLeaders = standing !== null && because.length + vacant.size === 0 && cluster.unplaced > 0;
     const made = beside ?? layout(snapshot, pass.reports, { keepsLeaders });
     if (beside === null) this.#reasons = made.reasons;
-    const hasFilled = this.#fill(pass, made, vacant);
-    const isAsked = standing === null || because.some(({ event }) => EVENTS[event].replaces);
-    if (hasFilled && !isAsked) because.push({ event: 'leader_needed' });
-    const next = answerWith(pass, made, beside === null ? because : []);
-    // Events that move nothing need not wait for others.
-    const isIdle = hasRows && events.length > 0 && next.queue.isEmpty && cluster.queue.isEmpty;
-    const answer = isDue || hasFilled || isIdle ? next : null;
+    const filled = this.#fill(pass, made, vacant);
+    if (filled > 0 && standing !== null && !because.some(({ event }) => EVENTS[event].replaces))
+      because.push({ event: 'leader_needed' });
+    const next = replan(pass, made, beside === null ? because : []);
+    const use = STATES[stateOf(pass, next, filled)];
+    const adopted = use === 'adopt' ? next : null;
     const isOpen = ({ shard }: { shard: string }): boolean =>
       !cluster.unserved.has(shard) || vacant.has(shard);
     const { waiting, unplaceable, unspread, conflicts } = made;
@@ -149,16 +158,16 @@ export class Planner {
         unspread,
         conflicts,
       },
-      layoutId: (answer?.decided.header ?? standing)?.id,
-      vacancyKey: hasFilled ? null : vacancyKey,
+      layoutId: (adopted?.decided.header ?? standing)?.id,
+      vacancyKey: filled > 0 ? [] : vacancyKey,
       expiresAtMs: made.expiresAtMs ?? Infinity,
-      settling: answer === null ? events[0]?.serial : undefined,
+      settling: adopted === null ? events[0]?.serial : undefined,
     };
-    return { answer, preview: answer === null && hasRows && events.length > 0 ? next : null, memo };
+    return { adopted, preview: use === 'preview' ? next : null, memo };
   }
 
-  /** Places and promotes as the layout says. Returns whether some shard got a leader. */
-  #fill(pass: Pass, made: ComputedLayout, vacant: ReadonlyMap<string, Assignment>): boolean {
+  /** Places and promotes as the layout says. Returns how many steps that took. */
+  #fill(pass: Pass, made: ComputedLayout, vacant: ReadonlyMap<string, Assignment>): number {
     const before = pass.steps.length;
     for (const aim of made.aims) {
       const { shard, promote: to } = aim;
@@ -170,12 +179,36 @@ export class Planner {
         promote(pass, row, { to, keeps: aim.replicas }, this.#explainer(pass).why(move));
       }
     }
-    return pass.steps.length > before;
+    return pass.steps.length - before;
   }
 
   #explainer({ cluster, nowMs, reports }: Pass): Reasons {
     return (this.#reasons ??= reasons(cluster.snapshotAt(nowMs), reports.late));
   }
+}
+
+function stateOf(pass: Pass, next: Replanned, filled: number): keyof typeof STATES {
+  const { assignments, facts, queue } = pass.cluster;
+  if (isDue(pass)) return 'due';
+  if (filled > 0) return 'leaderGiven';
+  if (assignments.size === 0 || facts.events.length === 0) return 'quiet';
+  return next.queue.isEmpty && queue.isEmpty ? 'nothingMoves' : 'settling';
+}
+
+function isDue(pass: Pass): boolean {
+  const { layout: standing, events } = pass.cluster.facts;
+  const dueMs =
+    standing === null ? 0 : Math.min(dueAtMs(events, pass.policy), standing.expiresAtMs ?? Infinity);
+  return pass.cluster.assignments.size > 0 && (pass.nowMs >= dueMs || overlooksLate(pass));
+}
+
+/** Whether another layout would tell nothing new. */
+function isCurrent(memo: Memo, { cluster, nowMs }: Pass, vacancyKey: readonly unknown[]): boolean {
+  const { layout: standing, events } = cluster.facts;
+  if (nowMs >= memo.expiresAtMs || memo.layoutId !== standing?.id) return false;
+  // With no move left, a new event may lead to the state `nothingMoves`.
+  if (cluster.queue.isEmpty && memo.settling !== events[0]?.serial) return false;
+  return memo.vacancyKey.length === vacancyKey.length && memo.vacancyKey.every((x, i) => x === vacancyKey[i]);
 }
 
 function afterSteps({ cluster, nowMs, written }: Pass): PlacementSnapshot {
@@ -184,17 +217,16 @@ function afterSteps({ cluster, nowMs, written }: Pass): PlacementSnapshot {
   return { ...snapshot, assignments: snapshot.assignments.map((row) => written.get(row.shard) ?? row) };
 }
 
-/** A text that changes whenever a shard without a leader may have got a chance of one. Empty if all have one. */
-function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): string {
+/** Values that change whenever a shard without a leader may have got a chance of one. Empty if all have one. */
+function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): unknown[] {
   const { cluster, reports, policy } = pass;
-  if (vacant.size === 0 && cluster.unplaced === 0) return '';
+  if (vacant.size === 0 && cluster.unplaced === 0) return [];
   let generations = 0;
   for (const { generation } of vacant.values()) generations = (generations + generation) % 2 ** 32;
   const unheard = [...reports.unheard].sort(compareStrings);
   const { unplaced, version, queue } = cluster;
   const free = unplaced === 0 ? [] : [...cluster.brokers.keys()].map((id) => pass.freeCapacity(id));
-  const rows = [vacant.size, generations, unplaced, version, queue.isEmpty];
-  return JSON.stringify([rows, free, unheard, policy.settleMs]);
+  return [vacant.size, generations, unplaced, version, queue.isEmpty, policy.settleMs, ...free, ...unheard];
 }
 
 /** The proven minimum of the leadership moves that are left. With level leaders and no move left it needs no proof. */
@@ -204,9 +236,10 @@ function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: Queu
   // A layout of this pass has judged the same rows itself.
   if (queue !== cluster.queue) return header.minimumLeaderMoves;
   const left = queue.left.leaderMoves;
-  const [, perResource, inTotal] = header.objective.after;
   if (header.minimumLeaderMoves !== null) return left;
-  return left === 0 && perResource === 0 && inTotal === 0 && !capCutsShare(cluster) ? 0 : null;
+  return left === 0 && hasLevelLeaders(namedObjective(header.objective.after)) && !capCutsShare(cluster)
+    ? 0
+    : null;
 }
 
 /** The objective counts a broker as level at its cap, but a minimum is claimed only for balance by weight. */

@@ -4,7 +4,10 @@ import {
   compareStrings,
   EVENTS,
   homeOf,
+  LASTING_PARTS,
   lostAtMs,
+  namedObjective,
+  objectiveList,
   withAim,
   type AimRow,
   type Assignment,
@@ -15,14 +18,11 @@ import {
 } from './model/index.ts';
 import { Queue, type Pass } from './walk/index.ts';
 
-/** What is written in answer to events, and the moves that are left then. */
+/** What is written after events, and the moves that are left then. */
 export interface Replanned {
   readonly decided: DecidedLayout;
   readonly queue: Queue;
 }
-
-/** The part of the objective that compares with the present zones. It changes as the walk goes on. */
-const ZONES_LOST = 5;
 
 /** The events that the state has noted, and those that the passing of time has brought. */
 export function causesOf(pass: Pass): Cause[] {
@@ -40,7 +40,7 @@ export function causesOf(pass: Pass): Cause[] {
 }
 
 /** Turns a layout into a header and aims, or lets the standing one stay if the events have not changed its worth. */
-export function answerWith(pass: Pass, made: ComputedLayout, because: readonly Cause[]): Replanned {
+export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause[]): Replanned {
   const { cluster, nowMs, policy, reports } = pass;
   const { layout: standing, events } = cluster.facts;
   const answers = events.at(-1)?.serial ?? 0;
@@ -82,8 +82,8 @@ export function answerWith(pass: Pass, made: ComputedLayout, because: readonly C
     minimumLeaderMoves: made.minimumLeaderMoves === null ? null : made.minimumLeaderMoves + done('cutOver'),
     copiesLowerBound: made.copiesLowerBound + inFlight,
     minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
-    objective: made.objective,
-    ...(made.sparesCopies && { sparesCopies: made.sparesCopies }),
+    objective: { before: objectiveList(made.objective.before), after: objectiveList(made.objective.after) },
+    ...(made.skipBalancingCopies && { sparesCopies: made.skipBalancingCopies }),
   };
   return { decided: { header, aims, answers }, queue };
 }
@@ -104,10 +104,10 @@ function movesToLate(pass: Pass, { lanes }: Queue): number {
 }
 
 /** The aims to write. A new shard gets its aim with its row, and a row whose home lapses is aimed at its place. */
-function aimsOf({ cluster }: Pass, { resting }: ComputedLayout, rows: readonly Assignment[]): AimRow[] {
+function aimsOf({ cluster }: Pass, { absent }: ComputedLayout, rows: readonly Assignment[]): AimRow[] {
   return rows.flatMap((row) => {
     const { shard, aim } = row;
-    const home = homeOf(row, cluster.brokers, resting);
+    const home = homeOf(row, cluster.brokers, absent);
     if (!cluster.assignments.has(shard) || (aim === undefined && home === row.home)) return [];
     return { shard, ...(aim ?? { ...afterMove(row), reason: 'balance' }), ...(home && { home }) };
   });
@@ -118,7 +118,8 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 }
 
 function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
-  return objective.after.every((n, i) => i === ZONES_LOST || n === standing.objective.after[i]);
+  const promised = namedObjective(standing.objective.after);
+  return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
 }
 
 /**

@@ -13,18 +13,19 @@ const ON_SSD = { constraints: { brokers: { disk: 'ssd' } } };
 /** Prints the figures of a layout, and returns the cluster once it has arrived. */
 function measure(name: string, start: PlacementSnapshot): PlacementSnapshot {
   const before = process.cpuUsage();
-  const { aims, sparesCopies, ...made } = layout(start);
+  const { aims, skipBalancingCopies, ...made } = layout(start);
   const ms = Math.round(process.cpuUsage(before).user / 1_000);
   console.log(
-    `${name}: ${ms} ms, ${made.leaderMoves} leaderships, ${made.copies} copies, objective ${made.objective.after.join()}`,
+    `${name}: ${ms} ms, ${made.leaderMoves} leaderships, ${made.copies} copies, objective ${JSON.stringify(made.objective.after)}`,
   );
   const rows = new Map(start.assignments.map((row) => [row.shard, row]));
   for (const { shard, replicas } of aims) rows.set(shard, assignment(shard, replicas));
   const header = { ...made, id: 1, revision: 0, madeAtMs: 0, because: [], approved: true, discarded: false };
+  const objective = { before: [], after: [] };
   return {
     ...start,
     assignments: [...rows.values()],
-    layout: { ...header, ...(sparesCopies && { sparesCopies }) },
+    layout: { ...header, objective, ...(skipBalancingCopies && { sparesCopies: skipBalancingCopies }) },
   };
 }
 

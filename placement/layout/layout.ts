@@ -1,77 +1,97 @@
-import type { PlacementSnapshot } from '../model/index.ts';
-import { admit, reserve } from './rules/admission.ts';
-import { aimsOf, firstLeaders } from './report/aims.ts';
-import { fitsInTheEnd } from './rules/caps.ts';
+import {
+  objectiveList,
+  type Findings,
+  type LayoutHeader,
+  type Objective,
+  type PlacementSnapshot,
+} from '../model/index.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
+import { aimsOf, firstLeaders, type ShardAim } from './report/aims.ts';
 import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
-import { figuresOf } from './report/figures.ts';
-import { wholeSets } from './rules/whole-sets.ts';
-import { besideMisplaced, misplacedAboveCaps } from './rules/misplaced.ts';
+import { figuresOf, type Figures } from './report/figures.ts';
+import { Reasons } from './report/reasons.ts';
+import { listUnmet } from './report/unmet.ts';
+import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
+import { admit, type Admission } from './rules/admission.ts';
+import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { compareObjectives, objectiveOf } from './rules/objective.ts';
 import { evenPairs } from './rules/pairs.ts';
-import { Reasons } from './report/reasons.ts';
-import { spareCopies } from './rules/absence.ts';
+import { search } from './rules/search.ts';
 import { targetsOf } from './rules/targets.ts';
-import type { ComputedLayout } from './types.ts';
-import { listUnmet } from './report/unmet.ts';
+import { wholeSets } from './rules/whole-sets.ts';
+
+/** Where every shard should be. */
+export interface ComputedLayout extends Findings, Figures {
+  /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
+  readonly aims: readonly ShardAim[];
+  /** The shards that have a `home`. */
+  readonly awayFromHome: readonly string[];
+  /** The brokers whose leaderships are away for a while. */
+  readonly absent: readonly string[];
+  readonly reasons: Reasons;
+  readonly objective: { readonly before: Objective; readonly after: Objective };
+  readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
+  /**
+   * The cluster time (ms) at which time alone asks for a new layout: a restore is due, a failure stops
+   * counting, or a new cluster stops waiting for brokers. `null`: never.
+   */
+  readonly expiresAtMs: number | null;
+}
 
 /**
  * Decides where every shard should be. The function is pure: the same rows give the same layout on every
- * machine, in whatever order they come. Of the layout that stands it reads only whether that spares copies.
+ * machine, in whatever order they come.
  *
  * @param snapshot The cluster's rows and the cluster time.
  * @param reports Brokers and leaders that are late; none by default. They are not made leaders at once.
- * @param options What may not change; nothing by default.
+ * @param locks What may not change; nothing by default.
  * @returns An aim for each shard that must change, the moves that this takes, and what cannot be met.
  */
 export function layout(
   snapshot: PlacementSnapshot,
   reports?: LateReports,
-  options?: LayoutLocks,
+  locks?: LayoutLocks,
 ): ComputedLayout {
-  const cluster = new LayoutInput(snapshot, reports, options);
-  reserve(cluster, admit(cluster));
-  const made = layoutOf(cluster);
-  if (made !== null) return made;
-  const unreserved = new LayoutInput(snapshot, reports, options);
-  admit(unreserved);
-  return layoutOf(unreserved)!;
+  const input = new LayoutInput(snapshot, reports, locks);
+  return layoutOf(admit(input, { reserves: true })) ?? layoutOf(admit(input))!;
 }
 
 /** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
-function layoutOf(cluster: LayoutInput): ComputedLayout | null {
-  const targets = targetsOf(cluster);
-  const before = objectiveOf(cluster, targets, cluster);
-  spareCopies(cluster, targets, layout);
-  const planned = besideMisplaced(cluster, targets);
-  if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, planned)) return null;
-  evenPairs(cluster, targets, planned);
-  const whole = { leader: planned.leader, copies: wholeSets(cluster, targets, planned) };
+function layoutOf({ admitted, waits }: Admission): ComputedLayout | null {
+  const targets = targetsOf(admitted);
+  const before = objectiveOf(admitted, targets, admitted);
+  let start = withAbsence(admitted, targets);
+  // An absence must not stall a join, which a second layout detects. Nobody is absent in that one, so it needs no third.
+  const allPresent = snapshotWithoutAbsence(start, before);
+  if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
+    start = start.with({ skipBalancingCopies: undefined });
+  const { cluster, places } = search(start, targets);
+  if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
+  evenPairs(cluster, targets, places);
+  const whole = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
   if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
     return null;
   const reached = objectiveOf(cluster, targets, whole);
-  const comesHome = [...cluster.homes].some(([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b);
-  // Nothing else moves for the sake of parts 8 to 11 alone.
-  const [{ leader, copies }, after] =
-    comesHome || compareObjectives(reached, before) < 0 ? [whole, reached] : [cluster, before];
-  const outcome = {
-    leader,
-    copies,
-    firstLeader: firstLeaders(cluster, { leader, copies }),
-    objective: after,
-  };
+  const returns = [...cluster.preferredLeaders].some(
+    ([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b,
+  );
+  // Nothing else moves for the sake of a tie-break.
+  const isWorthIt = returns || compareObjectives(objectiveList(reached), objectiveList(before)) < 0;
+  const { leader, copies } = isWorthIt ? whole : cluster;
+  const after = isWorthIt ? reached : before;
+  const end = { leader, copies, firstLeader: firstLeaders(cluster, { leader, copies }), objective: after };
   return {
-    aims: aimsOf(cluster, targets, outcome),
-    awayFromHome: [...cluster.homes.keys()].map((s) => cluster.shards.key(s)),
-    resting: cluster.resting.map((b) => cluster.brokers.id(b)),
+    aims: aimsOf(cluster, targets, end),
+    awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
+    absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
-    ...figuresOf(cluster, targets, outcome),
+    ...figuresOf(cluster, targets, end),
     objective: { before, after },
-    unspread: listUnmet(cluster, targets, outcome),
-    waiting: cluster.waiting,
-    unplaceable: cluster.unplaceable,
-    conflicts: [...conflictsOf(cluster, targets), ...ruleConflictsOf(cluster, targets, outcome)],
-    sparesCopies: cluster.sparesCopies,
+    unspread: listUnmet(cluster, targets, end, waits),
+    waiting: waits.waiting,
+    unplaceable: waits.unplaceable,
+    conflicts: [...conflictsOf(cluster, targets), ...ruleConflictsOf(cluster, targets, end, waits)],
+    skipBalancingCopies: cluster.skipBalancingCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };
 }

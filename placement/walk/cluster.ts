@@ -140,7 +140,8 @@ export class Cluster {
 
   /** Lists all rows, for a cluster time in ms. */
   snapshotAt(nowMs: number): PlacementSnapshot {
-    const [brokers, resources] = [[...this.#brokers.values()], [...this.#resources.values()]];
+    const brokers = [...this.#brokers.values()];
+    const resources = [...this.#resources.values()];
     return { ...this.facts, nowMs, brokers, resources, assignments: [...this.#assignments.values()] };
   }
 }

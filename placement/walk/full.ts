@@ -81,7 +81,8 @@ export class OpenRings {
   /** The moves that would need a detour if this one took the last free place of its destination. */
   shutOutBy({ to, drops, adds }: QueuedMove): QueuedMove[] {
     if (to === null || !adds || this.#pass.freeCapacity(to) !== 1) return [];
-    const [full, closing] = [new Set([to]), [] as QueuedMove[]];
+    const full = new Set([to]);
+    const closing: QueuedMove[] = [];
     for (const id of full) {
       for (const next of this.#movesOff(id)) {
         if (next.to === null || !next.adds || next.to === drops) return [];

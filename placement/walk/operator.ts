@@ -86,7 +86,8 @@ function start(pass: Pass, row: Assignment, request: MoveRequest): OperatorAnswe
   if (refused !== null) return { refused: `${shard}: ${refused}` };
   const drops = role === 'leader' ? dropAtCutOver(pass, withAim(row, undefined), { to, drops: null }) : from;
   const kept = including(row.replicas, to).filter((id) => id !== drops);
-  const [zonesBefore, zonesAfter] = [zonesOf(row.replicas, cluster.brokers), zonesOf(kept, cluster.brokers)];
+  const zonesBefore = zonesOf(row.replicas, cluster.brokers);
+  const zonesAfter = zonesOf(kept, cluster.brokers);
   const detail = `an operator moves it to ${to}; it spans ${zonesBefore} zones before and ${zonesAfter} after`;
   const step = startMove(
     pass,

@@ -131,7 +131,8 @@ export class Queue {
 
   #placeOf(entry: QueuedMove): number {
     const lane = this.#laneOf(entry);
-    let [low, high] = [0, lane.length];
+    let low = 0;
+    let high = lane.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (inTurn(lane[middle] ?? entry, entry) < 0) low = middle + 1;

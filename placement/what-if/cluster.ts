@@ -33,9 +33,11 @@ import {
   type PlacementSnapshot,
   type Step,
   type Stop,
+  type LayoutHeader,
+  type Policy,
+  type Resource,
 } from '../model/index.ts';
 import { Cluster } from '../walk/index.ts';
-import type { WhatIfChange, WhatIfObserver } from './changes.ts';
 
 /** A cluster file does not date registrations: they count as older than any settle window. */
 const LONG_AGO_MS = -(2 ** 42);
@@ -144,7 +146,8 @@ export class WhatIfCluster extends Cluster {
 
   /** Gives a shard another key. Its move goes on. */
   rekey(from: string, to: string): void {
-    const [row, arrivals] = [this.assignments.get(from), this.#arrivals.get(from)];
+    const row = this.assignments.get(from);
+    const arrivals = this.#arrivals.get(from);
     if (arrivals !== undefined) this.#arrivals.set(to, arrivals);
     if (this.#copying.has(from)) this.#copying.add(to);
     this.forget(from);
@@ -341,3 +344,25 @@ export class WhatIfCluster extends Cluster {
     );
   }
 }
+
+/** One write to a simulated cluster. */
+export type WhatIfChange =
+  | { readonly kind: 'broker'; readonly broker: Broker; readonly previous?: Broker | undefined }
+  | { readonly kind: 'brokerRemoved'; readonly id: string }
+  | { readonly kind: 'resource'; readonly resource: Resource; readonly previous?: Resource | undefined }
+  | { readonly kind: 'resourceRemoved'; readonly resource: string }
+  | { readonly kind: 'renamed'; readonly previous: Resource; readonly to: string }
+  | { readonly kind: 'policy'; readonly policy: Policy; readonly previous?: Policy }
+  | {
+      readonly kind: 'stops';
+      readonly stops: readonly Stop[];
+      readonly previous: readonly Stop[];
+      readonly because: readonly Cause[];
+    }
+  | { readonly kind: 'layout'; readonly layout: LayoutHeader }
+  | { readonly kind: 'approve' | 'discard' | 'rebalance' }
+  | { readonly kind: 'step'; readonly step: Step; readonly previous: Assignment | undefined }
+  | { readonly kind: 'report'; readonly inSync: readonly string[]; readonly previous: Assignment };
+
+/** Hears of each write, with the cluster time in ms. */
+export type WhatIfObserver = (change: WhatIfChange, timeMs: number) => void;

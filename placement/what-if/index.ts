@@ -1,4 +1,3 @@
-export type { WhatIfChange, WhatIfObserver } from './changes.ts';
-export { WhatIfCluster, type WhatIfMove } from './cluster.ts';
+export { WhatIfCluster, type WhatIfChange, type WhatIfMove, type WhatIfObserver } from './cluster.ts';
 export { EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
 export * from './simulate.ts';

@@ -20,8 +20,7 @@ import { plan } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
-import type { WhatIfObserver } from './changes.ts';
-import { WhatIfCluster, type WhatIfMove } from './cluster.ts';
+import { type WhatIfObserver, WhatIfCluster, type WhatIfMove } from './cluster.ts';
 import { finishShutdowns } from './departures.ts';
 import { checkOlderPlanner, type OlderPlanner } from './deprecated.ts';
 

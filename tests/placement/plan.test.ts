@@ -298,8 +298,15 @@ describe('failover', () => {
 
   it('gives the slot of an ended hand-over to the next one in the same pass', () => {
     const move: Move = {
-      ...{ role: 'leader', from: 'b1', to: 'b2', step: 'staged', reason: 'drain' },
-      ...{ copied: false, drops: null, startedAtMs: 0, progressAtMs: 0 },
+      role: 'leader',
+      from: 'b1',
+      to: 'b2',
+      step: 'staged',
+      reason: 'drain',
+      copied: false,
+      drops: null,
+      startedAtMs: 0,
+      progressAtMs: 0,
     };
     const made = plan(
       snapshot({

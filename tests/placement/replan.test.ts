@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { answerWith, besideStanding, causesOf } from '../../placement/replan.ts';
+import { replan, besideStanding, causesOf } from '../../placement/replan.ts';
 import { layout, type ComputedLayout } from '../../placement/layout/index.ts';
-import type { ShardAim } from '../../placement/layout/types.ts';
+import type { ShardAim } from '../../placement/layout/index.ts';
+import { namedObjective } from '../../placement/model/index.ts';
 import type { Aim, Cause, DecidedLayout } from '../../placement/model/index.ts';
 import { advanceMove } from '../../placement/walk/index.ts';
 import { layoutHeader, replicated, staged } from '../support/rows.ts';
@@ -20,11 +21,11 @@ import {
   type Scene,
 } from './support/scene.ts';
 
-const LEVEL = [0, 0, 0, 0, 0, 0, 0] as const;
+const LEVEL = namedObjective([0, 0, 0, 0, 0, 0, 0]);
 const SWAP = aimAt(['b2', 'b1']);
 const aimed = (aim: Aim, shard = SHARD): ShardAim => ({ shard, ...aim, promote: null, place: null });
-const worth = (part: number) => ({
-  objective: { before: LEVEL, after: LEVEL.map((_, i) => Number(i === part)) as unknown as typeof LEVEL },
+const worth = (part: keyof typeof LEVEL) => ({
+  objective: { before: LEVEL, after: { ...LEVEL, [part]: 1 } },
 });
 const NOTHING: ComputedLayout = {
   ...layout(snapshotOf({}), NO_REPORTS),
@@ -40,7 +41,7 @@ function answer(
   event: Cause['event'] = 'in_sync_changed',
 ): DecidedLayout {
   const { pass } = passOver({ ...scene, facts: { layout: layoutHeader({ id: 4 }), ...scene.facts } });
-  return answerWith(pass, { ...NOTHING, ...made }, [{ event }]).decided;
+  return replan(pass, { ...NOTHING, ...made }, [{ event }]).decided;
 }
 
 const DISCARDED = { layout: layoutHeader({ id: 4, discarded: true }) };
@@ -49,7 +50,7 @@ const LENDS = { b1: { maintenance: MODE } };
 it.each<[string, Scene, Partial<ComputedLayout>]>([
   ['nothing is to move', {}, {}],
   ['the new one only goes another way', { row: { aim: SWAP } }, { aims: [aimed(aimAt(['b3', 'b2']))] }],
-  ['only the lost zones differ', { row: { aim: SWAP } }, worth(5)],
+  ['only the lost zones differ', { row: { aim: SWAP } }, worth('zonesLost')],
   ['a leadership is on its way home already', { row: { home: 'b2', aim: SWAP } }, { aims: [aimed(SWAP)] }],
   [
     'the copy that it drops is stale too',
@@ -82,7 +83,7 @@ it.each<[string, Scene, Partial<ComputedLayout>]>([
 });
 
 it.each<[string, Scene, Partial<ComputedLayout>]>([
-  ['the new one has another worth', { row: { aim: SWAP } }, worth(6)],
+  ['the new one has another worth', { row: { aim: SWAP } }, worth('copyTotals')],
   ['it is finished and the new one moves something', {}, { aims: [aimed(SWAP)] }],
   ['it is finished and the new one has a proof', {}, { minimumLeaderMoves: 0 }],
   ['more moves are needed', { facts: DISCARDED }, { aims: [aimed(aimAt(['b1', 'b2', 'b3'], 'restore'))] }],
@@ -104,7 +105,7 @@ it('a new layout answers the last event, counts copies in flight, and needs appr
     others: [other(1, ['b1', 'b2'], { move: staged() })],
     facts: { nowMs: 7, events: [pending('rebalance', 0, 11), pending('rebalance', 0, 12)] },
   };
-  const made = { copiesLowerBound: 2, minimumCopies: 3, sparesCopies: 'resting' } as const;
+  const made = { copiesLowerBound: 2, minimumCopies: 3, skipBalancingCopies: 'resting' } as const;
   expect(answer(scene, made, 'rebalance')).toMatchObject({
     answers: 12,
     header: {
@@ -127,7 +128,7 @@ it('a new layout counts a cut-over of its own pass among its moves', () => {
     report: { drained: true },
   });
   advanceMove(pass, row);
-  const { header, aims } = answerWith(pass, { ...NOTHING, minimumLeaderMoves: 0 }, []).decided;
+  const { header, aims } = replan(pass, { ...NOTHING, minimumLeaderMoves: 0 }, []).decided;
   expect([header.leaderMoves, header.minimumLeaderMoves, aims]).toEqual([1, 1, []]);
 });
 
@@ -219,7 +220,10 @@ describe('a new resource beside a layout that awaits approval', () => {
     ['no event tells of it', { facts: { events: [] } }],
     ['the next leader has fallen behind', { row: { aim: SWAP, inSync: ['b1'] } }],
     ['a shard has lost its leader', { row: { aim: SWAP, inSync: ['b2'] } }],
-    ['the result has another worth', { facts: { layout: layoutHeader(worth(2)) } }],
+    [
+      'the result has another worth',
+      { facts: { layout: layoutHeader({ objective: { before: [], after: [0, 0, 1, 0, 0, 0, 0] } }) } },
+    ],
     [
       'its places are not free yet',
       {

@@ -1,15 +1,15 @@
 import { NONE } from '../input/sets.ts';
 import { CostTable, isLess, type Groups, type FlowProblem } from './problem.ts';
 
-/** The usual bounds are the medians of this many shards. */
+/** The typical bounds are the medians of this many shards. */
 const SAMPLES = 9;
-/** The entries of a row of bounds: to a stranger in the seat's group, to one in another, to a known broker. */
+/** The entries of a row of bounds: to a non-replica in the position's group, to one in another, to a known broker. */
 const WITHIN = 0;
 const ACROSS = 1;
 const KNOWN = 2;
 const ENTRIES = 3;
-/** The row of the usual bounds. */
-const USUAL = 0;
+/** The row of the typical bounds. */
+const TYPICAL = 0;
 
 /** A potential for each broker, and upper bounds of them. */
 export class PotentialTable extends CostTable {
@@ -47,8 +47,8 @@ export class PotentialTable extends CostTable {
 }
 
 /**
- * Lower bounds of the cost of moving a seat, by shard. Most shards of a large cluster are alike: a move costs a
- * copy, and may lose a zone. One test for each broker speaks for all these *usual* shards, so a search reads only
+ * Lower bounds of the cost of moving a position, by shard. Most shards of a large cluster are alike: a move costs a
+ * copy, and may lose a zone. One test for each broker speaks for all these *typical* shards, so a search reads only
  * those that an event has made cheaper.
  *
  * The *gain* of an arc is positive if it lowers the potential at its end, and 0 if it is tight.
@@ -62,7 +62,7 @@ export class Bounds {
   #nextRow = ENTRIES;
 
   constructor(problem: FlowProblem) {
-    const shards = problem.seats.end.length;
+    const shards = problem.positions.end.length;
     const rows = this.#rows;
     this.#problem = problem;
     this.#rowOf = new Int32Array(shards).fill(NONE);
@@ -70,28 +70,28 @@ export class Bounds {
     const sample = Array.from({ length: Math.min(shards, SAMPLES) }, (_, i) => ENTRIES * (i + 1));
     sample.forEach((row, i) => this.#measure(Math.floor((shards * (i + 0.5)) / sample.length), row));
     for (const entry of [WITHIN, ACROSS, KNOWN]) {
-      const median = sample.sort((a, b) => this.#compare(a, b, entry))[sample.length >> 1] ?? USUAL;
-      rows.set(USUAL + entry, rows.major[median + entry]!, rows.minor[median + entry]!);
+      const median = sample.sort((a, b) => this.#compare(a, b, entry))[sample.length >> 1] ?? TYPICAL;
+      rows.set(TYPICAL + entry, rows.major[median + entry]!, rows.minor[median + entry]!);
     }
   }
 
-  /** Call this when a seat of the shard has moved. */
+  /** Call this when a position of the shard has moved. */
   update(s: number): void {
-    if (this.#rowOf[s]! > USUAL) this.#measure(s, this.#rowOf[s]!);
+    if (this.#rowOf[s]! > TYPICAL) this.#measure(s, this.#rowOf[s]!);
     else this.#rowOf[s] = NONE;
   }
 
-  /** Whether an arc of the shard is cheaper than usual. */
+  /** Whether an arc of the shard is cheaper than that of a typical shard. */
   isCheap(s: number): boolean {
     const row = this.rowOf(s);
-    return row !== USUAL && [WITHIN, ACROSS, KNOWN].some((entry) => this.#compare(row, USUAL, entry) < 0);
+    return row !== TYPICAL && [WITHIN, ACROSS, KNOWN].some((entry) => this.#compare(row, TYPICAL, entry) < 0);
   }
 
-  /** The first shard from `from` on that is unusual or has known brokers to go to, or `end`. */
-  skipUsual(from: number, end: number): number {
-    if (this.#rows.major[USUAL + KNOWN] !== Infinity) return from;
+  /** The first shard from `from` on that is atypical or has known brokers to go to, or `end`. */
+  skipTypical(from: number, end: number): number {
+    if (this.#rows.major[TYPICAL + KNOWN] !== Infinity) return from;
     let s = from;
-    while (s < end && this.rowOf(s) === USUAL) s++;
+    while (s < end && this.rowOf(s) === TYPICAL) s++;
     return s;
   }
 
@@ -99,8 +99,8 @@ export class Bounds {
     return this.#rowOf[s] === NONE ? (this.#rowOf[s] = this.#newRow(s)) : this.#rowOf[s]!;
   }
 
-  /** The sign of this bounds the gains of a seat's arcs to strangers. */
-  strangerGain({ major, minor, highest, top }: PotentialTable, from: number, row = USUAL): number {
+  /** The sign of this bounds the gains of a position's arcs to non-replicas. */
+  nonReplicaGain({ major, minor, highest, top }: PotentialTable, from: number, row = TYPICAL): number {
     const rows = this.#rows;
     const group = this.#problem.groupOf[from]!;
     return Math.max(
@@ -114,16 +114,16 @@ export class Bounds {
   }
 
   /** The same for its arcs to known brokers. */
-  knownGain(heights: PotentialTable, from: number, s: number): number {
-    const { known, seats } = this.#problem;
+  knownGain(table: PotentialTable, from: number, s: number): number {
+    const { known, positions } = this.#problem;
     const entry = this.rowOf(s) + KNOWN;
-    const major = heights.major[from]! + this.#rows.major[entry]!;
+    const major = table.major[from]! + this.#rows.major[entry]!;
     if (major === Infinity) return -1;
-    const minor = heights.minor[from]! + this.#rows.minor[entry]!;
+    const minor = table.minor[from]! + this.#rows.minor[entry]!;
     let gain = -1;
     for (let i = known.first[s]!; i < known.end[s]!; i++) {
-      const own = heights.compare(known.broker[i]!, major, minor);
-      if (own > gain && !seats.has(s, known.broker[i]!)) gain = own;
+      const own = table.compare(known.broker[i]!, major, minor);
+      if (own > gain && !positions.has(s, known.broker[i]!)) gain = own;
     }
     return gain;
   }
@@ -137,23 +137,23 @@ export class Bounds {
     if (row === this.#rows.major.length) this.#rows = this.#rows.doubled();
     this.#measure(s, row);
     for (let entry = 0; entry < ENTRIES; entry++) {
-      if (this.#compare(row, USUAL, entry) === 0) continue;
+      if (this.#compare(row, TYPICAL, entry) === 0) continue;
       this.#nextRow += ENTRIES;
       return row;
     }
-    return USUAL;
+    return TYPICAL;
   }
 
   #measure(s: number, row: number): void {
-    const { seats, pinned, costs, groups, groupOf, known } = this.#problem;
+    const { positions, pinned, costs, groups, groupOf, known } = this.#problem;
     const rows = this.#rows;
     for (let entry = 0; entry < ENTRIES; entry++) rows.set(row + entry, Infinity, 0);
-    if (seats.size(s) > 0) costs.select(s);
-    const hasKnown = known.beyond(s, seats) > 0;
-    for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-      if (pinned[seat] === 1) continue;
-      const own = groupOf[seats.broker[seat]!]!;
-      const here = costs.at(seats.broker[seat]!);
+    if (positions.size(s) > 0) costs.select(s);
+    const hasKnown = known.beyond(s, positions) > 0;
+    for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
+      if (pinned[position] === 1) continue;
+      const own = groupOf[positions.broker[position]!]!;
+      const here = costs.at(positions.broker[position]!);
       for (let group = 0; group < groups.length; group++) {
         const major = groups[group]!.length === 0 ? Infinity : costs.shift(own, group);
         if (major === Infinity) continue;
@@ -161,12 +161,12 @@ export class Bounds {
         // `PotentialTable.top` does not cover nowhere.
         if (group === this.#vacant) rows.set(entry, -Infinity, 0);
         if (major <= rows.major[entry]!)
-          rows.lower(entry, major, costs.shiftMinor(own, group) + costs.stranger(group) - here);
+          rows.lower(entry, major, costs.shiftMinor(own, group) + costs.nonReplica(group) - here);
       }
       if (!hasKnown) continue;
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
-        if (seats.has(s, b)) continue;
+        if (positions.has(s, b)) continue;
         const minor = costs.shiftMinor(own, groupOf[b]!) + costs.at(b) - here;
         rows.lower(row + KNOWN, costs.shift(own, groupOf[b]!), minor);
       }

@@ -2,25 +2,25 @@ import { Sets } from '../input/sets.ts';
 import type { Network } from './network.ts';
 import type { Potentials } from './potentials.ts';
 
-/** How many of a broker's usual seats a search tries. If only others lead on, the next phase names one of them. */
+/** How many of a broker's typical positions a search tries. If only others lead on, the next phase names one of them. */
 const PATIENCE = { least: 32, part: 1 / 64 };
 /** A prime. Seats this far apart belong to different resources, whose cells fill independently. */
 const STRIDE = 1_000_003;
 
-/** Chooses the seats that a search tries at each broker. Some of them may have left it. */
+/** Chooses the positions that a search tries at each broker. Some of them may have left it. */
 export class Candidates {
   readonly #network: Network;
   readonly #potentials: Potentials;
-  /** By broker: all seats that it could give at the start. */
+  /** By broker: all positions that it could give at the start. */
   readonly #stock: Sets;
-  /** By broker: usual seats with a tight arc to a known broker, and seats that no other can stand in for. */
-  #usual: number[][] = [];
-  #rare: number[][] = [];
-  /** By broker: the seats drawn so far. A search continues where the last one stopped. */
+  /** By broker: typical positions with a tight arc to a known broker, and positions that no other can stand in for. */
+  #typical: number[][] = [];
+  #mustTry: number[][] = [];
+  /** By broker: the positions drawn so far. A search continues where the last one stopped. */
   readonly #draws: Int32Array;
 
   constructor(network: Network, potentials: Potentials) {
-    const { seats, pinned } = network.problem;
+    const { positions, pinned } = network.problem;
     const first = new Int32Array(network.width + 1);
     network.total.forEach((count, b) => (first[b + 1] = first[b]! + count));
     this.#network = network;
@@ -28,9 +28,9 @@ export class Candidates {
     // Brokers that drew in step would pick the same resources, and heap the shards with a doubled zone there.
     this.#draws = network.total.map((_, b) => network.problem.score(0, b) >>> 12);
     this.#stock = new Sets(first);
-    for (let s = 0; s < seats.end.length; s++) {
-      for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-        if (pinned[seat] === 0) this.#stock.add(seats.broker[seat]!, seat);
+    for (let s = 0; s < positions.end.length; s++) {
+      for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
+        if (pinned[position] === 0) this.#stock.add(positions.broker[position]!, position);
       }
     }
   }
@@ -38,39 +38,42 @@ export class Candidates {
   /** Call this when the potentials have changed. */
   collect(): void {
     const { width, problem, shardOf } = this.#network;
-    const { notable, tree, bounds } = this.#potentials;
-    this.#usual = Array.from({ length: width }, () => []);
-    this.#rare = this.#usual.map(() => []);
-    for (const seat of tree) this.add(seat);
-    for (const seats of notable) {
-      for (const seat of seats) {
-        (bounds.isCheap(shardOf[seat]!) ? this.#rare : this.#usual)[problem.seats.broker[seat]!]!.push(seat);
+    const { candidates, tree, bounds } = this.#potentials;
+    this.#typical = Array.from({ length: width }, () => []);
+    this.#mustTry = this.#typical.map(() => []);
+    for (const position of tree) this.add(position);
+    for (const positions of candidates) {
+      for (const position of positions) {
+        (bounds.isCheap(shardOf[position]!) ? this.#mustTry : this.#typical)[
+          problem.positions.broker[position]!
+        ]!.push(position);
       }
     }
   }
 
-  /** Makes every search of this phase try the seat. */
-  add(seat: number): void {
-    this.#rare[this.#network.problem.seats.broker[seat]!]?.push(seat);
+  /** Makes every search of this phase try the position. */
+  add(position: number): void {
+    this.#mustTry[this.#network.problem.positions.broker[position]!]?.push(position);
   }
 
-  /** How many seats one search tries. */
+  /** How many positions one search tries. */
   count(b: number): number {
     const { bounds, broker } = this.#potentials;
-    const stock = bounds.strangerGain(broker, b) >= 0 ? this.#stock.size(b) : 0;
-    return this.#rare[b]!.length + patience(this.#usual[b]!.length) + patience(stock);
+    const stock = bounds.nonReplicaGain(broker, b) >= 0 ? this.#stock.size(b) : 0;
+    return this.#mustTry[b]!.length + patience(this.#typical[b]!.length) + patience(stock);
   }
 
   /** @param left The tries that the search has left at the broker after this one. */
   draw(b: number, left: number): number {
-    const [rare, usual] = [this.#rare[b]!, this.#usual[b]!];
+    const mustTry = this.#mustTry[b]!;
+    const typical = this.#typical[b]!;
     const turn = this.#draws[b]!++;
-    if (left < rare.length) return rare[turn % rare.length]!;
-    if (left < rare.length + patience(usual.length)) return usual[(turn * STRIDE) % usual.length]!;
+    if (left < mustTry.length) return mustTry[turn % mustTry.length]!;
+    if (left < mustTry.length + patience(typical.length)) return typical[(turn * STRIDE) % typical.length]!;
     return this.#stock.broker[this.#stock.first[b]! + ((turn * STRIDE) % this.#stock.size(b))]!;
   }
 }
 
-function patience(seats: number): number {
-  return Math.min(seats, Math.max(PATIENCE.least, Math.floor(seats * PATIENCE.part)));
+function patience(positions: number): number {
+  return Math.min(positions, Math.max(PATIENCE.least, Math.floor(positions * PATIENCE.part)));
 }

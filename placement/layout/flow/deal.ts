@@ -2,16 +2,16 @@ import { NONE } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import { isFree, type Groups, type FlowProblem } from './problem.ts';
 
-/** A seat goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
+/** A position goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
 const CHOICES = 4;
 /** The `fullness` of a cell that has its share. */
 const FULL = 2;
 
 /**
- * Gives every shard the seats that cost it least, whatever the other shards do. Among equally cheap brokers
+ * Gives every shard the positions that cost it least, whatever the other shards do. Among equally cheap brokers
  * it takes an empty one, so new shards land almost balanced, in a time that does not grow with the brokers.
  *
- * @returns The resources with a broker outside floor and ceiling, and the seats by broker.
+ * @returns The resources with a broker outside floor and ceiling, and the positions by broker.
  */
 export function deal(problem: FlowProblem): { unbalanced: number[]; total: Int32Array } {
   const dealer = new Dealer(problem);
@@ -25,39 +25,39 @@ class Dealer {
   readonly #count: Int32Array;
   #shares: Shares;
   #groups: Groups = [];
-  /** The best destination for the seat in hand. */
+  /** The best destination for the position in hand. */
   readonly #best = { broker: NONE, major: 0, minor: 0, cell: 0, total: 0 };
 
   constructor(problem: FlowProblem) {
     this.#problem = problem;
     this.#shares = problem.totals;
     this.#count = new Int32Array(problem.groupOf.length);
-    this.total = problem.seats.tally(this.#count.slice());
+    this.total = problem.positions.tally(this.#count.slice());
   }
 
   /** Returns whether the resource is balanced afterwards. */
   dealResource(r: number): boolean {
-    const { seats, firstShard, shares } = this.#problem;
+    const { positions, firstShard, shares } = this.#problem;
     const { floor, ceiling } = (this.#shares = shares[r]!);
     this.#groups = this.#problem.groupsOf[r]!;
-    const count = seats.tally(this.#count.fill(0), firstShard[r], firstShard[r + 1]);
+    const count = positions.tally(this.#count.fill(0), firstShard[r], firstShard[r + 1]);
     for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) this.#dealShard(s);
     for (let b = 0; b < count.length; b++) if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) return false;
     return true;
   }
 
-  /** A shard's costs are those of a flow, so seats that no single move improves are the cheapest. */
+  /** A shard's costs are those of a flow, so positions that no single move improves are the cheapest. */
   #dealShard(s: number): void {
-    const { seats, pinned, costs } = this.#problem;
-    const size = seats.size(s);
+    const { positions, pinned, costs } = this.#problem;
+    const size = positions.size(s);
     if (size === 0) return;
     costs.select(s);
     for (let i = 0, unchanged = 0; unchanged < size && !costs.isCheapest(); i++, unchanged++) {
-      const seat = seats.end[s]! - 1 - (i % size);
-      const from = seats.broker[seat]!;
-      const to = pinned[seat] === 1 ? NONE : this.#cheaperThan(s, from, i);
+      const position = positions.end[s]! - 1 - (i % size);
+      const from = positions.broker[position]!;
+      const to = pinned[position] === 1 ? NONE : this.#cheaperThan(s, from, i);
       if (to === NONE) continue;
-      seats.broker[seat] = to;
+      positions.broker[position] = to;
       this.#count[from]!--;
       this.total[from]!--;
       this.#count[to]!++;
@@ -84,7 +84,7 @@ class Dealer {
         const b = known.broker[i]!;
         if (groupOf[b] === group && isFree(problem, s, b)) this.#consider(s, b, major, minor + costs.at(b));
       }
-      const least = minor + costs.stranger(group);
+      const least = minor + costs.nonReplica(group);
       if (!this.#competes(major, least)) continue;
       const members = groups[group]!;
       for (let i = 0, choices = 0; i < members.length && choices < CHOICES; i++) {

@@ -2,21 +2,21 @@ import { NONE } from '../input/sets.ts';
 import type { FlowProblem } from './problem.ts';
 import { Rings } from './rings.ts';
 
-/** The present flow. Only cells with a seat exist, so memory grows with the seats, not with resources × brokers. */
+/** The present flow. Only cells with a position exist, so memory grows with the positions, not with resources × brokers. */
 export class Network {
   readonly problem: FlowProblem;
   /** The number of brokers, including nowhere. */
   readonly width: number;
-  /** By broker: its seats. */
+  /** By broker: its positions. */
   readonly total: Int32Array;
-  /** By seat. */
+  /** By position. */
   readonly shardOf: Int32Array;
   readonly cellOf: Int32Array;
   /** By cell. */
   readonly brokerOf: Int32Array;
   readonly resourceOf: Int32Array;
-  readonly seatsOfCell: Rings;
-  /** By broker: its cell of the open resource, or NONE, and the seats in it. */
+  readonly positionsOfCell: Rings;
+  /** By broker: its cell of the open resource, or NONE, and the positions in it. */
   readonly cell: Int32Array;
   readonly count: Int32Array;
   /** The one resource that is being balanced without regard to totals; NONE while all are balanced together. */
@@ -27,8 +27,8 @@ export class Network {
   #open = NONE;
 
   constructor(problem: FlowProblem) {
-    const { seats, shares, groupOf, firstShard } = problem;
-    const items = seats.broker.length;
+    const { positions, shares, groupOf, firstShard } = problem;
+    const items = positions.broker.length;
     this.problem = problem;
     this.width = groupOf.length;
     this.total = new Int32Array(this.width);
@@ -38,14 +38,14 @@ export class Network {
     this.cellOf = new Int32Array(items);
     this.brokerOf = new Int32Array(items);
     this.resourceOf = new Int32Array(items);
-    this.seatsOfCell = new Rings({ owners: items, items });
+    this.positionsOfCell = new Rings({ owners: items, items });
     this.cellsOfResource = new Rings({ owners: shares.length, items });
     for (let r = 0; r < shares.length; r++) {
       this.open(r);
       for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
-        for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-          this.shardOf[seat] = s;
-          this.#enter(seat, seats.broker[seat]!);
+        for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
+          this.shardOf[position] = s;
+          this.#enter(position, positions.broker[position]!);
         }
       }
     }
@@ -60,7 +60,7 @@ export class Network {
     for (let i = this.cellsOfResource.size[r]!; i > 0; i--) {
       const cell = this.cellsOfResource.turn(r);
       this.cell[this.brokerOf[cell]!] = cell;
-      this.count[this.brokerOf[cell]!] = this.seatsOfCell.size[cell]!;
+      this.count[this.brokerOf[cell]!] = this.positionsOfCell.size[cell]!;
     }
   }
 
@@ -69,23 +69,23 @@ export class Network {
     return this.alone === NONE ? this.problem.cellStep(this.problem.shares[r]!, b, count) : 0;
   }
 
-  /** Moves a seat, and leaves its resource open. */
-  move(seat: number, to: number): void {
-    const cell = this.cellOf[seat]!;
+  /** Moves a position, and leaves its resource open. */
+  move(position: number, to: number): void {
+    const cell = this.cellOf[position]!;
     const from = this.brokerOf[cell]!;
     this.open(this.resourceOf[cell]!);
-    this.seatsOfCell.remove(cell, seat);
+    this.positionsOfCell.remove(cell, position);
     this.total[from]!--;
     if (--this.count[from]! === 0) {
       this.cellsOfResource.remove(this.#open, cell);
       this.cell[from] = NONE;
       this.#unused.push(cell);
     }
-    this.problem.seats.broker[seat] = to;
-    this.#enter(seat, to);
+    this.problem.positions.broker[position] = to;
+    this.#enter(position, to);
   }
 
-  #enter(seat: number, b: number): void {
+  #enter(position: number, b: number): void {
     if (this.count[b]!++ === 0) {
       const cell = (this.cell[b] = this.#unused.pop() ?? this.#cells++);
       this.brokerOf[cell] = b;
@@ -93,7 +93,7 @@ export class Network {
       this.cellsOfResource.add(this.#open, cell);
     }
     this.total[b]!++;
-    this.cellOf[seat] = this.cell[b]!;
-    this.seatsOfCell.add(this.cell[b]!, seat);
+    this.cellOf[position] = this.cell[b]!;
+    this.positionsOfCell.add(this.cell[b]!, position);
   }
 }

@@ -5,17 +5,17 @@ import type { Potentials } from './potentials.ts';
 import { isFree } from './problem.ts';
 
 /**
- * Finds augmenting paths of tight arcs, and moves seats along them. Node `b` is a broker, and node `width + c`
- * is cell `c`. Nodes take turns, one seat each, so a search costs little where paths are plenty. Brokers get
+ * Finds augmenting paths of tight arcs, and moves positions along them. Node `b` is a broker, and node `width + c`
+ * is cell `c`. Nodes take turns, one position each, so a search costs little where paths are plenty. Brokers get
  * every other turn: with many resources the cells would crowd them out.
  *
- * A seat reaches all its successors at once. A path therefore has no shortcut, and the costs of two moves of
+ * A position reaches all its successors at once. A path therefore has no shortcut, and the costs of two moves of
  * one shard add up (Murota, Discrete Convex Analysis, the unique-min condition).
  */
 export class Paths {
   readonly #network: Network;
   readonly #potentials: Potentials;
-  /** By node: the phase in which it was reached, the seat that moves to it, and its items not yet tried. */
+  /** By node: the phase in which it was reached, the position that moves to it, and its items not yet tried. */
   readonly #reachedIn: Int32Array;
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
@@ -50,7 +50,7 @@ export class Paths {
   }
 
   /**
-   * Takes one seat from a broker's total and adds one to another's.
+   * Takes one position from a broker's total and adds one to another's.
    *
    * @param choose Picks the taker among newly reached brokers, or NONE to search on.
    * @returns The taker; NONE if no path leads to one.
@@ -101,7 +101,7 @@ export class Paths {
           : network.cell[b]!;
       if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell))
         continue;
-      this.#reach(network.width + cell, NONE, network.seatsOfCell.size[cell]!);
+      this.#reach(network.width + cell, NONE, network.positionsOfCell.size[cell]!);
       if (this.#turnOfCell(cell)) return;
     }
   }
@@ -112,27 +112,29 @@ export class Paths {
     const { broker, cell: cells, flat } = this.#potentials;
     const r = network.resourceOf[cell]!;
     const b = network.brokerOf[cell]!;
-    const step = network.cellStep(r, b, network.seatsOfCell.size[cell]! - 1);
+    const step = network.cellStep(r, b, network.positionsOfCell.size[cell]! - 1);
     return flat[r] === 1 ? step === 0 : cells.compare(cell, broker.major[b]! - step, broker.minor[b]!) === 0;
   }
 
-  /** Returns whether the cell had a seat to try. */
+  /** Returns whether the cell had a position to try. */
   #turnOfCell(cell: number): boolean {
-    const { width, seatsOfCell, resourceOf } = this.#network;
+    const { width, positionsOfCell, resourceOf } = this.#network;
     while (this.#untried[width + cell]!-- > 0) {
-      const seat = seatsOfCell.turn(cell);
-      if (!this.#potentials.isPromising(resourceOf[cell]!, seat)) continue;
-      this.#trySeat(seat, cell);
+      const position = positionsOfCell.turn(cell);
+      if (!this.#potentials.isPromising(resourceOf[cell]!, position)) continue;
+      this.#tryPosition(position, cell);
       return true;
     }
     return false;
   }
 
-  #trySeat(seat: number, cell: number): void {
+  #tryPosition(position: number, cell: number): void {
     const network = this.#network;
     const { costs, groupsOf, groupOf, known } = network.problem;
     const { broker, flat } = this.#potentials;
-    const [s, r, from] = [network.shardOf[seat]!, network.resourceOf[cell]!, network.brokerOf[cell]!];
+    const s = network.shardOf[position]!;
+    const r = network.resourceOf[cell]!;
+    const from = network.brokerOf[cell]!;
     const groups = groupsOf[r]!;
     network.open(r);
     costs.select(s);
@@ -141,17 +143,18 @@ export class Paths {
     for (let group = 0; group < groups.length; group++) {
       const major = this.#majorAt(from) + costs.shift(groupOf[from]!, group);
       const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
-      const least = minor + costs.stranger(group);
+      const least = minor + costs.nonReplica(group);
       if (this.#isFlat ? broker.highest.compare(group, major, least) >= 0 : major + least < Infinity) {
-        for (const b of groups[group]!) if (this.#minorAt(b) >= least) this.#tryArc(seat, b, major, minor);
+        for (const b of groups[group]!)
+          if (this.#minorAt(b) >= least) this.#tryArc(position, b, major, minor);
       }
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
-        if (groupOf[known.broker[i]!] === group) this.#tryArc(seat, known.broker[i]!, major, minor);
+        if (groupOf[known.broker[i]!] === group) this.#tryArc(position, known.broker[i]!, major, minor);
       }
     }
   }
 
-  /** The potential of a broker's cell of the open resource. This part needs a cell with a seat. */
+  /** The potential of a broker's cell of the open resource. This part needs a cell with a position. */
   #majorAt(b: number): number {
     const { broker, cell } = this.#potentials;
     return this.#isFlat ? broker.major[b]! : cell.major[this.#network.cell[b]!]!;
@@ -162,41 +165,45 @@ export class Paths {
     return cell === NONE ? this.#potentials.broker.minor[b]! : this.#potentials.cell.minor[cell]!;
   }
 
-  #tryArc(seat: number, b: number, major: number, minorBefore: number): void {
+  #tryArc(position: number, b: number, major: number, minorBefore: number): void {
     const network = this.#network;
     const { broker } = this.#potentials;
     const cell = network.cell[b]!;
     if (this.isReached(cell === NONE ? b : network.width + cell)) return;
     // A broker that is reached chooses itself which of its cells to try.
     if (this.isReached(b) && this.#mayGive(cell)) return;
-    const onward = major + network.cellStep(network.resourceOf[network.cellOf[seat]!]!, b, network.count[b]!);
+    const onward =
+      major + network.cellStep(network.resourceOf[network.cellOf[position]!]!, b, network.count[b]!);
     if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
     const minor = minorBefore + network.problem.costs.at(b);
-    if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[seat]!, b)) return;
-    if (cell !== NONE) this.#reach(network.width + cell, seat, network.count[b]!);
-    if (!this.isReached(b) && broker.compare(b, onward, minor) === 0) this.#reachBroker(b, seat);
+    if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[position]!, b)) return;
+    if (cell !== NONE) this.#reach(network.width + cell, position, network.count[b]!);
+    if (!this.isReached(b) && broker.compare(b, onward, minor) === 0) this.#reachBroker(b, position);
   }
 
   #moveTo(taker: number): void {
     const network = this.#network;
-    const { seats } = network.problem;
+    const { positions } = network.problem;
     const { broker, cell: cells } = this.#potentials;
     const moves = [];
-    for (let to = taker, seat = this.#via[taker]!; seat !== NONE;) {
-      moves.push({ seat, to });
-      to = seats.broker[seat]!;
-      const withinResource = this.#via[network.width + network.cellOf[seat]!]!;
-      seat = withinResource === NONE ? this.#via[to]! : withinResource;
+    for (let to = taker, position = this.#via[taker]!; position !== NONE;) {
+      moves.push({ position, to });
+      to = positions.broker[position]!;
+      const withinResource = this.#via[network.width + network.cellOf[position]!]!;
+      position = withinResource === NONE ? this.#via[to]! : withinResource;
     }
     // The giver goes first, so that no cell on the way is ever empty and loses its potential.
-    for (const { seat, to } of moves.reverse()) {
-      network.move(seat, to);
-      this.#candidates.add(seat);
-      const cell = network.cellOf[seat]!;
+    for (const { position, to } of moves.reverse()) {
+      network.move(position, to);
+      this.#candidates.add(position);
+      const cell = network.cellOf[position]!;
       const step = network.cellStep(network.resourceOf[cell]!, to, 0);
       if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);
     }
-    for (const { seat } of moves)
-      this.#potentials.shardChanged(network.resourceOf[network.cellOf[seat]!]!, network.shardOf[seat]!);
+    for (const { position } of moves)
+      this.#potentials.shardChanged(
+        network.resourceOf[network.cellOf[position]!]!,
+        network.shardOf[position]!,
+      );
   }
 }

@@ -5,10 +5,10 @@ import { CostTable, isFree } from './problem.ts';
 
 /**
  * Shortest distances in the residual network, by Bellman-Ford, one resource at a time. An arc is *tight* if
- * it costs exactly the difference of the potentials at its ends. Moving seats along tight arcs keeps the flow
+ * it costs exactly the difference of the potentials at its ends. Moving positions along tight arcs keeps the flow
  * the cheapest one for its totals.
  *
- * A resource is *flat* if it is balanced and none of its seats offers a shorter way from broker to broker. Its
+ * A resource is *flat* if it is balanced and none of its positions offers a shorter way from broker to broker. Its
  * cells then have the potentials of their brokers, and need no search.
  */
 export class Potentials {
@@ -18,13 +18,13 @@ export class Potentials {
   /** By resource. */
   readonly flat: Uint8Array;
   readonly #mayBeUnbalanced: Uint8Array;
-  /** By resource: 1 if all its shards were found usual, and none has changed since. */
-  readonly #allUsual: Uint8Array;
-  /** By resource: the seats that may have a tight arc, unless that is a usual one to a stranger. */
-  readonly notable: number[][];
-  /** The seats that lowered a potential. They connect every broker with its source. */
+  /** By resource: 1 if all its shards were found typical, and none has changed since. */
+  readonly #allTypical: Uint8Array;
+  /** By resource: the positions that may have a tight arc, unless that is a typical one to a non-replica. */
+  readonly candidates: number[][];
+  /** The positions that lowered a potential. They connect every broker with its source. */
   tree: number[] = [];
-  /** By seat of a resource that is not flat: 0 if none of its arcs is tight. */
+  /** By position of a resource that is not flat: 0 if none of its arcs is tight. */
   readonly #promising: Uint8Array;
   readonly #network: Network;
   readonly bounds: Bounds;
@@ -32,7 +32,7 @@ export class Potentials {
   readonly #open: PotentialTable;
   readonly #loweredIn: Int32Array;
   readonly #lowered: number[] = [];
-  /** The brokers whose usual seats may lower a potential. */
+  /** The brokers whose typical positions may lower a potential. */
   #steep: number[] = [];
   #round = 0;
   #lastLowered = 0;
@@ -46,9 +46,9 @@ export class Potentials {
     this.cell = new CostTable(cellOf.length);
     this.flat = new Uint8Array(problem.shares.length);
     this.#mayBeUnbalanced = this.flat.slice();
-    this.#allUsual = this.flat.slice();
+    this.#allTypical = this.flat.slice();
     for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
-    this.notable = problem.shares.map(() => []);
+    this.candidates = problem.shares.map(() => []);
     this.#promising = new Uint8Array(cellOf.length);
     this.#open = new PotentialTable(problem);
     this.#loweredIn = new Int32Array(width);
@@ -73,54 +73,57 @@ export class Potentials {
     }
   }
 
-  /** False only if no arc of the seat is tight. */
-  isPromising(r: number, seat: number): boolean {
-    if (this.flat[r] === 0) return this.#promising[seat] === 1;
+  /** False only if no arc of the position is tight. */
+  isPromising(r: number, position: number): boolean {
+    if (this.flat[r] === 0) return this.#promising[position] === 1;
     const { shardOf, problem } = this.#network;
-    const [s, from] = [shardOf[seat]!, problem.seats.broker[seat]!];
+    const s = shardOf[position]!;
+    const from = problem.positions.broker[position]!;
     return (
-      problem.pinned[seat] === 0 &&
-      (this.bounds.strangerGain(this.broker, from, this.bounds.rowOf(s)) >= 0 ||
+      problem.pinned[position] === 0 &&
+      (this.bounds.nonReplicaGain(this.broker, from, this.bounds.rowOf(s)) >= 0 ||
         this.bounds.knownGain(this.broker, from, s) >= 0)
     );
   }
 
-  /** Call this when a seat of the shard has moved. */
+  /** Call this when a position of the shard has moved. */
   shardChanged(r: number, s: number): void {
-    const { seats, pinned } = this.#network.problem;
-    for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) this.#promising[seat] = 1 - pinned[seat]!;
+    const { positions, pinned } = this.#network.problem;
+    for (let position = positions.first[s]!; position < positions.end[s]!; position++)
+      this.#promising[position] = 1 - pinned[position]!;
     this.bounds.update(s);
-    this.#allUsual[r] = 0;
+    this.#allTypical[r] = 0;
     this.#mayBeUnbalanced[r] = 1 - this.flat[r]!;
   }
 
   #survey(maybeSteep: readonly number[]): void {
     this.broker.survey();
     this.#steep = maybeSteep.filter(
-      (b) => this.#network.total[b]! > 0 && this.bounds.strangerGain(this.broker, b) > 0,
+      (b) => this.#network.total[b]! > 0 && this.bounds.nonReplicaGain(this.broker, b) > 0,
     );
   }
 
   #isFlat(r: number): boolean {
     if (this.#mayBeUnbalanced[r] === 1) return false;
-    const { firstShard, seats, pinned, groups, groupsOf } = this.#network.problem;
+    const { firstShard, positions, pinned, groups, groupsOf } = this.#network.problem;
     const bounds = this.bounds;
     const end = firstShard[r + 1]!;
     const isCalm = this.#steep.length === 0;
-    if (this.notable[r]!.length > 0) this.notable[r] = [];
-    if (isCalm && (this.#allUsual[r] ||= Number(bounds.skipUsual(firstShard[r]!, end) === end))) return true;
+    if (this.candidates[r]!.length > 0) this.candidates[r] = [];
+    if (isCalm && (this.#allTypical[r] ||= Number(bounds.skipTypical(firstShard[r]!, end) === end)))
+      return true;
     for (let s = firstShard[r]!; s < end; s++) {
-      if (isCalm && (s = bounds.skipUsual(s, end)) === end) break;
-      for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-        if (pinned[seat] === 1) continue;
+      if (isCalm && (s = bounds.skipTypical(s, end)) === end) break;
+      for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
+        if (pinned[position] === 1) continue;
         // The cells of a resource that only some brokers accept give tighter bounds.
         if (
           !isCalm &&
           groupsOf[r] !== groups &&
-          bounds.strangerGain(this.broker, seats.broker[seat]!, bounds.rowOf(s)) > 0
+          bounds.nonReplicaGain(this.broker, positions.broker[position]!, bounds.rowOf(s)) > 0
         )
           return false;
-        if (this.#visit(this.broker, s, seat, this.notable[r]!) > 0) return false;
+        if (this.#visit(this.broker, s, position, this.candidates[r]!) > 0) return false;
       }
     }
     return true;
@@ -130,19 +133,20 @@ export class Potentials {
   #relaxResource(r: number): number[] {
     const network = this.#network;
     const { count, width } = network;
-    const { firstShard, seats, pinned } = network.problem;
+    const { firstShard, positions, pinned } = network.problem;
     const open = this.#open;
-    const notable = (this.notable[r] = []);
+    const candidates = (this.candidates[r] = []);
     this.#openCells(r);
     this.#loweredIn.fill((this.#lastLowered = 0));
     for (this.#round = 1; this.#round <= this.#lastLowered + 1; this.#round++) {
       if (this.#round > width + 1) throw new Error('the flow of a resource has a negative cycle');
       for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
-        for (let seat = seats.first[s]!; seat < seats.end[s]!; seat++) {
-          if (pinned[seat] === 1 || this.#loweredIn[seats.broker[seat]!]! < this.#round - 1) continue;
-          const gain = this.#visit(open, s, seat, notable);
-          this.#promising[seat] = Number(gain >= 0);
-          if (gain > 0) this.tree.push(seat);
+        for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
+          if (pinned[position] === 1 || this.#loweredIn[positions.broker[position]!]! < this.#round - 1)
+            continue;
+          const gain = this.#visit(open, s, position, candidates);
+          this.#promising[position] = Number(gain >= 0);
+          if (gain > 0) this.tree.push(position);
         }
       }
     }
@@ -177,58 +181,55 @@ export class Potentials {
     open.survey();
   }
 
-  /** Returns the highest gain of the seat's arcs, or 0 if one may be tight. Reads the shard only if it must. */
-  #visit(heights: PotentialTable, s: number, seat: number, notable: number[]): number {
-    const from = this.#network.problem.seats.broker[seat]!;
-    const known = this.bounds.knownGain(heights, from, s);
-    const bound = Math.max(known, this.bounds.strangerGain(heights, from, this.bounds.rowOf(s)));
-    const gain = bound > 0 ? this.#relaxSeat(heights, s, from) : bound;
-    if (gain >= 0 && (known >= 0 || bound > 0 || this.bounds.isCheap(s))) notable.push(seat);
+  /** Returns the highest gain of the position's arcs, or 0 if one may be tight. Reads the shard only if it must. */
+  #visit(table: PotentialTable, s: number, position: number, candidates: number[]): number {
+    const from = this.#network.problem.positions.broker[position]!;
+    const known = this.bounds.knownGain(table, from, s);
+    const bound = Math.max(known, this.bounds.nonReplicaGain(table, from, this.bounds.rowOf(s)));
+    const gain = bound > 0 ? this.#relaxPosition(table, s, from) : bound;
+    if (gain >= 0 && (known >= 0 || bound > 0 || this.bounds.isCheap(s))) candidates.push(position);
     return gain;
   }
 
-  #relaxSeat(heights: PotentialTable, s: number, from: number): number {
+  #relaxPosition(table: PotentialTable, s: number, from: number): number {
     const { problem } = this.#network;
-    const { costs, groupOf, known, seats } = problem;
-    const { groups } = heights;
+    const { costs, groupOf, known, positions } = problem;
+    const { groups } = table;
     const own = groupOf[from]!;
     costs.select(s);
-    const startMajor = heights.major[from]!;
-    const startMinor = heights.minor[from]! - costs.at(from);
+    const startMajor = table.major[from]!;
+    const startMinor = table.minor[from]! - costs.at(from);
     let gain = -1;
     for (let group = 0; group < groups.length; group++) {
       const major = startMajor + costs.shift(own, group);
-      if (major > heights.highest.major[group]!) continue;
+      if (major > table.highest.major[group]!) continue;
       const minor = startMinor + costs.shiftMinor(own, group);
-      const least = minor + costs.stranger(group);
-      const bound = heights.highest.compare(group, major, least);
+      const least = minor + costs.nonReplica(group);
+      const bound = table.highest.compare(group, major, least);
       if (bound < 0 || least === Infinity) continue;
       gain = Math.max(gain, 0);
       if (bound === 0) continue;
       for (const b of groups[group]!) {
-        if (heights.compare(b, major, least) > 0 && isFree(problem, s, b))
-          gain = Math.max(gain, this.#relaxArc(heights, b, major, minor));
+        if (table.compare(b, major, least) > 0 && isFree(problem, s, b))
+          gain = Math.max(gain, this.#relaxArc(table, b, major, minor));
       }
-      if (heights === this.#open) heights.survey(group);
+      if (table === this.#open) table.survey(group);
     }
     for (let i = known.first[s]!; i < known.end[s]!; i++) {
       const b = known.broker[i]!;
-      if (seats.has(s, b)) continue;
+      if (positions.has(s, b)) continue;
       const major = startMajor + costs.shift(own, groupOf[b]!);
-      gain = Math.max(
-        gain,
-        this.#relaxArc(heights, b, major, startMinor + costs.shiftMinor(own, groupOf[b]!)),
-      );
+      gain = Math.max(gain, this.#relaxArc(table, b, major, startMinor + costs.shiftMinor(own, groupOf[b]!)));
     }
     return gain;
   }
 
   /** Returns the gain. It lowers only cells: the way on to a broker may cost more. */
-  #relaxArc(heights: PotentialTable, b: number, major: number, minorBefore: number): number {
+  #relaxArc(table: PotentialTable, b: number, major: number, minorBefore: number): number {
     const minor = minorBefore + this.#network.problem.costs.at(b);
-    const gain = minor === Infinity ? -1 : heights.compare(b, major, minor);
-    if (gain > 0 && heights === this.#open) {
-      heights.set(b, major, minor);
+    const gain = minor === Infinity ? -1 : table.compare(b, major, minor);
+    if (gain > 0 && table === this.#open) {
+      table.set(b, major, minor);
       if (this.#loweredIn[b] === 0) this.#lowered.push(b);
       this.#loweredIn[b] = this.#round;
       if (this.#network.count[b]! > 0) this.#lastLowered = this.#round;

@@ -8,27 +8,27 @@ export type Groups = readonly (readonly number[])[];
  *
  *     shard → its zones → cell (resource × broker) → broker
  *
- * A seat is a leadership or a copy. The last broker index means *nowhere*: a seat there is vacant. Bounds are
+ * A position is a leadership or a copy. The last broker index means *nowhere*: a position there is vacant. Bounds are
  * steep costs, so every problem has a solution. A cost is a pair of whole numbers, *major* before *minor*,
  * because the objective has more levels than one double can keep apart.
  */
 export interface FlowProblem {
-  /** Where the seats are. The solver starts from here and writes its result here. */
-  readonly seats: Sets;
-  /** By seat: 1 if it may not move. */
+  /** Where the positions are. The solver starts from here and writes its result here. */
+  readonly positions: Sets;
+  /** By position: 1 if it may not move. */
   readonly pinned: Uint8Array;
   /** By resource: its first shard. One more entry marks the end. */
   readonly firstShard: Int32Array;
-  /** By shard: the brokers that may cost less than `ShardCosts.stranger`, or are not in `groups`. */
+  /** By shard: the brokers that may cost less than `ShardCosts.nonReplica`, or are not in `groups`. */
   readonly known: Sets;
-  /** The brokers that accept new seats, grouped by zone. */
+  /** The brokers that accept new positions, grouped by zone. */
   readonly groups: Groups;
-  /** By resource: the same groups, with only the brokers that accept its seats. */
+  /** By resource: the same groups, with only the brokers that accept its positions. */
   readonly groupsOf: readonly Groups[];
   /** By broker, including nowhere. */
   readonly groupOf: Int32Array;
   readonly costs: ShardCosts;
-  /** By resource: the seats that each broker should have. */
+  /** By resource: the positions that each broker should have. */
   readonly shares: readonly Shares[];
   readonly totals: Shares;
   /** Every `cellStep` is a multiple of this. */
@@ -37,25 +37,25 @@ export interface FlowProblem {
   readonly totalUnit: number;
   /** A hash of shard and broker, unsigned. The higher one wins where costs are equal. */
   score(s: number, b: number): number;
-  /** The major cost of one more seat in a cell that has `count`. It never falls as `count` grows. */
+  /** The major cost of one more position in a cell that has `count`. It never falls as `count` grows. */
   cellStep(shares: Shares, b: number, count: number): number;
   /** Like `cellStep`, for a broker's total. */
   capStep(b: number, count: number): number;
-  /** The minor cost of one more seat in a broker's total. */
+  /** The minor cost of one more position in a broker's total. */
   totalStep(b: number, count: number): number;
 }
 
 /** The arcs of one shard. They are computed when needed: there are shards × brokers of them. */
 export interface ShardCosts {
-  /** Chooses the shard that the other methods describe, with its seats as they are now. */
+  /** Chooses the shard that the other methods describe, with its positions as they are now. */
   select(s: number): void;
-  /** True only if no other seats cost the shard less. It saves the search for them. */
+  /** True only if no other positions cost the shard less. It saves the search for them. */
   isCheapest(): boolean;
-  /** The minor cost of a seat on the broker; `Infinity` if it is forbidden. */
+  /** The minor cost of a position on the broker; `Infinity` if it is forbidden. */
   at(b: number): number;
   /** A lower bound of `at` for the brokers of a group that are not `known`. */
-  stranger(group: number): number;
-  /** The major cost of moving a seat between groups; `Infinity` if it is forbidden. */
+  nonReplica(group: number): number;
+  /** The major cost of moving a position between groups; `Infinity` if it is forbidden. */
   shift(from: number, to: number): number;
   /** The minor cost of that. */
   shiftMinor(from: number, to: number): number;
@@ -102,7 +102,7 @@ export class CostTable {
   }
 }
 
-/** Whether a shard may take a seat on the broker: it has none there, or the broker is nowhere. */
-export function isFree({ seats, groupOf }: FlowProblem, s: number, b: number): boolean {
-  return b === groupOf.length - 1 || !seats.has(s, b);
+/** Whether a shard may take a position on the broker: it has none there, or the broker is nowhere. */
+export function isFree({ positions, groupOf }: FlowProblem, s: number, b: number): boolean {
+  return b === groupOf.length - 1 || !positions.has(s, b);
 }

@@ -6,7 +6,7 @@ import { Potentials } from './potentials.ts';
 import { CostTable, isLess, type FlowProblem } from './problem.ts';
 
 /**
- * Moves the seats of a problem to where they cost least, by successive shortest paths (Ahuja, Magnanti and
+ * Moves the positions of a problem to where they cost least, by successive shortest paths (Ahuja, Magnanti and
  * Orlin, Network Flows, sections 9.7 and 14.4). It adds one layer at a time: each shard alone, each resource
  * alone, then the totals. Every stage starts from the optimum of the one before, so the residual network
  * never has a negative cycle, and a part that is balanced already costs no search.
@@ -23,7 +23,7 @@ export function solve(problem: FlowProblem): void {
   balancer.balance(NONE);
 }
 
-/** Passes seats from broker to broker while that lowers the cost. */
+/** Passes positions from broker to broker while that lowers the cost. */
 class Balancer {
   readonly #network: Network;
   readonly #potentials: Potentials;
@@ -48,7 +48,7 @@ class Balancer {
     this.#network.alone = r;
     if (r !== NONE) this.#network.open(r);
     for (const b of this.#brokers) broker.set(b, 0, 0);
-    for (const b of this.#brokers) this.#price(b);
+    for (const b of this.#brokers) this.#updateCosts(b);
     // Each guess that moves nothing makes the next one rarer.
     for (let misses = 0, pause = 0; !this.#isOptimal();) {
       if (pause-- <= 0) {
@@ -67,7 +67,7 @@ class Balancer {
   }
 
   /**
-   * Measures distances from the true cost of giving a seat up. This finds a path that pays if there is one,
+   * Measures distances from the true cost of giving a position up. This finds a path that pays if there is one,
    * but only from the fullest brokers.
    */
   #startAtCosts(): void {
@@ -77,7 +77,7 @@ class Balancer {
   }
 
   /**
-   * Guesses the final potentials, so that one phase moves many seats. Brokers that reach each other share a
+   * Guesses the final potentials, so that one phase moves many positions. Brokers that reach each other share a
    * level, and will end near their mean. All that are fuller start at that mean, and give alike.
    */
   #startAtLevels(): void {
@@ -102,7 +102,7 @@ class Balancer {
   #augment(): number {
     this.#potentials.compute();
     this.#paths.beginPhase();
-    for (const b of this.#brokers) this.#price(b);
+    for (const b of this.#brokers) this.#updateCosts(b);
     const { minor } = this.#potentials.broker;
     const { totalUnit, cellUnit } = this.#network.problem;
     let moved = 0;
@@ -112,7 +112,7 @@ class Balancer {
         const best = this.#cheapest(this.#take, brokers);
         return best !== NONE && this.#pays(giver, best) ? best : NONE;
       };
-      // A broker that gave beyond its level would only have to take the seats back.
+      // A broker that gave beyond its level would only have to take the positions back.
       const isSpent =
         this.#give.compare(giver, this.#network.alone === NONE ? 0 : cellUnit / 2, totalUnit / 2) > 0;
       if (isSpent || choose(open) === NONE) break;
@@ -124,14 +124,14 @@ class Balancer {
         open = open.filter((b) => b !== giver && !this.#paths.isReached(b));
         continue;
       }
-      this.#price(giver);
-      this.#price(taker);
+      this.#updateCosts(giver);
+      this.#updateCosts(taker);
       moved++;
     }
     return moved;
   }
 
-  #price(b: number): void {
+  #updateCosts(b: number): void {
     const { problem, alone, count, total } = this.#network;
     const major = this.#potentials.broker.major[b]!;
     const minor = this.#potentials.broker.minor[b]!;

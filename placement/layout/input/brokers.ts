@@ -30,7 +30,7 @@ export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 2
  */
 export class Brokers {
   readonly rows: readonly Broker[];
-  /** The index after the last broker. It has the seats that no broker takes, and an entry in every array. */
+  /** The index after the last broker. It has the positions that no broker takes, and an entry in every array. */
   readonly nowhere: number;
   readonly weight: Int32Array;
   readonly cap: Int32Array;

@@ -7,7 +7,6 @@ import {
   type Move,
   type Reports,
   type PlacementSnapshot,
-  type WaitingRow,
 } from '../../model/index.ts';
 import { Brokers, RANK } from './brokers.ts';
 import { Failures } from './failures.ts';
@@ -42,7 +41,10 @@ export interface LayoutLocks {
   readonly pins?: ReadonlyMap<string, Pin>;
 }
 
-/** The start of a layout: a snapshot in indices, with its moves in flight counted as finished. */
+/**
+ * The start of a layout: a snapshot in indices, with its moves in flight counted as finished. A rule never writes to the
+ * input that it is given. If it changes the start, it returns another input, made by `with` or `draft`.
+ */
 export class LayoutInput {
   readonly snapshot: PlacementSnapshot;
   readonly brokers: Brokers;
@@ -55,7 +57,7 @@ export class LayoutInput {
   /** By shard; NONE unless it is LED. */
   readonly leader: Int32Array;
   readonly copies: Sets;
-  /** By seat of `copies`: 1 if the copy is out of sync, and no move waits for it. */
+  /** By position of `copies`: 1 if the copy is out of sync, and no move waits for it. */
   readonly behind: Uint8Array;
   /** Seats of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
   readonly stale = new Set<number>();
@@ -63,10 +65,10 @@ export class LayoutInput {
   readonly moves = new Map<number, Move>();
   /** By LEADERLESS shard: the brokers that may take over at once. */
   readonly successors = new Map<number, readonly number[]>();
-  /** By shard: the broker that is to get its leadership back. */
-  readonly homes = new Map<number, number>();
+  /** By shard: its `home`, the broker that is to get its leadership back. */
+  readonly preferredLeaders = new Map<number, number>();
   /** New shards that fit only after other copies have moved. The layout makes capacity free, and the next places them. */
-  readonly reserved = new Set<number>();
+  readonly reserved: ReadonlySet<number> = new Set();
   /** By broker: 1 if it serves and was heard within its lease. */
   readonly heard: Uint8Array;
   /** By broker: 1 if it registered less than `moveStallMs` ago and still has copies out of sync. */
@@ -75,18 +77,18 @@ export class LayoutInput {
   readonly awaited: Uint8Array;
   /** By broker: the copies that its cap allows right now, before any leaves. */
   readonly free: Int32Array;
-  /** Full brokers that are above their ceiling of no resource, so no copy would leave them by itself. */
-  readonly packed = new Set<number>();
+  /** Brokers that are full but hold no more than their share of any resource, so no copy would leave them by itself. */
+  readonly fullAtShare: ReadonlySet<number> = new Set();
   /** Whether a leadership may only stay, or go where its aim says. */
   readonly keepsLeaders: boolean;
   /** By shard. Empty if no shard has a pin. */
   readonly pins: readonly (Pin | undefined)[];
-  readonly waiting: WaitingRow[] = [];
-  readonly unplaceable: WaitingRow[] = [];
+  /** When time alone outdates this input, cluster time in ms. */
   expiresAtMs = Infinity;
-  resting: readonly number[] = [];
-  sparesCopies: LayoutHeader['sparesCopies'];
-  readonly #hash: Int32Array;
+  /** The brokers whose leaderships are away for a time. `rules/absence.ts` decides this and the next. */
+  readonly absent: readonly number[] = [];
+  readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
+  private readonly shardHash: Int32Array;
 
   constructor(
     snapshot: PlacementSnapshot,
@@ -107,7 +109,7 @@ export class LayoutInput {
     this.behind = new Uint8Array(this.copies.broker.length);
     this.state = new Uint8Array(shards.count);
     this.leader = new Int32Array(shards.count).fill(NONE);
-    this.#hash = new Int32Array(shards.count);
+    this.shardHash = new Int32Array(shards.count);
     this.heard = brokers.serving.map((serves, b) => Number(serves === 1 && !unheard.has(brokers.id(b))));
     this.catchingUp = new Uint8Array(this.heard.length);
     this.free = brokers.cap.slice();
@@ -117,13 +119,29 @@ export class LayoutInput {
         this.#read(s, row, unconfirmed.size > 0 ? unconfirmed.get(row.shard) : undefined);
     });
     this.free = this.free.map((free) => Math.max(0, free));
-    this.expireAt(this.failures.untilMs);
-    if (keepsLeaders) this.expireAt(snapshot.layout?.expiresAtMs ?? Infinity);
+    this.#expireAt(this.failures.untilMs);
+    if (keepsLeaders) this.#expireAt(snapshot.layout?.expiresAtMs ?? Infinity);
     this.awaited = Uint8Array.from(this.copies.tally(brokers.counts()), (count, b) => {
       const dueMs =
         count > 0 && brokers.serving[b] === 0 ? lostAtMs(brokers.rows[b]!, snapshot.policy) : -Infinity;
-      if (dueMs > snapshot.nowMs) this.expireAt(dueMs);
+      if (dueMs > snapshot.nowMs) this.#expireAt(dueMs);
       return Number(dueMs > snapshot.nowMs);
+    });
+  }
+
+  /** Returns an input that differs in the given fields, and shares the others. */
+  with(changes: Partial<LayoutInput>): LayoutInput {
+    return Object.assign(Object.create(LayoutInput.prototype) as LayoutInput, this, changes);
+  }
+
+  /** Returns an input with its own `state`, `copies`, `successors` and `free`, for the caller to fill in. */
+  draft(): LayoutInput {
+    const { state, copies, successors, free } = this;
+    return this.with({
+      state: state.slice(),
+      copies: copies.clone(),
+      successors: new Map(successors),
+      free: free.slice(),
     });
   }
 
@@ -152,7 +170,7 @@ export class LayoutInput {
     const { closed } = this.pool(s);
     return closed.length === 0
       ? closed
-      : closed.filter((b) => this.copies.has(s, b) && !this.stale.has(this.copies.seatOf(s, b)));
+      : closed.filter((b) => this.copies.has(s, b) && !this.stale.has(this.copies.positionOf(s, b)));
   }
 
   /** The copies that a shard can have: its replication factor, or fewer if there are fewer live brokers. */
@@ -171,15 +189,11 @@ export class LayoutInput {
 
   /** The rendezvous score of a shard on a broker, unsigned 32 bits. */
   score(s: number, b: number): number {
-    return scoreOf((this.#hash[s] ||= hashText(this.shards.key(s))), this.brokers.hash[b]!);
+    return scoreOf((this.shardHash[s] ||= hashText(this.shards.key(s))), this.brokers.hash[b]!);
   }
 
-  expireAt(ms: number): void {
+  #expireAt(ms: number): void {
     this.expiresAtMs = Math.min(this.expiresAtMs, ms);
-  }
-
-  list(as: 'waiting' | 'unplaceable', s: number, reason: string, detail: string): void {
-    this[as].push({ shard: this.shards.key(s), reason, detail });
   }
 
   #read(s: number, row: Assignment, served: string | undefined): void {
@@ -198,12 +212,12 @@ export class LayoutInput {
       const b = id === row.leader ? leader : brokers.indexOf(id);
       this.free[b]!--;
       if (id === leaves) continue;
-      const seat = this.copies.add(s, b);
-      if (durable && !row.inSync.includes(id) && id !== move?.to) this.#noteBehind(seat, b);
+      const position = this.copies.add(s, b);
+      if (durable && !row.inSync.includes(id) && id !== move?.to) this.#noteBehind(position, b);
     }
     if (this.copies.size(s) > replicationFactor) this.#noteStale(s, replicationFactor);
     if (move !== null) this.moves.set(s, move);
-    if (row.home !== undefined) this.homes.set(s, brokers.indexOf(row.home));
+    if (row.home !== undefined) this.preferredLeaders.set(s, brokers.indexOf(row.home));
     if (row.failures !== undefined) this.failures.add(s, row);
     if (isLed) {
       this.state[s] = LED;
@@ -220,19 +234,19 @@ export class LayoutInput {
     const crowding = (b: number): number => live.filter((other) => zone[other] === zone[b]).length;
     const behind = live
       .toSorted((a, b) => crowding(b) - crowding(a))
-      .map((b) => this.copies.seatOf(s, b))
-      .filter((seat) => this.behind[seat] === 1);
-    for (const seat of behind.slice(0, Math.max(0, live.length - factor))) this.stale.add(seat);
+      .map((b) => this.copies.positionOf(s, b))
+      .filter((position) => this.behind[position] === 1);
+    for (const position of behind.slice(0, Math.max(0, live.length - factor))) this.stale.add(position);
   }
 
-  #noteBehind(seat: number, b: number): void {
+  #noteBehind(position: number, b: number): void {
     const { registeredAtMs } = this.brokers.rows[b]!;
     const untilMs = registeredAtMs + this.snapshot.policy.moveStallMs;
-    this.behind[seat] = 1;
+    this.behind[position] = 1;
     // 0 means that a cluster file gives no time.
     if (this.brokers.live[b] === 0 || registeredAtMs === 0 || untilMs <= this.snapshot.nowMs) return;
     this.catchingUp[b] = 1;
-    this.expireAt(untilMs);
+    this.#expireAt(untilMs);
   }
 
   /** The in-sync copies that may be promoted: those of the lowest rank. */

@@ -1,13 +1,13 @@
-/** Stands for "no broker", "no shard" or "no seat". Real indices are 0 or more. */
+/** Stands for "no broker", "no shard" or "no position". Real indices are 0 or more. */
 export const NONE = -1;
 
-/** A short list of brokers for every shard, in one flat array. A position in that array is a *seat*. */
+/** A short list of brokers for every shard, in one flat array. A position in that array is a *position*. */
 export class Sets {
-  /** By shard: its first seat. One more entry marks the end. */
+  /** By shard: its first position. One more entry marks the end. */
   readonly first: Int32Array;
-  /** By shard: the seat after the last one in use. */
+  /** By shard: the position after the last one in use. */
   readonly end: Int32Array;
-  /** By seat. */
+  /** By position. */
   readonly broker: Int32Array;
 
   /** Makes empty lists. Shard `s` has space for `first[s + 1] - first[s]` brokers. */
@@ -17,26 +17,35 @@ export class Sets {
     this.broker = new Int32Array(first.at(-1)!);
   }
 
+  clone(): Sets {
+    const sets = new Sets(this.first);
+    sets.broker.set(this.broker);
+    sets.end.set(this.end);
+    return sets;
+  }
+
   size(s: number): number {
     return this.end[s]! - this.first[s]!;
   }
 
-  seatOf(s: number, b: number): number {
-    for (let seat = this.first[s]!; seat < this.end[s]!; seat++) if (this.broker[seat] === b) return seat;
+  positionOf(s: number, b: number): number {
+    for (let position = this.first[s]!; position < this.end[s]!; position++)
+      if (this.broker[position] === b) return position;
     return NONE;
   }
 
   has(s: number, b: number): boolean {
-    return this.seatOf(s, b) !== NONE;
+    return this.positionOf(s, b) !== NONE;
   }
 
   of(s: number): number[] {
     const list = [];
-    for (let seat = this.first[s]!; seat < this.end[s]!; seat++) list.push(this.broker[seat]!);
+    for (let position = this.first[s]!; position < this.end[s]!; position++)
+      list.push(this.broker[position]!);
     return list;
   }
 
-  /** Returns the new seat. */
+  /** Returns the new position. */
   add(s: number, b: number): number {
     this.broker[this.end[s]!] = b;
     return this.end[s]!++;
@@ -50,15 +59,16 @@ export class Sets {
   /** How many brokers of the shard's list the other list lacks. */
   beyond(s: number, other: Sets): number {
     let count = 0;
-    for (let seat = this.first[s]!; seat < this.end[s]!; seat++)
-      if (!other.has(s, this.broker[seat]!)) count++;
+    for (let position = this.first[s]!; position < this.end[s]!; position++)
+      if (!other.has(s, this.broker[position]!)) count++;
     return count;
   }
 
-  /** Adds the seats of the shards `from` to `to - 1` to the counts by broker. */
+  /** Adds the positions of the shards `from` to `to - 1` to the counts by broker. */
   tally(counts: Int32Array, from = 0, to = this.end.length): Int32Array {
     for (let s = from; s < to; s++) {
-      for (let seat = this.first[s]!; seat < this.end[s]!; seat++) counts[this.broker[seat]!]!++;
+      for (let position = this.first[s]!; position < this.end[s]!; position++)
+        counts[this.broker[position]!]!++;
     }
     return counts;
   }

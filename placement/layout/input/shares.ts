@@ -10,7 +10,7 @@ export interface Shares {
   /** The share before rounding. */
   readonly exact: Float64Array;
   /** Only for leaders of several ranks, or beside pins: what each leadership above the ceiling costs, on top of the squared distance. */
-  readonly toll?: Int32Array;
+  readonly rankPenalty?: Int32Array;
 }
 
 /** One broker in `waterFill`. */
@@ -46,7 +46,8 @@ export function waterFill(total: number, vessels: readonly Vessel[]): Float64Arr
 /** Rounds shares down and up. A count within `tolerance` percent of its share is between the two as well. */
 export function rounded(parts: Float64Array, tolerance = 0): Shares {
   const exact = parts.map((part) => (Math.abs(part - Math.round(part)) < EPSILON ? Math.round(part) : part));
-  const [floor, ceiling] = [new Int32Array(exact.length), new Int32Array(exact.length)];
+  const floor = new Int32Array(exact.length);
+  const ceiling = new Int32Array(exact.length);
   exact.forEach((part, b) => {
     const slack = (part * tolerance) / 100;
     floor[b] = Math.min(Math.floor(part), Math.ceil(part - slack));
@@ -81,8 +82,12 @@ export function beside(closed: readonly number[], usual: Shares, rest: Shares): 
     [...values].reduce((all, n) => all + n, 0) - closed.reduce((all, b) => all + values[b]!, 0);
   const count = Math.round(sum(rest.exact));
   const kept = sum(usual.floor) <= count && count <= sum(usual.ceiling) ? usual : rest;
-  const [floor, ceiling] = [kept.floor.slice(), kept.ceiling.slice()];
-  for (const b of closed) [floor[b], ceiling[b]] = [0, NO_CAP];
+  const floor = kept.floor.slice();
+  const ceiling = kept.ceiling.slice();
+  for (const b of closed) {
+    floor[b] = 0;
+    ceiling[b] = NO_CAP;
+  }
   return { floor, ceiling, exact: rest.exact };
 }
 

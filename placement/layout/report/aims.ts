@@ -1,4 +1,4 @@
-import type { Reason } from '../../model/index.ts';
+import type { AimRow, Reason } from '../../model/index.ts';
 import { RANK } from '../input/brokers.ts';
 import { EMPTY, IDLE, LED, type LayoutInput } from '../input/input.ts';
 import type { FinalPlaces } from './figures.ts';
@@ -6,8 +6,24 @@ import type { Places } from '../rules/objective.ts';
 import { levelPromotions } from '../rules/promotions.ts';
 import { NONE } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
-import type { ShardAim } from '../types.ts';
 import { Spread } from '../rules/zones.ts';
+
+/**
+ * Where one shard should be, if that differs from its row after the move in flight. The leader is the first of
+ * `replicas`. Without any move, the reason is `failover` or `new`.
+ */
+export interface ShardAim extends AimRow {
+  /**
+   * The broker that takes over from a lost leader, once that leader's lease is over; else `null`. It differs
+   * from `leader` if the shard moves on afterwards.
+   */
+  readonly promote: string | null;
+  /**
+   * The first copies of a new shard, the leader first; else `null`. They differ from `replicas` only if a
+   * broker that should have a copy is still full.
+   */
+  readonly place: readonly string[] | null;
+}
 
 /**
  * By shard: its leader before any move starts. If the final leader of a leaderless shard cannot take over at
@@ -21,7 +37,7 @@ export function firstLeaders(cluster: LayoutInput, { leader, copies }: Places): 
   const choices = new Map<number, readonly number[]>();
   for (const [s, able] of successors) {
     if (first[s] !== NONE) continue;
-    // An ephemeral shard could go to any broker, but a copy there might be in vain.
+    // An ephemeral shard could go to any broker, but a copy there might be wasted.
     const holders = able.filter((b) => cluster.copies.has(s, b) || copies.has(s, b));
     choices.set(s, holders.length > 0 ? holders : able);
   }
@@ -77,9 +93,13 @@ function movedForTotals(
       if (leader[s] !== firstLeader[s]) moved.push(s);
     }
     for (const s of moved) {
-      const [from, to] = [firstLeader[s]!, leader[s]!];
+      const from = firstLeader[s]!;
+      const to = leader[s]!;
       if (led[from]! <= ceiling[from]! && led[to]! >= floor[to]!) found.add(s);
-      else [led[from], led[to]] = [led[from]! - 1, led[to]! + 1];
+      else {
+        led[from]!--;
+        led[to]!++;
+      }
     }
   });
   return found;
@@ -91,7 +111,8 @@ function reasonOf(
   { leader, firstLeader, copies }: FinalPlaces,
   s: number,
 ): Reason {
-  const [brokers, today] = [cluster.pool(s), cluster.copies];
+  const brokers = cluster.pool(s);
+  const today = cluster.copies;
   const leaving = today.of(s).filter((b) => !copies.has(s, b));
   const handsOver = leader[s] !== firstLeader[s];
   const givers = handsOver ? [...leaving, firstLeader[s]!] : leaving;

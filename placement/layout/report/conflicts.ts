@@ -10,6 +10,7 @@ import type { LayoutInput } from '../input/input.ts';
 import { EPSILON, rounded, type Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
 import { copyParts, zoneRule, type ZoneRule } from '../rules/zones.ts';
+import type { WaitList } from '../rules/admission.ts';
 import type { Places } from '../rules/objective.ts';
 import { NONE } from '../input/sets.ts';
 
@@ -32,7 +33,7 @@ export function conflictsOf({ pools, shards }: LayoutInput, { zones }: Targets):
 }
 
 /** Ends a sentence that states `own` with the figure that it replaces, unless the two are the same. */
-export function insteadOf(own: string | undefined, usual: string | undefined): string {
+function insteadOf(own: string | undefined, usual: string | undefined): string {
   return own === usual ? '' : ` instead of ${usual}`;
 }
 
@@ -47,11 +48,13 @@ function conflictsOfRule(brokers: Brokers, rule: ZoneRule, sizes: readonly numbe
   const overAll = (count: (shards: number) => number): number => sizes.reduce((sum, n) => sum + count(n), 0);
   const range = (parts: Float64Array): string => {
     const live = brokers.liveList.map((b) => parts[b]!);
-    const [low, high] = [Math.min(...live), Math.max(...live)];
+    const low = Math.min(...live);
+    const high = Math.max(...live);
     return [...new Set([overAll((n) => floor(low * n)), overAll((n) => ceiling(high * n))])].join(' to ');
   };
   return shared.flatMap((members) => {
-    const [part, bound] = [sumOver(members, level), sumOver(members, spread)];
+    const part = sumOver(members, level);
+    const bound = sumOver(members, spread);
     // Compare whole copies: rounding alone does not make a conflict.
     const clashes = sizes.some((n) => floor(part * n) > ceiling(bound * n));
     if (!clashes && ceiling(sumOver(members, own)) <= wanted) return [];
@@ -82,15 +85,19 @@ function sumOver(brokers: readonly number[], values: ArrayLike<number>): number 
 }
 
 function fraction(a: number, b: number): string {
-  let [x, y] = [a, b];
-  while (y > 0) [x, y] = [y, x % y];
-  return `${a / x}/${b / x}`;
+  const gcd = (x: number, y: number): number => (y === 0 ? x : gcd(y, x % y));
+  return `${a / gcd(a, b)}/${b / gcd(a, b)}`;
 }
 
-/** States what constraints, leader zones, caps and resting brokers cost once the layout is reached. */
-export function ruleConflictsOf(cluster: LayoutInput, targets: Targets, end: Places): RuleConflict[] {
-  const { brokers, shards, pools, waiting, unplaceable } = cluster;
-  const lackRoom = [...waiting, ...unplaceable].filter(({ reason }) => reason === 'no_room');
+/** States what constraints, leader zones, caps and absent brokers cost once the layout is reached. */
+export function ruleConflictsOf(
+  cluster: LayoutInput,
+  targets: Targets,
+  end: Places,
+  waits: WaitList,
+): RuleConflict[] {
+  const { brokers, shards, pools } = cluster;
+  const lackRoom = [...waits.waiting, ...waits.unplaceable].filter(({ reason }) => reason === 'no_room');
   const full = new Set(lackRoom.map(({ shard }) => splitShard(shard).resource));
   const rows: RuleConflict[] = [];
   const add = (row: Omit<RuleConflict, 'detail'>, details: readonly string[]): unknown =>
@@ -111,7 +118,7 @@ export function ruleConflictsOf(cluster: LayoutInput, targets: Targets, end: Pla
       `it keeps ${total[b]} copies, above its maxShards ${brokers.cap[b]}: ${why}`,
     ]);
   }
-  for (const b of cluster.resting) {
+  for (const b of cluster.absent) {
     add({ rule: 'resting', broker: brokers.id(b) }, [
       `its leaderships are away (${brokers.standing(b)}), and no copy is made to balance them`,
     ]);
@@ -120,7 +127,9 @@ export function ruleConflictsOf(cluster: LayoutInput, targets: Targets, end: Pla
 }
 
 function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull: boolean): string[] {
-  const [{ brokers }, pool, resource] = [cluster, cluster.pools[r]!, cluster.shards.resources[r]!];
+  const { brokers } = cluster;
+  const pool = cluster.pools[r]!;
+  const resource = cluster.shards.resources[r]!;
   const { shards, replicationFactor } = resource;
   const { factor, policy } = targets.zones[r]!;
   const possible = Math.min(replicationFactor, brokers.liveList.length);
@@ -140,12 +149,12 @@ function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull
     const parts = copyParts(among, zoneRule(among, policy, Math.min(possible, among.liveList.length)));
     return range(rounded(parts.map((part) => part * shards)), among.liveList);
   });
-  const price =
+  const cost =
     factor === 0 ? [] : [`each of these brokers should hold ${own} of its copies${insteadOf(own, level)}`];
   return [
     `its constraints allow ${pool.liveList.length} of ${brokers.liveList.length} live brokers`,
     ...clashes,
-    ...price,
+    ...cost,
   ];
 }
 

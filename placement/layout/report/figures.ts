@@ -1,15 +1,24 @@
-import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
+import { hasLevelLeaders, type Objective } from '../../model/index.ts';
+import { IDLE, type LayoutInput } from '../input/input.ts';
 import { fewestLeaderMoves } from '../rules/leaders.ts';
-import type { Places } from '../rules/objective.ts';
-import { NONE, type Sets } from '../input/sets.ts';
+import { copiesMade, leadersMoved, madeOf, type Places } from '../rules/objective.ts';
+import { NONE } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
-import type { ComputedLayout, Objective } from '../types.ts';
 
-type Figures = Pick<
-  ComputedLayout,
-  'leaderMoves' | 'minimumLeaderMoves' | 'copies' | 'copiesLowerBound' | 'minimumCopies'
->;
+/** What a layout costs, and what is proven about that. */
+export interface Figures {
+  /** Leaderships that move, including those in flight. Promotions and placements are not moves. */
+  readonly leaderMoves: number;
+  /** Copies still to start. The copies of new shards are empty and do not count. */
+  readonly copies: number;
+  /** The proven minimum of `leaderMoves`; `null` if a cap, a failure or a copy out of sync is in the way. */
+  readonly minimumLeaderMoves: number | null;
+  /** No layout that is as balanced as this one needs fewer copies. */
+  readonly copiesLowerBound: number;
+  /** `copies` if it reaches the lower bound, else `null`. */
+  readonly minimumCopies: number | null;
+}
 
 /** A finished layout in indices. */
 export interface FinalPlaces extends Places {
@@ -33,28 +42,13 @@ export function figuresOf(cluster: LayoutInput, targets: Targets, outcome: Final
   };
 }
 
-/** Part 8 of the objective. */
-export function leadersMoved({ state, leader: today, successors }: LayoutInput, { leader }: Places): number {
-  const stays = (b: number, s: number): boolean =>
-    b === today[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
-  return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
-}
-
-/** Part 9 of the objective. New and ephemeral shards have no data to copy. */
-export function copiesMade(cluster: LayoutInput, { leader, copies }: Places): number {
-  return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
-}
-
-function madeOf(cluster: LayoutInput, copies: Sets, s: number): number {
-  return cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : copies.beyond(s, cluster.copies);
-}
-
 /** Whether leaders end balanced by weight alone, and no obstacle has cost a move. */
 function isMinimal(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces, moved: number): boolean {
   const { live, liveList, weight, cap } = cluster.brokers;
   const { leader, firstLeader, objective } = outcome;
   if (
-    objective[1] + objective[2] + cluster.reserved.size > 0 ||
+    !hasLevelLeaders(objective) ||
+    cluster.reserved.size > 0 ||
     leader.some((b, s) => b !== NONE && cluster.pool(s).live[b] === 0)
   )
     return false;
@@ -67,11 +61,11 @@ function isMinimal(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces,
   if (moved > 0 && isTight && waitsForCapacity(cluster, outcome)) return false;
   const hasObstacles =
     cluster.keepsLeaders ||
-    cluster.sparesCopies !== undefined ||
-    cluster.resting.length + cluster.moves.size > 0 ||
+    cluster.skipBalancingCopies !== undefined ||
+    cluster.absent.length + cluster.moves.size > 0 ||
     cluster.failures.untilMs < Infinity ||
     isTight ||
-    cluster.behind.some((behind, seat) => behind === 1 && live[cluster.copies.broker[seat]!] === 1);
+    cluster.behind.some((behind, position) => behind === 1 && live[cluster.copies.broker[position]!] === 1);
   return moved === 0 || !hasObstacles || moved === fewestLeaderMoves(cluster, targets, firstLeader);
 }
 
@@ -91,9 +85,13 @@ function waitsForCapacity(cluster: LayoutInput, { leader, copies }: Places): boo
  */
 function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objective }: FinalPlaces): number {
   const { brokers, shards } = cluster;
-  const [before, after] = [brokers.counts(), brokers.counts()];
+  const before = brokers.counts();
+  const after = brokers.counts();
   const needed = ({ floor, ceiling }: Shares, from: number, to: number, squaresLeft: number): number => {
-    let [free, grown, below, above] = [0, 0, 0, 0];
+    let free = 0;
+    let grown = 0;
+    let below = 0;
+    let above = 0;
     for (let s = from; s < to; s++) {
       if (cluster.state[s] === IDLE) continue;
       if (cluster.isNew(s) || !shards.resource(s).durable) free += copies.size(s);
@@ -118,7 +116,12 @@ function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objectiv
   };
   let byResource = 0;
   for (const r of new Set(shards.resourceOf.filter((_, s) => madeOf(cluster, copies, s) > 0))) {
-    byResource += needed(targets.copies.shares[r]!, shards.first[r]!, shards.first[r + 1]!, objective[4]);
+    byResource += needed(
+      targets.copies.shares[r]!,
+      shards.first[r]!,
+      shards.first[r + 1]!,
+      objective.copiesPerResource,
+    );
   }
-  return Math.max(byResource, needed(targets.copies.totals, 0, shards.count, objective[6]));
+  return Math.max(byResource, needed(targets.copies.totals, 0, shards.count, objective.copyTotals));
 }

@@ -107,7 +107,8 @@ function whyLeftOut(pool: Brokers, b: number, isPresent: boolean): string {
 }
 
 function spreadOf(counts: Int32Array, among: readonly number[]): number {
-  let [least, most] = [Infinity, 0];
+  let least = Infinity;
+  let most = 0;
   for (const b of among) {
     least = Math.min(least, counts[b]!);
     most = Math.max(most, counts[b]!);
@@ -117,16 +118,19 @@ function spreadOf(counts: Int32Array, among: readonly number[]): number {
 
 /** Counts leaders and copies as the rows have them. */
 export function levelsOf(snapshot: PlacementSnapshot): Levels {
-  const [brokers, shards] = [new Brokers(snapshot.brokers), new Shards(snapshot)];
+  const brokers = new Brokers(snapshot.brokers);
+  const shards = new Shards(snapshot);
   const byId = (counts: Int32Array): Record<string, number> =>
     Object.fromEntries(brokers.rows.map(({ id }, b) => [id, counts[b]!]));
   const holders = new Set<string>();
   for (const { replicas } of snapshot.assignments) for (const id of replicas) holders.add(id);
   const balance = new Balance(snapshot.brokers, snapshot.policy, (id) => !holders.has(id));
-  const [allLed, allCopies] = [brokers.counts(), brokers.counts()];
+  const allLed = brokers.counts();
+  const allCopies = brokers.counts();
   let zones = Infinity;
   const leaders = shards.resourceKeys.map((key, r) => {
-    const [led, copies] = [brokers.counts(), brokers.counts()];
+    const led = brokers.counts();
+    const copies = brokers.counts();
     for (const row of shards.rows.slice(shards.first[r], shards.first[r + 1])) {
       if (row === undefined) continue;
       const set = row.replicas.map((id) => brokers.indexOf(id));

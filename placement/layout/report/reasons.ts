@@ -20,22 +20,22 @@ export const PLACED: Why = {
 /** By rule: what it says. */
 const RULES = {
   resource_share: PLACED.detail,
-  in_sync_copy: 'it has no leader (objective 1)',
-  draining_last_choice: 'it has no leader, and only draining brokers have all its records (objective 1)',
+  in_sync_copy: 'it has no leader (objective unmet)',
+  draining_last_choice: 'it has no leader, and only draining brokers have all its records (objective unmet)',
   last_choice:
-    'it has no leader, and only brokers that should get no leadership have all its records (objective 1)',
-  constraint: "a broker that breaks the resource's constraints gives it up (objective 1)",
-  leads_nothing: 'its leader should lead nothing for now (objective 2)',
-  leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective 2)',
+    'it has no leader, and only brokers that should get no leadership have all its records (objective unmet)',
+  constraint: "a broker that breaks the resource's constraints gives it up (objective unmet)",
+  leads_nothing: 'its leader should lead nothing for now (objective leadersPerResource)',
+  leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective leadersPerResource)',
   home: 'its leadership comes home to the broker that gave it away for a while',
-  drain: 'a draining broker gives everything up (objective 1)',
-  restore: 'it lacks a copy (objective 1)',
-  surplus: 'it has more copies than its replication factor (objective 1)',
-  resource: "the resource's leaders are uneven (objective 2)",
-  cluster: 'the totals of leaders are uneven (objective 3)',
-  zone: 'too many of its copies are in one zone (objective 4)',
-  copies: "the resource's copies are uneven (objective 5)",
-  copies_total: 'the totals of copies are uneven, or another move needs the place (objective 7)',
+  drain: 'a draining broker gives everything up (objective unmet)',
+  restore: 'it lacks a copy (objective unmet)',
+  surplus: 'it has more copies than its replication factor (objective unmet)',
+  resource: "the resource's leaders are uneven (objective leadersPerResource)",
+  cluster: 'the totals of leaders are uneven (objective leaderTotals)',
+  zone: 'too many of its copies are in one zone (objective zoneViolations)',
+  copies: "the resource's copies are uneven (objective copiesPerResource)",
+  copies_total: 'the totals of copies are uneven, or another move needs the place (objective copyTotals)',
   operator: 'an operator asked for it',
   shutdown: 'its leader is stopping',
 };
@@ -60,8 +60,8 @@ type Counts = Readonly<Record<MoveRole, Int32Array>>;
 /** Returns the reasons for a snapshot. It reads all rows. */
 export function reasons(snapshot: PlacementSnapshot, late: ReadonlySet<string> = new Set()): Reasons {
   const cluster = new LayoutInput(snapshot, { unheard: new Set(), unconfirmed: new Map(), late });
-  admit(cluster);
-  return new Reasons(cluster, targetsOf(cluster));
+  const { admitted } = admit(cluster);
+  return new Reasons(admitted, targetsOf(admitted));
 }
 
 /** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
@@ -96,7 +96,7 @@ export class Reasons {
     const isOwnRule = reason !== 'new' && reason !== 'failover' && reason !== 'balance' && reason !== 'level';
     const handsOver = role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
     const byRank = ranks[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
-    const isHome = handsOver && this.#cluster.homes.get(s) === to;
+    const isHome = handsOver && this.#cluster.preferredLeaders.get(s) === to;
     const rule = isHome
       ? 'home'
       : handsOver && ranks[to]! < ranks[from]!
@@ -156,7 +156,7 @@ export class Reasons {
         : `not in leader zone ${brokers.zoneName(brokers.leading[0]!)}`;
     if (copies.has(s, b) && role === 'follower') return 'has a copy';
     if (failures.bars(s, b) || failures.shuns(b)) return 'moves to it failed';
-    if (copies.has(s, b)) return behind[copies.seatOf(s, b)] === 1 ? 'out_of_sync' : null;
+    if (copies.has(s, b)) return behind[copies.positionOf(s, b)] === 1 ? 'out_of_sync' : null;
     if (free[b] === 0) return `at maxShards ${brokers.cap[b]}`;
     const limit = this.#targets.zones[shards.resourceOf[s]!]!.limit[brokers.groupOf[b]!]!;
     const inZone = copies.of(s).filter((other) => other !== from && brokers.zone[other] === brokers.zone[b]);
@@ -175,7 +175,8 @@ export class Reasons {
     if (!this.#byResource.has(r)) this.#byResource.set(r, this.#count(first[r]!, first[r + 1]!));
     const counts = this.#byResource.get(r)![role];
     const target = role === 'leader' ? this.#targets.leaders : this.#targets.copies;
-    const [shares, totals] = [target.shares[r]!, target.totals];
+    const shares = target.shares[r]!;
+    const totals = target.totals;
     const pool = this.#cluster.pool(s);
     const text = (b: number): string => {
       const has = `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]}`;

@@ -1,17 +1,23 @@
 import type { UnspreadRow } from '../../model/index.ts';
 import { RANK, type Brokers } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
+import type { WaitList } from '../rules/admission.ts';
 import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { spanOf, Spread } from '../rules/zones.ts';
 
 /**
  * Lists what even the finished layout leaves undone. Drains and restores without a destination are added to
- * the cluster's `waiting`.
+ * `waits`.
  *
  * @returns The shards that break a zone rule.
  */
-export function listUnmet(cluster: LayoutInput, targets: Targets, places: Places): UnspreadRow[] {
+export function listUnmet(
+  cluster: LayoutInput,
+  targets: Targets,
+  places: Places,
+  waits: WaitList,
+): UnspreadRow[] {
   const { shards, awaited } = cluster;
   const { copies } = places;
   const total = copies.tally(cluster.brokers.counts());
@@ -29,12 +35,8 @@ export function listUnmet(cluster: LayoutInput, targets: Targets, places: Places
       short.push(s);
       missing += rule.factor - spread.live;
     } else if (brokers.rank[leader] === RANK.barred) {
-      cluster.list(
-        'waiting',
-        s,
-        'no_destination',
-        `${named(brokers, [leader])} should hand it over, but no broker that takes leaderships has a copy in sync`,
-      );
+      const detail = `${named(brokers, [leader])} should hand it over, but no broker that takes leaderships has a copy in sync`;
+      waits.add('waiting', s, 'no_destination', detail);
     }
     if (spread.violations(rule) === 0) continue;
     const excess = (b: number): number =>
@@ -60,17 +62,24 @@ export function listUnmet(cluster: LayoutInput, targets: Targets, places: Places
       detail: details.join('; ') || 'a copy must still move to a missing zone',
     });
   }
-  for (const s of short) listShort(cluster, s, { set: copies.of(s), leader: places.leader[s]!, missing });
+  for (const s of short) {
+    const { reason, detail } = whyShort(cluster, s, places, missing);
+    waits.add('waiting', s, reason, detail);
+  }
   return unspread;
 }
 
-function listShort(
+/** Why a shard ends with too few copies on live brokers. */
+function whyShort(
   cluster: LayoutInput,
   s: number,
-  end: { set: number[]; leader: number; missing: number },
-): void {
-  const { set, leader, missing } = end;
-  const [brokers, { failures }] = [cluster.pool(s), cluster];
+  places: Places,
+  missing: number,
+): { reason: string; detail: string } {
+  const set = places.copies.of(s);
+  const leader = places.leader[s]!;
+  const brokers = cluster.pool(s);
+  const { failures } = cluster;
   const stuck = set.filter((b) => brokers.live[b] === 0);
   const need =
     stuck.length > 0
@@ -79,33 +88,29 @@ function listShort(
   const closed = brokers.closed.filter((b) => !set.includes(b));
   const others = brokers.open.filter((b) => !set.includes(b));
   const failed = others.filter((b) => failures.bars(s, b) || failures.shuns(b)).map((b) => brokers.id(b));
-  const wait = (reason: string, why: string): void =>
-    cluster.list('waiting', s, reason, `${need}, but ${why}`);
+  const but = (reason: string, why: string): ReturnType<typeof whyShort> => ({
+    reason,
+    detail: `${need}, but ${why}`,
+  });
   const behind = set.filter(
-    (b) => brokers.live[b] === 1 && cluster.behind[cluster.copies.seatOf(s, b)] === 1,
+    (b) => brokers.live[b] === 1 && cluster.behind[cluster.copies.positionOf(s, b)] === 1,
   );
-  if (brokers.live[leader] === 0 && behind.length > 0)
-    wait(
-      'no_destination',
-      `no broker can lead it; live but out of sync: ${behind.map((b) => brokers.id(b)).join(', ')}`,
-    );
-  else if (others.length === 0 && closed.length > 0)
-    wait('no_destination', `nothing new is put on ${named(brokers, closed)}`);
-  else if (others.length === 0)
-    wait(
-      'no_destination',
-      `no live broker ${brokers.excluded.length > 0 ? 'that meets its constraints ' : ''}is outside its set`,
-    );
-  else if (failed.length > 0)
-    wait(
-      'destination_failed',
-      `moves to ${failed.join(', ')} failed; a broker is tried again once it registers again or an hour has passed`,
-    );
-  else
-    wait(
-      'no_room',
-      `the brokers outside its set are full: ${others.map((b) => atCap(cluster, b)).join(', ')}; capacity for ${missing} ${missing === 1 ? 'copy' : 'copies'} is missing`,
-    );
+  if (brokers.live[leader] === 0 && behind.length > 0) {
+    const ids = behind.map((b) => brokers.id(b)).join(', ');
+    return but('no_destination', `no broker can lead it; live but out of sync: ${ids}`);
+  }
+  if (others.length === 0) {
+    if (closed.length > 0) return but('no_destination', `nothing new is put on ${named(brokers, closed)}`);
+    const matching = brokers.excluded.length > 0 ? 'that meets its constraints ' : '';
+    return but('no_destination', `no live broker ${matching}is outside its set`);
+  }
+  if (failed.length > 0) {
+    const retry = 'a broker is tried again once it registers again or an hour has passed';
+    return but('destination_failed', `moves to ${failed.join(', ')} failed; ${retry}`);
+  }
+  const full = others.map((b) => atCap(cluster, b)).join(', ');
+  const lack = `capacity for ${missing} ${missing === 1 ? 'copy' : 'copies'} is missing`;
+  return but('no_room', `the brokers outside its set are full: ${full}; ${lack}`);
 }
 
 function named(brokers: Brokers, list: readonly number[]): string {

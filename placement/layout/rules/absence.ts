@@ -1,68 +1,76 @@
-import { lendsLeaderships, type PlacementSnapshot } from '../../model/index.ts';
+// A broker that is away for a time, as in maintenance, hands its leaderships to copies that exist, and gets them back.
+// Example: b1 leads 4 of 12 shards, whose other copies are all on b2. While b1 is away, b2 leads 8 and b3 leads 4.
+// Leading 6 each would take two copies to b3, and those would be wasted once b1 is back.
+import {
+  isTemporarilyAbsent,
+  type AimRow,
+  type Objective,
+  type PlacementSnapshot,
+} from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { chooseLeaders } from './leaders.ts';
-import { compareObjectives, objectiveOf } from './objective.ts';
+import { compareObjectives, leaderParts, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
-import type { ComputedLayout } from '../types.ts';
 
-type LayOut = (snapshot: PlacementSnapshot) => ComputedLayout;
-
-/**
- * The brokers whose leaderships are away for a while. A copy that makes up for them would be in vain once they are
- * back. Under leader zones any absence counts: the rest of the zone would copy all that the broker led.
- */
-function restingBrokers(cluster: LayoutInput): number[] {
+/** Under leader zones any absence counts: the other brokers of the zone would copy all that the broker led. */
+function absentBrokers(cluster: LayoutInput): number[] {
   const { brokers, snapshot, catchingUp, awaited, copies } = cluster;
-  const [homes, zones] = [new Set(cluster.homes.values()), leaderZonesOf(cluster)];
-  const resting = [...brokers.rows.keys()].filter((b) => {
+  const preferredLeaders = new Set(cluster.preferredLeaders.values());
+  const zones = leaderZonesOf(cluster);
+  const absent = [...brokers.rows.keys()].filter((b) => {
     const row = brokers.rows[b]!;
     if (row.drain || (brokers.live[b] === 0 && awaited[b] === 0)) return false;
-    if (lendsLeaderships(row) || row.shutdown !== undefined) return true;
-    if (catchingUp[b] === 1) return homes.has(b) || snapshot.layout?.sparesCopies !== undefined;
-    return awaited[b] === 1 && (homes.has(b) || zones.has(row.zone));
+    if (isTemporarilyAbsent(row) || row.shutdown !== undefined) return true;
+    if (catchingUp[b] === 1) return preferredLeaders.has(b) || snapshot.layout?.sparesCopies !== undefined;
+    return awaited[b] === 1 && (preferredLeaders.has(b) || zones.has(row.zone));
   });
-  if (resting.length === 0) return resting;
+  if (absent.length === 0) return absent;
   const counts = copies.tally(brokers.counts());
-  return resting.filter((b) => counts[b]! > 0);
+  return absent.filter((b) => counts[b]! > 0);
 }
 
-/** Sets `cluster.sparesCopies`. Leaderships come home without copies if that ends as level, even if more of them move. */
-export function spareCopies(cluster: LayoutInput, targets: Targets, layOut: LayOut): void {
-  const { layout, assignments } = cluster.snapshot;
-  const last = cluster.homes.size > 0 ? 'resting' : layout?.sparesCopies;
-  cluster.resting = restingBrokers(cluster);
-  if (cluster.keepsLeaders) {
-    cluster.sparesCopies = layout?.sparesCopies;
-  } else if (cluster.resting.length > 0) {
-    if (!copiesAnyway(cluster, targets, layOut)) cluster.sparesCopies = 'resting';
-  } else if (
-    last === 'resting' ||
-    (last === 'returning' && assignments.some(({ aim }) => aim !== undefined))
-  ) {
-    const balance = (): number[] => {
-      const leader = chooseLeaders(cluster, targets, () => 0);
-      return objectiveOf(cluster, targets, { leader, copies: cluster.copies }).slice(0, 3);
-    };
-    const withCopies = balance();
-    cluster.sparesCopies = 'returning';
-    if (compareObjectives(balance(), withCopies) > 0) cluster.sparesCopies = undefined;
-  }
+/** Returns the input with its absent brokers, and with the decision whether to skip copies for balance. */
+export function withAbsence(input: LayoutInput, targets: Targets): LayoutInput {
+  const { layout, assignments } = input.snapshot;
+  const absent = absentBrokers(input);
+  if (input.keepsLeaders) return input.with({ absent, skipBalancingCopies: layout?.sparesCopies });
+  if (absent.length > 0) return input.with({ absent, skipBalancingCopies: 'resting' });
+  const last = input.preferredLeaders.size > 0 ? 'resting' : layout?.sparesCopies;
+  const isReturning =
+    last === 'resting' || (last === 'returning' && assignments.some(({ aim }) => aim !== undefined));
+  if (!isReturning) return input;
+  // Leaderships return without copies if that ends as level, even if more of them move.
+  const balanceOf = (cluster: LayoutInput): number[] => {
+    const leader = chooseLeaders(cluster, targets, () => 0);
+    return leaderParts(objectiveOf(cluster, targets, { leader, copies: cluster.copies }));
+  };
+  const returning = input.with({ skipBalancingCopies: 'returning' });
+  return compareObjectives(balanceOf(returning), balanceOf(input)) > 0 ? input : returning;
 }
 
-/** Whether open brokers would get copies even if nobody rested, as after a join. Only a short rest holds those back. */
-function copiesAnyway(cluster: LayoutInput, targets: Targets, layOut: LayOut): boolean {
-  const { brokers, shards, snapshot, awaited, resting, copies } = cluster;
+/**
+ * The snapshot without the modes and disk reports that make brokers absent. If its layout makes copies, as after a
+ * join, they are not skipped. `null`: copies are level anyway, or the absence is short enough to wait for.
+ */
+export function snapshotWithoutAbsence(cluster: LayoutInput, today: Objective): PlacementSnapshot | null {
+  const { brokers, snapshot, awaited, absent } = cluster;
+  if (cluster.keepsLeaders || absent.length === 0) return null;
   const zones = leaderZonesOf(cluster);
   // Balance would take from a damped broker the copies that it has for its leader zone.
   const isShort = (b: number): boolean =>
-    !lendsLeaderships(brokers.rows[b]) || (brokers.takes[b] === 1 && zones.has(brokers.rows[b]!.zone));
-  if (awaited.includes(1) || resting.some(isShort)) return false;
-  const { 0: unmet, 3: spread, 4: perResource, 6: totals } = objectiveOf(cluster, targets, cluster);
-  if (zones.size + unmet + spread + perResource + totals === 0) return false;
-  const { aims } = layOut({
-    ...snapshot,
-    brokers: brokers.rows.map(({ maintenance: _maintenance, disk: _disk, damping: _damping, ...row }) => row),
-  });
+    !isTemporarilyAbsent(brokers.rows[b]) || (brokers.takes[b] === 1 && zones.has(brokers.rows[b]!.zone));
+  if (awaited.includes(1) || absent.some(isShort)) return null;
+  const { unmet, zoneViolations, copiesPerResource, copyTotals } = today;
+  if (zones.size + unmet + zoneViolations + copiesPerResource + copyTotals === 0) return null;
+  const present = brokers.rows.map(({ maintenance: _mode, disk: _disk, damping: _damping, ...row }) => row);
+  return { ...snapshot, brokers: present };
+}
+
+/** Whether the aims give an open broker a copy of a shard that is placed already. */
+export function makesCopies(
+  { brokers, shards, copies }: LayoutInput,
+  aims: readonly (AimRow & { place: unknown })[],
+): boolean {
   return aims.some(({ shard, place, replicas }) => {
     const gains = (b: number): boolean => brokers.takes[b] === 1 && !copies.has(shards.indexOf(shard), b);
     return place === null && replicas.some((id) => gains(brokers.indexOf(id)));

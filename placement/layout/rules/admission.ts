@@ -1,27 +1,49 @@
-import type { PlacementSnapshot } from '../../model/index.ts';
+// Decides which shards without a leader or a successor take part in a layout, and lists the others with a reason.
+// Example: three brokers have room for two more copies each. Of three new shards with three copies, two are admitted,
+// and the third is listed as `no_room`.
+import type { PlacementSnapshot, WaitingRow } from '../../model/index.ts';
 import type { Brokers } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
+import type { Shards } from '../input/shards.ts';
 import { memoized } from './targets.ts';
 
 /** The part of `settleMs` without a new registration after which a starting cluster counts as complete. */
 const CALM_PART = 0.2;
 const SOON = 'heard again or declared down within seconds';
 
-/**
- * Decides which shards without a leader or a successor take part in the layout: ephemeral and new ones, as
- * far as they fit. Lists the others with what they wait for.
- *
- * @returns The new shards that lack only free capacity.
- */
-export function admit(cluster: LayoutInput): number[] {
+/** The shards that a layout leaves waiting, each with its reason. */
+export class WaitList {
+  readonly waiting: WaitingRow[] = [];
+  readonly unplaceable: WaitingRow[] = [];
+  readonly #shards: Shards;
+
+  constructor(shards: Shards) {
+    this.#shards = shards;
+  }
+
+  add(as: 'waiting' | 'unplaceable', s: number, reason: string, detail: string): void {
+    this[as].push({ shard: this.#shards.key(s), reason, detail });
+  }
+}
+
+export interface Admission {
+  readonly admitted: LayoutInput;
+  readonly waits: WaitList;
+}
+
+/** @param reserves Whether new shards also take part that fit only after other copies have moved. */
+export function admit(input: LayoutInput, { reserves = false } = {}): Admission {
+  const cluster = input.draft();
+  const waits = new WaitList(input.shards);
+  let { expiresAtMs } = input;
   const { shards, state, brokers, pools, free } = cluster;
   const heardOf = memoized((pool: Brokers) => pool.open.filter((b) => cluster.heard[b] === 1));
   const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
   shards.rows.forEach((row, s) => {
     if (row === undefined || state[s] !== IDLE) return;
-    if (shards.resource(s).durable) listUnavailable(cluster, s);
+    if (shards.resource(s).durable) listUnavailable(cluster, s, waits);
     else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
-    else admitEphemeral(cluster, s, heardOf(cluster.pool(s)));
+    else admitEphemeral(cluster, s, heardOf(cluster.pool(s)), waits);
   });
   const mayLead = memoized((pool: Brokers) => heardOf(pool).some((b) => free[b]! > 0));
   const waiting: number[] = [];
@@ -31,49 +53,42 @@ export function admit(cluster: LayoutInput): number[] {
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
       if (shards.rows[s] !== undefined) continue;
       if (settling !== null) {
-        cluster.expireAt(settling.untilMs);
-        cluster.list('waiting', s, 'settling', settling.detail);
+        expiresAtMs = Math.min(expiresAtMs, settling.untilMs);
+        waits.add('waiting', s, 'settling', settling.detail);
       } else if (fits) state[s] = EMPTY;
       else waiting.push(s);
     }
   });
-  for (const s of fitting(
-    cluster,
-    free,
-    waiting.filter((each) => mayLead(cluster.pool(each))),
-  ))
-    state[s] = EMPTY;
+  const leadable = waiting.filter((s) => mayLead(cluster.pool(s)));
+  for (const s of fitting(cluster, free, leadable)) state[s] = EMPTY;
   const refusal = memoized((pool: Brokers) => refusalOf(cluster, pool, mayLead(pool)));
-  return waiting.filter((s) => {
+  const refused = waiting.filter((s) => {
     if (state[s] === EMPTY) return false;
     const { as, reason, detail } = refusal(cluster.pool(s));
-    cluster.list(as, s, reason, detail);
+    waits.add(as, s, reason, detail);
     return reason === 'no_room' && heardOf(cluster.pool(s)).length > 0;
   });
+  const reserved = reserves ? fittingLater(cluster, refused) : [];
+  for (const s of reserved) state[s] = EMPTY;
+  return { admitted: cluster.with({ reserved: new Set(reserved), expiresAtMs }), waits };
 }
 
-/** Lets the shards take part that would fit if all copies could be arranged freely. */
-export function reserve(cluster: LayoutInput, refused: readonly number[]): void {
-  if (refused.length === 0) return;
+/** Those of the refused shards that would fit if all copies could be arranged freely. */
+function fittingLater(cluster: LayoutInput, refused: readonly number[]): number[] {
+  if (refused.length === 0) return [];
   const { brokers, state, copies } = cluster;
   const idle = brokers.counts();
   state.forEach((own, s) => own === IDLE && copies.tally(idle, s, s + 1));
   const active = [...state.keys()].filter((s) => state[s] !== IDLE);
-  const fit = fitting(
-    cluster,
-    brokers.cap.map((most, b) => most - idle[b]!),
-    [...active, ...refused],
-  );
-  if (!active.every((s) => fit.has(s))) return;
-  for (const s of refused.filter((each) => fit.has(each))) {
-    state[s] = EMPTY;
-    cluster.reserved.add(s);
-  }
+  const capacity = brokers.cap.map((most, b) => most - idle[b]!);
+  const fit = fitting(cluster, capacity, [...active, ...refused]);
+  return active.every((s) => fit.has(s)) ? refused.filter((s) => fit.has(s)) : [];
 }
 
 /** Those of the shards that fit into a capacity by broker. The smallest pool chooses first. */
 function fitting(cluster: LayoutInput, capacity: Int32Array, shards: readonly number[]): Set<number> {
-  const [free, fit] = [capacity.slice(), new Set<number>()];
+  const free = capacity.slice();
+  const fit = new Set<number>();
   const byPool = new Map(cluster.pools.map((pool) => [pool, [] as number[]]));
   for (const s of shards) byPool.get(cluster.pool(s))!.push(s);
   const turns = [...byPool]
@@ -98,7 +113,7 @@ function fitting(cluster: LayoutInput, capacity: Int32Array, shards: readonly nu
 }
 
 /** Under caps an ephemeral shard takes a broker that has a copy, or else reserves free capacity. */
-function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[]): void {
+function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[], waits: WaitList): void {
   const { copies, free, shards } = cluster;
   const brokers = cluster.pool(s);
   const able = brokers.best([
@@ -109,17 +124,17 @@ function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[
     const [roomiest] = heard.filter((b) => free[b]! > 0).sort((a, b) => free[b]! - free[a]!);
     if (roomiest === undefined) {
       const detail = `${shards.rows[s]?.leader} led it and does not serve; no live broker has free capacity`;
-      return cluster.list('unplaceable', s, brokers.open.length > 0 ? 'no_room' : 'no_live_broker', detail);
+      return waits.add('unplaceable', s, brokers.open.length > 0 ? 'no_room' : 'no_live_broker', detail);
     }
     free[roomiest]!--;
     able.push(roomiest);
-    copies.broker[copies.seatOf(s, brokers.indexOf(shards.rows[s]!.leader))] = roomiest;
+    copies.broker[copies.positionOf(s, brokers.indexOf(shards.rows[s]!.leader))] = roomiest;
   }
   cluster.state[s] = LEADERLESS;
   cluster.successors.set(s, able);
 }
 
-function listUnavailable(cluster: LayoutInput, s: number): void {
+function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void {
   const { brokers } = cluster;
   const { leader, inSync, replicas } = cluster.shards.rows[s]!;
   const named = (ids: readonly string[]): string =>
@@ -127,7 +142,7 @@ function listUnavailable(cluster: LayoutInput, s: number): void {
   const unheard = inSync.filter((id) => brokers.serving[brokers.indexOf(id)] === 1);
   if (unheard.length > 0) {
     const detail = `${named([leader])} led it; ${unheard.join(', ')} could lead but was not heard within its lease: it is ${SOON}`;
-    return cluster.list('waiting', s, 'copies_unheard', detail);
+    return waits.add('waiting', s, 'copies_unheard', detail);
   }
   const behind = replicas.filter((id) => !inSync.includes(id));
   const parts = [
@@ -135,7 +150,7 @@ function listUnavailable(cluster: LayoutInput, s: number): void {
     ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
     'it waits for a complete copy, or for an operator to adopt another (`evenkeel shard adopt`) or abandon the shard',
   ];
-  cluster.list('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
+  waits.add('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
 }
 
 /** Why a new shard is not placed, if it is not. */

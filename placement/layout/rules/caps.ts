@@ -1,17 +1,17 @@
-import { LEADERLESS, type LayoutInput } from '../input/input.ts';
+// Keeps brokers within `maxShards`. A leader needs a copy, and only the flow of copies knows whether a broker has room.
+// Example: b1 is full, and should lead two shards that it has no copy of. If it can pass only one of its copies on, both
+// flows run again, and b1 may lead only one of the two.
+import { IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import { balanceCopies, type ChooseCopies } from './copies.ts';
 import { chooseLeaders, type Penalty } from './leaders.ts';
 import { onlyWaits } from './whole-sets.ts';
 import type { Places } from './objective.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Sets } from '../input/sets.ts';
 import { NO_CAP } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
 import { minorFor } from './costs.ts';
 
-/**
- * Chooses leaders, then copies. A leader needs a copy, and only the second flow knows whether a full broker
- * can pass another one on. Where it cannot, the broker gets fewer new leaders and both flows run again.
- */
+/** Chooses leaders, then copies, until no broker ends above its cap or nothing more can be done. */
 export function chooseWithinCaps(
   cluster: LayoutInput,
   targets: Targets,
@@ -30,17 +30,17 @@ export function chooseWithinCaps(
   for (;;) {
     const leader = chooseLeaders(cluster, { ...targets, cap }, rations.size === 0 ? penalty : rationed);
     // A large failover must not wait for a flow whose moves would all be deferred.
-    const keepsSeats = !minorFor(cluster, cluster.shards.count).scored && onlyWaits(cluster, leader);
-    const places = { leader, copies: chooseCopies(targets, { leader, closed, keepsSeats }) };
+    const keepsPositions = !minorFor(cluster, cluster.shards.count).scored && onlyWaits(cluster, leader);
+    const places = { leader, copies: chooseCopies(targets, { leader, closed, keepsPositions }) };
     const total = places.copies.tally(brokers.counts());
     const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);
     if (over.length === 0 || !fitsToday(cluster, places)) return places;
     const arriving = arrivals(cluster, places);
-    if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.wall[b]!)))
+    if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.hardCap[b]!)))
       return places;
     for (const b of over) {
       // A broker that must keep copies above its cap may as well lead them.
-      cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.wall[b]!));
+      cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.hardCap[b]!));
       const newcomers = arriving[b]!.filter((s) => leader[s] === b);
       rations.set(b, new Set(newcomers.slice(total[b]! - targets.cap[b]!)));
       if (newcomers.length === 0) closed.add(b);
@@ -87,42 +87,54 @@ export function fitsToday(cluster: LayoutInput, { leader, copies }: Places): boo
 }
 
 /**
- * Places the new shards in today's free capacity, as near to `wanted` as it allows, and adds them to the
- * cluster. They may move on from there.
+ * Places the new shards in today's free capacity, as near to `wanted` as it allows. They may move on
+ * from there.
  */
-export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Places): void {
-  const { leader, copies: seats } = wanted;
+export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Places): LayoutInput {
+  const { leader, copies: positions } = wanted;
   const isLoose = (s: number): boolean => cluster.isPlacedNow(s);
-  const pinned = new Uint8Array(seats.broker.length);
+  const pinned = new Uint8Array(positions.broker.length);
   const others = cluster.brokers.counts();
   leader.forEach((b, s) => {
     if (b === NONE || isLoose(s)) return;
-    pinned.fill(1, seats.first[s], seats.end[s]);
-    seats.tally(others, s, s + 1);
+    pinned.fill(1, positions.first[s], positions.end[s]);
+    positions.tally(others, s, s + 1);
   });
-  const wall = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
-  notePacked(cluster, targets);
+  const hardCap = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
   // A new copy in a place that another is on its way to could close a ring of full brokers.
-  const cap = wall.map((most, b) => Math.min(most, targets.cap[b]!));
-  balanceCopies(
-    cluster,
-    { ...targets, cap, wall, capYieldsToZones: true },
-    { leader, isLoose, seats, pinned },
-  );
+  const cap = hardCap.map((most, b) => Math.min(most, targets.cap[b]!));
+  const today = { ...targets, cap, hardCap, capYieldsToZones: true } as const;
+  balanceCopies(cluster, today, { leader, isLoose, positions, pinned });
+  const placed = cluster.draft();
   for (const s of [...leader.keys()].filter(isLoose)) {
-    const set = seats.of(s);
+    const set = positions.of(s);
     const heard = set.filter((b) => cluster.heard[b] === 1);
-    cluster.copies.set(s, set);
-    cluster.state[s] = LEADERLESS;
-    cluster.successors.set(s, cluster.pool(s).best(heard.length > 0 ? heard : set));
+    placed.copies.set(s, set);
+    placed.state[s] = LEADERLESS;
+    placed.successors.set(s, cluster.pool(s).best(heard.length > 0 ? heard : set));
   }
+  return placed.with({ fullAtShare: brokersFullAtShare(cluster, targets) });
 }
 
-function notePacked({ brokers, shards, copies, free, packed }: LayoutInput, targets: Targets): void {
+function brokersFullAtShare({ brokers, shards, copies, free }: LayoutInput, targets: Targets): Set<number> {
   const counts = brokers.counts();
-  for (const b of brokers.liveList) if (free[b] === 0) packed.add(b);
+  const fullAtShare = new Set(brokers.liveList.filter((b) => free[b] === 0));
   targets.copies.shares.forEach(({ ceiling }, r) => {
     copies.tally(counts.fill(0), shards.first[r], shards.first[r + 1]);
-    for (const b of packed) if (counts[b]! > ceiling[b]!) packed.delete(b);
+    for (const b of fullAtShare) if (counts[b]! > ceiling[b]!) fullAtShare.delete(b);
   });
+  return fullAtShare;
+}
+
+/** By broker that is above its cap: its copies that break a constraint. */
+export function misplacedAboveCaps(cluster: LayoutInput, sets: Sets): Int32Array {
+  const { brokers, state } = cluster;
+  const total = sets.tally(brokers.counts());
+  const misplaced = brokers.counts();
+  const over = brokers.liveList.filter((b) => total[b]! > brokers.cap[b]!);
+  state.forEach((own, s) => {
+    for (const b of over)
+      if (own !== IDLE && cluster.pool(s).live[b] === 0 && sets.has(s, b)) misplaced[b]!++;
+  });
+  return misplaced;
 }

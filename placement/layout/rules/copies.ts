@@ -1,3 +1,5 @@
+// Chooses the copies for given leaders: first zones, then the balance of copies, then the fewest copies made.
+// Example: b1, b2 and b3 have 4 copies each, and b4 joins. Each passes one on to b4, but never that of a leader.
 import { VACANT, type Brokers } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { ShardCosts } from '../flow/problem.ts';
@@ -19,42 +21,40 @@ export interface CopyTerms {
   /** Brokers that take no new copies. */
   readonly closed?: ReadonlySet<number>;
   /** Whether to leave every copy where it is, without a flow. */
-  readonly keepsSeats?: boolean;
+  readonly keepsPositions?: boolean;
 }
 
-/**
- * Chooses the copies on live brokers: parts 1, 4 to 7 and 9 of the objective.
- *
- * @returns By shard: its seats. A copy that no broker can take is on `brokers.nowhere`.
- */
+/** Returns by shard its copies on live brokers. A copy that no broker can take is on `brokers.nowhere`. */
 export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: CopyTerms): Sets {
   const { shards, copies, moves } = cluster;
-  const seats = new Sets(copies.first);
-  const pinned = new Uint8Array(seats.broker.length);
+  const positions = new Sets(copies.first);
+  const pinned = new Uint8Array(positions.broker.length);
   terms.leader.forEach((leader, s) => {
     if (cluster.state[s] === IDLE) return;
-    const [brokers, staying] = [cluster.pool(s), cluster.closedCopies(s)];
+    const brokers = cluster.pool(s);
+    const staying = cluster.closedCopies(s);
     // A leader that cannot leave its draining broker keeps one of the shard's copies there.
     const size = Math.min(
       shards.resource(s).replicationFactor - 1 + brokers.live[leader]!,
       brokers.open.length + staying.length,
     );
     const keep = (b: number, pin: boolean): void => {
-      if (brokers.live[b] === 1 && seats.size(s) < size && !seats.has(s, b))
-        pinned[seats.add(s, b)] = Number(pin);
+      if (brokers.live[b] === 1 && positions.size(s) < size && !positions.has(s, b))
+        pinned[positions.add(s, b)] = Number(pin);
     };
     if (terms.isLoose?.(s) !== true) keep(leader, true);
     const move = moves.size > 0 ? moves.get(s) : undefined;
     if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
     for (const b of staying) keep(b, true);
     const isPinned = cluster.pins[s]?.copies === true;
-    for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
-      if (cluster.behind[seat] === 0 || !cluster.stale.has(seat)) keep(copies.broker[seat]!, isPinned);
+    for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+      if (cluster.behind[position] === 0 || !cluster.stale.has(position))
+        keep(copies.broker[position]!, isPinned);
     }
-    while (seats.size(s) < size) seats.add(s, brokers.nowhere);
+    while (positions.size(s) < size) positions.add(s, brokers.nowhere);
   });
-  if (terms.keepsSeats !== true) balanceCopies(cluster, targets, { ...terms, seats, pinned });
-  return seats;
+  if (terms.keepsPositions !== true) balanceCopies(cluster, targets, { ...terms, positions, pinned });
+  return positions;
 }
 
 /** `chooseCopies` for one cluster. */
@@ -66,32 +66,27 @@ export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
     return (targets, terms) => chooseCopies(cluster, targets, terms);
   const solvedFor = memoized((_targets: Targets, _terms: string): { copies?: Sets } => ({}));
   return (targets, terms) => {
-    const { leader, isLoose, insists, closed = [], keepsSeats } = terms;
+    const { leader, isLoose, insists, closed = [], keepsPositions } = terms;
     const loose = leader.map((_, s) => Number(isLoose?.(s) === true));
-    const solved = solvedFor(targets, [leader, loose, insists, [...closed], keepsSeats].join(' '));
+    const solved = solvedFor(targets, [leader, loose, insists, [...closed], keepsPositions].join(' '));
     return (solved.copies ??= chooseCopies(cluster, targets, terms));
   };
 }
 
-/** Moves the seats that are not pinned to where they cost least. */
+/** Moves the positions that are not pinned to where they cost least. */
 export function balanceCopies(
   cluster: LayoutInput,
   targets: Targets,
-  terms: CopyTerms & { seats: Sets; pinned: Uint8Array },
+  terms: CopyTerms & { positions: Sets; pinned: Uint8Array },
 ): void {
-  const { seats, pinned } = terms;
+  const { positions, pinned } = terms;
   const minor = minorFor(
     cluster,
     targets.zones.reduce((sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards, 0),
   );
   const costs = new CopyCosts(cluster, targets, { ...terms, minor });
-  solve({
-    ...commonProblem(cluster, { ...targets, ...targets.copies }, minor),
-    seats,
-    pinned,
-    costs,
-    cellStep,
-  });
+  const common = commonProblem(cluster, { ...targets, ...targets.copies }, minor);
+  solve({ ...common, positions, pinned, costs, cellStep });
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
@@ -100,16 +95,18 @@ function cellStep(shares: Shares, b: number, count: number): number {
 
 /** Between sets that need equally many copies made, in units of `Minor.preference`. */
 const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1 };
+/** How many more copies may be made so that a leader keeps its own, under `CopyTerms.insists`. */
+const INSISTED_COPIES = 8;
 
 /** Says which brokers may have a copy of a shard, and at what cost. */
 class CopyCosts implements ShardCosts {
   readonly #cluster: LayoutInput;
   readonly #targets: Targets;
   readonly #terms: CopyTerms;
-  readonly #seats: Sets;
+  readonly #positions: Sets;
   readonly #minor: Minor;
   readonly #spread: Spread;
-  /** By shard: its vacant seats at the start. No shard gives a copy up for another's sake. */
+  /** By shard: its vacant positions at the start. No shard gives a copy up for another's sake. */
   readonly #mostVacant: Uint8Array;
   #s = NONE;
   #pool!: Brokers;
@@ -120,15 +117,16 @@ class CopyCosts implements ShardCosts {
   /** For a copy on the preferred leader, in units of `Minor.preference`. */
   readonly #bonus: number;
 
-  constructor(cluster: LayoutInput, targets: Targets, terms: CopyTerms & { seats: Sets; minor: Minor }) {
+  constructor(cluster: LayoutInput, targets: Targets, terms: CopyTerms & { positions: Sets; minor: Minor }) {
     this.#cluster = cluster;
     this.#targets = targets;
     this.#terms = terms;
-    this.#seats = terms.seats;
+    this.#positions = terms.positions;
     this.#minor = terms.minor;
-    this.#bonus = terms.insists === true ? (8 * terms.minor.copy) / terms.minor.preference : PREFER.leader;
+    this.#bonus =
+      terms.insists === true ? (INSISTED_COPIES * terms.minor.copy) / terms.minor.preference : PREFER.leader;
     this.#spread = new Spread(cluster);
-    this.#mostVacant = cluster.state.map((_, s) => this.#spread.read(terms.seats, s).inGroup[VACANT]!);
+    this.#mostVacant = cluster.state.map((_, s) => this.#spread.read(terms.positions, s).inGroup[VACANT]!);
   }
 
   select(s: number): void {
@@ -136,7 +134,7 @@ class CopyCosts implements ShardCosts {
     const move = moves.size > 0 ? moves.get(s) : undefined;
     this.#s = s;
     this.#pool = this.#cluster.pool(s);
-    this.#spread.read(this.#seats, s);
+    this.#spread.read(this.#positions, s);
     this.#rule = this.#targets.zones[shards.resourceOf[s]!]!;
     this.#isNew = this.#cluster.isNew(s);
     this.#arriving = move === undefined ? NONE : brokers.indexOf(move.to);
@@ -148,7 +146,7 @@ class CopyCosts implements ShardCosts {
     if (doubled > 0 || inGroup[VACANT]! > 0 || this.#preferred !== NONE) return false;
     return (
       this.#isNew ||
-      (this.#mostVacant[this.#s] === 0 && this.#cluster.copies.beyond(this.#s, this.#seats) === 0)
+      (this.#mostVacant[this.#s] === 0 && this.#cluster.copies.beyond(this.#s, this.#positions) === 0)
     );
   }
 
@@ -160,16 +158,16 @@ class CopyCosts implements ShardCosts {
     const bonus = b === this.#preferred ? this.#bonus : b === this.#arriving ? PREFER.arriving : 0;
     if (this.#isNew) return cluster.passesOver(s, b) ? Infinity : -bonus * preference;
     const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
-    const seat = cluster.copies.seatOf(s, b);
-    if (seat !== NONE && cluster.behind[seat] === 0) return cost;
-    if (seat !== NONE) return cluster.stale.has(seat) ? Infinity : cost + PREFER.inSync * preference;
+    const position = cluster.copies.positionOf(s, b);
+    if (position !== NONE && cluster.behind[position] === 0) return cost;
+    if (position !== NONE) return cluster.stale.has(position) ? Infinity : cost + PREFER.inSync * preference;
     if (cluster.failures.bars(s, b) || cluster.passesOver(s, b) || this.#terms.closed?.has(b))
       return Infinity;
     if (cluster.failures.shuns(b) && !this.#hasNoChoice()) return Infinity;
     return cost + copy + cluster.failures.times(s, b) * PREFER.neverFailed * preference;
   }
 
-  stranger(group: number): number {
+  nonReplica(group: number): number {
     if (group === VACANT) return 0;
     const { copy, preference } = this.#minor;
     return (this.#isNew ? 0 : copy) - (this.#preferred === NONE ? 0 : this.#bonus * preference);
@@ -210,7 +208,7 @@ class CopyCosts implements ShardCosts {
     );
   }
 
-  /** The cost of one more seat in a group. */
+  /** The cost of one more position in a group. */
   #groupStep(group: number, count: number): number {
     if (group !== VACANT) return count >= this.#rule.limit[group]! ? MAJOR.zoneViolation : 0;
     return count >= this.#mostVacant[this.#s]! ? Infinity : MAJOR.vacant + count * MAJOR.moreVacant;

@@ -1,3 +1,5 @@
+// Turns the order of the objective into costs, one level far above the next.
+// Example: a leadership move costs 2^20 and a copy 2^10, so a flow makes several copies rather than one more move.
 import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
 import { squaredStep } from '../input/shares.ts';
@@ -5,9 +7,9 @@ import type { RoleShares, Targets } from './targets.ts';
 
 /** The upper levels of the objective as costs of the flow. Each outweighs a long path of the ones below. */
 export const MAJOR = {
-  overWall: 2 ** 47,
+  overHardCap: 2 ** 47,
   vacant: 2 ** 43,
-  /** For each other vacant seat of the shard: the shard with the fewest copies is served first. */
+  /** For each other vacant position of the shard: the shard with the fewest copies is served first. */
   moreVacant: 2 ** 38,
   overCap: 2 ** 35,
   zoneViolation: 2 ** 30,
@@ -30,11 +32,13 @@ export interface Minor {
 
 const SCORED = { totalShare: 2 ** 40, leaderMove: 2 ** 33, copy: 2 ** 26, preference: 2 ** 19, scored: true };
 const UNSCORED = { totalShare: 2 ** 30, leaderMove: 2 ** 20, copy: 2 ** 10, preference: 1, scored: false };
-const MOST_SCORED = { seats: 1_024, arcs: 32_768 };
+const MOST_SCORED = { positions: 1_024, arcs: 32_768 };
 
-/** Scores make the optimum unique, but then every moved seat needs a search of its own. Large flows do without. */
-export function minorFor({ brokers }: LayoutInput, seats: number): Minor {
-  return seats <= MOST_SCORED.seats && seats * brokers.nowhere <= MOST_SCORED.arcs ? SCORED : UNSCORED;
+/** Scores make the optimum unique, but then every moved position needs a search of its own. Large flows do without. */
+export function minorFor({ brokers }: LayoutInput, positions: number): Minor {
+  return positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs
+    ? SCORED
+    : UNSCORED;
 }
 
 /** The higher the score, the lower its cost. */
@@ -45,9 +49,9 @@ export function scoreCost(cluster: LayoutInput, s: number, b: number): number {
 /** The part of a problem that leaders and copies have in common. */
 export function commonProblem(
   cluster: LayoutInput,
-  { shares, totals, cap, wall, capYieldsToZones }: RoleShares & Targets,
+  { shares, totals, cap, hardCap, capYieldsToZones }: RoleShares & Targets,
   { totalShare }: Minor,
-): Omit<FlowProblem, 'seats' | 'pinned' | 'costs' | 'cellStep'> {
+): Omit<FlowProblem, 'positions' | 'pinned' | 'costs' | 'cellStep'> {
   const overCap = capYieldsToZones ? MAJOR.zoneLostStrictly : MAJOR.overCap;
   return {
     firstShard: cluster.shards.first,
@@ -60,7 +64,7 @@ export function commonProblem(
     cellUnit: MAJOR.resourceShare,
     totalUnit: totalShare,
     score: (s, b) => cluster.score(s, b),
-    capStep: (b, count) => (count >= wall[b]! ? MAJOR.overWall : count >= cap[b]! ? overCap : 0),
+    capStep: (b, count) => (count >= hardCap[b]! ? MAJOR.overHardCap : count >= cap[b]! ? overCap : 0),
     totalStep: (b, count) => totalShare * squaredStep(totals, b, count),
   };
 }

@@ -1,3 +1,6 @@
+// Chooses every leader: level in each resource, then level in total, then with the fewest moves.
+// Example: three brokers lead 4, 1 and 1 shards. The first hands one to each other, if possible one that it has a copy
+// of.
 import { VACANT, type Brokers } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.ts';
 import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
@@ -9,17 +12,26 @@ import type { Targets } from './targets.ts';
 import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread } from './zones.ts';
 
-/** How many leaderships may move so that one comes home. */
-const HOME_MOVES = 8;
+/**
+ * The costs of `LeaderCosts` besides a move and a copy. A move outweighs at least 128 copies, and a copy 128 preferences
+ * (`costs.ts`). So a factor far below 128 orders the choices within its level, and leaves the levels apart.
+ */
+const COST = {
+  /** In moves, as a reward. It limits the chain of hand-overs that may return one leadership to its preferred leader. */
+  preferredLeader: 8,
+  /** In copies, for redirecting a move in flight. It exceeds a copy (1) plus the highest penalty of `search.ts` (12 + 2). */
+  redirect: 16,
+  /** In preferences, for a copy that the shard needs anyway. A new zone is better even after one failed move (1 + 4 < 8). */
+  copyInNewZone: 1,
+  copyInUsedZone: 8,
+  /** In preferences, for each failed move of the shard to the broker. It outweighs the ties that count 1. */
+  failedMove: 4,
+};
 
 /** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
 export type Penalty = (s: number, b: number) => number;
 
-/**
- * Chooses every leader, including those of new and leaderless shards: parts 2, 3 and 8 of the objective.
- *
- * @returns By shard: its leader at the end; NONE if it is idle.
- */
+/** Returns by shard its leader at the end; NONE if it is idle. */
 export function chooseLeaders(cluster: LayoutInput, targets: Targets, given: Penalty): Int32Array {
   const penalty = cluster.keepsLeaders ? keeping(cluster, given) : given;
   const start = cluster.leader.map((b, s) => (b !== NONE && penalty(s, b) === Infinity ? NONE : b));
@@ -28,7 +40,7 @@ export function chooseLeaders(cluster: LayoutInput, targets: Targets, given: Pen
     cluster,
     targets,
     start,
-    (seats, minor) => new LeaderCosts(cluster, targets, { seats, minor, penalty }),
+    (positions, minor) => new LeaderCosts(cluster, targets, { positions, minor, penalty }),
   );
   for (const [s, { reason, role }] of cluster.moves)
     if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
@@ -37,7 +49,7 @@ export function chooseLeaders(cluster: LayoutInput, targets: Targets, given: Pen
   });
   solve(problem);
   const leader = cluster.leader.map((today, s) => {
-    const b = problem.seats.broker[s]!;
+    const b = problem.positions.broker[s]!;
     if (cluster.state[s] === IDLE) return NONE;
     return b === cluster.brokers.nowhere ? today : b;
   });
@@ -61,11 +73,10 @@ function lastChoices(
   for (const [s, successors] of cluster.successors) {
     const b = leader[s]!;
     if (b === NONE) choices.set(s, successors);
-    else if (successors.includes(b) && cluster.pool(s).isLastChoice(b))
-      choices.set(
-        s,
-        successors.filter((other) => penalty(s, other) <= penalty(s, b)),
-      );
+    else if (successors.includes(b) && cluster.pool(s).isLastChoice(b)) {
+      const equals = successors.filter((other) => penalty(s, other) <= penalty(s, b));
+      choices.set(s, equals);
+    }
   }
   return choices;
 }
@@ -81,90 +92,101 @@ export function fewestLeaderMoves(cluster: LayoutInput, targets: Targets, start:
       if (b === start[shard] && pool.live[b] === 1) return 0;
       return b === pool.nowhere || pool.mayHandOver(start[shard]!, b) ? 1 : Infinity;
     },
-    stranger: () => 1,
+    nonReplica: () => 1,
     shift: (from, to) => (to === VACANT ? Infinity : from === VACANT ? -MAJOR.vacant : 0),
     shiftMinor: () => 0,
   }));
-  const known = new Sets(problem.seats.first);
+  const known = new Sets(problem.positions.first);
   start.forEach((b, s) => b !== NONE && cluster.pool(s).live[b] === 1 && known.add(s, b));
   solve({ ...problem, known, capStep: () => 0 });
-  return start.reduce((sum, _, s) => sum + problem.seats.beyond(s, known), 0);
+  return start.reduce((sum, _, s) => sum + problem.positions.beyond(s, known), 0);
 }
 
 function leaderProblem(
   cluster: LayoutInput,
   targets: Targets,
   start: Int32Array,
-  costsOf: (seats: Sets, minor: Minor) => ShardCosts,
+  costsOf: (positions: Sets, minor: Minor) => ShardCosts,
 ): FlowProblem {
   const { shards, brokers } = cluster;
-  const seats = new Sets(new Int32Array(shards.count + 1).map((_, s) => s));
+  const positions = new Sets(new Int32Array(shards.count + 1).map((_, s) => s));
   start.forEach((b, s) => {
     if (cluster.state[s] !== IDLE)
-      seats.add(s, b !== NONE && cluster.pool(s).live[b] === 1 ? b : brokers.nowhere);
+      positions.add(s, b !== NONE && cluster.pool(s).live[b] === 1 ? b : brokers.nowhere);
   });
   const minor = minorFor(cluster, shards.count);
   const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
-  return { ...common, seats, pinned: new Uint8Array(shards.count), costs: costsOf(seats, minor), cellStep };
+  return {
+    ...common,
+    positions,
+    pinned: new Uint8Array(shards.count),
+    costs: costsOf(positions, minor),
+    cellStep,
+  };
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
   const step = squaredStep(shares, b, count);
-  if (shares.toll === undefined) return MAJOR.resourceShare * Math.sign(step);
-  return MAJOR.resourceShare * (step > 0 ? step + shares.toll[b]! : step);
+  if (shares.rankPenalty === undefined) return MAJOR.resourceShare * Math.sign(step);
+  return MAJOR.resourceShare * (step > 0 ? step + shares.rankPenalty[b]! : step);
 }
 
-/** Says which brokers may lead a shard, and at what cost. A vacant seat stays with its draining broker. */
+/** Says which brokers may lead a shard, and at what cost. A vacant position stays with its draining broker. */
 class LeaderCosts implements ShardCosts {
   readonly #cluster: LayoutInput;
   readonly #targets: Targets;
-  readonly #seats: Sets;
+  readonly #positions: Sets;
   readonly #minor: Minor;
   readonly #penalty: Penalty;
   readonly #spread: Spread;
   #s = NONE;
   #pool!: Brokers;
   #incumbent = NONE;
-  #home = NONE;
+  #preferred = NONE;
   /** Whether only a copy that the shard lacks anyway may be made for its leader. */
-  #spares = false;
+  #skipsCopies = false;
   #successors: readonly number[] | undefined;
   /** The cost of moving the leadership. */
   #move = 0;
 
-  constructor(cluster: LayoutInput, targets: Targets, own: { seats: Sets; minor: Minor; penalty: Penalty }) {
+  constructor(
+    cluster: LayoutInput,
+    targets: Targets,
+    own: { positions: Sets; minor: Minor; penalty: Penalty },
+  ) {
     this.#cluster = cluster;
     this.#targets = targets;
-    this.#seats = own.seats;
+    this.#positions = own.positions;
     this.#minor = own.minor;
     this.#penalty = own.penalty;
     this.#spread = new Spread(cluster);
   }
 
   select(s: number): void {
-    const { state, successors, moves, copies, shards, sparesCopies, homes, resting } = this.#cluster;
+    const { state, successors, moves, copies, shards, skipBalancingCopies, preferredLeaders, absent } =
+      this.#cluster;
     this.#s = s;
     this.#pool = this.#cluster.pool(s);
     this.#incumbent = this.#cluster.incumbent(s);
-    this.#home = homes.size > 0 ? (homes.get(s) ?? NONE) : NONE;
-    const isLent =
-      resting.length > 0 &&
-      [this.#home, this.#incumbent].some((b) => resting.includes(b) && this.#pool.live[b] === 1);
-    this.#spares =
-      isLent ||
+    this.#preferred = preferredLeaders.size > 0 ? (preferredLeaders.get(s) ?? NONE) : NONE;
+    const isOfAbsent =
+      absent.length > 0 &&
+      [this.#preferred, this.#incumbent].some((b) => absent.includes(b) && this.#pool.live[b] === 1);
+    this.#skipsCopies =
+      isOfAbsent ||
       this.#cluster.pins[s]?.copies === true ||
-      sparesCopies === 'resting' ||
-      (sparesCopies === 'returning' && shards.resource(s).durable);
+      skipBalancingCopies === 'resting' ||
+      (skipBalancingCopies === 'returning' && shards.resource(s).durable);
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
     // A leadership that is on its way is the last to move on.
-    const again = moves.size > 0 && moves.get(s)?.role === 'leader' ? 16 * this.#minor.copy : 0;
+    const again = moves.size > 0 && moves.get(s)?.role === 'leader' ? COST.redirect * this.#minor.copy : 0;
     this.#move = state[s] === EMPTY ? 0 : this.#minor.leaderMove + again;
   }
 
   isCheapest(): boolean {
-    const b = this.#seats.broker[this.#s]!;
-    if (this.#home !== NONE && this.at(this.#home) < this.at(b)) return false;
+    const b = this.#positions.broker[this.#s]!;
+    if (this.#preferred !== NONE && this.at(this.#preferred) < this.at(b)) return false;
     return b === this.#cluster.leader[this.#s] || (b !== this.#cluster.brokers.nowhere && this.at(b) === 0);
   }
 
@@ -173,25 +195,29 @@ class LeaderCosts implements ShardCosts {
     const s = this.#s;
     if (this.#pool.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
     const { scored, copy, preference, leaderMove } = this.#minor;
-    const seat = cluster.copies.seatOf(s, b);
-    const copying = seat === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
-    // Where copies are made, a home only breaks ties: another shard might pay for it with a copy.
+    const position = cluster.copies.positionOf(s, b);
+    const copying = position === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
+    // Where copies are made, a preferred leader only breaks ties: another shard might pay for it with a copy.
     const bonus =
-      b !== this.#home || seat === NONE ? 0 : cluster.sparesCopies ? HOME_MOVES * leaderMove : preference;
+      b !== this.#preferred || position === NONE
+        ? 0
+        : cluster.skipBalancingCopies
+          ? COST.preferredLeader * leaderMove
+          : preference;
     const cost = copying - bonus + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
     if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
     if (cluster.state[s] === EMPTY)
       return cluster.heard[b] === 1 && this.#pool.takes[b] === 1 ? cost : Infinity;
     if (!this.#pool.mayHandOver(this.#incumbent, b)) return Infinity;
-    const blocked = seat === NONE ? !this.#mayCopyTo(b) : cluster.behind[seat] === 1;
+    const blocked = position === NONE ? !this.#mayCopyTo(b) : cluster.behind[position] === 1;
     if (blocked || cluster.failures.bars(s, b)) return Infinity;
-    return cost + this.#move + 4 * preference * cluster.failures.times(s, b);
+    return cost + this.#move + COST.failedMove * preference * cluster.failures.times(s, b);
   }
 
-  stranger(group: number): number {
+  nonReplica(group: number): number {
     if (group === VACANT) return 0;
     const isFree = this.#successors !== undefined && !this.#cluster.shards.resource(this.#s).durable;
-    if (!isFree && this.#incumbent !== NONE && this.#isSpared(group)) return Infinity;
+    if (!isFree && this.#incumbent !== NONE && this.#isSkipped(group)) return Infinity;
     return (isFree ? 0 : this.#move) + this.#copying(group);
   }
 
@@ -210,24 +236,24 @@ class LeaderCosts implements ShardCosts {
     const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
     const canWait = catchingUp[b] === 1 && this.#pool.live[leader[this.#s]!] === 1;
     const isNewLog = shards.rows[this.#s] === undefined && shards.resource(this.#s).durable;
-    const stays = isNewLog && this.#spread.live === 1 && this.#cluster.packed.has(b);
+    const stays = isNewLog && this.#spread.live === 1 && this.#cluster.fullAtShare.has(b);
     return (
       !stays &&
       !canWait &&
       !failures.shuns(b) &&
       !this.#cluster.passesOver(this.#s, b) &&
-      !this.#isSpared(brokers.groupOf[b]!)
+      !this.#isSkipped(brokers.groupOf[b]!)
     );
   }
 
-  /** No later move would make up for a copy in a full zone, so that is spared too while another zone has room. */
-  #isSpared(group: number): boolean {
-    if (!this.#spares) return false;
+  /** No later move would make up for a copy in a full zone, so that is skipped too while another zone has room. */
+  #isSkipped(group: number): boolean {
+    if (!this.#skipsCopies) return false;
     const { copies, shards, awaited } = this.#cluster;
     const { limit } = this.#targets.zones[shards.resourceOf[this.#s]!]!;
     let kept = this.#spread.live;
-    for (let seat = copies.first[this.#s]!; seat < copies.end[this.#s]!; seat++)
-      kept += awaited[copies.broker[seat]!]!;
+    for (let position = copies.first[this.#s]!; position < copies.end[this.#s]!; position++)
+      kept += awaited[copies.broker[position]!]!;
     if (kept >= shards.resource(this.#s).replicationFactor) return true;
     const { open, groupOf } = this.#pool;
     const hasRoom = (zone: number): boolean => this.#spread.inGroup[zone]! < limit[zone]!;
@@ -240,6 +266,7 @@ class LeaderCosts implements ShardCosts {
     if (this.#cluster.isNew(this.#s)) return 0;
     const { factor, limit } = this.#targets.zones[this.#cluster.shards.resourceOf[this.#s]!]!;
     const isNeeded = live < factor && inGroup[group]! < limit[group]!;
-    return isNeeded ? this.#minor.preference * (inGroup[group] === 0 ? 1 : 8) : this.#minor.copy;
+    if (!isNeeded) return this.#minor.copy;
+    return this.#minor.preference * (inGroup[group] === 0 ? COST.copyInNewZone : COST.copyInUsedZone);
   }
 }

@@ -1,8 +1,10 @@
-import { IDLE, type LayoutInput } from '../input/input.ts';
+// Measures leaders and copies against the targets (`docs/concepts/placement.md`).
+// Example: three brokers lead 4, 1 and 1 shards of a resource. Each should lead 2, so `leadersPerResource` is 2 + 1 + 1.
+import type { Objective } from '../../model/index.ts';
+import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
-import type { Objective } from '../types.ts';
 import { Spread } from './zones.ts';
 
 /** The leader, or NONE, and the copies of every shard. */
@@ -11,25 +13,22 @@ export interface Places {
   readonly copies: Sets;
 }
 
-/** Measures parts 1 to 7 of the objective (`docs/concepts/placement.md`). */
 export function objectiveOf(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): Objective {
   const { brokers, shards } = cluster;
   const spread = new Spread(cluster);
-  const [led, copied, allLed, allCopied] = [
-    brokers.counts(),
-    brokers.counts(),
-    brokers.counts(),
-    brokers.counts(),
-  ];
+  const led = brokers.counts();
+  const copied = brokers.counts();
+  const allLed = brokers.counts();
+  const allCopied = brokers.counts();
   const misplaced = brokers.counts();
-  const sum = { unmet: 0, leaders: 0, zones: 0, copies: 0, narrowed: 0 };
+  const sum = { unmet: 0, leadersPerResource: 0, zoneViolations: 0, copiesPerResource: 0, zonesLost: 0 };
   const distance = (shares: Shares, counts: Int32Array, squared: boolean): number => {
     let total = 0;
     for (const b of brokers.liveList) {
       const off = outside(shares, b, counts[b]!);
       if (off === 0) continue;
-      total += squared || shares.toll ? off * off : off;
-      if (shares.toll && counts[b]! > shares.ceiling[b]!) total += off * shares.toll[b]!;
+      total += squared || shares.rankPenalty ? off * off : off;
+      if (shares.rankPenalty && counts[b]! > shares.ceiling[b]!) total += off * shares.rankPenalty[b]!;
     }
     return total;
   };
@@ -46,12 +45,12 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, { leader, co
         led[b]!++;
         allLed[b]!++;
       }
-      for (let seat = copies.first[s]!; seat < copies.end[s]!; seat++) {
-        copied[copies.broker[seat]!]!++;
-        allCopied[copies.broker[seat]!]!++;
+      for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+        copied[copies.broker[position]!]!++;
+        allCopied[copies.broker[position]!]!++;
       }
-      sum.zones += spread.violations(rule);
-      sum.narrowed += Math.max(
+      sum.zoneViolations += spread.violations(rule);
+      sum.zonesLost += Math.max(
         0,
         Math.min(spread.live, rule.factor) - (spread.live - spread.doubled) - targets.mayDouble[s]!,
       );
@@ -60,22 +59,39 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, { leader, co
       misplaced[b]! += copied[b]!;
       copied[b] = 0;
     }
-    sum.leaders += distance(targets.leaders.shares[r]!, led, false);
-    sum.copies += distance(targets.copies.shares[r]!, copied, true);
+    sum.leadersPerResource += distance(targets.leaders.shares[r]!, led, false);
+    sum.copiesPerResource += distance(targets.copies.shares[r]!, copied, true);
     led.fill(0);
     copied.fill(0);
   });
   for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! - targets.cap[b]!);
   const leaderTotals = distance(targets.leaders.totals, allLed, true);
-  const copyTotals = distance(
-    targets.copies.totals,
-    allCopied.map((count, b) => count - misplaced[b]!),
-    true,
-  );
-  return [sum.unmet, sum.leaders, leaderTotals, sum.zones, sum.copies, sum.narrowed, copyTotals];
+  const wellPlaced = allCopied.map((count, b) => count - misplaced[b]!);
+  return { ...sum, leaderTotals, copyTotals: distance(targets.copies.totals, wellPlaced, true) };
 }
 
-/** Negative if `a` is better than `b`: the first part that differs decides. */
+/** The parts that the choice of leaders decides, in order. */
+export function leaderParts({ unmet, leadersPerResource, leaderTotals }: Objective): number[] {
+  return [unmet, leadersPerResource, leaderTotals];
+}
+
+/** Compares two lists of parts. Negative if `a` is better: the first part that differs decides. */
 export function compareObjectives(a: readonly number[], b: readonly number[]): number {
   return a.reduce((order, part, i) => order || part - b[i]!, 0);
+}
+
+/** The first tie-break after the objective. */
+export function leadersMoved({ state, leader: today, successors }: LayoutInput, { leader }: Places): number {
+  const stays = (b: number, s: number): boolean =>
+    b === today[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
+  return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
+}
+
+/** The second tie-break. New and ephemeral shards have no data to copy. */
+export function copiesMade(cluster: LayoutInput, { leader, copies }: Places): number {
+  return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
+}
+
+export function madeOf(cluster: LayoutInput, copies: Sets, s: number): number {
+  return cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : copies.beyond(s, cluster.copies);
 }

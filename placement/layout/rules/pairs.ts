@@ -1,3 +1,5 @@
+// Spreads the load of a failed broker over all others, without changing any count or zone.
+// Example: new shards on b1+b2, b1+b2, b3+b4 and b3+b4 exchange followers, and end on b1+b2, b1+b4, b3+b2 and b3+b4.
 import { scoreOf } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import type { Places } from './objective.ts';
@@ -8,10 +10,7 @@ import { Spread } from './zones.ts';
 /** Exchanges to try. Beyond these limits the counts are large or sparse, and hashing spreads them well enough. */
 const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256 };
 
-/**
- * Part 10 of the objective. New shards of a resource exchange followers while pairs of brokers then share
- * shards more evenly, so that the load of a failed broker spreads over all others. No count or zone changes.
- */
+/** Exchanges followers between new shards of a resource, in `copies`. */
 export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): void {
   const { shards, brokers } = cluster;
   if (brokers.nowhere > MOST.brokers) return;
@@ -28,7 +27,8 @@ export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copi
     if (!cluster.isPlacedNow(t)) continue;
     const x = copies.first[s]! + 1 + (scoreOf(3 * i + 1, 0) % (copies.size(s) - 1));
     const y = copies.first[t]! + 1 + (scoreOf(3 * i + 2, 0) % (copies.size(t) - 1));
-    const [a, b] = [copies.broker[x]!, copies.broker[y]!];
+    const a = copies.broker[x]!;
+    const b = copies.broker[y]!;
     if (copies.has(s, b) || copies.has(t, a)) continue;
     const zones = zoneCost(s) + zoneCost(t);
     if (pairs.put(s, x, b) + pairs.put(t, y, a) <= 0 && zoneCost(s) + zoneCost(t) === zones) continue;
@@ -37,7 +37,7 @@ export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copi
   }
 }
 
-/** Counts the shards that two brokers share, and those in which one follows the other. A leader has the first seat. */
+/** Counts the shards that two brokers share, and those in which one follows the other. A leader has the first position. */
 class Pairs {
   readonly #sets: Sets;
   readonly #width: number;
@@ -50,24 +50,25 @@ class Pairs {
     this.#shared = new Int32Array(width * width);
     this.#follows = new Int32Array(width * width);
     sets.end.forEach((end, s) => {
-      for (let seat = sets.first[s]! + 1; seat < end; seat++) this.#count(s, seat, seat, 1);
+      for (let position = sets.first[s]! + 1; position < end; position++)
+        this.#count(s, position, position, 1);
     });
   }
 
-  /** Gives a follower's seat to a broker. Returns the change in the sum of all squared counts. */
-  put(s: number, seat: number, b: number): number {
-    const change = this.#count(s, seat, this.#sets.end[s]!, -1);
-    this.#sets.broker[seat] = b;
-    return change + this.#count(s, seat, this.#sets.end[s]!, 1);
+  /** Gives a follower's position to a broker. Returns the change in the sum of all squared counts. */
+  put(s: number, position: number, b: number): number {
+    const change = this.#count(s, position, this.#sets.end[s]!, -1);
+    this.#sets.broker[position] = b;
+    return change + this.#count(s, position, this.#sets.end[s]!, 1);
   }
 
-  #count(s: number, seat: number, end: number, by: 1 | -1): number {
+  #count(s: number, position: number, end: number, by: 1 | -1): number {
     const { broker, first } = this.#sets;
-    const b = broker[seat]!;
+    const b = broker[position]!;
     let change = 2 * by * (this.#follows[broker[first[s]!]! * this.#width + b]! += by) - 1;
     for (let other = first[s]!; other < end; other++) {
       const pair = Math.min(b, broker[other]!) * this.#width + Math.max(b, broker[other]!);
-      if (other !== seat) change += 2 * by * (this.#shared[pair]! += by) - 1;
+      if (other !== position) change += 2 * by * (this.#shared[pair]! += by) - 1;
     }
     return change;
   }

@@ -1,3 +1,5 @@
+// Levels the promotions of brokers that have no share of leaderships, or only stand in, by weight within each rank.
+// Example: four shards lose their leader, and only two draining brokers have them in sync. Each gets two.
 import type { Brokers } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { solve } from '../flow/solve.ts';
@@ -10,9 +12,6 @@ const ANY = 0;
 const NOWHERE = 1;
 
 /**
- * Deals out the promotions that the shares of a layout say nothing about: those of brokers that take no leaderships,
- * and of those that only stand in. Brokers of one rank end level by weight, in each resource and then in total.
- *
  * @param leader By shard: its leader, or NONE. The shards of `choices` get theirs here.
  * @param choices By shard: the brokers that may take it, all of one rank.
  */
@@ -35,24 +34,19 @@ export function levelPromotions(
     for (const b of able) candidates.get(r)!.add(b);
   }
   const unbounded = sharesWithinRanks(brokers, [], leader);
-  const shares = pools.map((pool, r) =>
-    candidates.has(r)
-      ? sharesWithinRanks(
-          pool,
-          [...candidates.get(r)!],
-          leader.subarray(shards.first[r], shards.first[r + 1]),
-        )
-      : unbounded,
-  );
+  const shares = pools.map((pool, r) => {
+    const leaders = leader.subarray(shards.first[r], shards.first[r + 1]);
+    return candidates.has(r) ? sharesWithinRanks(pool, [...candidates.get(r)!], leaders) : unbounded;
+  });
   const everyCandidate = new Set([...candidates.values()].flatMap((own) => [...own]));
   const totals = sharesWithinRanks(brokers, [...everyCandidate], leader);
-  const seats = new Sets(first.map((_, s) => s));
-  leader.forEach((b, s) => b !== NONE && seats.add(s, choices.has(s) ? brokers.nowhere : b));
+  const positions = new Sets(first.map((_, s) => s));
+  leader.forEach((b, s) => b !== NONE && positions.add(s, choices.has(s) ? brokers.nowhere : b));
   const groups = [[...brokers.rows.keys()], [brokers.nowhere]];
   const { totalShare, scored } = minorFor(cluster, shards.count);
   let shard = NONE;
   solve({
-    seats,
+    positions,
     pinned: Uint8Array.from(leader, (_, s) => Number(!choices.has(s))),
     firstShard: shards.first,
     known,
@@ -63,11 +57,11 @@ export function levelPromotions(
       select: (s) => (shard = s),
       isCheapest: () => !choices.has(shard),
       at: (b) => {
-        if (b === seats.broker[shard] && !known.has(shard, b)) return 0;
+        if (b === positions.broker[shard] && !known.has(shard, b)) return 0;
         if (!known.has(shard, b)) return Infinity;
         return scored ? scoreCost(cluster, shard, b) : 0;
       },
-      stranger: () => Infinity,
+      nonReplica: () => Infinity,
       shift: (from, to) => (to === NOWHERE ? Infinity : from === NOWHERE ? -MAJOR.vacant : 0),
       shiftMinor: () => 0,
     },
@@ -80,7 +74,7 @@ export function levelPromotions(
     capStep: () => 0,
     totalStep: (b, count) => totalShare * squaredStep(totals, b, count),
   });
-  for (const s of choices.keys()) leader[s] = seats.broker[s]!;
+  for (const s of choices.keys()) leader[s] = positions.broker[s]!;
 }
 
 /** The candidates of each rank divide by weight what they lead together. Other brokers may lead any number. */

@@ -1,11 +1,28 @@
-import { capsAlone, chooseWithinCaps, fitsInTheEnd, fitsToday, placeToday } from './caps.ts';
+// Joins the two flows. Each is exact, but some leaders suit the copies better, so a small cluster tries several.
+// Example: b1 hands b2 one of two shards, and b2 has a copy of neither. A flow of copies that may ignore leaders shows
+// which of them b2 should get a copy of anyway. Handing that one over saves a copy.
+import { hasLevelLeaders } from '../../model/index.ts';
+import {
+  capsAlone,
+  chooseWithinCaps,
+  fitsInTheEnd,
+  fitsToday,
+  misplacedAboveCaps,
+  placeToday,
+} from './caps.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { rememberedCopies, type ChooseCopies, type CopyTerms } from './copies.ts';
-import { copiesMade, leadersMoved } from '../report/figures.ts';
 import type { Penalty } from './leaders.ts';
-import { onlyWaits } from './whole-sets.ts';
+import { onlyWaits, wholeSets } from './whole-sets.ts';
 import { NONE } from '../input/sets.ts';
-import { compareObjectives, objectiveOf, type Places } from './objective.ts';
+import {
+  compareObjectives,
+  copiesMade,
+  leaderParts,
+  leadersMoved,
+  objectiveOf,
+  type Places,
+} from './objective.ts';
 import type { Targets } from './targets.ts';
 import { minorFor } from './costs.ts';
 
@@ -14,20 +31,37 @@ const TRIES = { toSave: 4, toBalance: 12 };
 /** The most shards of all tries together: a lost leader waits for them. */
 const MOST_SHARDS = 600;
 
+/** Leaders and copies on live brokers, and the input that they start from: new shards may have been placed in it. */
+interface Found {
+  readonly cluster: LayoutInput;
+  readonly places: Places;
+}
+
 /**
- * Finds the leaders and the copies on live brokers. Each flow is exact, but a leader needs a copy, and some
- * leaders suit the copies better than others. A flow of copies that may ignore leaders shows what could be gained.
+ * A copy that breaks a constraint and has nowhere to go takes capacity, but no position of the flow. If that puts its
+ * broker above the cap, the search runs again with a lower cap.
+ *
+ * @param taken By broker: the capacity that such copies take.
  */
-export function optimum(cluster: LayoutInput, targets: Targets): Places {
-  let search = new Search(cluster, targets);
-  if (!fitsToday(cluster, search.best)) {
-    placeToday(cluster, targets, search.best);
-    search = new Search(cluster, targets);
+export function search(input: LayoutInput, targets: Targets, taken = input.brokers.counts()): Found {
+  const less = (most: Int32Array): Int32Array => most.map((count, b) => Math.max(0, count - taken[b]!));
+  const found = searchOnce(input, { ...targets, cap: less(targets.cap), hardCap: less(targets.hardCap) });
+  const { cluster, places } = found;
+  if (cluster.pools.every(({ excluded }) => excluded.length === 0)) return found;
+  const stuck = misplacedAboveCaps(cluster, wholeSets(cluster, targets, places));
+  const needed = stuck.map((count, b) => Math.max(count, taken[b]!));
+  return needed.every((count, b) => count === taken[b]) ? found : search(cluster, targets, needed);
+}
+
+function searchOnce(input: LayoutInput, targets: Targets): Found {
+  const first = new Search(input, targets);
+  const cluster = fitsToday(input, first.best) ? input : placeToday(input, targets, first.best);
+  const found = cluster === input ? first : new Search(cluster, targets);
+  if (!cluster.keepsLeaders && minorFor(cluster, cluster.shards.count).scored) {
+    found.saveCopies();
+    found.balanceCopies();
   }
-  if (cluster.keepsLeaders || !minorFor(cluster, cluster.shards.count).scored) return search.best;
-  search.saveCopies();
-  search.balanceCopies();
-  return search.best;
+  return { cluster, places: found.best };
 }
 
 /** Whether the layout was made only to place new shards, and none fits yet. Nobody will walk to it. */
@@ -57,27 +91,26 @@ class Search {
   /** Tries other destinations for the leaderships that move anyway. */
   saveCopies(): void {
     const today = this.#cluster.leader;
-    this.#steer(
-      this.#targets,
-      (leader) => ({ leader, isLoose: (s) => leader[s] !== today[s] }),
-      TRIES.toSave,
-    );
+    const termsOf = (leader: Int32Array): CopyTerms => ({ leader, isLoose: (s) => leader[s] !== today[s] });
+    this.#steer(this.#targets, termsOf, TRIES.toSave);
   }
 
   /** If leaders keep the copies from balance, tries to move other leaderships instead. */
   balanceCopies(): void {
     const objective = objectiveOf(this.#cluster, this.#targets, this.best);
-    if (objective.slice(3).every((part) => part === 0)) return;
+    const { zoneViolations, copiesPerResource, zonesLost, copyTotals } = objective;
+    if (zoneViolations + copiesPerResource + zonesLost + copyTotals === 0) return;
     this.#steer(this.#targets, (leader) => this.#insisting(leader), TRIES.toBalance);
     // Leaders that end uneven claim no minimum, so more of them may move.
-    if (objective[1] + objective[2] === 0) return;
+    if (hasLevelLeaders(objective)) return;
     const ideal = this.#ideal(this.#targets, this.#insisting(this.best.leader));
     if (this.#isBetter(ideal)) this.#attempt((s, b) => (ideal.copies.has(s, b) ? 0 : Infinity));
   }
 
   /** A missing copy is worse than uneven leaders, so a full broker leads only shards that it can afford to have. */
   #completeSets(): void {
-    const [cluster, targets] = [this.#cluster, this.#targets];
+    const cluster = this.#cluster;
+    const targets = this.#targets;
     if (fitsInTheEnd(cluster, targets, this.best) || onlyWaits(cluster, this.best.leader)) return;
     this.#steer(capsAlone(targets), (leader) => this.#insisting(leader), TRIES.toBalance);
     const { leader, copies } = this.best;
@@ -85,16 +118,13 @@ class Search {
     const terms = this.#insisting(leader, (b) => counts[b]! >= targets.cap[b]!);
     const ideal = this.#ideal(capsAlone(targets), terms);
     const total = ideal.copies.tally(cluster.brokers.counts());
-    // Brokers that are not full may become so. The second attempt rules that out.
-    for (const room of [1, Infinity]) {
-      if (this.#rank(ideal)[0]! >= this.#rank(this.best)[0]!) return;
-      this.#bar = (s, b) => (ideal.copies.has(s, b) || total[b]! + room <= targets.cap[b]! ? 0 : Infinity);
-      this.#attempt(() => 0);
-    }
+    if (objectiveOf(cluster, targets, ideal).unmet >= objectiveOf(cluster, targets, this.best).unmet) return;
+    this.#bar = (s, b) => (ideal.copies.has(s, b) || total[b]! < targets.cap[b]! ? 0 : Infinity);
+    this.#attempt(() => 0);
   }
 
   /**
-   * Lets the two flows bargain. A leader that the copies leave out costs more in each further attempt. One that is
+   * Alternates between the two flows. A leader that the copies leave out costs more in each further attempt. One that is
    * chosen even so keeps its copy next time, if something is still to be gained then.
    */
   #steer(targets: Targets, termsOf: (leader: Int32Array) => CopyTerms, tries: number): void {
@@ -150,12 +180,12 @@ class Search {
   /** Leaders that end even move as rarely as is proven possible, whatever the copies would gain. */
   #rank(places: Places): number[] {
     const objective = objectiveOf(this.#cluster, this.#targets, places);
-    const at = objective[1] + objective[2] === 0 ? 3 : objective.length;
+    const { zoneViolations, copiesPerResource, zonesLost, copyTotals } = objective;
     const isStrict = this.#targets.zones.every(({ policy }) => policy !== 'broker');
-    const parts = isStrict ? objective.toSpliced(4, 2, objective[5], objective[4]) : objective;
-    return [
-      ...parts.toSpliced(at, 0, leadersMoved(this.#cluster, places)),
-      copiesMade(this.#cluster, places),
-    ];
+    const perResource = isStrict ? [zonesLost, copiesPerResource] : [copiesPerResource, zonesLost];
+    const copyParts = [zoneViolations, ...perResource, copyTotals];
+    const moved = leadersMoved(this.#cluster, places);
+    const middle = hasLevelLeaders(objective) ? [moved, ...copyParts] : [...copyParts, moved];
+    return [...leaderParts(objective), ...middle, copiesMade(this.#cluster, places)];
   }
 }

@@ -1,3 +1,5 @@
+// Computes what each broker should have: a floor and a ceiling, for each resource and in total.
+// Example: weights 1, 1 and 2 share 10 leaderships as 2.5, 2.5 and 5: 2 or 3 for the first two, and 5 for the third.
 import { RANK, type Brokers } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
@@ -21,7 +23,7 @@ export interface Targets {
   /** By broker: its cap, less the copies of idle shards. */
   readonly cap: Int32Array;
   /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
-  readonly wall: Int32Array;
+  readonly hardCap: Int32Array;
   /** Whether passing `cap` costs less than breaking a zone rule. */
   readonly capYieldsToZones?: true;
 }
@@ -41,11 +43,12 @@ interface Counted {
   copies: number;
 }
 
-/** Computes the targets. Shares depend on no seat that may move, so a move never changes them. */
+/** Computes the targets. Shares depend on no position that may move, so a move never changes them. */
 export function targetsOf(cluster: LayoutInput): Targets {
   const { brokers, shards, copies, snapshot, pools } = cluster;
   const counted = pools.map((): Counted => ({ shards: 0, leaders: 0, copies: 0 }));
-  const [idle, active] = [brokers.counts(), brokers.counts()];
+  const idle = brokers.counts();
+  const active = brokers.counts();
   const mayDouble = new Uint8Array(shards.count);
   shards.resourceOf.forEach((r, s) => {
     const { zones, closed, rank } = pools[r]!;
@@ -67,8 +70,9 @@ export function targetsOf(cluster: LayoutInput): Targets {
   );
   kinds.forEach((kind, r) => (kind.shards += counted[r]!.shards));
   const totals = fitCaps(brokers, [...new Set(kinds)], cap);
-  const [leaders, copied] = [leaderTarget(cluster, counted), copyTarget(cluster, counted, kinds, totals)];
-  // Vacant seats are paid for by their shards, not as an imbalance.
+  const leaders = leaderTarget(cluster, counted);
+  const copied = copyTarget(cluster, counted, kinds, totals);
+  // Vacant positions are paid for by their shards, not as an imbalance.
   for (const target of [leaders, copied])
     for (const { ceiling } of [...target.shares, target.totals]) ceiling[brokers.nowhere] = NO_CAP;
   const limitsOf = memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts));
@@ -78,7 +82,7 @@ export function targetsOf(cluster: LayoutInput): Targets {
     zones: kinds.map((kind) => limitsOf(kind)),
     mayDouble,
     cap,
-    wall: cap.map((most, b) => Math.max(most, active[b]!)),
+    hardCap: cap.map((most, b) => Math.max(most, active[b]!)),
   };
 }
 
@@ -87,9 +91,9 @@ export function leaderShares(pool: Brokers, count: number, held: number): Shares
   const { rank, leading, liveList } = pool;
   const shares = beside(cordoned(pool), usualLeaders(pool, count), pool.sharesAmong(leading, count - held));
   if (leading.length === liveList.length) return shares;
-  // No step of a squared distance is as large as the toll of one rank.
+  // No step of a squared distance is as large as the penalty of one rank.
   const lowest = rank[leading[0] ?? pool.nowhere]!;
-  return { ...shares, toll: rank.map((own) => 2 * count * Math.max(0, own - lowest)) };
+  return { ...shares, rankPenalty: rank.map((own) => 2 * count * Math.max(0, own - lowest)) };
 }
 
 function cordoned({ closed, rank }: Brokers): number[] {
@@ -98,15 +102,13 @@ function cordoned({ closed, rank }: Brokers): number[] {
 
 /** The shares as they would be without cordons. */
 function usualLeaders(pool: Brokers, count: number): Shares {
-  return pool.sharesAmong(
-    pool.best([...pool.leading, ...cordoned(pool)], (b) => pool.openRank(b)),
-    count,
-  );
+  const leading = pool.best([...pool.leading, ...cordoned(pool)], (b) => pool.openRank(b));
+  return pool.sharesAmong(leading, count);
 }
 
 function leaderTarget({ brokers, pools, pins }: LayoutInput, counted: readonly Counted[]): RoleShares {
   // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
-  const squared = pins.length > 0 ? { toll: brokers.counts() } : {};
+  const squared = pins.length > 0 ? { rankPenalty: brokers.counts() } : {};
   const sharesOf = memoized((pool: Brokers, count: number, held: number): Shares => ({
     ...squared,
     ...leaderShares(pool, count, held),
@@ -139,16 +141,8 @@ function copyTarget(
       least: 0,
       most: pool.takes[b]! * count,
     }));
-    return beside(
-      pool.closed,
-      usual,
-      tolerant(
-        waterFill(
-          usual.exact.reduce((sum, n) => sum + n, -held),
-          vessels,
-        ),
-      ),
-    );
+    const left = usual.exact.reduce((sum, n) => sum + n, -held);
+    return beside(pool.closed, usual, tolerant(waterFill(left, vessels)));
   });
   const shares = counted.map(({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
   const { closed } = brokers;
@@ -191,7 +185,8 @@ export function memoized<Args extends [object, ...(string | number)[]], Value>(
   const known = new Map<object, Map<string, Value>>();
   return (...args) => {
     const [owner, ...rest] = args;
-    const [values, key] = [known.get(owner) ?? new Map<string, Value>(), rest.join()];
+    const values = known.get(owner) ?? new Map<string, Value>();
+    const key = rest.join();
     if (!values.has(key)) known.set(owner, values.set(key, compute(...args)));
     return values.get(key)!;
   };

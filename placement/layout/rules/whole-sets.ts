@@ -1,13 +1,16 @@
+// The flow knows only live brokers. A copy on another broker stays if nothing replaces it, or if that broker may return.
+// Example: b3 of b1+b2+b3 is down, and the flow chooses b1+b2+b4. The shard keeps b3 until `restoreAfterMs` is over.
+// Until then only the copies that leaders, drains and short sets need are made.
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { Places } from './objective.ts';
-import { Sets } from '../input/sets.ts';
+import type { Sets } from '../input/sets.ts';
 import type { Targets } from './targets.ts';
 
-function defersBalance({ awaited, sparesCopies }: LayoutInput): boolean {
-  return awaited.includes(1) || sparesCopies === 'resting';
+function defersBalance({ awaited, skipBalancingCopies }: LayoutInput): boolean {
+  return awaited.includes(1) || skipBalancingCopies === 'resting';
 }
 
-/** Whether a broker is awaited or rests, and no shard must gain or lose a copy until it is back or lost. */
+/** Whether a broker is awaited or absent, and no shard must gain or lose a copy until it is back or lost. */
 export function onlyWaits(cluster: LayoutInput, leader: Int32Array): boolean {
   const { brokers, copies, shards, state, awaited } = cluster;
   if (!defersBalance(cluster)) return false;
@@ -21,25 +24,15 @@ export function onlyWaits(cluster: LayoutInput, leader: Int32Array): boolean {
   return copies.tally(brokers.counts()).every(stays) && leader.every(isWhole);
 }
 
-/**
- * Turns the seats of the flow, which knows live brokers only, into whole sets. A copy on another broker stays
- * if nothing replaces it.
- *
- * The flow plans as if an awaited broker were lost. Until it is, only the copies that leaders, drains and
- * short sets need are made: they are part of the layout to come, and the rest is in vain if the broker returns.
- */
+/** Returns the copies of every shard, on live brokers and on others. */
 export function wholeSets(cluster: LayoutInput, targets: Targets, planned: Places): Sets {
   const build = (levels: boolean): Sets => {
-    const sets = new Sets(planned.copies.first);
-    sets.broker.set(planned.copies.broker);
-    sets.end.set(planned.copies.end);
+    const sets = planned.copies.clone();
     for (let s = 0; s < cluster.shards.count; s++) {
       const isSame = cluster.copies.beyond(s, sets) === 0 && !sets.has(s, cluster.brokers.nowhere);
       if (isSame) continue;
-      sets.set(
-        s,
-        cluster.state[s] === IDLE ? cluster.copies.of(s) : wholeSet(cluster, s, { planned, levels }),
-      );
+      const isIdle = cluster.state[s] === IDLE;
+      sets.set(s, isIdle ? cluster.copies.of(s) : wholeSet(cluster, s, { planned, levels }));
     }
     return sets;
   };
@@ -63,7 +56,7 @@ function wholeSet(
   const wanted = planned.copies.of(s).filter((b) => b !== brokers.nowhere);
   const inOrder = [
     wanted.filter((b) => today.includes(b)),
-    today.filter((b) => !levels && brokers.live[b] === 1 && !stale.has(copies.seatOf(s, b))),
+    today.filter((b) => !levels && brokers.live[b] === 1 && !stale.has(copies.positionOf(s, b))),
     today.filter((b) => awaited[b] === 1 && today.length <= factor),
     wanted,
     today.filter((b) => brokers.isDraining(b)),

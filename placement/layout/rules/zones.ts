@@ -1,3 +1,5 @@
+// Turns a zone policy into limits for each shard, and into each broker's part of the copies.
+// Example: with three copies in three zones, `zone` and `majority` allow one copy in a zone, and `broker` allows two.
 import type { ZonePolicy } from '../../model/index.ts';
 import { SOLO, VACANT, type Brokers } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
@@ -25,18 +27,9 @@ export function zoneRule({ zones }: Brokers, policy: ZonePolicy, factor: number)
     zone: factor - zones.length + 1,
   };
   const wanted = Math.max(1, zones.length < 2 ? factor : limits[policy]);
-  const most = raised(
-    wanted,
-    factor,
-    zones.map((zone) => zone.length),
-  );
-  return {
-    policy,
-    factor,
-    most,
-    wanted,
-    span: Math.min(factor, zones.length, policy === 'zone' ? factor : 2),
-  };
+  const sizes = zones.map((zone) => zone.length);
+  const span = Math.min(factor, zones.length, policy === 'zone' ? factor : 2);
+  return { policy, factor, most: raised(wanted, factor, sizes), wanted, span };
 }
 
 /** Raises a limit per zone until the zones have space for the copies of a shard. */
@@ -62,14 +55,12 @@ export function copyParts(brokers: Brokers, rule: ZoneRule, capacity?: Float64Ar
   const most = raised(rule.most, rule.factor, spaces);
   const least = rule.policy === 'zone' && zones.length < rule.factor ? 1 : 0;
   // The zone of the leaders needs a copy of every shard.
-  const home = Math.min(brokers.leaderZones.length - 1, ...zones.map(([b]) => brokers.zoneRank(b!)));
+  const leaderZone = Math.min(brokers.leaderZones.length - 1, ...zones.map(([b]) => brokers.zoneRank(b!)));
   // A zone's bounds become those of its brokers: what each has when the zone is at the bound.
   for (const zone of zones) {
     const members = zone.map((b) => vessels[b]!);
-    const [lower, upper] = [
-      waterFill(brokers.zoneRank(zone[0]!) === home ? 1 : least, members),
-      waterFill(most, members),
-    ];
+    const lower = waterFill(brokers.zoneRank(zone[0]!) === leaderZone ? 1 : least, members);
+    const upper = waterFill(most, members);
     members.forEach((vessel, i) => Object.assign(vessel, { least: lower[i], most: upper[i] }));
   }
   return waterFill(rule.factor, vessels);
@@ -104,15 +95,15 @@ export class Spread {
     const { groupOf, live } = this.#cluster.pool(s);
     for (let group = 0; group < this.inGroup.length; group++) this.inGroup[group] = 0;
     this.live = this.doubled = 0;
-    for (let seat = sets.first[s]!; seat < sets.end[s]!; seat++) {
-      const group = groupOf[sets.broker[seat]!]!;
-      this.live += live[sets.broker[seat]!]!;
+    for (let position = sets.first[s]!; position < sets.end[s]!; position++) {
+      const group = groupOf[sets.broker[position]!]!;
+      this.live += live[sets.broker[position]!]!;
       if (group !== SOLO && this.inGroup[group]!++ > 0 && group !== VACANT) this.doubled++;
     }
     return this;
   }
 
-  /** Part 4 of the objective: copies over their zone's limit, and zones missing. */
+  /** `zoneViolations` of the objective: copies over their zone's limit, and zones missing. */
   violations({ limit, factor, span }: ZoneLimits): number {
     if (this.doubled === 0) return 0;
     let sum = Math.max(0, this.doubled - (factor - span));
@@ -125,10 +116,10 @@ export class Spread {
 /** The zones that a shard's copies span, whether their brokers are live or not. */
 export function spanOf({ zone }: Brokers, sets: Sets, s: number): number {
   let span = 0;
-  for (let seat = sets.first[s]!; seat < sets.end[s]!; seat++) {
+  for (let position = sets.first[s]!; position < sets.end[s]!; position++) {
     let same = sets.first[s]!;
-    while (zone[sets.broker[same]!] !== zone[sets.broker[seat]!]) same++;
-    if (same === seat) span++;
+    while (zone[sets.broker[same]!] !== zone[sets.broker[position]!]) same++;
+    if (same === position) span++;
   }
   return span;
 }

@@ -83,3 +83,9 @@ export function defaultsOf<
   const fields = Object.entries(table).filter(([, field]) => field.default !== undefined);
   return Object.fromEntries(fields.map(([key, field]) => [key, field.default])) as RowOf<T>;
 }
+
+/**
+ * The largest generation, incarnation, count of failed moves or time (ms) in the state. A command that would
+ * exceed it is refused. Far above it, numbers lose their last digit, and a snapshot could not be read again.
+ */
+export const MAX_COUNTER = 2 ** 52;

@@ -2,7 +2,7 @@ import type { Assignment } from '../shard/assignment.ts';
 import { isServing, MODES, type Broker } from '../broker/broker.ts';
 import { MOST_TRIES } from '../shard/failures.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { lendsLeaderships } from '../shard/home.ts';
+import { isTemporarilyAbsent } from '../shard/home.ts';
 import { resourceKey } from '../fields/names.ts';
 import type { Policy } from '../policy.ts';
 import { resourceRow, type Resource } from '../resource/resource.ts';
@@ -89,7 +89,8 @@ export function isOutdated(events: readonly PendingEvent[]): boolean {
 
 /** When these events must be answered, cluster time in ms; `Infinity` if there are none. */
 export function dueAtMs(events: readonly PendingEvent[], { settleMs }: Policy): number {
-  const [first, last] = [events[0], events.at(-1)];
+  const first = events[0];
+  const last = events.at(-1);
   if (first === undefined || last === undefined) return Infinity;
   if (events.some(({ cause }) => !EVENTS[cause.event].settles)) return 0;
   return Math.min(last.atMs + settleMs, first.atMs + MOST_SETTLES * settleMs);
@@ -185,7 +186,7 @@ export function stepEvent(
   // A stale surplus copy goes whatever zones and balance say. Its broker may be the best place for a new one.
   if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };
   // A leadership that is away, or should be, goes only to copies that exist. This one may suit it better.
-  if (step === 'seat' && (before.home !== undefined || lendsLeaderships(leader)))
+  if (step === 'seat' && (before.home !== undefined || isTemporarilyAbsent(leader)))
     return { event: 'in_sync_changed', shard };
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;
   const dropsKept = isOther && dropped !== null && (before.aim?.replicas.includes(dropped) ?? true);

@@ -41,10 +41,11 @@ export const layoutFields = {
   objective: {
     type: 'record',
     of: {
-      before: { ...objective, meaning: 'parts 1 to 7 of the objective when the layout was made' },
+      before: { ...objective, meaning: 'its parts when the layout was made' },
       after: { ...objective, meaning: 'the same once every shard has arrived' },
     },
-    meaning: 'parts 1 to 7 of the objective, `before` and `after`; lower is better',
+    meaning:
+      'the objective `before` and `after`, each a list of `unmet`, `leadersPerResource`, `leaderTotals`, `zoneViolations`, `copiesPerResource`, `zonesLost` and `copyTotals`; lower is better',
   },
   sparesCopies: {
     type: 'oneOf',

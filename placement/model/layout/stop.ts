@@ -149,7 +149,9 @@ export function scopeFinder<S extends Scope>(
   if (scopes.length === 0) return () => undefined;
   const byName = (wanted: Scope['scope']): Map<string | null, S> =>
     new Map(scopes.filter(({ scope }) => scope === wanted).map((one) => [one.name, one]));
-  const [brokers, resources, shards] = [byName('broker'), byName('resource'), byName('shard')];
+  const brokers = byName('broker');
+  const resources = byName('resource');
+  const shards = byName('shard');
   const all = scopes.find(({ scope }) => scope === 'all');
   return (shard, { from, to, drops }) =>
     all ??

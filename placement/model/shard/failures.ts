@@ -38,12 +38,14 @@ export type FailedMove = Readonly<Record<'from' | 'to', string>>;
  * @returns The leaders at fault, and the destinations that get no copies for now.
  */
 export function blame(failed: readonly FailedMove[]): Record<'sources' | 'shunned', Set<string>> {
-  const [takers, givers] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  const takers = new Map<string, Set<string>>();
+  const givers = new Map<string, Set<string>>();
   for (const { from, to } of failed) {
     takers.set(from, (takers.get(from) ?? new Set<string>()).add(to));
     givers.set(to, (givers.get(to) ?? new Set<string>()).add(from));
   }
-  const [sources, shards] = [new Set<string>(), new Map<string, number>()];
+  const sources = new Set<string>();
+  const shards = new Map<string, number>();
   for (const { from, to } of failed) {
     if ((takers.get(from)?.size ?? 0) > (givers.get(to)?.size ?? 0)) sources.add(from);
     else shards.set(to, (shards.get(to) ?? 0) + 1);

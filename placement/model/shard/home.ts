@@ -3,7 +3,7 @@ import type { Broker } from '../broker/broker.ts';
 import { afterMove } from './route.ts';
 
 /** Whether the broker gives its leaderships away only for a while, and remains their `home`. */
-export function lendsLeaderships(broker: Broker | undefined): boolean {
+export function isTemporarilyAbsent(broker: Broker | undefined): boolean {
   return (broker?.maintenance ?? broker?.disk ?? broker?.damping) !== undefined && broker?.drain === false;
 }
 
@@ -11,19 +11,19 @@ export function lendsLeaderships(broker: Broker | undefined): boolean {
  * The home of a row that has got its aim from a new layout. It lapses if the broker could lead again, and the layout
  * wants another leader.
  *
- * @param resting The brokers that the layout waits for.
+ * @param absent The brokers that the layout waits for.
  */
 export function homeOf(
   row: Assignment,
   brokers: ReadonlyMap<string, Broker>,
-  resting: readonly string[],
+  absent: readonly string[],
 ): string | undefined {
   const { home = row.leader, move } = row;
-  const lends = lendsLeaderships(brokers.get(home));
-  if (row.home === undefined && (!lends || (move?.reason === 'operator' && move.role === 'leader')))
+  const isAbsent = isTemporarilyAbsent(brokers.get(home));
+  if (row.home === undefined && (!isAbsent || (move?.reason === 'operator' && move.role === 'leader')))
     return undefined;
   if ((row.aim ?? afterMove(row)).leader === home) return home === row.leader ? undefined : home;
-  return lends || resting.includes(home) || !row.inSync.includes(home) ? home : undefined;
+  return isAbsent || absent.includes(home) || !row.inSync.includes(home) ? home : undefined;
 }
 
 /** Returns the row with this home, or without any if there is none or the broker has no copy. */

@@ -1,5 +1,6 @@
 import { layout, type ComputedLayout, type Pin } from '../../../placement/layout/index.ts';
 import {
+  LASTING_PARTS,
   DEFAULT_POLICY,
   shardKey,
   type Assignment,
@@ -10,9 +11,6 @@ import {
 } from '../../../placement/model/index.ts';
 import type { Brokers } from '../brokers.ts';
 import { groupBy, type RackPolicy, type Replicas } from '../model.ts';
-
-/** The part of the objective that compares with the start, and so is 0 for the next layout. */
-const ZONES_LOST = 5;
 
 /** A partition as the planner is to see it. */
 export interface Row {
@@ -69,7 +67,7 @@ export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy
     replicas: rows.map(({ replicas }, i) => aims.get(shards[i]!)?.map(Number) ?? replicas),
     minimumLeaderMoves: made.minimumLeaderMoves,
     copiesLowerBound: made.copiesLowerBound,
-    isPerfect: made.objective.after.every((part, i) => part === 0 || i === ZONES_LOST),
+    isPerfect: LASTING_PARTS.every((name) => made.objective.after[name] === 0),
   };
 }
 

@@ -41,8 +41,8 @@ interface Scene {
 function sceneOf(file: ClusterFile, scored: boolean): Scene {
   // Idle shards make the flow large enough to do without scores.
   const padding = scored ? [] : [resource('z', 1_025)];
-  const cluster = new LayoutInput(snapshot({ ...file, resources: [...file.resources, ...padding] }));
-  admit(cluster);
+  const start = new LayoutInput(snapshot({ ...file, resources: [...file.resources, ...padding] }));
+  const cluster = admit(start).admitted;
   cluster.state.fill(IDLE, cluster.shards.first[file.resources.length]);
   expect(minorFor(cluster, cluster.shards.count).scored).toBe(scored);
   return {

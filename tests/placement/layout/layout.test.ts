@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { namedObjective } from '../../../placement/model/index.ts';
 import type {
   ZonePolicy,
   Assignment,
@@ -31,6 +32,8 @@ function stream(
 
 const setsOf = ({ aims }: ComputedLayout): string[] => aims.map(({ replicas }) => replicas.join(' '));
 
+const LEVEL = namedObjective([0, 0, 0, 0, 0, 0, 0]);
+
 describe('a layout', () => {
   it('matches the worked example of docs/internals/solver.md', () => {
     const leaders = { orders: '11123', billing: '11', audit: '1233' };
@@ -46,7 +49,10 @@ describe('a layout', () => {
     expect(made).toMatchObject({
       minimumLeaderMoves: 2,
       minimumCopies: 2,
-      objective: { before: [0, 2, 5, 0, 2, 0, 5], after: [0, 0, 0, 0, 0, 0, 0] },
+      objective: {
+        before: { ...LEVEL, leadersPerResource: 2, leaderTotals: 5, copiesPerResource: 2, copyTotals: 5 },
+        after: LEVEL,
+      },
     });
   });
 
@@ -76,7 +82,7 @@ describe('a layout', () => {
     const { made, end, later } = place(joined);
     const leaders = new Map(before.assignments.map(({ shard, leader }) => [shard, leader]));
     expect(made.minimumLeaderMoves).toBe(fewestMoves(joined.brokers, leaders));
-    expect(made.objective.after.slice(0, 5)).toEqual([0, 0, 0, 0, 0]);
+    expect({ ...made.objective.after, zonesLost: 0, copyTotals: 0 }).toEqual(LEVEL);
     expect(shardsByZones(end)[1]).toBeUndefined();
     expect(later).toEqual([]);
   });

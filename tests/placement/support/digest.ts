@@ -6,8 +6,17 @@ import { randomCluster } from './random-cluster.ts';
 import { NO_REPORTS, snapshot } from './rows.ts';
 
 const SHAPE = {
-  ...{ brokers: 14, resources: 5, shards: 12, weights: true, zones: true, caps: true, troubles: true },
-  ...{ outOfSync: true, ephemeral: true, skewed: true, fresh: true },
+  brokers: 14,
+  resources: 5,
+  shards: 12,
+  weights: true,
+  zones: true,
+  caps: true,
+  troubles: true,
+  outOfSync: true,
+  ephemeral: true,
+  skewed: true,
+  fresh: true,
 };
 
 /** A digest of the plans for many clusters, and of full simulations of some of them. */

@@ -6,7 +6,7 @@ import { targetsOf, type Targets } from '../../../placement/layout/rules/targets
 import { Flow } from '../oracle.ts';
 import { snapshot } from './rows.ts';
 
-/** Parts 5 and 6 of the objective in units of part 7. */
+/** `copiesPerResource` and `zonesLost` in units of `copyTotals`. */
 const [RESOURCE, NARROWED] = [1e9, 1e6];
 
 /**
@@ -63,9 +63,9 @@ function least(cluster: LayoutInput, targets: Targets): number {
 export function judgeCopies(phase: Pick<Phase, 'cluster'>): void {
   const cluster = new LayoutInput(snapshot(phase.cluster));
   const targets = targetsOf(cluster);
-  const [, , , zones, resources, , totals] = objectiveOf(cluster, targets, cluster);
+  const { zoneViolations: zones, copiesPerResource, copyTotals } = objectiveOf(cluster, targets, cluster);
   if (zones > 0) throw new Error(`${zones} zone rules are broken`);
-  const cost = RESOURCE * resources + totals;
+  const cost = RESOURCE * copiesPerResource + copyTotals;
   const reachable = cost === 0 ? 0 : least(cluster, targets);
-  if (cost !== reachable) throw new Error(`parts 5 to 7 cost ${cost}, but the plain flow finds ${reachable}`);
+  if (cost !== reachable) throw new Error(`the copies cost ${cost}, but the plain flow finds ${reachable}`);
 }

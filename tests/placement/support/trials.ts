@@ -12,7 +12,7 @@ import { admit } from '../../../placement/layout/rules/admission.ts';
 import { LayoutInput } from '../../../placement/layout/input/input.ts';
 import { objectiveOf } from '../../../placement/layout/rules/objective.ts';
 import { targetsOf } from '../../../placement/layout/rules/targets.ts';
-import type { Objective } from '../../../placement/layout/types.ts';
+import { objectiveList } from '../../../placement/model/index.ts';
 import { applyAction } from '../../../placement/what-if/events.ts';
 import { dice, randomCluster } from './random-cluster.ts';
 import { randomEvents } from './random-events.ts';
@@ -67,7 +67,7 @@ export function rankAt(start: ClusterFile, end: ClusterFile): readonly number[] 
   const isStrict = start.resources.every(
     ({ zonePolicy }) => (zonePolicy ?? start.policy.zonePolicy) !== 'broker',
   );
-  return isStrict ? parts.toSpliced(4, 2, parts[5], parts[4]) : parts;
+  return isStrict ? parts.toSpliced(4, 2, parts[5]!, parts[4]!) : parts;
 }
 
 /** The cluster without its layout, as if a planner saw it for the first time. */
@@ -145,14 +145,14 @@ function after(file: ClusterFile, action: WhatIfAction): ClusterFile | null {
   return rowsAlone(cluster.file());
 }
 
-/** The objective of the rows at the end. Part 6 compares with the zones at the start. */
-export function objectiveAt(start: ClusterFile, end: ClusterFile): Objective {
+/** The objective of the rows at the end. `zonesLost` compares with the zones at the start. */
+export function objectiveAt(start: ClusterFile, end: ClusterFile): number[] {
   const [first, last] = [start, end].map((file) => new LayoutInput(new WhatIfCluster(file).snapshot())) as [
     LayoutInput,
     LayoutInput,
   ];
-  admit(first);
-  return objectiveOf(last, { ...targetsOf(last), mayDouble: targetsOf(first).mayDouble }, last);
+  const { mayDouble } = targetsOf(admit(first).admitted);
+  return objectiveList(objectiveOf(last, { ...targetsOf(last), mayDouble }, last));
 }
 
 /** The copies of data that a phase started, and those of them that do not lie between its first and last rows. */

@@ -37,15 +37,13 @@ const event = (action: WhatIfAction, afterMs: number | null = null): WhatIfEvent
 });
 
 const NOTHING: PassResult = {
-  ...{
-    decided: null,
-    steps: [],
-    waiting: [],
-    hold: null,
-    pending: null,
-    minimumLeaderMoves: 0,
-    nextDeadlineMs: null,
-  },
+  decided: null,
+  steps: [],
+  waiting: [],
+  hold: null,
+  pending: null,
+  minimumLeaderMoves: 0,
+  nextDeadlineMs: null,
   findings: { waiting: [], unplaceable: [], unspread: [], conflicts: [] },
   left: { leaderMoves: 0, copies: 0, optional: 0, needed: 0 },
 };

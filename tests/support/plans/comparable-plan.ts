@@ -9,6 +9,7 @@ export function comparable(plan: Plan, file: ClusterFile, live = plan): unknown 
     'startedAtMs',
     'progressAtMs',
     'totals',
+    'objectiveParts',
     'paused',
     'later',
     ...(file.layout === undefined ? ['layout'] : []),

@@ -9,7 +9,7 @@ import {
   type WhatIfEvent,
   type Simulation,
 } from '../../../../placement/what-if/index.ts';
-import type { ClusterFile } from '../../../../placement/model/index.ts';
+import { objectivePartsOf, type ClusterFile } from '../../../../placement/model/index.ts';
 import { AdminClient } from '../../../client/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
@@ -51,7 +51,8 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       const found = planFile(cluster);
       const count = new MoveCount();
       for (const move of found.moves) count.add(move);
-      const data = { ...found, totals: count.totals(), paused: cluster.policy.paused };
+      const objectiveParts = objectivePartsOf(found.layout);
+      const data = { ...found, objectiveParts, totals: count.totals(), paused: cluster.policy.paused };
       print(command, environment, { data, text: () => planText(data, true) });
     });
 }

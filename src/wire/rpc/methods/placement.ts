@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Policy } from '../../../../placement/model/index.ts';
+import { OBJECTIVE_PARTS, objectivePartsOf, type Policy } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { countLevels, countReplication, countRules, MoveCount } from '../../../views/index.ts';
@@ -128,6 +128,8 @@ const replication = defineRead({
   },
 });
 
+const objectiveSchema = z.record(z.enum(OBJECTIVE_PARTS), counterSchema).describe('by part; lower is better');
+
 const plan = defineRead({
   role: 'view',
   name: 'placement.plan',
@@ -146,6 +148,10 @@ const plan = defineRead({
       .describe('the events that wait for a layout'),
     moves: z.array(plannedMoveSchema).describe('the moves in flight, then all those to come, in order'),
     totals: totalsSchema.describe('the moves, added up'),
+    objectiveParts: z
+      .object({ before: objectiveSchema, after: objectiveSchema })
+      .nullable()
+      .describe('`layout.objective` with the names of its parts'),
     steps: z.array(stepSchema).describe('the writes of the next pass, in order'),
     waiting: z.array(waitingRowSchema).describe('shards whose next step has to wait'),
     unplaceable: z.array(waitingRowSchema).describe('shards that no broker can serve now'),
@@ -169,6 +175,7 @@ const plan = defineRead({
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {
       ...plan,
+      objectiveParts: objectivePartsOf(plan.layout),
       later: await dueLater(context),
       totals: count.totals(),
       paused: context.node.state.policy.paused,

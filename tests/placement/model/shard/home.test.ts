@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import {
   homeOf,
-  lendsLeaderships,
+  isTemporarilyAbsent,
   withHome,
   writeStep,
   type Broker,
@@ -18,7 +18,7 @@ it.each<[Partial<Broker>, boolean]>([
   [{ cordon: MODE }, false],
   [{ maintenance: MODE, ...DRAINING }, false],
 ])('a broker with %j is to get its leaderships back: %s', (fields, lends) => {
-  expect(lendsLeaderships(broker('b1', fields))).toBe(lends);
+  expect(isTemporarilyAbsent(broker('b1', fields))).toBe(lends);
 });
 
 const LENDS = { b1: { maintenance: MODE } };
