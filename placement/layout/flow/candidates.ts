@@ -4,7 +4,7 @@ import type { Potentials } from './potentials.ts';
 
 /** How many of a broker's typical positions a search tries. If only others lead on, the next phase names one of them. */
 const PATIENCE = { least: 32, part: 1 / 64 };
-/** A prime. Seats this far apart belong to different resources, whose cells fill independently. */
+/** A prime. Positions this far apart belong to different resources, whose cells fill independently. */
 const STRIDE = 1_000_003;
 
 /** Chooses the positions that a search tries at each broker. Some of them may have left it. */

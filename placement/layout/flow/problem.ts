@@ -4,7 +4,7 @@ import type { Shares } from '../input/shares.ts';
 export type Groups = readonly (readonly number[])[];
 
 /**
- * Seats to distribute over brokers, as a minimum-cost flow with convex costs:
+ * Positions to distribute over brokers, as a minimum-cost flow with convex costs:
  *
  *     shard → its zones → cell (resource × broker) → broker
  *

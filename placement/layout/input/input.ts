@@ -59,7 +59,7 @@ export class LayoutInput {
   readonly copies: Sets;
   /** By position of `copies`: 1 if the copy is out of sync, and no move waits for it. */
   readonly behind: Uint8Array;
-  /** Seats of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
+  /** Positions of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
   readonly stale = new Set<number>();
   /** By shard: its move in flight, if that can finish. */
   readonly moves = new Map<number, Move>();

@@ -1,7 +1,7 @@
 /** Stands for "no broker", "no shard" or "no position". Real indices are 0 or more. */
 export const NONE = -1;
 
-/** A short list of brokers for every shard, in one flat array. A position in that array is a *position*. */
+/** A short list of brokers for every shard, in one flat array. An index into that array is a replica *position*. */
 export class Sets {
   /** By shard: its first position. One more entry marks the end. */
   readonly first: Int32Array;

@@ -1,6 +1,6 @@
 // A broker that is away for a time, as in maintenance, hands its leaderships to copies that exist, and gets them back.
-// Example: b1 leads 4 of 12 shards, whose other copies are all on b2. While b1 is away, b2 leads 8 and b3 leads 4.
-// Leading 6 each would take two copies to b3, and those would be wasted once b1 is back.
+// Example: b1 and b2 share 8 shards, and b3 leads 4 others. While b1 is away, b2 leads all 8. Leading 6 each would take
+// two copies to b3, and those would be wasted once b1 is back.
 import {
   isTemporarilyAbsent,
   type AimRow,

@@ -1,6 +1,5 @@
 // Chooses every leader: level in each resource, then level in total, then with the fewest moves.
-// Example: three brokers lead 4, 1 and 1 shards. The first hands one to each other, if possible one that it has a copy
-// of.
+// Example: three brokers lead 4, 1 and 1 shards. The first hands one to each other, where possible to a copy that exists.
 import { VACANT, type Brokers } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.ts';
 import type { FlowProblem, ShardCosts } from '../flow/problem.ts';

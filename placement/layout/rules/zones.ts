@@ -1,5 +1,5 @@
 // Turns a zone policy into limits for each shard, and into each broker's part of the copies.
-// Example: with three copies in three zones, `zone` and `majority` allow one copy in a zone, and `broker` allows two.
+// Example: with three copies in three zones, `zone` and `majority` allow one copy in a zone, and `broker` up to two.
 import type { ZonePolicy } from '../../model/index.ts';
 import { SOLO, VACANT, type Brokers } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';

@@ -1,6 +1,6 @@
 /**
  * Rendezvous scores: a fixed 32-bit hash, without BigInt or floating point. Nodes of different versions must agree
- * on it, so a test freezes its values, which `docs/internals/solver.md` lists.
+ * on it, so a test freezes its values. `docs/internals/solver.md` defines it.
  */
 
 const FNV_OFFSET = 0x811c9dc5;

@@ -35,7 +35,7 @@ const setsOf = ({ aims }: ComputedLayout): string[] => aims.map(({ replicas }) =
 const LEVEL = namedObjective([0, 0, 0, 0, 0, 0, 0]);
 
 describe('a layout', () => {
-  it('matches the worked example of docs/internals/solver.md', () => {
+  it('matches the worked example of docs/concepts/placement.md', () => {
     const leaders = { orders: '11123', billing: '11', audit: '1233' };
     const made = layout(
       snapshot({

@@ -58,7 +58,7 @@ function judgeCaps(file: ClusterFile, phase: Phase): void {
   }
 }
 
-/** Once every shard has arrived, the rows have the objective that the last layout promised. Part 6 needs its start. */
+/** Once every shard has arrived, the rows have the objective that the last layout promised. `zonesLost` needs its start. */
 function judgeObjectives({ layouts, cluster }: Phase): void {
   if (layouts.length === 0 || cluster.assignments.some(({ aim }) => aim !== undefined)) return;
   const [promised, reached] = [layouts.at(-1)!.objective.after, objectiveAt(cluster, cluster)].map((parts) =>
@@ -187,7 +187,7 @@ export function leadersAfterFirstPass(file: ClusterFile, phase: Phase): Map<stri
   return leaders;
 }
 
-/** By move that balances leaders, in the order of their starts: how it changes part 2 of the objective. */
+/** By move that balances leaders, in the order of their starts: how it changes `leadersPerResource`. */
 export function changesOfPart2(file: ClusterFile, phase: Phase): number[] {
   const cluster = new LayoutInput(snapshot(phase.cluster));
   const { brokers, shards } = cluster;

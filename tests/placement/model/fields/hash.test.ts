@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { hashText, scoreOf } from '../../../../placement/model/index.ts';
 
-/** Frozen for ever, because nodes of different versions must agree. Also listed in docs/internals/solver.md. */
+/** Frozen for ever, because nodes of different versions must agree. */
 const TEXTS = [
   ['', 'ab3e7c0b'],
   ['a', '1a80b1b3'],
