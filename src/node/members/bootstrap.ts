@@ -219,7 +219,7 @@ class Search {
     }
     return (
       `${lost.join(' and ')} have lost their data directories. The group of ${voters.join(', ')} has no quorum ` +
-      'without them: give one of the directories back, or load the last export into a new cluster with `evenkeel import --stores` (docs/guides/backup.md)'
+      'without them: give one of the directories back, or make a new quorum with `evenkeel recover` (docs/guides/backup.md)'
     );
   }
 
