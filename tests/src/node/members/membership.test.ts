@@ -373,6 +373,7 @@ it('the history and the watch feed have elections and changes of members, and no
   const old = w.leader(lives)!;
   const others = lives.filter((life) => life !== old);
   const { node } = others[0]!.running;
+  await w.until('the rise of the version', () => node.state.clusterVersion > 1);
   await write(w, old, 'first');
   await w.advance(500);
   const fed: unknown[] = [];
