@@ -12,13 +12,13 @@ export function surfaceRig() {
   const [node, clock] = [new HarnessNode(), new VirtualClock({ thorough: true })];
   const [leader, barrier] = [new Latch(), new Latch()];
   const asked: Message[] = [];
-  node.onBarrier = () => barrier.authorization();
+  node.onBarrier = () => barrier.pass();
   for (const name of ['register', 'heartbeat', 'report', 'confirm', 'leave', 'shutdown', 'disconnected']) {
     node.serve(`broker.${name}`, async (params: Message) => {
       asked.push({ name, ...params });
       const id = (params['broker'] as { id: string }).id;
       const registered = name === 'register' && { ...node.harness.register(id), session: 77, revision: 40 };
-      await leader.authorization();
+      await leader.pass();
       return { ...registered };
     });
   }
