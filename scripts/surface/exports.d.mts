@@ -1,0 +1,1 @@
+export function exportLines(root: string): Promise<string[]>;
