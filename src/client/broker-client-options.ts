@@ -21,6 +21,8 @@ export interface BrokerClientOptions {
   /** The identity of the broker's store, if it keeps records. The registration itself then has no store id. */
   readonly store?: StoreCount;
   readonly encoding?: 'json' | 'msgpack';
+  /** @deprecated Ignored: the cluster sets the margin of a lease (`serve --margin-ms`). */
+  readonly marginMs?: number;
   readonly handlers: BrokerClientHandlers;
 }
 
