@@ -385,7 +385,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerAnswersLate',
     edits: [
       {
-        file: 'src/client/heartbeats.ts',
+        file: 'src/client/session/heartbeats.ts',
         find: 'lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });',
         replace: 'lease.renew(lease.moment(), { leaseMs: answer.leaseMs, marginMs });',
       },

@@ -1,4 +1,4 @@
-import { Broker, openBrokerDirectory } from '../../src/broker/index.ts';
+import { ReferenceBroker, openBrokerDirectory } from '../../src/broker/index.ts';
 import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
 import type { RunningBroker } from '../checks/copies.ts';
 import { brokerNet } from '../world/broker-net.ts';
@@ -24,7 +24,7 @@ export async function bootBroker(context: BootContext): Promise<RunningBroker> {
       ),
     ),
   );
-  const broker: Broker = new Broker({
+  const broker: ReferenceBroker = new ReferenceBroker({
     id,
     clusterId: CLUSTER_ID,
     endpoints: members.map((member) => `${member}:${PORT}`),

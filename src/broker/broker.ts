@@ -22,7 +22,7 @@ import { SyncTimes } from '../platform/disk/sync-times.ts';
 import { DiskJudge } from './store/disk-health.ts';
 
 /** How one reference broker runs: its registration, its addresses, its data directory and what it runs on. */
-export interface BrokerOptions extends Partial<BrokerSettings> {
+export interface ReferenceBrokerOptions extends Partial<BrokerSettings> {
   readonly id: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly clusterId: string;
@@ -76,8 +76,8 @@ const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
  * The reference broker. It keeps its copies in a data directory, leads shards under a lease at the newest epoch it has
  * seen, and follows the assignments of the control plane.
  */
-export class Broker {
-  readonly #options: BrokerOptions;
+export class ReferenceBroker {
+  readonly #options: ReferenceBrokerOptions;
   readonly #sources = new Set<CopySource>();
   readonly #syncs: SyncTimes;
   readonly #disk = new DiskJudge();
@@ -92,7 +92,7 @@ export class Broker {
   #servesFrom = 0;
   #isTidying = false;
 
-  constructor(options: BrokerOptions) {
+  constructor(options: ReferenceBrokerOptions) {
     this.#options = options;
     this.#syncs = new SyncTimes(options.clock);
   }
@@ -303,7 +303,8 @@ export class Broker {
 
   #reportDisk(client: BrokerClient): void {
     const { clock, log } = this.#options;
-    const [before, longestMs] = [this.#disk.health, this.#syncs.takeLongestMs()];
+    const before = this.#disk.health;
+    const longestMs = this.#syncs.takeLongestMs();
     const disk = this.#disk.look({ longestMs, nowMs: clock.now() });
     if (disk !== before) log.warn({ disk, longestMs }, 'the health of the disk has changed');
     // The next heartbeat reports it again.

@@ -1,4 +1,4 @@
-export { Broker, type BrokerLog, type BrokerOptions } from './broker.ts';
+export { ReferenceBroker, type BrokerLog, type ReferenceBrokerOptions } from './broker.ts';
 export { openBrokerDirectory } from './store/data-directory.ts';
 export { inspectBrokerDirectory, type BrokerContent } from './store/inspect.ts';
 export { COPY_PATH } from './copy/protocol.ts';

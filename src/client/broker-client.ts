@@ -16,14 +16,14 @@ import { EvenkeelError } from '../errors.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { Backoff } from '../platform/backoff.ts';
 import { CLOSE } from '../platform/net/close-codes.ts';
-import { BrokerConnection } from './broker-connection.ts';
+import { BrokerConnection } from './session/broker-connection.ts';
 import type { BrokerClientOptions } from './broker-client-options.ts';
 import { BrokerView } from './broker-view.ts';
 import { inventoryParts } from './inventory.ts';
 import { Lease } from './lease.ts';
 import { readToken } from './token-source.ts';
-import { UnansweredRegistrations } from './unanswered-registrations.ts';
-import { Heartbeats } from './heartbeats.ts';
+import { UnansweredRegistrations } from './session/unanswered-registrations.ts';
+import { Heartbeats } from './session/heartbeats.ts';
 import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;

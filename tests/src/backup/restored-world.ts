@@ -1,5 +1,9 @@
 import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/backup/index.ts';
-import { Broker, inspectBrokerDirectory, type BrokerOptions } from '../../../src/broker/index.ts';
+import {
+  ReferenceBroker,
+  inspectBrokerDirectory,
+  type ReferenceBrokerOptions,
+} from '../../../src/broker/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import { restoreChecks } from '../../../src/wire/rpc/health/restore.ts';
@@ -9,7 +13,7 @@ import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.
 
 /** One whole node and reference brokers in virtual time, and every record that was acknowledged. */
 export class RestoredWorld extends ServerWorld {
-  readonly brokers = new Map<string, Broker>();
+  readonly brokers = new Map<string, ReferenceBroker>();
   readonly acknowledged = new Map<string, string[]>();
   life!: ServerLife;
   #directories = 0;
@@ -46,9 +50,9 @@ export class RestoredWorld extends ServerWorld {
     await this.advance(2_000);
   }
 
-  startBroker(id: string, options: Partial<BrokerOptions> = {}): void {
+  startBroker(id: string, options: Partial<ReferenceBrokerOptions> = {}): void {
     const process = this.process(id);
-    const broker = new Broker({
+    const broker = new ReferenceBroker({
       id,
       clusterId: 'test',
       endpoints: ['n1:7401'],

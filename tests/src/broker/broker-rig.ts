@@ -1,4 +1,4 @@
-import { Broker, DATA_PATH, type BrokerOptions } from '../../../src/broker/index.ts';
+import { ReferenceBroker, DATA_PATH, type ReferenceBrokerOptions } from '../../../src/broker/index.ts';
 import { COPY_PATH } from '../../../src/broker/copy/protocol.ts';
 import type { WatchedAssignment } from '../../../src/protocol/index.ts';
 import { ManualDisk } from '../../support/fakes/manual-disk.ts';
@@ -8,14 +8,14 @@ import { NodeForBrokers, shownBroker } from '../../support/fakes/scripted-node.t
 export const SHARD = 'stream:orders/0';
 
 /** Broker b1 alone. The test plays the cluster, the other brokers and the clients. */
-export function brokerRig(options: Partial<BrokerOptions> = {}) {
+export function brokerRig(options: Partial<ReferenceBrokerOptions> = {}) {
   const node = new NodeForBrokers();
   const { clock } = node;
   const [net, disk] = [new ScriptedNet(clock), new ManualDisk()];
   const warnings: string[] = [];
   const stops: Error[] = [];
   let chance = 0;
-  const broker = new Broker({
+  const broker = new ReferenceBroker({
     ...{ id: 'b1', clusterId: 'test', endpoints: ['n1:1'], listen: 'b1:0', dataDir: 'data' },
     ...{ copyRate: 1_000, seedRecords: 0, net, controlNet: node.net, clock, disk },
     random: { nextUint32: () => chance++ },

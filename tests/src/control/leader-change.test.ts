@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Broker } from '../../../src/broker/index.ts';
+import { ReferenceBroker } from '../../../src/broker/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
@@ -10,7 +10,7 @@ const BROKERS = ['b1', 'b2', 'b3'];
 
 function startBroker(w: ServerWorld, id: string): void {
   const process = w.process(id);
-  const broker = new Broker({
+  const broker = new ReferenceBroker({
     ...{
       id,
       clusterId: 'test',

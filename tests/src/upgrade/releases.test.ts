@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Broker } from '../../../src/broker/index.ts';
+import { ReferenceBroker } from '../../../src/broker/index.ts';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { StateView } from '../../../src/state/index.ts';
@@ -42,7 +42,7 @@ async function agreed(world: ServerWorld, lives: readonly ServerLife[]): Promise
 async function startBrokers(world: ServerWorld): Promise<void> {
   for (const id of BROKERS) {
     const process = world.process(id);
-    const broker = new Broker({
+    const broker = new ReferenceBroker({
       id,
       clusterId: 'test',
       zone: id < 'b3' ? 'east' : 'west',

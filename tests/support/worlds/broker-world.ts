@@ -1,4 +1,4 @@
-import { Broker, type BrokerOptions } from '../../../src/broker/index.ts';
+import { ReferenceBroker, type ReferenceBrokerOptions } from '../../../src/broker/index.ts';
 import type { BrokerClientOptions } from '../../../src/client/index.ts';
 import type { Command } from '../../../src/command/index.ts';
 import {
@@ -24,7 +24,7 @@ export interface WorldNode {
 
 export interface WorldBroker {
   readonly process: SimProcess;
-  readonly broker: Broker;
+  readonly broker: ReferenceBroker;
 }
 
 /** A planner that sees an empty cluster never writes anything. */
@@ -120,12 +120,12 @@ export class BrokerWorld {
   /** Starts a reference broker on the host of the same name, once time runs. */
   broker(
     id: string,
-    options: Partial<BrokerOptions> = {},
+    options: Partial<ReferenceBrokerOptions> = {},
     wrap = (net: Net, _process: SimProcess): Net => net,
   ): WorldBroker {
     const process = this.process(id);
     const client = this.clientOptions(process);
-    const broker = new Broker({
+    const broker = new ReferenceBroker({
       ...client,
       net: wrap(client.net, process),
       id,

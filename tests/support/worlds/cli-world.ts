@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Timer } from '../../../raft/index.ts';
-import { Broker } from '../../../src/broker/index.ts';
+import { ReferenceBroker } from '../../../src/broker/index.ts';
 import type { CliEnvironment } from '../../../src/cli/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { SimProcess } from '../../../sim/index.ts';
@@ -61,7 +61,7 @@ export class CliWorld extends ServerWorld {
   startBroker(id: string): void {
     const process = this.process(id);
     this.#brokers.set(id, process);
-    const broker = new Broker({
+    const broker = new ReferenceBroker({
       ...{ id, clusterId: 'test', endpoints: ['n1:7401'], listen: `${id}:1`, dataDir: 'data' },
       ...{ copyRate: 10, seedRecords: 30, clock: process.clock, random: process.random, log: SILENT_LOGGER },
       net: this.network.netOf(process),

@@ -36,7 +36,6 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     (await import('./remove.ts')).addRemove(noun, environment);
     (await import('./evict.ts')).addEviction(noun, environment);
     (await import('./run.ts')).addBrokerRun(noun, environment);
-    (await import('./undrop.ts')).addUndrop(noun, environment);
     (await import('./data.ts')).addBrokerData(noun, environment);
   });
 }

@@ -1,10 +1,11 @@
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { table, type Column } from '../../framework/output/output.ts';
+import { table, type Column, outputOption } from '../../framework/output/output.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
+import { print } from '../../framework/output/print.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -21,8 +22,9 @@ const COLUMNS: readonly Column<StoredRecord>[] = [
   { name: 'VALUE', cell: ({ value }) => value },
 ];
 
-/** Adds `broker append` and `broker read`, which talk to the reference broker that leads a shard. */
+/** Adds the verbs for the records of reference brokers. `append` and `read` talk to the one that leads the shard. */
 export function addBrokerData(noun: CliCommand, environment: CliEnvironment): void {
+  addUndrop(noun, environment);
   clusterCommand(
     noun
       .command('append <shard> <value...>')
@@ -112,4 +114,24 @@ async function askBroker(environment: CliEnvironment, address: string, request: 
 function brokerError({ code, message }: Answer): EvenkeelError {
   const known = typeof code === 'string' && Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'internal';
   return new EvenkeelError(known, String(message));
+}
+
+/** Adds `broker undrop`, which works on the data directory of a stopped reference broker. */
+function addUndrop(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('undrop <dir>')
+    .description('put back the copies that a stopped reference broker has set aside')
+    .example('broker undrop /var/lib/b1')
+    .addOption(outputOption());
+  command.action(async (directory: string) => {
+    const { undropCopies } = await import('../../../broker/index.ts');
+    const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
+    const { createSystemRandom } = await import('../../../platform/random.ts');
+    const shards = await undropCopies(createLevelDisk(), directory, createSystemRandom());
+    const text = (): string =>
+      shards.length === 0
+        ? 'no copy to put back'
+        : `put back ${shards.join(', ')}\nthe broker drops them again unless \`evenkeel import --stores\` takes them over first`;
+    print(command, environment, { data: { shards }, text });
+  });
 }

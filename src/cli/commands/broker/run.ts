@@ -73,7 +73,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   const options = command.opts<RunOptions>();
   const connection = await connectionOf(command, environment);
   const { id, clusterId, dataDir, listen, copyRate, seedRecords } = options;
-  const { Broker } = await import('../../../broker/index.ts');
+  const { ReferenceBroker } = await import('../../../broker/index.ts');
   const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
   const { createLogger } = await import('../../../platform/logging/logger.ts');
   const { waitingForOwnName } = await import('../../../platform/net/own-name.ts');
@@ -89,7 +89,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   let stoppedItself: (reason: Error) => void = () => undefined;
   const stopped = new Promise<Error>((resolve) => (stoppedItself = resolve));
   onUncaughtError((error) => stoppedItself(error));
-  const broker = new Broker({
+  const broker = new ReferenceBroker({
     id,
     clusterId,
     dataDir,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { BrokerConnection } from '../../../src/client/broker-connection.ts';
-import { outcomeOf, ScriptedConnection } from '../../support/fakes/scripted-net.ts';
-import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
+import { BrokerConnection } from '../../../../src/client/session/broker-connection.ts';
+import { outcomeOf, ScriptedConnection } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 function connected() {
   const [clock, socket] = [new VirtualClock({ thorough: true }), new ScriptedConnection()];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { gapsOf } from '../../support/fakes/scripted-net.ts';
-import { clientRig } from './client-rig.ts';
+import { gapsOf } from '../../../support/fakes/scripted-net.ts';
+import { clientRig } from '../client-rig.ts';
 
 describe('the heartbeats of a broker', () => {
   it('begin at once, name the incarnation and come at the interval of the registration', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { UnansweredRegistrations } from '../../../src/client/unanswered-registrations.ts';
+import { UnansweredRegistrations } from '../../../../src/client/session/unanswered-registrations.ts';
 
 const clock = { ms: 1_000, now: () => clock.ms };
 

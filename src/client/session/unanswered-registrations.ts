@@ -1,4 +1,4 @@
-import type { Clock } from '../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 
 /**
  * A registration without an answer may still be applied for this long: its node gives it 10 s, a stalled quorum more.

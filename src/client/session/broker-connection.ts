@@ -1,13 +1,13 @@
-import type { Clock, Timer } from '../platform/clock.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import {
   brokerCodec,
   type BrokerAnswers,
   type BrokerCodec,
   type BrokerPush,
   type BrokerRequestType,
-} from '../protocol/index.ts';
-import { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
-import type { Connection } from '../platform/net/net.ts';
+} from '../../protocol/index.ts';
+import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
+import type { Connection } from '../../platform/net/net.ts';
 
 interface Pending {
   readonly resolve: (answer: unknown) => void;
