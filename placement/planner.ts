@@ -27,7 +27,7 @@ import {
   startMoves,
   vacancies,
   type Cluster,
-  type Queue,
+  type MoveQueue,
 } from './walk/index.ts';
 
 /** What the planner remembers of the last layout that it computed. Forgetting it costs only time. */
@@ -91,7 +91,7 @@ export class Planner {
    */
   run(pass: Pass): {
     readonly result: PassResult;
-    readonly queue: Queue;
+    readonly queue: MoveQueue;
     readonly preview: Replanned | null;
   } {
     const { cluster, policy } = pass;
@@ -230,7 +230,7 @@ function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): unkn
 }
 
 /** The proven minimum of the leadership moves that are left. With level leaders and no move left it needs no proof. */
-function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: Queue): number | null {
+function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: MoveQueue): number | null {
   if (header === null) return 0;
   if (header.discarded) return null;
   // A layout of this pass has judged the same rows itself.

@@ -16,12 +16,12 @@ import {
   type LayoutHeader,
   type PlacementSnapshot,
 } from './model/index.ts';
-import { Queue, type Pass } from './walk/index.ts';
+import { MoveQueue, type Pass } from './walk/index.ts';
 
 /** What is written after events, and the moves that are left then. */
 export interface Replanned {
   readonly decided: DecidedLayout;
-  readonly queue: Queue;
+  readonly queue: MoveQueue;
 }
 
 /** The events that the state has noted, and those that the passing of time has brought. */
@@ -50,7 +50,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass))
     : made.expiresAtMs;
   const rows = aimedRows(pass, made);
-  const queue = new Queue(cluster, rows);
+  const queue = new MoveQueue(cluster, rows);
   const aims = aimsOf(pass, made, rows);
   if (standing !== null && !because.some(({ event }) => EVENTS[event].replaces)) {
     const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
@@ -98,7 +98,7 @@ export function overlooksLate(pass: Pass): boolean {
   return movesToLate(pass, queue) > 0 && (facts.layout?.expiresAtMs ?? Infinity) > recheckAtMs(pass);
 }
 
-function movesToLate(pass: Pass, { lanes }: Queue): number {
+function movesToLate(pass: Pass, { lanes }: MoveQueue): number {
   if ((pass.reports.late?.size ?? 0) === 0) return 0;
   return [...lanes.handOvers, ...lanes.copies].filter(({ to }) => pass.isLate(to)).length;
 }
@@ -153,7 +153,7 @@ function lags({ replicas, inSync, move }: Assignment, id: string | null): boolea
 }
 
 /** Whether a copy that is out of sync is to lead, or is to stay in place of a surplus one that is in sync. */
-function countsOnLaggard({ lanes }: Queue): boolean {
+function countsOnLaggard({ lanes }: MoveQueue): boolean {
   return (
     lanes.handOvers.some(({ row, to }) => lags(row, to)) ||
     lanes.drops.some(({ row, drops }) => !lags(row, drops) && row.aim?.replicas.some((id) => lags(row, id)))

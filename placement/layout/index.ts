@@ -1,4 +1,4 @@
-export { Brokers } from './input/brokers.ts';
+export { BrokerTable } from './input/brokers.ts';
 export type { Pin } from './input/input.ts';
 export { layout, type ComputedLayout } from './layout.ts';
 export { Balance, levelsOf } from './report/levels.ts';

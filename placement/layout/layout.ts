@@ -8,11 +8,11 @@ import {
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
 import { aimsOf, firstLeaders, type ShardAim } from './report/aims.ts';
 import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
-import { figuresOf, type Figures } from './report/figures.ts';
+import { figuresOf, type LayoutFigures } from './report/figures.ts';
 import { Reasons } from './report/reasons.ts';
 import { listUnmet } from './report/unmet.ts';
 import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
-import { admit, type Admission } from './rules/admission.ts';
+import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { compareObjectives, objectiveOf } from './rules/objective.ts';
 import { evenPairs } from './rules/pairs.ts';
@@ -21,7 +21,7 @@ import { targetsOf } from './rules/targets.ts';
 import { wholeSets } from './rules/whole-sets.ts';
 
 /** Where every shard should be. */
-export interface ComputedLayout extends Findings, Figures {
+export interface ComputedLayout extends Findings, LayoutFigures {
   /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
   readonly aims: readonly ShardAim[];
   /** The shards that have a `home`. */
@@ -57,7 +57,7 @@ export function layout(
 }
 
 /** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
-function layoutOf({ admitted, waits }: Admission): ComputedLayout | null {
+function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
   const targets = targetsOf(admitted);
   const before = objectiveOf(admitted, targets, admitted);
   let start = withAbsence(admitted, targets);

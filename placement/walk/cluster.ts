@@ -9,7 +9,7 @@ import {
   type Resource,
   type PlacementSnapshot,
 } from '../model/index.ts';
-import { Queue } from './queue.ts';
+import { MoveQueue } from './queue.ts';
 
 /** The parts of a snapshot that are neither rows nor the time. */
 export type Facts = Omit<PlacementSnapshot, 'nowMs' | 'brokers' | 'resources' | 'assignments'>;
@@ -34,7 +34,7 @@ export class Cluster {
   readonly #underWay = new Map<string, Assignment>();
   /** These two depend on brokers and resources. `null`: built at the next use. */
   #unserved: Map<string, Assignment> | null = null;
-  #queue: Queue | null = null;
+  #queue: MoveQueue | null = null;
   #updates = 0;
   #shards = 0;
 
@@ -72,9 +72,9 @@ export class Cluster {
   }
 
   /** The moves to the layout that stands. */
-  get queue(): Queue {
+  get queue(): MoveQueue {
     this.#updates = 0;
-    return (this.#queue ??= new Queue(this, this.#underWay.values()));
+    return (this.#queue ??= new MoveQueue(this, this.#underWay.values()));
   }
 
   /** Copies on a broker, including those that are joining or about to leave. */

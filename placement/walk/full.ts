@@ -1,7 +1,7 @@
 import { compareStrings, whyNoNewLeaders, zonesOf } from '../model/index.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
-import type { QueuedMove, Queue } from './queue.ts';
+import type { QueuedMove, MoveQueue } from './queue.ts';
 
 /**
  * Handles moves to full brokers when nothing else moves. If they wait for each other in a ring, one shard goes by
@@ -69,11 +69,11 @@ function ringOf({ cluster }: Pass, blocked: readonly QueuedMove[]): QueuedMove[]
 /** Keeps rings from closing: the last free place in a ring of full brokers must go to a move of that ring. */
 export class OpenRings {
   readonly #pass: Pass;
-  readonly #queue: Queue;
+  readonly #queue: MoveQueue;
   /** By broker: the moves that take a copy off it. Few passes need them. */
   #leaving: Map<string | null, QueuedMove[]> | undefined;
 
-  constructor(pass: Pass, queue: Queue) {
+  constructor(pass: Pass, queue: MoveQueue) {
     this.#pass = pass;
     this.#queue = queue;
   }

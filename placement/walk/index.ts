@@ -4,7 +4,7 @@ export { advanceMove } from './moves.ts';
 export * from './operator.ts';
 export { byRule, Pass } from './pass.ts';
 export { mayLead, place, promote, vacancies } from './promote.ts';
-export { Queue, type QueuedMove } from './queue.ts';
+export { MoveQueue, type QueuedMove } from './queue.ts';
 export { obstacleTo, startMoves } from './start.ts';
 export { handOverForShutdown } from './shutdown.ts';
 export { stopWait } from './stopped.ts';

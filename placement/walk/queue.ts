@@ -54,7 +54,7 @@ function inTurn(a: QueuedMove, b: QueuedMove): number {
 }
 
 /** The moves between rows and their aims, in the order of the walk. Each kind of slot has a lane of its own. */
-export class Queue {
+export class MoveQueue {
   readonly lanes = {
     flying: [] as QueuedMove[],
     drops: [] as QueuedMove[],

@@ -11,7 +11,7 @@ import { OpenRings, resolveFull } from './full.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
-import type { QueuedMove, Queue } from './queue.ts';
+import type { QueuedMove, MoveQueue } from './queue.ts';
 import { stopWait } from './stopped.ts';
 
 /**
@@ -21,7 +21,7 @@ import { stopWait } from './stopped.ts';
  */
 export function startMoves(
   pass: Pass,
-  queue: Queue,
+  queue: MoveQueue,
   hold: Hold | null,
   why: (entry: QueuedMove) => Why,
 ): void {
@@ -59,7 +59,7 @@ export function startMoves(
  * A drain or restore never waits for approval, so neither does a move that frees its destination. Starts one and
  * returns true, or adds those that lack capacity themselves to `blocked`.
  */
-function freeCapacity(pass: Pass, queue: Queue, blocked: QueuedMove[]): boolean {
+function freeCapacity(pass: Pass, queue: MoveQueue, blocked: QueuedMove[]): boolean {
   const optional = queue.list().filter(({ reason }) => isOptional(reason));
   const full = new Set(blocked.map(({ to }) => to));
   for (const broker of full) {

@@ -1,5 +1,5 @@
 import { isOptional, scopeFinder, type Stop, type StoppedMoves, type WaitReason } from '../model/index.ts';
-import type { QueuedMove, Queue } from './queue.ts';
+import type { QueuedMove, MoveQueue } from './queue.ts';
 
 /** The pauses and cancellations, as the walk asks about them. */
 export class Stopped {
@@ -20,7 +20,7 @@ export class Stopped {
   }
 
   /** Returns each stop with the moves that wait for it. A move counts for one stop only. */
-  count({ lanes }: Queue): StoppedMoves[] {
+  count({ lanes }: MoveQueue): StoppedMoves[] {
     if (this.#stops.length === 0) return [];
     const counted = this.#stops.map((stop) => ({ ...stop, needed: 0, optional: 0 }));
     const byStop = new Map(this.#stops.map((stop, i) => [stop, counted[i]]));

@@ -18,7 +18,7 @@ import { NO_CAP, shares, type Shares } from './shares.ts';
 
 /** The group of all brokers that do not share their zone with another live broker. */
 export const SOLO = 0;
-/** The group of `Brokers.nowhere`. */
+/** The group of `BrokerTable.nowhere`. */
 export const VACANT = 1;
 
 /** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
@@ -28,7 +28,7 @@ export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 2
  * The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. A *pool* is the same brokers as one
  * resource sees them: to it, a broker that breaks its constraints is draining.
  */
-export class Brokers {
+export class BrokerTable {
   readonly rows: readonly Broker[];
   /** The index after the last broker. It has the positions that no broker takes, and an entry in every array. */
   readonly nowhere: number;
@@ -64,7 +64,7 @@ export class Brokers {
   readonly leading: readonly number[];
   readonly #rules: Ruled;
   readonly #lateIds: ReadonlySet<string>;
-  readonly #pools = new Map<string, Brokers>();
+  readonly #pools = new Map<string, BrokerTable>();
   readonly #index: ReadonlyMap<string, number>;
 
   constructor(brokers: readonly Broker[], rules: Ruled = {}, late: ReadonlySet<string> = new Set()) {
@@ -112,12 +112,12 @@ export class Brokers {
   }
 
   /** The pool of a resource. Resources with the same rules share one, and those without any get this object. */
-  poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): Brokers {
+  poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): BrokerTable {
     const leaderZones = own ?? policy.leaderZones ?? [];
     if (constraints === null && leaderZones.length === 0) return this;
     const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
     if (!this.#pools.has(key))
-      this.#pools.set(key, new Brokers(this.rows, { constraints, leaderZones }, this.#lateIds));
+      this.#pools.set(key, new BrokerTable(this.rows, { constraints, leaderZones }, this.#lateIds));
     return this.#pools.get(key)!;
   }
 

@@ -6,20 +6,20 @@ import {
   type Assignment,
   type FailedMove,
 } from '../../model/index.ts';
-import type { Brokers } from './brokers.ts';
+import type { BrokerTable } from './brokers.ts';
 
 /** The failed moves that still count. */
 export class Failures {
   /** When the first of them stops counting, cluster time in ms. */
   untilMs = Infinity;
-  readonly #brokers: Brokers;
+  readonly #brokers: BrokerTable;
   readonly #nowMs: number;
   /** By shard, then by broker. */
   readonly #times = new Map<number, Map<number, number>>();
   readonly #failed: FailedMove[] = [];
   #shunned: ReadonlySet<string> | undefined;
 
-  constructor(brokers: Brokers, nowMs: number) {
+  constructor(brokers: BrokerTable, nowMs: number) {
     this.#brokers = brokers;
     this.#nowMs = nowMs;
   }

@@ -8,7 +8,7 @@ import {
   type Reports,
   type PlacementSnapshot,
 } from '../../model/index.ts';
-import { Brokers, RANK } from './brokers.ts';
+import { BrokerTable, RANK } from './brokers.ts';
 import { Failures } from './failures.ts';
 import { NONE, Sets } from './sets.ts';
 import { Shards } from './shards.ts';
@@ -47,10 +47,10 @@ export interface LayoutLocks {
  */
 export class LayoutInput {
   readonly snapshot: PlacementSnapshot;
-  readonly brokers: Brokers;
+  readonly brokers: BrokerTable;
   readonly shards: Shards;
   /** By resource. */
-  readonly pools: readonly Brokers[];
+  readonly pools: readonly BrokerTable[];
   readonly failures: Failures;
   /** By shard: IDLE, LED, LEADERLESS or EMPTY. */
   readonly state: Uint8Array;
@@ -97,7 +97,7 @@ export class LayoutInput {
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
-    const brokers = (this.brokers = new Brokers(snapshot.brokers, {}, late));
+    const brokers = (this.brokers = new BrokerTable(snapshot.brokers, {}, late));
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
     this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
@@ -145,7 +145,7 @@ export class LayoutInput {
     });
   }
 
-  pool(s: number): Brokers {
+  pool(s: number): BrokerTable {
     return this.pools[this.shards.resourceOf[s]!]!;
   }
 

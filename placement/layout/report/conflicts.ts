@@ -5,7 +5,7 @@ import {
   splitShard,
   type RuleConflict,
 } from '../../model/index.ts';
-import { type Brokers, RANK } from '../input/brokers.ts';
+import { type BrokerTable, RANK } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { EPSILON, rounded, type Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
@@ -38,7 +38,7 @@ function insteadOf(own: string | undefined, usual: string | undefined): string {
 }
 
 /** @param sizes The number of shards of each resource. */
-function conflictsOfRule(brokers: Brokers, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
+function conflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
   const { factor, policy, most, wanted } = rule;
   const shared = brokers.zones.filter((zone) => zone.length > 1);
   if (shared.length === 0) return [];

@@ -7,7 +7,7 @@ import type { Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
 
 /** What a layout costs, and what is proven about that. */
-export interface Figures {
+export interface LayoutFigures {
   /** Leaderships that move, including those in flight. Promotions and placements are not moves. */
   readonly leaderMoves: number;
   /** Copies still to start. The copies of new shards are empty and do not count. */
@@ -28,7 +28,7 @@ export interface FinalPlaces extends Places {
 }
 
 /** Counts the moves of a layout, and proves what it can about them. */
-export function figuresOf(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces): Figures {
+export function figuresOf(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces): LayoutFigures {
   const moved = leadersMoved(cluster, outcome);
   const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
   const copies = copiesMade(cluster, outcome);

@@ -9,7 +9,7 @@ import {
   type PlacementSnapshot,
   type Spreads,
 } from '../../model/index.ts';
-import { Brokers, RANK } from '../input/brokers.ts';
+import { BrokerTable, RANK } from '../input/brokers.ts';
 import { Shards } from '../input/shards.ts';
 import { outside } from '../input/shares.ts';
 import { leaderShares, memoized } from '../rules/targets.ts';
@@ -18,12 +18,12 @@ import { leaderShares, memoized } from '../rules/targets.ts';
 export class Balance {
   /** The resources of which a broker leads more or less than its share. */
   outOfLevel = 0;
-  readonly #brokers: Brokers;
+  readonly #brokers: BrokerTable;
   readonly #policy: Policy;
   /** The brokers of the actual spreads. */
   readonly #present: readonly number[];
   /** How many resources each pool has. */
-  readonly #pools = new Map<Brokers, number>();
+  readonly #pools = new Map<BrokerTable, number>();
   readonly #sharesOf = memoized(leaderShares);
   #leaderSpread = 0;
   #copySpread = 0;
@@ -32,7 +32,7 @@ export class Balance {
 
   /** @param isEmpty Whether a broker has no copy. A draining one that has none no longer counts. */
   constructor(brokers: readonly Broker[], policy: Policy, isEmpty = (_id: string): boolean => false) {
-    this.#brokers = new Brokers(brokers);
+    this.#brokers = new BrokerTable(brokers);
     this.#policy = policy;
     const { rows, live, serving } = this.#brokers;
     this.#present = [...rows.keys()].filter(
@@ -99,7 +99,7 @@ export class Balance {
   }
 }
 
-function whyLeftOut(pool: Brokers, b: number, isPresent: boolean): string {
+function whyLeftOut(pool: BrokerTable, b: number, isPresent: boolean): string {
   const row = pool.rows[b]!;
   if (!isLive(row)) return pool.serving[b] === 1 && !isPresent ? 'drained' : pool.lifecycle(b);
   if (pool.live[b] === 0) return 'constraints';
@@ -118,7 +118,7 @@ function spreadOf(counts: Int32Array, among: readonly number[]): number {
 
 /** Counts leaders and copies as the rows have them. */
 export function levelsOf(snapshot: PlacementSnapshot): Levels {
-  const brokers = new Brokers(snapshot.brokers);
+  const brokers = new BrokerTable(snapshot.brokers);
   const shards = new Shards(snapshot);
   const byId = (counts: Int32Array): Record<string, number> =>
     Object.fromEntries(brokers.rows.map(({ id }, b) => [id, counts[b]!]));

@@ -1,5 +1,5 @@
 import type { UnspreadRow } from '../../model/index.ts';
-import { RANK, type Brokers } from '../input/brokers.ts';
+import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { WaitList } from '../rules/admission.ts';
 import type { Places } from '../rules/objective.ts';
@@ -113,7 +113,7 @@ function whyShort(
   return but('no_room', `the brokers outside its set are full: ${full}; ${lack}`);
 }
 
-function named(brokers: Brokers, list: readonly number[]): string {
+function named(brokers: BrokerTable, list: readonly number[]): string {
   return list.map((b) => `${brokers.id(b)} (${brokers.standing(b)})`).join(', ');
 }
 

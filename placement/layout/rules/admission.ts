@@ -2,7 +2,7 @@
 // Example: three brokers have room for two more copies each. Of three new shards with three copies, two are admitted,
 // and the third is listed as `no_room`.
 import type { PlacementSnapshot, WaitingRow } from '../../model/index.ts';
-import type { Brokers } from '../input/brokers.ts';
+import type { BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import type { Shards } from '../input/shards.ts';
 import { memoized } from './targets.ts';
@@ -26,18 +26,18 @@ export class WaitList {
   }
 }
 
-export interface Admission {
+export interface AdmissionResult {
   readonly admitted: LayoutInput;
   readonly waits: WaitList;
 }
 
 /** @param reserves Whether new shards also take part that fit only after other copies have moved. */
-export function admit(input: LayoutInput, { reserves = false } = {}): Admission {
+export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionResult {
   const cluster = input.draft();
   const waits = new WaitList(input.shards);
   let { expiresAtMs } = input;
   const { shards, state, brokers, pools, free } = cluster;
-  const heardOf = memoized((pool: Brokers) => pool.open.filter((b) => cluster.heard[b] === 1));
+  const heardOf = memoized((pool: BrokerTable) => pool.open.filter((b) => cluster.heard[b] === 1));
   const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
   shards.rows.forEach((row, s) => {
     if (row === undefined || state[s] !== IDLE) return;
@@ -45,7 +45,7 @@ export function admit(input: LayoutInput, { reserves = false } = {}): Admission 
     else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
     else admitEphemeral(cluster, s, heardOf(cluster.pool(s)), waits);
   });
-  const mayLead = memoized((pool: Brokers) => heardOf(pool).some((b) => free[b]! > 0));
+  const mayLead = memoized((pool: BrokerTable) => heardOf(pool).some((b) => free[b]! > 0));
   const waiting: number[] = [];
   shards.resources.forEach(({ replicationFactor }, r) => {
     const settling = settlingOf(cluster.snapshot, pools[r]!, replicationFactor);
@@ -61,7 +61,7 @@ export function admit(input: LayoutInput, { reserves = false } = {}): Admission 
   });
   const leadable = waiting.filter((s) => mayLead(cluster.pool(s)));
   for (const s of fitting(cluster, free, leadable)) state[s] = EMPTY;
-  const refusal = memoized((pool: Brokers) => refusalOf(cluster, pool, mayLead(pool)));
+  const refusal = memoized((pool: BrokerTable) => refusalOf(cluster, pool, mayLead(pool)));
   const refused = waiting.filter((s) => {
     if (state[s] === EMPTY) return false;
     const { as, reason, detail } = refusal(cluster.pool(s));
@@ -156,7 +156,7 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
 /** Why a new shard is not placed, if it is not. */
 function refusalOf(
   { brokers: all, free }: LayoutInput,
-  brokers: Brokers,
+  brokers: BrokerTable,
   mayLead: boolean,
 ): { as: 'waiting' | 'unplaceable'; reason: string; detail: string } {
   const { open, rows, cap } = brokers;
@@ -184,7 +184,7 @@ function refusalOf(
  */
 function settlingOf(
   snapshot: PlacementSnapshot,
-  brokers: Brokers,
+  brokers: BrokerTable,
   factor: number,
 ): { untilMs: number; detail: string } | null {
   const { firstRegisteredAtMs, policy, nowMs } = snapshot;

@@ -1,6 +1,6 @@
 // Chooses the copies for given leaders: first zones, then the balance of copies, then the fewest copies made.
 // Example: b1, b2 and b3 have 4 copies each, and b4 joins. Each passes one on to b4, but never that of a leader.
-import { VACANT, type Brokers } from '../input/brokers.ts';
+import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
@@ -109,7 +109,7 @@ class CopyCosts implements ShardCosts {
   /** By shard: its vacant positions at the start. No shard gives a copy up for another's sake. */
   readonly #mostVacant: Uint8Array;
   #s = NONE;
-  #pool!: Brokers;
+  #pool!: BrokerTable;
   #rule!: ZoneLimits;
   #isNew = false;
   #arriving = NONE;

@@ -1,6 +1,6 @@
 // Chooses every leader: level in each resource, then level in total, then with the fewest moves.
 // Example: three brokers lead 4, 1 and 1 shards. The first hands one to each other, where possible to a copy that exists.
-import { VACANT, type Brokers } from '../input/brokers.ts';
+import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.ts';
 import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
@@ -139,7 +139,7 @@ class LeaderCosts implements ShardCosts {
   readonly #penalty: Penalty;
   readonly #spread: Spread;
   #s = NONE;
-  #pool!: Brokers;
+  #pool!: BrokerTable;
   #incumbent = NONE;
   #preferred = NONE;
   /** Whether only a copy that the shard lacks anyway may be made for its leader. */

@@ -1,6 +1,6 @@
 // Levels the promotions of brokers that have no share of leaderships, or only stand in, by weight within each rank.
 // Example: four shards lose their leader, and only two draining brokers have them in sync. Each gets two.
-import type { Brokers } from '../input/brokers.ts';
+import type { BrokerTable } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { solve } from '../flow/solve.ts';
 import { NONE, Sets } from '../input/sets.ts';
@@ -78,7 +78,7 @@ export function levelPromotions(
 }
 
 /** The candidates of each rank divide by weight what they lead together. Other brokers may lead any number. */
-function sharesWithinRanks(pool: Brokers, candidates: readonly number[], leader: Int32Array): Shares {
+function sharesWithinRanks(pool: BrokerTable, candidates: readonly number[], leader: Int32Array): Shares {
   const { rank, weight } = pool;
   const led = pool.counts();
   for (const b of leader) if (b !== NONE) led[b]!++;

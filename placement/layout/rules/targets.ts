@@ -1,6 +1,6 @@
 // Computes what each broker should have: a floor and a ceiling, for each resource and in total.
 // Example: weights 1, 1 and 2 share 10 leaderships as 2.5, 2.5 and 5: 2 or 3 for the first two, and 5 for the third.
-import { RANK, type Brokers } from '../input/brokers.ts';
+import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
 import { copyParts, spanOf, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
@@ -30,7 +30,7 @@ export interface Targets {
 
 /** Resources with the same pool, zone policy and number of copies. */
 interface Kind {
-  readonly pool: Brokers;
+  readonly pool: BrokerTable;
   readonly rule: ZoneRule;
   shards: number;
   parts: Float64Array;
@@ -61,7 +61,7 @@ export function targetsOf(cluster: LayoutInput): Targets {
     counted[r]!.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
   });
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
-  const kindOf = memoized((pool: Brokers, policy: ZoneRule['policy'], factor: number): Kind => {
+  const kindOf = memoized((pool: BrokerTable, policy: ZoneRule['policy'], factor: number): Kind => {
     const rule = zoneRule(pool, policy, factor);
     return { pool, rule, shards: 0, parts: copyParts(pool, rule) };
   });
@@ -87,7 +87,7 @@ export function targetsOf(cluster: LayoutInput): Targets {
 }
 
 /** The shares of a resource's `count` leaderships, of which cordoned brokers have `held`. */
-export function leaderShares(pool: Brokers, count: number, held: number): Shares {
+export function leaderShares(pool: BrokerTable, count: number, held: number): Shares {
   const { rank, leading, liveList } = pool;
   const shares = beside(cordoned(pool), usualLeaders(pool, count), pool.sharesAmong(leading, count - held));
   if (leading.length === liveList.length) return shares;
@@ -96,12 +96,12 @@ export function leaderShares(pool: Brokers, count: number, held: number): Shares
   return { ...shares, rankPenalty: rank.map((own) => 2 * count * Math.max(0, own - lowest)) };
 }
 
-function cordoned({ closed, rank }: Brokers): number[] {
+function cordoned({ closed, rank }: BrokerTable): number[] {
   return closed.filter((b) => rank[b] === RANK.cordoned);
 }
 
 /** The shares as they would be without cordons. */
-function usualLeaders(pool: Brokers, count: number): Shares {
+function usualLeaders(pool: BrokerTable, count: number): Shares {
   const leading = pool.best([...pool.leading, ...cordoned(pool)], (b) => pool.openRank(b));
   return pool.sharesAmong(leading, count);
 }
@@ -109,11 +109,11 @@ function usualLeaders(pool: Brokers, count: number): Shares {
 function leaderTarget({ brokers, pools, pins }: LayoutInput, counted: readonly Counted[]): RoleShares {
   // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
   const squared = pins.length > 0 ? { rankPenalty: brokers.counts() } : {};
-  const sharesOf = memoized((pool: Brokers, count: number, held: number): Shares => ({
+  const sharesOf = memoized((pool: BrokerTable, count: number, held: number): Shares => ({
     ...squared,
     ...leaderShares(pool, count, held),
   }));
-  const byPool = new Map<Brokers, [all: number, open: number]>();
+  const byPool = new Map<BrokerTable, [all: number, open: number]>();
   counted.forEach(({ shards, leaders }, r) => {
     const [all, open] = byPool.get(pools[r]!) ?? [0, 0];
     byPool.set(pools[r]!, [all + shards, open + shards - leaders]);
@@ -153,7 +153,7 @@ function copyTarget(
   };
 }
 
-function sumOf({ live }: Brokers, all: readonly Shares[]): Float64Array {
+function sumOf({ live }: BrokerTable, all: readonly Shares[]): Float64Array {
   return Float64Array.from(live, (_, b) => all.reduce((sum, { exact }) => sum + exact[b]!, 0));
 }
 
@@ -163,7 +163,7 @@ function sumOf({ live }: Brokers, all: readonly Shares[]): Float64Array {
  *
  * @returns By broker: its share of all copies.
  */
-function fitCaps(brokers: Brokers, kinds: readonly Kind[], cap: Int32Array): Float64Array {
+function fitCaps(brokers: BrokerTable, kinds: readonly Kind[], cap: Int32Array): Float64Array {
   const capacities = kinds.map(({ parts }) => parts.map(() => 1));
   for (;;) {
     const totals = Float64Array.from(cap, (_, b) =>

@@ -1,7 +1,7 @@
 // Turns a zone policy into limits for each shard, and into each broker's part of the copies.
 // Example: with three copies in three zones, `zone` and `majority` allow one copy in a zone, and `broker` up to two.
 import type { ZonePolicy } from '../../model/index.ts';
-import { SOLO, VACANT, type Brokers } from '../input/brokers.ts';
+import { SOLO, VACANT, type BrokerTable } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
 import type { Sets } from '../input/sets.ts';
 import { EPSILON, waterFill } from '../input/shares.ts';
@@ -20,7 +20,7 @@ export interface ZoneRule {
 }
 
 /** The rule of a policy, with its limit raised if the zones have too few brokers. Ignores caps. */
-export function zoneRule({ zones }: Brokers, policy: ZonePolicy, factor: number): ZoneRule {
+export function zoneRule({ zones }: BrokerTable, policy: ZonePolicy, factor: number): ZoneRule {
   const limits = {
     broker: factor - 1,
     majority: Math.floor((factor - 1) / 2),
@@ -44,7 +44,7 @@ function raised(limit: number, factor: number, spaces: readonly number[]): numbe
  *
  * @param capacity By broker: the largest part that its cap allows. Default: 1.
  */
-export function copyParts(brokers: Brokers, rule: ZoneRule, capacity?: Float64Array): Float64Array {
+export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float64Array): Float64Array {
   const { zones, live, weight } = brokers;
   const vessels = [...live].map((may, b) => ({
     weight: weight[b]!,
@@ -72,7 +72,7 @@ export interface ZoneLimits extends ZoneRule {
   readonly limit: readonly number[];
 }
 
-export function zoneLimits(brokers: Brokers, rule: ZoneRule, parts: Float64Array): ZoneLimits {
+export function zoneLimits(brokers: BrokerTable, rule: ZoneRule, parts: Float64Array): ZoneLimits {
   const sums = brokers.groups.map((group) => group.reduce((sum, b) => sum + parts[b]!, 0));
   return { ...rule, limit: sums.map((sum) => Math.max(1, Math.min(rule.most, Math.ceil(sum - EPSILON)))) };
 }
@@ -114,7 +114,7 @@ export class Spread {
 }
 
 /** The zones that a shard's copies span, whether their brokers are live or not. */
-export function spanOf({ zone }: Brokers, sets: Sets, s: number): number {
+export function spanOf({ zone }: BrokerTable, sets: Sets, s: number): number {
   let span = 0;
   for (let position = sets.first[s]!; position < sets.end[s]!; position++) {
     let same = sets.first[s]!;

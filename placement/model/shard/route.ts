@@ -17,7 +17,7 @@ export interface Leg {
   readonly adds: boolean;
 }
 
-type Brokers = ReadonlyMap<string, Broker>;
+type BrokerTable = ReadonlyMap<string, Broker>;
 
 /** Whether moves with this reason only improve balance. They may wait for approval, and can be discarded. */
 export function isOptional(reason: Reason): boolean {
@@ -47,13 +47,13 @@ export function afterMove({ leader, replicas, move }: Assignment): Omit<Aim, 're
 }
 
 /** The order in which a shard gives up copies: 0 lost, 1 on a broker that it must leave, 2 out of sync, 3 fit. */
-export function conditionOf(row: Assignment, id: string, brokers: Brokers, rules: Ruled): number {
+export function conditionOf(row: Assignment, id: string, brokers: BrokerTable, rules: Ruled): number {
   if (whyLeaves(brokers.get(id), rules) !== null) return isServing(brokers.get(id)) ? 1 : 0;
   return row.inSync.includes(id) ? 3 : 2;
 }
 
 /** Returns the moves that take a row to its aim after the move in flight. Each new copy is made once. */
-export function routeOf(row: Assignment, brokers: Brokers, rules: Ruled): Leg[] {
+export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Leg[] {
   const { aim } = row;
   if (aim === undefined) return [];
   const { leader } = afterMove(row);
@@ -91,7 +91,7 @@ function whyLeaves(broker: Broker | undefined, rules: Ruled): Reason | null {
 type Exchange = readonly [from: string | null, to: string | null];
 
 /** Pairs leaving copies with new ones, first within a zone, so that the shard keeps its zones on the way. */
-function exchanges(row: Assignment, aim: Aim, brokers: Brokers, rules: Ruled): Exchange[] {
+function exchanges(row: Assignment, aim: Aim, brokers: BrokerTable, rules: Ruled): Exchange[] {
   const { leader, replicas } = afterMove(row);
   // The fittest come first: those left over are dropped without a successor.
   const leaving = replicas
@@ -117,7 +117,7 @@ function exchanges(row: Assignment, aim: Aim, brokers: Brokers, rules: Ruled): E
 }
 
 /** Returns the row without the optional moves of its aim. A move in flight still finishes. */
-export function withoutOptional<Row extends Assignment>(row: Row, brokers: Brokers, rules: Ruled): Row {
+export function withoutOptional<Row extends Assignment>(row: Row, brokers: BrokerTable, rules: Ruled): Row {
   const route = routeOf(row, brokers, rules);
   let { leader, replicas } = afterMove(row);
   const needed = route.filter(({ reason }) => !isOptional(reason));

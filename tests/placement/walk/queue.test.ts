@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Assignment, Resource } from '../../../placement/model/index.ts';
-import type { Queue } from '../../../placement/walk/index.ts';
+import type { MoveQueue } from '../../../placement/walk/index.ts';
 import { staged } from '../../support/rows.ts';
 import { aimAt, DRAINING, joining, other, passOver } from '../support/scene.ts';
 
@@ -39,7 +39,8 @@ const MIXED = [
   other(4, ['b1', 'b2'], { aim: aimAt(['b1', 'b3']) }),
   other(5, ['b1', 'b2'], { aim: aimAt(['b2']), inSync: ['b1'] }),
 ];
-const numbersIn = ({ lanes }: Queue) => Object.values(lanes).map((lane) => lane.map(({ number }) => number));
+const numbersIn = ({ lanes }: MoveQueue) =>
+  Object.values(lanes).map((lane) => lane.map(({ number }) => number));
 
 it('each move is in the lane of its slot, and the copy that a failed attempt left needs a copy slot again', () => {
   const queue = queueOf(MIXED);

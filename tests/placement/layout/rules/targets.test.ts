@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { PlacementSnapshot } from '../../../../placement/index.ts';
-import { Brokers } from '../../../../placement/layout/input/brokers.ts';
+import { BrokerTable } from '../../../../placement/layout/input/brokers.ts';
 import { LayoutInput } from '../../../../placement/layout/input/input.ts';
 import { targetsOf } from '../../../../placement/layout/rules/targets.ts';
 import { zoneRule } from '../../../../placement/layout/rules/zones.ts';
@@ -103,7 +103,7 @@ describe("a broker's target for copies", () => {
 });
 
 describe('the most copies of a shard in one zone', () => {
-  const zoneLayout = (letters: string): Brokers => new Brokers(cluster(racks(letters), []).brokers);
+  const zoneLayout = (letters: string): BrokerTable => new BrokerTable(cluster(racks(letters), []).brokers);
   it.each([
     ['broker', 'AABBC', 3, 2, 2],
     ['broker', 'AAAAA', 3, 3, 3],
