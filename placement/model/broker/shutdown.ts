@@ -3,7 +3,7 @@ import { isLive, isServing, type Broker, type DiskHealth } from './broker.ts';
 import { whyLeadsNothing } from './eligibility.ts';
 import type { Resource } from '../resource/resource.ts';
 
-type BrokerTable = ReadonlyMap<string, Broker>;
+type Brokers = ReadonlyMap<string, Broker>;
 
 /** The longest time for which a broker may be `stopping`, ms. After that it gets leaderships again. */
 export const MAX_STOPPING_MS = 300_000;
@@ -34,7 +34,7 @@ export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
  * The brokers to which a stopping leader can hand a shard. A shard has one move at a time, so there is none while a copy
  * is being made: such a shard fails over when the lease ends.
  */
-export function successorsOf({ leader, inSync, move }: Assignment, brokers: BrokerTable): string[] {
+export function successorsOf({ leader, inSync, move }: Assignment, brokers: Brokers): string[] {
   if (move !== null || !inSync.includes(leader)) return [];
   return inSync.filter(
     (id) => id !== leader && isLive(brokers.get(id)) && whyLeadsNothing(brokers.get(id)) === null,
@@ -48,7 +48,7 @@ export function successorsOf({ leader, inSync, move }: Assignment, brokers: Brok
 export function delaysShutdown(
   row: Assignment & Pick<Resource, 'minInSync'>,
   id: string,
-  brokers: BrokerTable,
+  brokers: Brokers,
 ): boolean {
   const { leader, replicas, inSync, move, minInSync = 1 } = row;
   if (!inSync.includes(id) || !isServing(brokers.get(leader))) return false;
