@@ -1,11 +1,11 @@
 import { withAim, withHome } from '../../placement/model/index.ts';
-import { ADOPTED, adoptionProblem, MAX_DETAIL_CHARS, type Command } from '../command/index.ts';
+import { ADOPTED, adoptionProblem, MAX_DETAIL_CHARS, type CommandOf } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut, done, refuse, type Outcome } from './outcome.ts';
 import { servedBefore } from './row.ts';
 
 /** Makes a copy the leader of a shard and its only copy in sync, at a new epoch. The other copies follow it. */
-export function adoptShard(state: ClusterState, command: Extract<Command, { type: 'adoptShard' }>): Outcome {
+export function adoptShard(state: ClusterState, command: CommandOf<'adoptShard'>): Outcome {
   const { shard, broker, incarnation, expectedGeneration, loss } = command;
   const problem = adoptionProblem(state, command);
   if (problem !== null) return refuse(problem.code, problem.message);

@@ -14,9 +14,9 @@ import {
   MAX_PLACED_STATE_BYTES,
   notAShard,
   parseShard,
-  type Command,
   type PlacementRow,
   type RowResult,
+  type CommandOf,
 } from '../command/index.ts';
 import type { AssignmentRow, ClusterState, Decision, Served } from '../state/index.ts';
 import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -24,10 +24,7 @@ import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
 
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
-export function* placement(
-  state: ClusterState,
-  command: Extract<Command, { type: 'placement' }>,
-): Sliced<Outcome> {
+export function* placement(state: ClusterState, command: CommandOf<'placement'>): Sliced<Outcome> {
   const { cancels } = command;
   const stops =
     cancels === undefined ? null : withCancellation(state.stops, { scope: 'shard', name: cancels });

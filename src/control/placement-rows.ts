@@ -5,12 +5,12 @@ import {
   type DecidedLayout,
   type Step,
 } from '../../placement/model/index.ts';
-import { MAX_PLACEMENT_ENTRY_BYTES, type Command, type PlacementRow } from '../command/index.ts';
+import { MAX_PLACEMENT_ENTRY_BYTES, type PlacementRow, type CommandOf } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { OpenPlan } from './planner/host.ts';
 
-export type PlacementCommand = Extract<Command, { type: 'placement' }>;
-export type LayoutCommand = Extract<Command, { type: 'layout' }>;
+export type PlacementCommand = CommandOf<'placement'>;
+export type LayoutCommand = CommandOf<'layout'>;
 
 /** Returns a planner's step as the log stores it, or `null` if the shard's resource was deleted. */
 export function rowOf(step: Step, state: StateView): PlacementRow | null {

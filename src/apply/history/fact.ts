@@ -1,11 +1,11 @@
 import type { Cause } from '../../../placement/model/index.ts';
 import type { WhatIfChange } from '../../../placement/what-if/index.ts';
-import type { Command } from '../../command/index.ts';
+import type { Command, CommandOf } from '../../command/index.ts';
 import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts';
 
 /** A command that has changed something, right after it was applied. */
 export interface AppliedCommand<T extends Command['type']> {
-  readonly command: Extract<Command, { type: T }>;
+  readonly command: CommandOf<T>;
   /** The value of its result. */
   readonly value: unknown;
   readonly changes: readonly Change[];
