@@ -6,8 +6,8 @@
  *   npm run bench -- commits [--in-flight 1,16,64,256,1000] [--seconds 5] [--value-bytes 256]
  */
 import { parseArgs } from 'node:util';
-import { Cluster, rpc } from '../../tests/support/processes/cluster.ts';
-import { measure, numbers, RpcSocket } from '../support/load.ts';
+import { startEvenkeel } from '../support/contenders.ts';
+import { measure, numbers } from '../support/load.ts';
 
 const { values } = parseArgs({
   options: {
@@ -17,25 +17,14 @@ const { values } = parseArgs({
   },
 });
 
-const cluster = await Cluster.start();
+const cluster = await startEvenkeel();
 try {
-  const leader = await cluster.leader();
-  const address = cluster.address(leader);
-  for (let n = 0; n < 64; n++) {
-    await rpc(address, 'resource.create', {
-      kind: 'cache',
-      name: `bench-${n}`,
-      shards: 1,
-      replicationFactor: 1,
-    });
-  }
-  const socket = await RpcSocket.connect(address);
-  const value = 'x'.repeat(Number(values['value-bytes']));
-  const alter = (n: number): Promise<unknown> =>
-    socket.call('resource.alter', { kind: 'cache', name: `bench-${n % 64}`, labels: { n: value } });
-  const pids = cluster.nodes.map((node) => node?.child.pid ?? 0);
-  await measure(alter, pids, { inFlight: numbers(values['in-flight']), seconds: Number(values.seconds) });
-  socket.close();
+  const line = await cluster.writer(await cluster.leader(), Number(values['value-bytes']));
+  await measure(line.call, cluster.pids, {
+    inFlight: numbers(values['in-flight']),
+    seconds: Number(values.seconds),
+  });
+  line.close();
 } finally {
   await cluster.stop();
 }

@@ -4,10 +4,9 @@
  *   npm run bench -- etcd [--in-flight 1,16,64,256,1000] [--seconds 5] [--value-bytes 256]
  */
 import { parseArgs } from 'node:util';
-import { etcdIsInstalled, EtcdGroup, put } from '../support/etcd-group.ts';
+import { startEtcd } from '../support/contenders.ts';
+import { etcdIsInstalled } from '../support/etcd-group.ts';
 import { measure, numbers } from '../support/load.ts';
-
-const DEADLINE_MS = 10_000;
 
 const { values } = parseArgs({
   options: {
@@ -18,15 +17,14 @@ const { values } = parseArgs({
 });
 
 if (!etcdIsInstalled()) process.exit(0);
-const group = await EtcdGroup.start();
+const group = await startEtcd();
 try {
-  const session = group.connect(await group.leader());
-  const value = Buffer.alloc(Number(values['value-bytes']), 'x');
-  const write = (n: number): Promise<void> => put(session, `bench-${n % 64}`, value, DEADLINE_MS);
-  const pids = group.children.map((child) => child.pid ?? 0);
-  console.log('etcd');
-  await measure(write, pids, { inFlight: numbers(values['in-flight']), seconds: Number(values.seconds) });
-  session.destroy();
+  const line = await group.writer(await group.leader(), Number(values['value-bytes']));
+  await measure(line.call, group.pids, {
+    inFlight: numbers(values['in-flight']),
+    seconds: Number(values.seconds),
+  });
+  line.close();
 } finally {
-  group.stop();
+  await group.stop();
 }

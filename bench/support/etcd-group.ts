@@ -1,5 +1,5 @@
 /**
- * Three etcd processes on this machine (Debian's etcd-server). Builds gRPC frames by hand, so that the client uses little CPU.
+ * Three etcd processes on this machine (Debian's etcd-server).
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,6 +8,7 @@ import { type ClientHttp2Session, connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, until } from '../../tests/support/processes/cluster.ts';
+import { grpcMessage, protobuf } from './grpc-line.ts';
 
 interface EtcdStatus {
   readonly leader: string;
@@ -20,7 +21,7 @@ export function etcdIsInstalled(): boolean {
     execFileSync('etcd', ['--version'], { stdio: 'ignore' });
     return true;
   } catch {
-    console.log('etcd is not installed (apt-get install etcd-server); nothing was measured');
+    console.log('etcd is not installed (apt-get install etcd-server); it is not measured');
     return false;
   }
 }
@@ -120,6 +121,10 @@ export class EtcdGroup {
     });
   }
 
+  clientPort(n: number): number {
+    return this.#ports[2 * n] ?? 0;
+  }
+
   connect(n: number): ClientHttp2Session {
     const session = connect(this.#url(2 * n));
     session.on('error', () => undefined);
@@ -166,23 +171,6 @@ export function put(
     stream.on('data', () => undefined);
     stream.on('error', reject);
     stream.on('close', () => (status === '0' ? resolve() : reject(new Error(`grpc-status ${status}`))));
-    stream.end(putFrame(Buffer.from(key), value));
+    stream.end(grpcMessage(protobuf(Buffer.from(key), value)));
   });
-}
-
-/** One PutRequest (key = 1, value = 2) behind gRPC's five-byte prefix. */
-function putFrame(key: Buffer, value: Buffer): Buffer {
-  const body = Buffer.concat([
-    Buffer.from([0x0a, ...varint(key.length)]),
-    key,
-    Buffer.from([0x12, ...varint(value.length)]),
-    value,
-  ]);
-  const prefix = Buffer.alloc(5);
-  prefix.writeUInt32BE(body.length, 1);
-  return Buffer.concat([prefix, body]);
-}
-
-function varint(value: number): number[] {
-  return value < 128 ? [value] : [(value & 127) | 128, ...varint(value >> 7)];
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
 
 const WARM_UP_CALLS = 20_000;
@@ -29,15 +30,21 @@ export class RpcSocket {
     { resolve: (value: unknown) => void; reject: (error: Error) => void }
   >();
   private next = 1;
+  private stream: Socket | null = null;
+  /** Called for each `watch.changes`. */
+  onChanges: () => void = () => undefined;
 
   private constructor(socket: WebSocket) {
     this.socket = socket;
+    socket.once('upgrade', (response) => (this.stream = response.socket));
     socket.on('message', (data: Buffer) => {
       const answer = JSON.parse(data.toString('utf8')) as {
         id: number;
+        method?: string;
         result?: unknown;
         error?: { message: string };
       };
+      if (answer.method === 'watch.changes') this.onChanges();
       const waiting = this.pending.get(answer.id);
       this.pending.delete(answer.id);
       if (answer.error) waiting?.reject(new Error(answer.error.message));
@@ -51,13 +58,17 @@ export class RpcSocket {
     socket.on('error', fail);
   }
 
-  static async connect(address: string): Promise<RpcSocket> {
-    const socket = new WebSocket(`ws://${address}/rpc`, { perMessageDeflate: false });
+  static async connect(address: string, credentials?: { ca: string; token: string }): Promise<RpcSocket> {
+    const socket = new WebSocket(`${credentials ? 'wss' : 'ws'}://${address}/rpc`, {
+      perMessageDeflate: false,
+      ...(credentials && { ca: credentials.ca, headers: { authorization: `Bearer ${credentials.token}` } }),
+    });
+    const connection = new RpcSocket(socket);
     await new Promise<void>((resolve, reject) => {
       socket.once('open', resolve);
       socket.once('error', reject);
     });
-    return new RpcSocket(socket);
+    return connection;
   }
 
   call(method: string, params: Readonly<Record<string, unknown>>): Promise<unknown> {
@@ -68,12 +79,20 @@ export class RpcSocket {
         return;
       }
       this.pending.set(id, { resolve, reject });
+      this.gather();
       this.socket.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }));
     });
   }
 
   close(): void {
     this.socket.terminate();
+  }
+
+  /** Sends the requests of one turn in one write, so that the generator needs little CPU. */
+  private gather(): void {
+    if (this.stream?.writableCorked !== 0) return;
+    this.stream.cork();
+    process.nextTick(() => this.stream?.uncork());
   }
 }
 
@@ -109,6 +128,36 @@ export async function warmUp(call: (n: number) => Promise<unknown>): Promise<voi
   }
 }
 
+export interface Figures {
+  readonly perSecond: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  /** Of all servers, for each call. */
+  readonly cpuUs: number;
+  /** How much of a core this process has used. */
+  readonly generatorCores: number;
+}
+
+/** Runs a load against the processes `pids`. */
+export async function figuresOf(
+  call: (n: number) => Promise<unknown>,
+  pids: readonly number[],
+  inFlight: number,
+  seconds: number,
+): Promise<Figures> {
+  const used = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+  const before = used();
+  const ownBefore = cpuSeconds(process.pid);
+  const { latencies, elapsedMs } = await load(call, inFlight, seconds * 1_000);
+  return {
+    perSecond: (latencies.length * 1_000) / elapsedMs,
+    p50Ms: percentile(latencies, 0.5),
+    p99Ms: percentile(latencies, 0.99),
+    cpuUs: ((used() - before) * 1e6) / latencies.length,
+    generatorCores: ((cpuSeconds(process.pid) - ownBefore) * 1_000) / elapsedMs,
+  };
+}
+
 /**
  * Prints a row for each number in flight: commits a second, latency, and CPU of the servers for each commit.
  */
@@ -117,18 +166,16 @@ export async function measure(
   pids: readonly number[],
   options: { readonly inFlight: readonly number[]; readonly seconds: number },
 ): Promise<void> {
-  const used = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
   await warmUp(call);
   console.log('in flight  commits/s   p50 ms   p99 ms  server CPU us/commit');
   for (const inFlight of options.inFlight) {
-    const before = used();
-    const { latencies, elapsedMs } = await load(call, inFlight, options.seconds * 1_000);
+    const { perSecond, p50Ms, p99Ms, cpuUs } = await figuresOf(call, pids, inFlight, options.seconds);
     const cells = [
       String(inFlight).padStart(9),
-      ((latencies.length * 1_000) / elapsedMs).toFixed(0).padStart(10),
-      percentile(latencies, 0.5).toFixed(2).padStart(8),
-      percentile(latencies, 0.99).toFixed(2).padStart(8),
-      (((used() - before) * 1e6) / latencies.length).toFixed(0).padStart(21),
+      perSecond.toFixed(0).padStart(10),
+      p50Ms.toFixed(2).padStart(8),
+      p99Ms.toFixed(2).padStart(8),
+      cpuUs.toFixed(0).padStart(21),
     ];
     console.log(cells.join(' '));
   }
