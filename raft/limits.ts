@@ -4,7 +4,7 @@ import { RaftInvariantError } from './errors.ts';
 export interface RaftLimits {
   /** Time between a leader's heartbeats. */
   readonly heartbeatMs: number;
-  /** A follower campaigns after this much silence. The actual timeout is drawn from [this, 2 × this) each time. */
+  /** A follower campaigns after this much silence. The actual timeout is drawn from [this, 1.5 × this) each time. */
   readonly electionTimeoutMs: number;
   /** After the leader's socket closes, a follower starts a pre-vote within this time, at a random moment. */
   readonly failoverJitterMs: number;

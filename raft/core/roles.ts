@@ -10,7 +10,7 @@ export function resetElectionTimer(core: CoreState): void {
   core.electionElapsedMs = 0;
   core.electionDeadlineMs = core.leaderGone
     ? core.draw(Math.ceil(electionTimeoutMs / 8), electionTimeoutMs)
-    : core.draw(electionTimeoutMs, electionTimeoutMs);
+    : core.draw(electionTimeoutMs, Math.ceil(electionTimeoutMs / 2));
 }
 
 /** Follows `leaderId`, or waits until the leader of this term shows itself. A new term clears the vote. */

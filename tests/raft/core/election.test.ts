@@ -35,7 +35,7 @@ function candidateOfFive(): OneCore {
 describe('the election timer', () => {
   test.each([
     [0, 1_000],
-    [MOST, 1_999],
+    [MOST, 1_499],
   ])('with the random number %i runs out after exactly %i ms', (chance, ms) => {
     const b = new OneCore({ chance });
     expect(b.tick(ms - 1)).toEqual([]);
