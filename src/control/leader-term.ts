@@ -9,6 +9,7 @@ import { leasedUntil, Liveness } from './brokers/liveness.ts';
 import { Failover } from './failover.ts';
 import type { ControlOptions } from './options.ts';
 import { Passes, type PassesOptions, type PassStats } from './passes.ts';
+import { affectsPlan } from './planner/affects-plan.ts';
 import { ReportBook } from './brokers/reports.ts';
 import { RestartLoops } from './brokers/restart-loops.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
@@ -260,7 +261,7 @@ export class LeaderTerm {
 
   #take(set: ChangeSet): void {
     for (const change of set.changes) this.#note(change);
-    this.passes.wake();
+    if (affectsPlan(set)) this.passes.wake();
   }
 
   #note(change: Change): void {

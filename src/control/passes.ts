@@ -77,6 +77,8 @@ export class Passes {
   #closed = false;
   #running = false;
   #changed = true;
+  /** The revision at the last `wake`. */
+  #wokenAtRevision = 0;
   #timer: Timer | null = null;
   #notBeforeMs = 0;
   #last: LastPlan | null = null;
@@ -94,6 +96,11 @@ export class Passes {
   /** The plan of the last pass; `null` before the first. */
   get last(): LastPlan | null {
     return this.#last;
+  }
+
+  /** Whether the last plan has seen every change that affects it. */
+  get isCurrent(): boolean {
+    return this.#last !== null && this.#last.revision >= this.#wokenAtRevision;
   }
 
   /** Why no pass is being written; `undefined` if the planner works. */
@@ -120,8 +127,8 @@ export class Passes {
 
   /** Resolves with a plan that has seen every change before the call, or with a first placement that is being written. */
   async current(): Promise<LastPlan> {
-    const { state, stats } = this.#options;
-    const { revision } = state;
+    const { stats } = this.#options;
+    const revision = this.#wokenAtRevision;
     const { failedPasses } = stats;
     while (!this.#closed) {
       if (stats.failedPasses > failedPasses) {
@@ -143,6 +150,7 @@ export class Passes {
 
   /** Call this when something has changed that a step may wait for. */
   wake(): void {
+    this.#wokenAtRevision = this.#options.state.revision;
     if (this.#changed || this.#closed) return;
     this.#changed = true;
     if (!this.#running) this.#arm(this.#notBeforeMs - this.#options.clock.now());

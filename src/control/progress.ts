@@ -7,10 +7,9 @@ import type { PlanSummary } from './planner/plan-summary.ts';
 
 /** Whether the cluster is level, by the last pass. */
 export function statusOf(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
-  const { last } = leaderTerm.passes;
+  const { last, isCurrent } = leaderTerm.passes;
   const movesInFlight = leaderTerm.moving.size;
-  // A plan of an older revision does not cover later changes.
-  const isQuiet = last?.revision === state.revision && wantsNothing(last.plan);
+  const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
   let shards = 0;
   for (const resource of state.resources.values()) shards += resource.shards;
   // Shards that still wait for a first placement are not level, though no pass has a step for them.

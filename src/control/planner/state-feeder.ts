@@ -1,6 +1,7 @@
 import { assignmentRow } from '../../../placement/model/index.ts';
 import { type AssignmentRow, type Change, type StateView, ShardMap } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
+import { affectsPlan } from './affects-plan.ts';
 import { ROWS_PER_MESSAGE, type StatePart } from './messages.ts';
 
 /**
@@ -41,9 +42,10 @@ export class StateFeeder {
     onReset();
     this.#unsubscribe = this.#feed.subscribe(
       this.#state.revision,
-      ({ changes }) => {
-        for (const change of changes) this.#note(change);
-        this.#onChange();
+      (set) => {
+        for (const change of set.changes) this.#note(change);
+        // Other rows go with the next part.
+        if (affectsPlan(set)) this.#onChange();
       },
       () => this.start(onReset),
     );

@@ -35,6 +35,24 @@ describe('the next pass', () => {
     expect([l.plannedAtMs, l.clock.timers]).toEqual([[0, 100], 1]);
   });
 
+  it('does not run for new labels of a resource, which leave the last plan current', async () => {
+    await run(100);
+    l.state.stream('s', 2_000, { labels: { team: 'web' }, protected: true });
+    await l.run(100);
+    expect([l.plannedAtMs, passes.isCurrent, await passes.current()]).toEqual([[0], true, passes.last]);
+  });
+
+  it.each([{ minInSync: 1 }, { shards: 2_001 }, { leaderZones: ['a'] }])(
+    'runs after a resource gets %j',
+    async (fields) => {
+      await run(100);
+      l.state.stream('s', 2_000, fields);
+      expect(passes.isCurrent).toBe(false);
+      await l.run(100);
+      expect(l.plannedAtMs).toEqual([0, 100]);
+    },
+  );
+
   it('runs exactly at the deadline of the last plan', async () => {
     await run(10_000, { nextDeadlineMs: l.nowMs + 2_300 }, { nextDeadlineMs: l.nowMs + 2_350 });
     expect(l.plannedAtMs).toEqual([0, 2_300, 2_350]);
