@@ -262,6 +262,8 @@ export interface Shares extends layout.Shares {
   readonly open: number;
   /** Whether a cap holds some broker below the share of its weight. */
   readonly capped: boolean;
+  /** `shares` never sets it. */
+  readonly toll?: Int32Array;
 }
 
 /** @deprecated */
