@@ -41,9 +41,16 @@ export function parseYaml(text: string, name: string, linesBefore = 0): YamlDocu
   const composer = new Composer({ merge: true, stringKeys: true, uniqueKeys: false, logLevel: 'error' });
   const source = text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
   const documents: YamlDocument[] = [];
-  for (const document of composer.compose(limitedTokens(source, lines, placeAt), true)) {
-    const value = valueOf(document, source, placeAt);
-    if (value !== null) documents.push({ value, placeOf: (path) => placeAt(offsetOf(document, path)) });
+  // The package makes an Error for every mistake. For a megabyte of commas, their stacks would take gigabytes.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    for (const document of composer.compose(limitedTokens(source, lines, placeAt), true)) {
+      const value = valueOf(document, source, placeAt);
+      if (value !== null) documents.push({ value, placeOf: (path) => placeAt(offsetOf(document, path)) });
+    }
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
   return documents;
 }

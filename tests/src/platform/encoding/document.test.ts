@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseDocument } from '../../../../src/platform/encoding/document.ts';
+import { yamlPackage } from '../../../../src/platform/encoding/yaml.ts';
 
 test.each([
   ['JSON', 'f', '{"a": [1]}'],
@@ -39,4 +40,20 @@ test.each([
   expect(parseDocument(text, 'f')).toEqual({ a: 1, rows, z: { b: [2] } });
   expect(() => parseDocument(text.replace('n: 100', 'n: a: b'), 'f')).toThrow('f:304: not valid YAML');
   expect(() => parseDocument(`${text}a: 2`, 'f')).toThrow('f:2707: an object has the key "a" twice');
+});
+
+test.each(['a: [,,,]', 'a: &x &x &x &x 1'])('the mistakes of %s cost no stack traces', (text) => {
+  const { prototype } = yamlPackage().Composer;
+  const { compose } = prototype;
+  const stacks: string[] = [];
+  const spy = vi.spyOn(prototype, 'compose').mockImplementation(function* (...args) {
+    for (const document of compose.apply(this, args)) {
+      stacks.push(...document.errors.map(({ stack }) => stack));
+      yield document;
+    }
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect(() => parseDocument(text, 'f')).toThrow('f:1: not valid YAML');
+  expect(stacks.map((stack) => stack.includes('\n'))).toEqual([false, false, false]);
+  expect(new Error('later').stack).toContain('\n');
 });
