@@ -6,6 +6,6 @@ export function damaged(directory: string, what: string): EvenkeelError {
     'corrupt',
     `the data directory ${directory} is damaged: ${what}. This member must not run on it. Move the directory aside, ` +
       'start the member with an empty one and run `evenkeel member replace` with its id. The other members have ' +
-      'everything that was committed. A cluster of one node has only its last export',
+      'everything that was committed. Without a quorum of them, see `evenkeel recover` and `evenkeel restore`',
   );
 }

@@ -133,6 +133,8 @@ class Search {
   readonly #options: BootstrapOptions;
   /** The directories of members without a group, by member. */
   readonly #directories = new Map<string, string>();
+  /** The members that did not answer when they were last asked. */
+  readonly #silent = new Set<string>();
   readonly #told = new Set<string>();
 
   constructor(options: BootstrapOptions) {
@@ -175,8 +177,11 @@ class Search {
     const groups: KnownGroup[] = [];
     for (const id of others) {
       const answer = await this.#ask(id);
-      if (typeof answer === 'string') this.#tellOf(id, answer);
-      else if (answer.roster === null) this.#directories.set(id, answer.directoryId);
+      this.#silent.delete(id);
+      if (typeof answer === 'string') {
+        this.#silent.add(id);
+        this.#tellOf(id, answer);
+      } else if (answer.roster === null) this.#directories.set(id, answer.directoryId);
       else {
         this.#directories.delete(id);
         groups.push(answer.roster);
@@ -211,16 +216,20 @@ class Search {
       return `${memberId} is not a member yet: run \`evenkeel member add ${memberId}\``;
     const waiting = new Set([...this.#directories.keys(), ...applicants().map(({ id }) => id)]);
     const lost = voters.filter((id) => waiting.has(id));
-    if (2 * (voters.length - lost.length) > voters.length) {
+    const silent = voters.filter((id) => this.#silent.has(id) && !waiting.has(id));
+    const hasQuorumWithout = (count: number): boolean => 2 * (voters.length - count) > voters.length;
+    const recover = 'make a new quorum with `evenkeel recover` (docs/guides/backup.md)';
+    if (!hasQuorumWithout(lost.length)) {
       return (
-        `${memberId} has lost its data directory, so it must not vote: give the directory back, or run ` +
-        `\`evenkeel member replace ${memberId}\``
+        `${lost.join(' and ')} have lost their data directories. The group of ${voters.join(', ')} has no quorum ` +
+        `without them: give one of the directories back, or ${recover}`
       );
     }
-    return (
-      `${lost.join(' and ')} have lost their data directories. The group of ${voters.join(', ')} has no quorum ` +
-      'without them: give one of the directories back, or make a new quorum with `evenkeel recover` (docs/guides/backup.md)'
-    );
+    const replace =
+      `${memberId} has lost its data directory, so it must not vote: give the directory back, or run ` +
+      `\`evenkeel member replace ${memberId}\``;
+    if (hasQuorumWithout(lost.length + silent.length)) return replace;
+    return `${replace}. That needs a quorum, and none answers: start ${silent.join(' and ')} first, or else ${recover}`;
   }
 
   /** Returns a new group once every member has answered that it has none. */

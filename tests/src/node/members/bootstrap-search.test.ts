@@ -120,6 +120,15 @@ describe('a member without a group', () => {
     expect([found.now, told]).toEqual(['open', [expect.stringContaining('run `evenkeel member replace b`')]]);
   });
 
+  it('says that it cannot be replaced while no quorum answers', async () => {
+    const answers: Record<string, unknown> = { a: knows(8, lostB()) };
+    const { told, after } = await searching(answers);
+    expect(told.at(-1)).toMatch(/needs a quorum.*start c first.*`evenkeel recover`/);
+    answers['c'] = answers['a'];
+    await after(200);
+    expect(told.at(-1)).toMatch(/run `evenkeel member replace b`$/);
+  });
+
   it('also asks the members that it has only heard of', async () => {
     const { asked } = await searching({}, { roster: () => rosterOf(8, groupOf(['a', 'd'])) });
     expect(asked).toEqual(['c', 'a', 'd']);
