@@ -45,7 +45,9 @@ interface ExportOptions {
 
 /** A cluster file is JSON or YAML, without the envelope of an answer. */
 function piecesOf(cluster: ClusterFile, isYaml: boolean): Iterable<string> {
-  if (isYaml) return yamlInPieces(cluster);
+  // A part of a YAML file is valid YAML. With a required key at the end, it is not a valid cluster file.
+  const { version, ...rest } = cluster;
+  if (isYaml) return yamlInPieces({ ...rest, version });
   const { brokers, resources, assignments } = cluster;
   const isLarge = brokers.length + resources.length + assignments.length > MOST_INDENTED_ROWS;
   return isLarge ? rowPerLine(cluster) : [serialize(cluster, 'json')];

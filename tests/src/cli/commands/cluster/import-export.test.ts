@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { parseClusterFile } from '../../../../../src/cluster-file/index.ts';
 import { AdminNode } from '../../../../support/fakes/admin-node.ts';
 import { runCli } from '../../../../support/worlds/cli.ts';
 import { importOf } from '../../../apply/harness.ts';
@@ -46,6 +47,14 @@ describe('import and export', () => {
     expect(parse((await cli(['export', '-o', 'yaml'])).out)).toEqual(file);
     const again = await cli(['import', '-f', '-', '--overwrite', '--yes'], { '-': out });
     expect(again.code).toBe(0);
+  });
+
+  it('an export in YAML is refused wherever it is cut between two lines', async () => {
+    await cli(['import', '-f', '-'], { '-': JSON.stringify(small) });
+    const { out } = await cli(['export', '-o', 'yaml']);
+    expect(parseClusterFile(out).assignments).toHaveLength(1);
+    for (let end = out.indexOf('\n'); end < out.length - 1; end = out.indexOf('\n', end + 1))
+      expect(() => parseClusterFile(out.slice(0, end))).toThrow('may be cut off');
   });
 
   it('a large export has one row on each line', async () => {
