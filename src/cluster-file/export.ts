@@ -9,6 +9,7 @@ import {
   type ClusterFile,
 } from '../../placement/model/index.ts';
 import { inShardOrder, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
+import { aimCheck } from './aims.ts';
 
 /** Rows that one step copies: about a millisecond. */
 const ROWS_PER_STEP = 2_000;
@@ -30,10 +31,15 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     policy: state.policy,
     stops: state.stops,
   };
-  const layout = layoutToExport(
+  let layout = layoutToExport(
     standing,
     yield* some(taken, ({ aim, move }) => aim !== undefined || move !== null),
   );
+  if (layout !== undefined) {
+    // An import refuses a file with an aim that contradicts its rows, but can make a layout of its own.
+    const problemOf = aimCheck({ ...rows, layout });
+    if (yield* some(taken, (row) => problemOf(withAim(row, row.aim)) !== null)) layout = undefined;
+  }
   const timed = rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
   const assignments: Assignment[] = [];

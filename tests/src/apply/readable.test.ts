@@ -5,12 +5,13 @@ import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index
 import type { CommandResult } from '../../../src/command/index.ts';
 import { COMMANDS } from '../../../src/command/types.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
+import { aimAt } from '../../placement/support/scene.ts';
 import { drained } from '../../support/drained.ts';
 import { Harness, importOf } from './harness.ts';
 import { otherCommands } from './other-commands.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
-import { assignment, importedBroker, replicated } from '../../support/rows.ts';
-import { scaled } from '../../support/scale.ts';
+import { assignment, importedBroker, layoutHeader, replicated } from '../../support/rows.ts';
+import { SCALE, scaled } from '../../support/scale.ts';
 
 function exported(h: Harness): ClusterFile {
   return parseClusterFile(JSON.stringify(drained(exportCluster(h.state, h.state.timeMs))));
@@ -65,7 +66,10 @@ describe('after random commands the state', () => {
       }),
       { numRuns: scaled(150) },
     );
-    expect(Object.keys(COMMANDS).filter((type) => !accepted.has(type))).toEqual(AFTER_A_RESTORE);
+    const missed = Object.keys(COMMANDS).filter((type) => !accepted.has(type));
+    // Some commands need a rare state, which only the full number of runs reaches.
+    if (SCALE >= 1) expect(missed).toEqual(AFTER_A_RESTORE);
+    else expect(missed.length).toBeLessThan(accepted.size);
   });
 
   it('uses one generation and one incarnation for each import of its own export', () => {
@@ -93,6 +97,20 @@ describe('after random commands the state', () => {
     expectReadable(h);
     expect(h.register('b1').incarnation).toBeLessThan(100);
   });
+});
+
+it('an export leaves out a layout that an import would refuse', () => {
+  const h = new Harness();
+  for (const command of importOf(fileOf(1))) h.ok(command);
+  const layOut = (id: number) => {
+    const last = { header: layoutHeader({ id }), answers: h.state.appliedIndex };
+    h.ok({ type: 'layout', part: 0, aims: [{ shard: 'stream:s/0', ...aimAt(['b2', 'b1']) }], last });
+  };
+  layOut(1);
+  expect(exported(h).layout?.id).toBe(1);
+  h.ok({ type: 'setDrain', broker: 'b2', drain: true });
+  layOut(2);
+  expect(exported(h).layout).toBeUndefined();
 });
 
 describe('a counter at its limit', () => {
