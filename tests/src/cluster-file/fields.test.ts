@@ -178,7 +178,7 @@ function answer(read: () => unknown): string {
 }
 
 function isRefused(told: string): boolean {
-  return /^(invalid_argument|limit_exceeded) [ce]\.json/.test(told);
+  return /^(invalid_argument|limit_exceeded|newer_format) [ce]\.json/.test(told);
 }
 
 describe('every field of a cluster file', () => {
