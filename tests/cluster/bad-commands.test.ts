@@ -131,7 +131,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['member update n1', 2, /required option '--address <host:port>' not specified/],
   ['security init --dir d --members n1', 2, /as id=host/],
   ['security issue b1 --dir d', 2, /Give broker\/ID/],
-  ['security token create t --role root', 3, /--role must be view/],
+  ['security token create t --role root', 3, /--role: a role is view/],
   ['security token list t', 2, /too many arguments/],
   ['security token revoke t --yes', 3, /no token named t;/],
   ['audit tail --limit 5000', 3, /--limit must be at most 1000/],
@@ -143,6 +143,15 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['restore missing --data-dir new', 3, /no such file: missing \(not_found\)/],
   ['recover --data-dir missing', 3, /missing is not the data directory of a node/],
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
+  ['broker undrop missing', 3, /missing is not the data directory of a broker/],
+  ['broker undrop good.json', 3, /good\.json is not the data directory of a broker/],
+  ['recover --data-dir good.json', 3, /good\.json is not the data directory of a node/],
+  ['shard adopt s/99 --from b2 --yes', 3, /s\/99.*\(not_found\)/],
+  ['shard adopt s/0 --from b2 --yes', 4, /stream:s\/0: b1 has all records.*\(refused\)/],
+  ['cluster version lower', 2, /Allowed choices are hold, release, raise/],
+  ['kafka levels --topics good.json', 3, /good\.json is not the output of kafka-topics --describe/],
+  ['kafka plan --topics missing.txt --no-racks', 3, /no such file: missing\.txt/],
+  ['kafka assign --partitions 1 --replication-factor 2 --racks 1=a', 3, /2 replicas do not fit on 1 live/],
   ['broker list b1', 2, /too many arguments/],
   ['broker undrain', 2, /missing required argument 'broker'/],
   ['broker append s/99 value', 3, /s\/99.*\(not_found\)/],
@@ -162,7 +171,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['placement replication --kind stream', 2, /unknown option '--kind'/],
   ['placement resume now', 2, /too many arguments/],
   ['watch --from-revision later', 2, /whole number/],
-  ['watch --from-revision 999999999', 5, /not yet 999999999.*\(unavailable\)/],
+  ['watch --from-revision 999999999', 4, /has seen revision 999999999.*\(wrong_cluster\)/],
   ['export file.json', 2, /too many arguments/],
   ['completion csh', 2, /Allowed choices are bash, zsh, fish/],
   ['dev --nodes 0', 3, /--nodes 0: it must be 1 to 7 \(invalid_argument\)/],
@@ -249,7 +258,7 @@ describe('an invalid command', () => {
     '%s',
     async (_, line, code, says) => {
       const alone =
-        /^(plan|completion|dev|doctor|backup verify|restore|recover|broker run|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
+        /^(plan|completion|dev|doctor|backup verify|restore|recover|kafka|broker run|broker undrop|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
           line,
         );
       const args = [...line.split(' '), ...(alone ? [] : ['--endpoints', cluster.endpoints])];

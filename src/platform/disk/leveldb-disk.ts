@@ -165,7 +165,8 @@ async function readWhole(path: string): Promise<Uint8Array | null> {
   try {
     return plain(await readFile(path));
   } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null;
+    // No file can have a path that is too long, or that leads through another file.
+    if (['ENOENT', 'ENOTDIR', 'ENAMETOOLONG'].includes(codeOf(error) ?? '')) return null;
     throw diskError(error, `cannot read ${path}`);
   }
 }
