@@ -95,7 +95,13 @@ export function summaryOf(plan: Plan): Summary {
             : []),
         ]
       : [],
-    notes: [...listing.notes, ...brokers.notes, ...scope.notes, ...outcomeNotes(plan, after, planned)],
+    notes: [
+      ...listing.notes,
+      ...brokers.notes,
+      ...scope.notes,
+      ...unlistedNotes(all, plan),
+      ...outcomeNotes(plan, after, planned),
+    ],
   };
 }
 
@@ -137,6 +143,17 @@ function lowerBoundOf(plan: Plan, before: Levels, after: Levels): Summary['lower
     leaderChanges: Math.max(leaderChanges, belowFloors, plan.leastLeaderChanges),
     copies: Math.max(copies, plan.leastCopies),
   };
+}
+
+/** A listing does not show that whole topics are missing from it, but the log directories do. */
+function unlistedNotes(all: readonly Partition[], { sizes }: Plan): Note[] {
+  if (sizes === undefined) return [];
+  const listed = new Set(all.map(nameOf));
+  return noteOn(
+    'maybe_cut',
+    '--log-dirs has partitions that --topics lacks. They stay where they are, even on a removed broker',
+    [...sizes.keys()].filter((name) => !listed.has(name)).sort(),
+  );
 }
 
 function outcomeNotes(

@@ -164,6 +164,12 @@ describe('where Kafka differs from a cluster file', () => {
     expect(notes).toEqual({ sizes_missing: ['a-1-1'] });
   });
 
+  it('partitions that only the log directories have are named, since a removed broker may keep them', () => {
+    const sizes = new Map(['t-0', 'z-0', 'other-0'].map((name) => [name, 1]));
+    const { notes } = planOf(topic('t', '1'), { ...on('--'), remove: [1], sizes });
+    expect(notes).toEqual({ maybe_cut: ['other-0', 'z-0'] });
+  });
+
   it('offline partitions stay, with advice for Kafka', () => {
     const partitions = topic('t', '3,1 1,2').map((each, i) =>
       i === 0 ? { ...each, leader: null, isr: [3] } : each,
