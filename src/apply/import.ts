@@ -264,7 +264,7 @@ function covers(given: Resource | undefined, { id, durable, shards }: Resource):
  * Converts the times of an imported file to the cluster time. What happened an hour before the file was written
  * happened an hour before the import. Times before the start of this cluster become 0.
  */
-class ImportedTimes {
+export class ImportedTimes {
   readonly #shiftMs: number;
   readonly #latestMs: number;
 
@@ -289,7 +289,7 @@ class ImportedTimes {
 }
 
 /** Returns when the file was written, by its own clock: the latest of its `timeMs` and the times in its rows. */
-function* fileTime({ brokers, assignments }: ClusterRows, timeMs: number | null): Sliced<number> {
+export function* fileTime({ brokers, assignments }: ClusterRows, timeMs: number | null): Sliced<number> {
   let latestMs = timeMs ?? 0;
   for (const { registeredAtMs, downSinceMs } of brokers) {
     latestMs = Math.max(latestMs, registeredAtMs, downSinceMs ?? 0);

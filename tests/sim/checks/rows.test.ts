@@ -16,6 +16,7 @@ function rowsOf(...rows: AssignmentRow[]): ShardMap<AssignmentRow> {
 function change(before: AssignmentRow, after: AssignmentRow, maxShards: number | null = null): () => void {
   const broker = { id: 'b1', maxShards } as BrokerRow;
   const state = {
+    origin: {},
     assignments: rowsOf(after, row({ shard: 'stream:s/1' })),
     brokers: new Map([['b1', broker]]),
   } as unknown as StateView;
@@ -36,6 +37,7 @@ describe('RowChecks', () => {
 
   it('finds a shard that starts at a used generation', () => {
     const state = {
+      origin: {},
       assignments: rowsOf(row({ shard: 'stream:s/1', generation: 7 })),
       brokers: new Map(),
     } as unknown as StateView;

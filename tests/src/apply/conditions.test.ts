@@ -19,7 +19,7 @@ import { NO_REPORTS, policy } from '../../placement/support/rows.ts';
 import { randomCluster } from '../../placement/support/random-cluster.ts';
 import { Harness, importOf } from './harness.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
-import { scaled } from '../../support/scale.ts';
+import { SCALE, scaled } from '../../support/scale.ts';
 
 const snapshotOf = (state: StateView): Snapshot => ({
   nowMs: state.timeMs,
@@ -214,7 +214,9 @@ describe('a step that was planned from an older state', () => {
       }),
       { numRuns: scaled(150), seed: 1 },
     );
-    expect([...seen].sort()).toEqual(expect.arrayContaining(['accepted', 'limit_exceeded', 'stale']));
+    // Only the full number of runs reaches a cap.
+    const expected = ['accepted', 'stale', ...(SCALE >= 1 ? ['limit_exceeded'] : [])];
+    expect([...seen]).toEqual(expect.arrayContaining(expected));
   });
 });
 

@@ -89,6 +89,8 @@ describe("a broker's disk", () => {
 
   it('a follower whose write fails stops, even if its epoch changes during the write', async () => {
     await serveOrders();
+    // The next write must be the record's, so let a heartbeat write the catalog first.
+    await w.run(2_000);
     const failing = follower();
     w.disk(failing).faults.syncMinMs = w.disk(failing).faults.syncMaxMs = 200;
     w.disk(failing).failNextWrite();

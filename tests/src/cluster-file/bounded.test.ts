@@ -43,7 +43,10 @@ describe('the length is checked before the items', () => {
     for (const method of RPC_METHODS) {
       for (const [place, params] of overlongOf(method.params)) {
         places.push(method.name + place);
-        await expect(method.run(params, expect.unreachable), place).rejects.toMatchObject(refusedAt(place));
+        await expect(
+          Promise.resolve(params).then((raw) => method.parse(raw)),
+          place,
+        ).rejects.toMatchObject(refusedAt(place));
       }
     }
     expect(places).toContain('resources.apply.resources.1.constraints.brokers');

@@ -380,6 +380,8 @@ test('a storage whose mark cannot be written refuses further writes', async () =
   await storage.load();
   broken = true;
   await storage.write(batch({ entries: run(1, 1, 1) }));
+  // A write does not wait for its mark.
+  await new Promise(setImmediate);
   await expect(storage.write(batch({ entries: run(2, 2, 1) }))).rejects.toThrow('input/output error');
   await storage.close();
 });

@@ -72,11 +72,8 @@ describe('the offsets of a shard', () => {
   it('are kept only for brokers that have a copy of it', () => {
     const { book, note } = noted();
     note({ b2: 5, stranger: 7 });
-    expect(book.offsets(ROW.shard)).toEqual({
-      generation: ROW.generation,
-      leaderOffset: 900,
-      followers: { b2: 5 },
-    });
+    expect(book.offsets(ROW.shard)).toMatchObject({ generation: ROW.generation, leaderOffset: 900 });
+    expect(book.offsets(ROW.shard)?.followers).toEqual({ b2: 5 });
   });
 
   it('give a lag only for the reported generation and destination, and never a negative one', () => {

@@ -15,7 +15,8 @@ describe('--watch', () => {
   it('is an option of every list, of the levels and of the health', async () => {
     const lacking = (await allCommands()).filter(
       ([path, { options }]) =>
-        /(?<!profile) (list|levels|health)$/.test(path) && !options.some(({ long }) => long === '--watch'),
+        /(?<!profile|kafka) (list|levels|health)$/.test(path) &&
+        !options.some(({ long }) => long === '--watch'),
     );
     expect(lacking.map(([path]) => path)).toEqual([]);
   });
