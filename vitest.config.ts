@@ -10,6 +10,17 @@ const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.
 const QUICK_CLUSTER = ['tests/cluster/{level,reference-brokers}.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 
+/** These play whole scenarios or start other programs, and take many seconds each. Only the long suite runs them. */
+const SLOW = [
+  'tests/sim/faults/*.test.ts',
+  'tests/scripts/release.test.ts',
+  'tests/src/access/matrix.test.ts',
+  'tests/src/apply/same-bytes.test.ts',
+  'tests/src/cli/framework/output/standard-output.test.ts',
+  'tests/src/control/planner/open-plan.test.ts',
+  'tests/src/log/crash-points.test.ts',
+];
+
 /** The files that make more random runs in the long suite. */
 const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
   .map((name) => `tests/${name}`)
@@ -32,11 +43,17 @@ const FULL = { env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' } };
 
 /** `npm test` runs the first four, one after the other, and `npm run test:long` those named `long-…`. */
 const PROJECTS = [
-  { name: 'unit', ...IN_PROCESS, include: ['tests/**/*.test.ts'], testTimeout: 60_000 },
+  {
+    name: 'unit',
+    ...IN_PROCESS,
+    include: ['tests/**/*.test.ts'],
+    exclude: [...IN_PROCESS.exclude, ...SLOW],
+    testTimeout: 60_000,
+  },
   { name: 'isolated', include: ISOLATED, testTimeout: 60_000 },
   { name: 'cluster', ...PROCESSES, include: QUICK_CLUSTER },
   { name: 'sim', ...SEEDS },
-  { name: 'long-unit', ...IN_PROCESS, ...FULL, include: RANDOM, testTimeout: 300_000 },
+  { name: 'long-unit', ...IN_PROCESS, ...FULL, include: [...RANDOM, ...SLOW], testTimeout: 300_000 },
   { name: 'long-cluster', ...PROCESSES, ...FULL, include: CLUSTER, exclude: QUICK_CLUSTER },
   { name: 'long-sim', ...SEEDS, ...FULL },
 ];

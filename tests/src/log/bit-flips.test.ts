@@ -3,9 +3,10 @@ import type { Entry } from '../../../raft/index.ts';
 import { loadFlipped, placesOf } from '../../support/fuzz/bit-flips.ts';
 import { openTestDirectory, temporaryDirectory } from '../../support/data-directories.ts';
 import { contentsOf, wholeSnapshot, writeTo, type TestWrite } from '../../support/snapshot-data.ts';
+import { scaled } from '../../support/scale.ts';
 
 /** Enough to touch every kind of record in a few seconds. TEST_FLIPS=40000 flips every bit. */
-const FLIPS = Number(process.env.TEST_FLIPS ?? 250);
+const FLIPS = Number(process.env.TEST_FLIPS ?? scaled(250));
 
 let directory: { path: string; remove: () => Promise<void> };
 let whole: unknown;
