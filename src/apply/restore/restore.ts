@@ -1,10 +1,4 @@
-import {
-  isServing,
-  shardKey,
-  splitShard,
-  withoutCondition,
-  type Assignment,
-} from '../../../placement/model/index.ts';
+import { shardKey, splitShard, withoutCondition, type Assignment } from '../../../placement/model/index.ts';
 import { FOUND, MAX_KEPT_COUNTER, RESTORED } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { ClusterState, type AssignmentRow, type BrokerRow, type ResourceRow } from '../../state/index.ts';
@@ -30,9 +24,12 @@ const LEAST_JUMP = 1e12;
  */
 export function restoredState(old: ClusterState, wallMs: number, source: string): ClusterState {
   const { header, origin } = old;
-  const knownUpTo = old.appliedIndex + (origin.createdFloor ?? 0);
+  const lastCreated = old.appliedIndex + (origin.createdFloor ?? 0);
+  // A broker that has not returned since an earlier restore may have resources that its backup lacked.
+  const isUnfinished = [...old.brokers.values()].some(({ imported }) => imported);
+  const knownUpTo = (isUnfinished ? origin.restore?.knownUpTo : undefined) ?? lastCreated;
   const incarnations = [...old.brokers.values()].map(({ incarnation }) => incarnation);
-  const highest = Math.max(knownUpTo, old.maxGeneration, header.incarnationFloor, ...incarnations);
+  const highest = Math.max(lastCreated, old.maxGeneration, header.incarnationFloor, ...incarnations);
   const floor = Math.max(highest + LEAST_JUMP, wallMs * COUNTS_PER_MS);
   if (floor > MAX_KEPT_COUNTER)
     throw new EvenkeelError('limit_exceeded', `a restore takes counters up to ${MAX_KEPT_COUNTER}`);
@@ -53,7 +50,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   for (const row of old.tokens.values()) state.tokenTable.put(row.id, row);
   for (const row of old.history.list()) state.history.add(row);
   for (const row of old.resources.values()) state.loadResource(row);
-  for (const row of old.brokers.values()) state.loadBroker(expected(row, floor));
+  const inSync = new Set(old.assignments.list().flatMap((row) => row.inSync));
+  for (const row of old.brokers.values()) state.loadBroker(expected(row, floor, inSync.has(row.id)));
   state.begin(floor, old.timeMs);
   for (const row of old.assignments.list()) state.putAssignment(reopened(state, row));
   const [anyBroker] = [...state.brokers.keys()].sort();
@@ -78,10 +76,13 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   return state;
 }
 
-/** A broker that was down may have returned since, so it gets the same time to register as the others. */
-function expected(row: BrokerRow, floor: number): BrokerRow {
+/**
+ * A broker that was down may have returned since, and one that has left may have the last copy in sync. They get the same
+ * time to register as the others.
+ */
+function expected(row: BrokerRow, floor: number, hasCopyInSync: boolean): BrokerRow {
   const broker = { ...row, incarnation: floor, imported: true, revision: floor };
-  if (!isServing(row) && row.lifecycle !== 'down') return broker;
+  if (row.evicted !== undefined || (row.lifecycle === 'left' && !hasCopyInSync)) return broker;
   return { ...withoutCondition(broker), lifecycle: row.drain ? 'draining' : 'live', downSinceMs: null };
 }
 

@@ -7,7 +7,7 @@ import {
   type CommandOf,
 } from '../../command/index.ts';
 import type { CopyReportMessage } from '../../protocol/index.ts';
-import type { AssignmentRow, StateView } from '../../state/index.ts';
+import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
 type Resumed = CommandOf<'resumeShards'>['shards'][number];
@@ -89,7 +89,7 @@ function choose(
     const broker = state.brokers.get(id);
     const copy = reports.get(id);
     if (copy !== undefined && isServing(broker)) copies.push(copy);
-    else if (!lost.has(id) && broker?.lifecycle !== 'left') return null;
+    else if (!lost.has(id) && !isGivenUp(broker)) return null;
   }
   const leads = ({ broker }: Copy): number => Number(broker === row.leader);
   copies.sort((a, b) => newestFirst(a, b) || leads(b) - leads(a) || compareStrings(a.broker, b.broker));
@@ -107,6 +107,11 @@ function choose(
     inSync: kept.filter((copy) => newestFirst(best, copy) === 0).map(({ broker }) => broker),
     records: best.end,
   };
+}
+
+/** A broker that has left after its return still counts: its copy may be the newest. */
+function isGivenUp(broker: BrokerRow | undefined): boolean {
+  return broker?.lifecycle === 'left' && (broker.imported || broker.evicted !== undefined);
 }
 
 function newestFirst(a: Copy, b: Copy): number {

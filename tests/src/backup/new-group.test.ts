@@ -24,7 +24,7 @@ async function movedAway() {
 }
 
 /** After the backup, the leader has written without its follower, which the backup calls in sync. */
-async function staleFollower() {
+async function staleFollower({ returns } = { returns: 'stale' }) {
   const w = await RestoredWorld.start(['b1', 'b2']);
   await w.create('old', 1, 2);
   await w.append();
@@ -37,7 +37,7 @@ async function staleFollower() {
   await w.append();
   await w.stopBrokers(newer);
   await w.restore(backup);
-  w.startBroker(stale);
+  w.startBroker(returns === 'stale' ? stale : newer);
   return { w, stale, newer };
 }
 
@@ -94,6 +94,55 @@ describe('a restored cluster', () => {
     w.kill(w.life);
     await w.startNode();
     w.startBroker(newer);
+    await w.calm();
+    expect(await w.read()).toEqual(w.acknowledged);
+  });
+
+  it.each(['before'])('waits for a last copy whose broker has left %s the backup', async (when) => {
+    const w = await RestoredWorld.start(['b1']);
+    const early = await w.backup();
+    w.startBroker('b2');
+    await w.until('b2', () => w.state.brokers.has('b2'));
+    await w.create('old', 1, 2);
+    await w.append();
+    await w.stopBrokers('b1');
+    await w.until('a failover', () => w.state.assignments.get(OLD)!.inSync.join() === 'b2');
+    await w.calm();
+    await w.append();
+    await w.leave('b2');
+    w.startBroker('b1');
+    await w.advance(5_000);
+    expect(w.state.brokers.get('b2')!.lifecycle).toBe('left');
+    await w.restore(when === 'before' ? await w.backup() : early);
+    await w.advance(30_000);
+    expect(w.waiting).toContain('b2 may have newer copies');
+    w.startBroker('b2');
+    await w.calm();
+    expect(await w.read()).toEqual(w.acknowledged);
+  });
+
+  it('waits for a broker that has returned and left again', async () => {
+    const { w, stale, newer } = await staleFollower({ returns: 'newer' });
+    await w.advance(10_000);
+    await w.leave(newer);
+    w.startBroker(stale);
+    await w.advance(30_000);
+    w.startBroker(newer);
+    await w.calm();
+    expect(await w.read()).toEqual(w.acknowledged);
+  });
+
+  it('learns a stream from a broker that was away for two restores', async () => {
+    const w = await RestoredWorld.start(['b1']);
+    const backup = await w.backup();
+    await w.create('new', 1);
+    await w.append();
+    await w.stopBrokers('b1');
+    await w.restore(backup);
+    await w.recover();
+    w.startBroker('b1');
+    await w.advance(10_000);
+    expect([...w.state.resources.keys()]).toEqual(['stream:new']);
     await w.calm();
     expect(await w.read()).toEqual(w.acknowledged);
   });

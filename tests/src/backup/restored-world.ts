@@ -76,6 +76,10 @@ export class RestoredWorld extends ServerWorld {
     for (const id of ids) await this.outcome(this.brokers.get(id)!.stop());
   }
 
+  leave(id: string): Promise<void> {
+    return this.outcome(this.brokers.get(id)!.leave({ drain: false }));
+  }
+
   write(command: Command) {
     return this.outcome(this.node.propose(command, { deadlineMs: 10_000 }));
   }
