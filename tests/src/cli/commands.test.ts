@@ -206,7 +206,7 @@ n1  127.0.0.1:7501  yes
       '[+] hashes: members have the same state at the same index',
       '[+] stateSize: the state fills 1 % of its 419430400 bytes',
       '[+] leaders: every shard has a serving leader',
-      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; start missing brokers, or wait for new copies',
+      '[-] copies: 1 shard with too few in-sync copies; b1 is behind, b3 is behind; start missing brokers, or wait for new copies (docs/guides/brokers.md)',
       '[+] brokers: no broker with copies is missing',
       '[+] moves: no move keeps failing',
       '[+] paused: placement is not paused',
@@ -232,7 +232,7 @@ n1  127.0.0.1:7501  yes
     };
     expect((await run('cluster health')).out).toContain(
       '[-] disks: a sync of n2 took 2.5 s; check its disk; ' +
-        'n2 has 100 MiB free, less than its reserve of 512 MiB; free some space or enlarge its disk\n',
+        'n2 has 100 MiB free, less than its reserve of 512 MiB; free some space or enlarge its disk (docs/guides/deploy.md)\n',
     );
   });
 
@@ -242,7 +242,7 @@ n1  127.0.0.1:7501  yes
     admin.node.serve('cluster.concerns', async () => concerns({ blocked }));
     const { out } = await run('cluster health');
     expect(out).toContain(
-      '[-] placement: shards wait for free capacity or for a broker: 1 no_destination, 2 no_room; stream:a/0: 2 copies\n',
+      '[-] placement: shards wait for free capacity or for a broker: 1 no_destination, 2 no_room; stream:a/0: 2 copies (docs/guides/troubleshooting.md)\n',
     );
   });
 
@@ -258,14 +258,14 @@ n1  127.0.0.1:7501  yes
     expect(code).toBe(10);
     expect(out).toContain(
       '[-] brokers: b3 has been down for 40 s; its 3 copies are replaced in 4 m 20 s unless it comes back; ' +
-        'b2 has not been heard for 5 s and counts as down in 1.5 s\n',
+        'b2 has not been heard for 5 s and counts as down in 1.5 s (docs/guides/brokers.md)\n',
     );
     expect(out).toContain(
-      '[-] leaders: 2 shards without a serving leader; start the brokers that have their copies: b3 is down, b2 is not heard\n',
+      '[-] leaders: 2 shards without a serving leader; start the brokers that have their copies: b3 is down, b2 is not heard (docs/guides/troubleshooting.md)\n',
     );
     harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     expect((await run('cluster health')).out).toMatch(
-      /^\[-\] paused: placement is paused; run evenkeel placement resume to replace the copies of b3; balance 1 resource$/m,
+      /^\[-\] paused: placement is paused; run evenkeel placement resume to replace the copies of b3; balance 1 resource \(docs\/guides\/rebalancing\.md\)$/m,
     );
   });
 
@@ -279,7 +279,7 @@ n1  127.0.0.1:7501  yes
     const { code, out } = await run('cluster health');
     expect(code).toBe(10);
     expect(out).toContain(
-      '2 for too long: stream:perf-quorum/0 has waited 42 s for b1 to confirm; check the log of b1\n',
+      '2 for too long: stream:perf-quorum/0 has waited 42 s for b1 to confirm; check the log of b1 (docs/guides/troubleshooting.md)\n',
     );
   });
 
@@ -302,7 +302,7 @@ n1  127.0.0.1:7501  yes
       next: { ...next, failures: [...failures, { to: 'b2', times: 1, atMs }] },
     });
     expect((await run('cluster health')).out).toContain(
-      `[-] moves: moves from ${leader} failed at several brokers: check its log and its disk\n`,
+      `[-] moves: moves from ${leader} failed at several brokers: check its log and its disk (docs/guides/rebalancing.md)\n`,
     );
     admin.node.serve('cluster.concerns', async () => concerns({ nowMs: atMs + 3_600_000 }));
     expect((await run('cluster health')).out).toContain('[+] moves: no move keeps failing');

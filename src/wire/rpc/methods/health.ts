@@ -6,6 +6,7 @@ import { countRules, durationText, findZoneBreaches } from '../../../views/index
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
+import { withGuide } from '../health/guides.ts';
 import { historyChecks } from '../health/history.ts';
 import { rulesChecks, zoneChecks } from '../health/rules.ts';
 import { tokenChecks } from '../health/tokens.ts';
@@ -69,7 +70,7 @@ const health = defineRead({
       ...tokenChecks(node.state, context.clock.wallNow()),
       ...(unknownChecks(node, noQuorum === null) ?? (await stateChecks(context, concerns))),
     ];
-    return { healthy: checks.every(({ ok }) => ok), checks };
+    return { healthy: checks.every(({ ok }) => ok), checks: checks.map(withGuide) };
   },
 });
 

@@ -14,7 +14,10 @@ test('health names a member whose certificate ends soon, or whose new files do n
     await nodes.nodes[0]?.reloadKeys();
     return (await nodes.admin.call('cluster.health')).checks.find(({ name }) => name === 'certificates');
   };
-  expect(await checkWith({})).toMatchObject({ ok: false, detail: expect.stringMatching(/^n1: .*renew it$/) });
+  expect(await checkWith({})).toMatchObject({
+    ok: false,
+    detail: expect.stringMatching(/^n1: .*renew it \(docs\/guides\/secure\.md\)$/),
+  });
   expect(await checkWith(await authority.issue('member/n1'))).toMatchObject({ ok: true });
   expect(await checkWith({ key: '' })).toMatchObject({
     ok: false,

@@ -62,7 +62,9 @@ describe('cluster.health', () => {
     ['placement: the Raft leader did not report on placement: nobody serves', () => c.node.services.clear()],
   ])('fails with "%s"', async (text, change) => {
     change();
-    expect(await failures()).toEqual([expect.stringContaining(text)]);
+    const lines = await failures();
+    expect(lines).toEqual([expect.stringContaining(text)]);
+    expect(lines[0]).toMatch(/ \(docs\/guides\/\w+\.md\)$/);
   });
 
   it('says what it found in the checks of the group that pass', async () => {
