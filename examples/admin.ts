@@ -4,14 +4,10 @@
  *     node admin.js payments 127.0.0.1:7401,127.0.0.1:7402
  */
 import { setTimeout } from 'node:timers/promises';
-import { AdminClient, createSystemClock, createWebSocketNet, EvenkeelError } from 'evenkeel/client';
+import { AdminClient, EvenkeelError } from 'evenkeel/client';
 
-const [name = 'payments', endpoints = '127.0.0.1:7401'] = process.argv.slice(2);
-const client = new AdminClient({
-  net: createWebSocketNet(),
-  clock: createSystemClock(),
-  endpoints: endpoints.split(','),
-});
+const [name = 'payments', endpoints] = process.argv.slice(2);
+const client = new AdminClient({ endpoints });
 
 try {
   await client.call('resource.create', { name, shards: 6 });

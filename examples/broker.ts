@@ -1,55 +1,78 @@
 /**
- * A broker that keeps no records: it serves the shards that the cluster gives it, until Ctrl-C.
+ * The protocol at its lowest level: a broker that keeps no records, and serves whatever the cluster gives it until
+ * Ctrl-C. For a service of your own, `joinCluster` does all this for you (counter/service.ts).
  *
- *     node broker.js b1 127.0.0.1:7401
+ *     node broker.js b4 127.0.0.1:7401
  */
-import {
-  BrokerClient,
-  createSystemClock,
-  createSystemRandom,
-  createWebSocketNet,
-  type BrokerClientHandlers,
-} from 'evenkeel/client';
+import { BrokerClient, type WatchedAssignment } from 'evenkeel/client';
 
-const [id = 'b1', endpoint = '127.0.0.1:7401'] = process.argv.slice(2);
+const [id = 'b4', endpoints] = process.argv.slice(2);
 
-const handlers: BrokerClientHandlers = {
-  onRegistered: (incarnation) => console.log(`${id} is registered, incarnation ${incarnation}`),
-  onView: () => void serve().catch((error: unknown) => console.error(String(error))),
-  onReplaced: () => console.log(`another process has registered as ${id}`),
-};
+/** Rows before this revision were meant for an earlier process. */
+let registeredAt = Infinity;
+let lastLine = '';
+
 const broker = new BrokerClient({
-  net: createWebSocketNet(),
-  clock: createSystemClock(),
-  random: createSystemRandom(),
-  endpoints: [endpoint],
-  clusterId: 'example',
-  registration: { id, addresses: { data: '127.0.0.1:9000' } },
-  handlers,
+  endpoints,
+  // The store's id says that a restart has lost nothing, so the shards come back. That is true here, because there is
+  // nothing to lose. A broker with records keeps a random id beside them (docs/reference/protocol.md).
+  registration: { id, addresses: { data: '127.0.0.1:9000' }, storeId: `no-records-${id}` },
+  handlers: {
+    onRegistered(incarnation, resumed, revision) {
+      if (!resumed) registeredAt = revision;
+      console.log(`${id} is registered, incarnation ${incarnation}`);
+    },
+    onView: act,
+    // A request that failed is repeated here.
+    onHeartbeat: act,
+    onRefused: ({ message }) => console.error(message),
+    onReplaced: () => console.error(`another process has registered as ${id}`),
+  },
 });
 
-/** Opens the shards that this broker was named leader of, and gives up those that go to another broker. */
-async function serve(): Promise<void> {
-  const led = [...broker.view.assignments.values()].filter(({ leader }) => leader === id);
-  const opened = led.filter(({ state }) => state === 'assigning');
-  if (opened.length > 0) {
-    await broker.confirm(opened.map(({ shard, generation }) => ({ shard, generation })));
-    console.log(`${id} serves ${opened.map(({ shard }) => shard).join(', ')}`);
-  }
-  const fenced = led.filter(({ state }) => state === 'draining');
-  if (fenced.length > 0) {
-    // A broker with records first waits until the in-sync copies have them all.
-    const drained = { leaderOffset: 0, followers: {}, drained: true } as const;
-    await broker.report(fenced.map(({ shard, generation }) => ({ shard, generation, ...drained })));
-  }
+/** The shards that this broker leads, and that are in this state. */
+function led(state: WatchedAssignment['state']): WatchedAssignment[] {
+  if (broker.view.revision < registeredAt) return [];
+  return [...broker.view.assignments.values()].filter(
+    (row) => row.leader === id && row.inSync.includes(id) && row.state === state,
+  );
+}
+
+/** Ask this for every request: a lease ends without any event, for example while the process is paused. */
+function served(): string[] {
+  return broker.hasLease() ? led('active').map(({ shard }) => shard) : [];
+}
+
+function act(): void {
+  const opened = led('assigning').map(({ shard, generation }) => ({ shard, generation }));
+  // Without records, every copy has them all. A broker with records reports a copy only once it has caught up.
+  const reports = [...led('active').filter(hasNewCopy), ...led('draining')].map((row) => ({
+    shard: row.shard,
+    generation: row.generation,
+    inSync: row.replicas.filter((copy) => row.inSync.includes(copy) || isPeer(copy)),
+    leaderOffset: 0,
+    followers: {},
+    ...(row.state === 'draining' && { drained: true as const }),
+  }));
+  Promise.all([broker.confirm(opened), broker.report(reports)]).catch((error) =>
+    console.error(String(error)),
+  );
+  const line = `${id} serves ${served().join(', ') || 'nothing'}`;
+  if (line !== lastLine) console.log(line);
+  lastLine = line;
+}
+
+function hasNewCopy({ replicas, inSync }: WatchedAssignment): boolean {
+  return replicas.some((copy) => !inSync.includes(copy) && isPeer(copy));
+}
+
+/** Whether that broker runs, and is one like this. */
+function isPeer(other: string): boolean {
+  const row = broker.view.brokers.get(other);
+  return row?.lifecycle === 'live' && row.storeId === `no-records-${other}`;
 }
 
 broker.start();
-// SIGTERM is for a restart: it keeps its shards. Ctrl-C leaves for good. Both hand its leaderships over first.
-process.once('SIGTERM', () => void broker.close().catch(console.error));
-process.once('SIGINT', () => {
-  broker
-    .leave(false)
-    .catch(console.error)
-    .finally(() => broker.stop());
-});
+// Both hand the leaderships over, and keep the copies for a restart.
+const stop = (): void => void broker.close().catch(console.error);
+process.once('SIGINT', stop).once('SIGTERM', stop);

@@ -69,7 +69,12 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   recover: [newGroup],
   history: [answerOf('history.list')],
   'broker append': [
-    z.object({ ...FRAME, offset: count.describe('the offset of the first new record'), epoch: count }),
+    z.object({
+      shard: z.string().optional().describe('with --key: the shard of the key'),
+      ...FRAME,
+      offset: count.describe('the offset of the first new record'),
+      epoch: count,
+    }),
   ],
   'broker can-stop': [answerOf('broker.canStop')],
   'broker read': [

@@ -27,7 +27,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   backup: 'errors platform raft state apply log node upgrade version',
   metrics: 'platform raft state command node access views control placement wire version',
   cli: 'errors backup platform raft placement protocol state command apply log node access views cluster-file kafka wire client broker upgrade version',
-  sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control broker config server',
+  sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control client broker config server',
 };
 
 /**
@@ -72,9 +72,13 @@ const LIGHT = [
   'placement/model/policy.ts',
   'placement/model/resource/resource.ts',
   'placement/model/broker/shutdown.ts',
+  'placement/model/broker/workers.ts',
   'placement/model/layout/stop.ts',
   'src/client/admin-client.ts',
   'src/client/admin-watch.ts',
+  'src/client/connection-options.ts',
+  'src/client/profiles.ts',
+  'src/client/settings.ts',
   'src/protocol/admin.ts',
   'src/command/names.ts',
   'src/upgrade/3a7cf9e/broker-directory.ts',

@@ -29,3 +29,4 @@ export * from './shard/step.ts';
 export * from './shard/write.ts';
 export * from './snapshot.ts';
 export * from './deprecated.ts';
+export { hasWorkerLabel } from './broker/workers.ts';

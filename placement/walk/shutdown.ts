@@ -40,6 +40,7 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
     const failed = (id: string): number => pass.failures(row).find(({ to }) => to === id)?.times ?? 0;
     const [to] = successorsOf(row, brokers)
       .filter((id) => pass.isHeard(id))
+      .filter((id) => row.replicas.includes(id) || (pass.mayHold(row, id) && pass.hasCapacity(id)))
       .sort(
         (a, b) =>
           failed(a) - failed(b) ||
@@ -51,14 +52,16 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
       );
     if (to === undefined) continue;
     count(to);
+    const hasCopy = row.replicas.includes(to);
     const move = {
       role: 'leader',
       from: row.leader,
       to,
-      drops: null,
+      drops: hasCopy ? null : row.leader,
       copied: false,
       reason: 'shutdown',
     } as const;
-    startMove(pass, row, move, byRule('shutdown', `${row.leader} is stopping, and ${to} has a copy in sync`));
+    const why = hasCopy ? 'has a copy in sync' : 'works on the same resource';
+    startMove(pass, row, move, byRule('shutdown', `${row.leader} is stopping, and ${to} ${why}`));
   }
 }

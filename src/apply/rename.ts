@@ -1,5 +1,5 @@
 import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
-import { namedResource, type Command } from '../command/index.ts';
+import { isForWorkers, namedResource, type Command } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { bytesOf, growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -14,6 +14,8 @@ export function* renameResource(
 ): Sliced<Outcome> {
   const before = namedResource(state, command);
   if ('code' in before) return refuse(before.code, before.message);
+  if (isForWorkers(before))
+    return refuse('refused', `${resourceKey(before)} is for workers, which know it by this name`);
   const after = renamed(before, command.to);
   const key = resourceKey(after);
   if (state.resources.has(key)) return refuse('already_exists', `${key} already exists: choose another name`);

@@ -58,6 +58,11 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./commands/shard/command.ts')).defineShard,
   },
   {
+    name: 'resolve',
+    summary: 'show the shard of a key, and who leads it',
+    load: async () => (await import('./commands/shard/resolve.ts')).defineResolve,
+  },
+  {
     name: 'move',
     summary: 'list, start and cancel moves of shards',
     load: async () => (await import('./commands/placement/move.ts')).defineMove,

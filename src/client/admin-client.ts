@@ -6,6 +6,8 @@ import { sleep } from '../platform/waits.ts';
 import { VERSION } from '../version.ts';
 import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
 import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
+import { checkedConnecting, CONNECTION_RULES, type ConnectionOptions } from './connection-options.ts';
+import { DURATION, type Rules } from './option-checks.ts';
 import { JointWork } from './joint-work.ts';
 import { readTokenWithin, type TokenSource } from './token-source.ts';
 
@@ -18,16 +20,12 @@ const BACKOFF = { firstMs: 50, maxMs: 500 };
 export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
 
 /** What an admin client is built from. */
-export interface AdminClientOptions {
-  readonly net: Net;
-  readonly clock: Clock;
-  /** At least one `host:port` where a node listens for clients. Every node answers every call. */
-  readonly endpoints: readonly string[];
+export interface AdminClientOptions extends ConnectionOptions {
   /** How long one call may take with its retries, ms. 10,000 by default. */
-  readonly timeoutMs?: number;
-  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. */
-  readonly token?: TokenSource | undefined;
+  readonly timeoutMs?: number | undefined;
 }
+
+const RULES: Rules<AdminClientOptions> = { timeoutMs: DURATION, ...CONNECTION_RULES };
 
 type Params = Readonly<Record<string, unknown>>;
 
@@ -43,8 +41,7 @@ interface Attempt {
  * request arrives while 64 MiB are unread: give a larger `export` a client of its own.
  *
  * @example
- * const net = createWebSocketNet();
- * const client = new AdminClient({ net, clock: createSystemClock(), endpoints: ['127.0.0.1:7401'] });
+ * const client = new AdminClient({ endpoints: ['127.0.0.1:7401'] });
  * await client.call('broker.drain', { id: 'b2' });
  * client.close();
  */
@@ -65,16 +62,16 @@ export class AdminClient {
   /** No call has begun since `close`. */
   #isClosed = false;
 
-  constructor(options: AdminClientOptions) {
-    if (options.endpoints.length === 0)
-      throw new EvenkeelError('invalid_argument', 'no endpoints given: give the host:port of a node');
-    this.#net = options.net;
-    this.#token = options.token;
-    this.#clock = options.clock;
-    this.#endpoints = options.endpoints;
+  /** @throws {EvenkeelError} `invalid_argument` for a wrong option or variable. */
+  constructor(options: AdminClientOptions = {}) {
+    const { net, clock, endpoints, token } = checkedConnecting('AdminClient', options, RULES);
+    this.#net = net;
+    this.#token = token;
+    this.#clock = clock;
+    this.#endpoints = endpoints;
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
-    this.#dialing = new JointWork(options.clock, (expiresAt) => this.#dial(expiresAt));
-    this.#opening = new JointWork(options.clock, (expiresAt) => this.#openSession(expiresAt));
+    this.#dialing = new JointWork(clock, (expiresAt) => this.#dial(expiresAt));
+    this.#opening = new JointWork(clock, (expiresAt) => this.#openSession(expiresAt));
   }
 
   /**

@@ -1,20 +1,20 @@
-import type { Clock } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { Net } from '../platform/net/net.ts';
 import { joinFailures, RpcLink, type AdminAnswer, type Notification } from './admin-link.ts';
-import { readTokenWithin, type TokenSource } from './token-source.ts';
+import {
+  checkedConnecting,
+  CONNECTION_RULES,
+  type Connecting,
+  type ConnectionOptions,
+} from './connection-options.ts';
+import { FLAG, FUNCTION, required, TEXT, wholeNumber, type Rules } from './option-checks.ts';
+import { readTokenWithin } from './token-source.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
 const RETRY_MS = 250;
 
 /** What a watch is built from. */
-export interface AdminWatchOptions {
-  readonly net: Net;
-  readonly clock: Clock;
-  readonly endpoints: readonly string[];
-  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. It has 10 s. */
-  readonly token?: TokenSource | undefined;
+export interface AdminWatchOptions extends ConnectionOptions {
   /** The last revision that the caller has seen. Without it the watch starts with the next change. */
   readonly fromRevision?: number;
   /** The `stamp` that came with `fromRevision`. With it, a restored cluster is noticed even after it has passed that revision. */
@@ -25,12 +25,21 @@ export interface AdminWatchOptions {
   onNotification(notification: Notification): void;
 }
 
+const RULES: Rules<AdminWatchOptions> = {
+  fromRevision: wholeNumber(0),
+  stamp: TEXT,
+  history: FLAG,
+  onNotification: required(FUNCTION),
+  ...CONNECTION_RULES,
+};
+
 /**
  * Follows the cluster's changes through any of its nodes. If a connection breaks, the next one continues after the last
  * revision seen.
  */
 export class AdminWatch {
   readonly #options: AdminWatchOptions;
+  readonly #connecting: Connecting;
   #fromRevision: number | undefined;
   #stamp: string | undefined;
   #link: RpcLink | null = null;
@@ -38,6 +47,7 @@ export class AdminWatch {
   #begun = false;
 
   constructor(options: AdminWatchOptions) {
+    this.#connecting = checkedConnecting('AdminWatch', options, RULES);
     this.#options = options;
     this.#fromRevision = options.fromRevision;
     this.#stamp = options.stamp;
@@ -51,7 +61,7 @@ export class AdminWatch {
    * so far are not part of its history.
    */
   async run(): Promise<void> {
-    const { endpoints, clock } = this.#options;
+    const { endpoints, clock } = this.#connecting;
     const failures: EvenkeelError[] = [];
     for (let i = 0; !this.#stopped; i += 1) {
       try {
@@ -74,7 +84,7 @@ export class AdminWatch {
 
   /** Watches over one connection. Resolves when it breaks. */
   async #follow(endpoint: string): Promise<void> {
-    const { net, clock, token } = this.#options;
+    const { net, clock, token } = this.#connecting;
     const bearer = token === undefined ? undefined : await readTokenWithin(token, clock, ANSWER_TIMEOUT_MS);
     const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, bearer);
     if (this.#stopped) return link.close();

@@ -1,22 +1,17 @@
-import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { EvenkeelError } from '../errors.ts';
-import type { Net } from '../platform/net/net.ts';
 import type { BrokerAnswers, Registration } from '../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from './connection-options.ts';
+import { DURATION, OBJECT, required, TEXT, type Rules } from './option-checks.ts';
 import type { StoreCount } from './store-count.ts';
-import type { TokenSource } from './token-source.ts';
 
 /** How a `BrokerClient` reaches the cluster, and the broker that it registers. */
-export interface BrokerClientOptions {
-  readonly net: Net;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Addresses of one or more nodes of the cluster, `host:port`. They are tried in turn. */
-  readonly endpoints: readonly string[];
-  /** A token of the cluster or a JWT. A function is called for each connection, so it can return a fresh one. */
-  readonly token?: TokenSource | undefined;
-  readonly clusterId: string;
+export interface BrokerClientOptions extends ConnectionOptions {
+  /** With it, the broker joins no cluster of another id. A broker with records should give it. */
+  readonly clusterId?: string | undefined;
+  /** Replaces the system's randomness. */
+  readonly random?: Random | undefined;
   readonly registration: Registration;
   /** The identity of the broker's store, if it keeps records. The registration itself then has no store id. */
   readonly store?: StoreCount;
@@ -25,6 +20,17 @@ export interface BrokerClientOptions {
   readonly marginMs?: number;
   readonly handlers: BrokerClientHandlers;
 }
+
+export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
+  registration: required(OBJECT),
+  handlers: required(OBJECT),
+  clusterId: TEXT,
+  store: OBJECT,
+  encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
+  marginMs: DURATION,
+  random: OBJECT,
+  ...CONNECTION_RULES,
+};
 
 /** Callbacks of a `BrokerClient`. They run synchronously and must not throw. */
 export interface BrokerClientHandlers {
@@ -43,6 +49,8 @@ export interface BrokerClientHandlers {
    * `data.reason: 'went_back'` says that the cluster has lost history that this broker has seen: keep all records.
    */
   onRefused?: (error: EvenkeelError) => void;
+  /** An attempt to connect or register has failed for a reason that may pass. The client tries again. */
+  onRetry?: (error: EvenkeelError) => void;
   /** Another process has registered as this broker. The client has stopped for good. */
   onReplaced?: () => void;
 }

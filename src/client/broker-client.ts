@@ -14,10 +14,12 @@ import {
 } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { unawaited } from '../platform/unawaited.ts';
+import { createSystemRandom, type Random } from '../platform/random.ts';
 import { Backoff } from '../platform/backoff.ts';
 import { CLOSE } from '../platform/net/close-codes.ts';
 import { BrokerConnection } from './session/broker-connection.ts';
-import type { BrokerClientOptions } from './broker-client-options.ts';
+import { BROKER_CLIENT_RULES, type BrokerClientOptions } from './broker-client-options.ts';
+import { checkedConnecting, type Connecting } from './connection-options.ts';
 import { BrokerView } from './broker-view.ts';
 import { inventoryParts } from './inventory.ts';
 import { Lease } from './lease.ts';
@@ -39,7 +41,7 @@ const SHARDS_PER_REQUEST = 1_000;
  */
 export class BrokerClient {
   readonly view: BrokerView;
-  readonly #options: BrokerClientOptions;
+  readonly #options: Omit<BrokerClientOptions, keyof Connecting> & Connecting & { readonly random: Random };
   readonly #lease: Lease;
   #connection: BrokerConnection | null = null;
   #incarnation: number | null = null;
@@ -57,9 +59,10 @@ export class BrokerClient {
   #ready = false;
   #stopped = false;
 
-  constructor(options: BrokerClientOptions) {
-    if (options.endpoints.length === 0)
-      throw new EvenkeelError('invalid_argument', 'no endpoints given: give the host:port of a node');
+  /** @throws {EvenkeelError} `invalid_argument` for a wrong option or variable. */
+  constructor(given: BrokerClientOptions) {
+    const connecting = checkedConnecting('BrokerClient', given, BROKER_CLIENT_RULES);
+    const options = { ...given, ...connecting, random: given.random ?? createSystemRandom() };
     this.#options = options;
     this.view = new BrokerView(options.registration.id);
     this.#seen = options.store?.seen ?? null;
@@ -114,6 +117,11 @@ export class BrokerClient {
   /** Whether the lease allows this process to serve as leader right now. */
   hasLease(): boolean {
     return !this.#stopped && this.#lease.isValid();
+  }
+
+  /** How much longer the lease lasts unless it is renewed, ms; 0 without one. */
+  get leaseLeftMs(): number {
+    return this.#stopped ? 0 : this.#lease.leftMs();
   }
 
   /**
@@ -250,6 +258,7 @@ export class BrokerClient {
     } catch (error) {
       if (error instanceof EvenkeelError && 'handshake' in error.data)
         this.#options.handlers.onRefused?.(error);
+      else this.#options.handlers.onRetry?.(dialError(endpoint, error));
       this.#scheduleDial();
       return;
     }
@@ -262,7 +271,8 @@ export class BrokerClient {
       await this.#join(connection);
     } catch (error) {
       if (this.#connection !== connection) return;
-      if (error instanceof EvenkeelError && !error.retriable) this.#options.handlers.onRefused?.(error);
+      if (error instanceof EvenkeelError)
+        this.#options.handlers[error.retriable ? 'onRetry' : 'onRefused']?.(error);
       this.#drop(connection);
     }
   }
@@ -308,7 +318,7 @@ export class BrokerClient {
     const broker = { ...registration, ...counted };
     const lineage = this.#lineage ?? store?.lineage ?? null;
     const fields = {
-      clusterId,
+      ...(clusterId !== undefined && { clusterId }),
       lineage,
       broker,
       ...(resumes !== null && { incarnation: resumes }),
@@ -484,4 +494,9 @@ export class BrokerClient {
 function restoredLineage(error: unknown): number | null {
   if (!(error instanceof EvenkeelError) || error.data['reason'] !== 'restored') return null;
   return Number(error.data['lineage']);
+}
+
+function dialError(endpoint: string, error: unknown): EvenkeelError {
+  if (error instanceof EvenkeelError) return error;
+  return new EvenkeelError('unreachable', `cannot connect to ${endpoint}: ${String(error)}`);
 }

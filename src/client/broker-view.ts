@@ -103,6 +103,9 @@ export class BrokerView {
           this.#byId.delete(change.id);
           brokers.push(change.id);
           break;
+        case 'resource':
+        case 'resourceRemoved':
+        // A broker does not ask for these.
       }
     }
     // The watch may continue after a revision only once its last part has arrived.

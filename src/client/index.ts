@@ -5,15 +5,52 @@ export { AdminWatch, type AdminWatchOptions } from './admin-watch.ts';
 export { BrokerClient } from './broker-client.ts';
 export type { BrokerClientHandlers, BrokerClientOptions } from './broker-client-options.ts';
 export { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
-export { createSystemClock } from '../platform/clock.ts';
+export { createSystemClock, type Clock, type Timer } from '../platform/clock.ts';
 export { createWebSocketNet } from '../platform/net/websocket-net.ts';
-export type { TlsKeys } from '../platform/net/net.ts';
+export type {
+  Certificate,
+  Connection,
+  ConnectOptions,
+  DialTls,
+  Handshake,
+  Listener,
+  ListenOptions,
+  ListenTls,
+  Net,
+  RefusalKind,
+  Refused,
+  RotatingKeys,
+  Route,
+  TlsKeys,
+} from '../platform/net/net.ts';
 export { withTls } from '../platform/tls/tls.ts';
-export { createSystemRandom } from '../platform/random.ts';
+export { createSystemRandom, type Random } from '../platform/random.ts';
 export { BrokerView, type ViewUpdate } from './broker-view.ts';
-export { Lease, type Moment } from './lease.ts';
-export type { HistoryPosition } from '../protocol/index.ts';
+export { Lease, type LeaseTerms, type Moment } from './lease.ts';
+export type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
+export type {
+  BrokerAnswers,
+  BrokerPush,
+  CopyReportMessage,
+  HistoryPosition,
+  Inventory,
+  InventoryResource,
+  Registration,
+  ShardReportMessage,
+  ShardResult,
+  WatchedAssignment,
+  WatchedBroker,
+  WatchedChange,
+  WatchedResource,
+} from '../protocol/index.ts';
 export type { StoreCount } from './store-count.ts';
 export type { TokenSource } from './token-source.ts';
 export { appendRefusal } from './min-in-sync.ts';
 export type { Closed, CloseOptions } from './shutdown.ts';
+export type { ConnectionOptions } from './connection-options.ts';
+export { shardOf } from './keys.ts';
+export { joinCluster, type Worker } from './worker/worker.ts';
+export type { OwnedShard, WorkerOptions } from './worker/options.ts';
+export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
+export type { Target } from './router/routes.ts';
+export type { Attempt, SendOptions } from './router/send.ts';

@@ -65,6 +65,12 @@ export class Lease {
     return this.#isGivenUp;
   }
 
+  /** Returns how much longer the broker may serve as leader without a renewal, ms. */
+  leftMs(): number {
+    if (this.#since === null || !this.isValid()) return 0;
+    return Math.max(0, this.#since.monotonicMs + this.#terms.leaseMs - this.#clock.now());
+  }
+
   /** Returns whether the broker may serve as leader now. */
   isValid(): boolean {
     if (this.#since === null || this.#isGivenUp) return false;

@@ -19,10 +19,12 @@ export interface CloseOptions {
   /** How long the hand-over may take: 0 to 300,000 ms, by default 20,000. Ending the lease takes up to 3 s more. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Called after the hand-over until it returns `true`, for 1 s at most. From its first call take no more appends, and
+   * Called after the hand-over until it returns `true`, for `quiesceMs` at most. From its first call take no more appends, and
    * return whether all have their answers. Then no append fails on a shard that could not be handed over.
    */
   readonly quiesce?: () => boolean;
+  /** 1,000 by default. */
+  readonly quiesceMs?: number;
 }
 
 /** How a controlled shutdown went. */
@@ -60,7 +62,7 @@ export class Shutdown {
   /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
   async handOver(
     announce: () => Promise<unknown>,
-    { timeoutMs = DEFAULT_TIMEOUT_MS, quiesce = () => true }: CloseOptions,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
   ): Promise<string[]> {
     if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
       throw new EvenkeelError(
@@ -94,7 +96,7 @@ export class Shutdown {
     const isQuiet = await this.#repeat(
       async () => null,
       () => quiesce() || !session.hasLease(),
-      QUIESCE_MS,
+      quiesceMs,
     );
     if (!isQuiet) {
       const wait = {
@@ -102,7 +104,7 @@ export class Shutdown {
         undone: 'appends are under way',
         afterwards: 'their outcome is unknown',
       };
-      this.gaveUp.push(timedOut(wait, QUIESCE_MS));
+      this.gaveUp.push(timedOut(wait, quiesceMs));
     }
     return [...view.assignments.values()]
       .filter(({ leader }) => leader === this.#id)

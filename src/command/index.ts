@@ -34,3 +34,4 @@ export { pauseProblem, stopsProblem } from './stops.ts';
 export { ADOPTED, adoptionProblem } from './adoption.ts';
 export { firstOf } from '../platform/text/lists.ts';
 export { awaitedBrokers, FOUND, isAwaited, MAX_INVENTORY_ITEMS, RESTORED, waitsForDisks } from './restore.ts';
+export { isForWorkers } from './worker-resources.ts';

@@ -1,7 +1,7 @@
 import type { ResourceKind } from '../../placement/model/index.ts';
-import { printable, UNPRINTABLE } from '../platform/text/printable.ts';
+import { printable, quote, UNPRINTABLE } from '../platform/text/printable.ts';
 
-export { printable };
+export { printable, quote };
 
 const SEGMENT = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 const MAX_SEGMENTS = 3;
@@ -69,9 +69,4 @@ export function textProblem(what: string, text: string): string | null {
   return UNPRINTABLE.test(text)
     ? `${what} ${quote(text)} has a control character: use letters, digits, signs and spaces`
     : null;
-}
-
-/** Quotes a string for an error message: cuts long ones and escapes control characters. */
-export function quote(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
 }

@@ -1,6 +1,8 @@
+import { WORKERS_SINCE } from '../../placement/model/broker/workers.ts';
 import { EvenkeelError } from '../errors.ts';
 import { requirementReader, type Requirement } from './since.ts';
 import { COMMANDS, type Command } from './types.ts';
+import { isForWorkers } from './worker-resources.ts';
 
 const READERS = Object.fromEntries(
   Object.entries(COMMANDS).map(([type, fields]) => [type, requirementReader(type, fields)]),
@@ -8,7 +10,15 @@ const READERS = Object.fromEntries(
 
 /** Returns the lowest cluster version at which all members can apply a well-formed command. */
 export function requirementOf(command: Command): Requirement {
-  return READERS[command.type](command);
+  const requirement = READERS[command.type](command);
+  const isRaised = requirement.version < WORKERS_SINCE && createsForWorkers(command);
+  return isRaised ? { version: WORKERS_SINCE, what: 'a resource for workers' } : requirement;
+}
+
+/** No field is new here, but an earlier release would refuse what this one creates. */
+function createsForWorkers(command: Command): boolean {
+  if (command.type === 'createResource') return isForWorkers(command.resource);
+  return command.type === 'applyResources' && command.resources.some(isForWorkers);
 }
 
 /** Returns `upgrade_required` if the cluster's version is too low for something, or else null. */

@@ -16,6 +16,7 @@ import { selects } from './selector.ts';
 import type { CommandOf, Selection, ResourcePatch } from './types.ts';
 import { idleRulesProblem } from './placement-rules.ts';
 import { resourceProblem } from './validate.ts';
+import { isForWorkers, workerResourceProblem } from './worker-resources.ts';
 
 type OfOne = CommandOf<'createResource' | 'alterResource' | 'deleteResource'>;
 type OfMany = CommandOf<'alterResources' | 'deleteResources' | 'applyResources'>;
@@ -224,9 +225,12 @@ export function changeChecker(
         `${key} has durable: ${before.durable}, which cannot change: delete it and create it again`,
       );
     const problem = resourceProblem(after);
+    const ofWorkers = workerResourceProblem(before, after);
+    if (problem === null && ofWorkers !== null) return invalid(ofWorkers);
     const rules = rulesText(after);
     if (problem !== null || accepted.has(rules) || rules === rulesText(before ?? {})) return problem;
-    const idle = idleRulesProblem(after, [...brokers.values()]);
+    // Its workers cannot register before it exists.
+    const idle = isForWorkers(after) ? null : idleRulesProblem(after, [...brokers.values()]);
     if (idle !== null) return invalid(`${key}: ${idle}`);
     accepted.add(rules);
     return null;

@@ -110,7 +110,11 @@ function findBroker(state: StateView, id: string): void {
   if (!state.brokers.has(id)) throw notFound('broker', id);
 }
 
-async function startMove(leaderTerm: LeaderTerm, state: StateView, params: MoveParams): Promise<MoveAnswer> {
+export async function startMove(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: MoveParams,
+): Promise<MoveAnswer> {
   const { shard, role, from, to, replace = false, dryRun } = params;
   findShard(state, shard);
   findBroker(state, to);

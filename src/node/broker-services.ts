@@ -74,6 +74,7 @@ export interface ShardReportParams extends OffsetReport {
   /** `null`: unchanged. */
   readonly inSync: readonly string[] | null;
   readonly drained: boolean;
+  readonly release?: true;
 }
 
 export interface ReportParams extends SessionParams {

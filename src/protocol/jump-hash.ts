@@ -1,7 +1,15 @@
-const FNV_OFFSET = 0xcbf29ce484222325n;
-const FNV_PRIME = 0x100000001b3n;
-const JUMP_MULTIPLIER = 2862933555777941757n;
-const MASK = (1n << 64n) - 1n;
+// A 64-bit number is two 32-bit words here: with BigInt, a lookup would take several microseconds.
+const FNV_OFFSET_HIGH = 0xcbf29ce4;
+const FNV_OFFSET_LOW = 0x84222325;
+/** The prime is 2^40 plus this. */
+const FNV_PRIME_LOW = 0x1b3;
+/** The words of 2862933555777941757. */
+const JUMP_HIGH = 0x27bb2ee6;
+const JUMP_LOW = 0x87b0b0fd;
+
+const encoder = new TextEncoder();
+/** Takes the bytes of a short key, so that hashing it allocates no buffer. */
+const scratch = new Uint8Array(1_024);
 
 /**
  * Returns the shard a key belongs to, by jump consistent hashing (Lamping and Veach, 2014) of the 64-bit
@@ -11,21 +19,34 @@ const MASK = (1n << 64n) - 1n;
  * @returns 0 to `shards - 1`
  */
 export function shardOfKey(key: string, shards: number): number {
-  let hash = fnv1a64(key);
+  let { high, low } = fnv1a64(key);
   let shard = -1;
   let next = 0;
   while (next < shards) {
     shard = next;
-    hash = (hash * JUMP_MULTIPLIER + 1n) & MASK;
+    // hash = hash * multiplier + 1. The carry is summed from halves of a word, so that it is exact in doubles.
+    const lower = low * (JUMP_LOW & 0xffff) + 1;
+    const carry = Math.floor((low * (JUMP_LOW >>> 16) + Math.floor(lower / 2 ** 16)) / 2 ** 16);
+    high = (Math.imul(high, JUMP_LOW) + Math.imul(low, JUMP_HIGH) + carry) >>> 0;
+    low = (Math.imul(low, JUMP_LOW) + 1) >>> 0;
     // Exact in doubles: 2^31 divided by an integer of at most 2^31, as in the paper.
-    next = Math.floor((shard + 1) * (2 ** 31 / (Number(hash >> 33n) + 1)));
+    next = Math.floor((shard + 1) * (2 ** 31 / ((high >>> 1) + 1)));
   }
   return shard;
 }
 
-/** The 64-bit FNV-1a hash of the text in UTF-8. */
-export function fnv1a64(key: string): bigint {
-  let hash = FNV_OFFSET;
-  for (const byte of new TextEncoder().encode(key)) hash = ((hash ^ BigInt(byte)) * FNV_PRIME) & MASK;
-  return hash;
+/** The 64-bit FNV-1a hash of the text in UTF-8, as two unsigned words. */
+export function fnv1a64(key: string): { high: number; low: number } {
+  // UTF-8 needs at most three bytes for a unit of UTF-16.
+  const bytes = key.length * 3 <= scratch.length ? scratch : new Uint8Array(key.length * 3);
+  const { written } = encoder.encodeInto(key, bytes);
+  let high = FNV_OFFSET_HIGH;
+  let low = FNV_OFFSET_LOW;
+  for (let at = 0; at < written; at++) {
+    const mixed = (low ^ (bytes[at] ?? 0)) >>> 0;
+    const carry = Math.floor((mixed * FNV_PRIME_LOW) / 2 ** 32);
+    high = (Math.imul(high, FNV_PRIME_LOW) + (mixed << 8) + carry) >>> 0;
+    low = Math.imul(mixed, FNV_PRIME_LOW) >>> 0;
+  }
+  return { high, low };
 }

@@ -14,6 +14,20 @@ export const MAX_BROKER_REQUEST_BYTES = 1024 * 1024;
 /** The largest frame a node sends: a chunk of 1,000 rows in which every string has its maximum length. */
 export const MAX_BROKER_PUSH_BYTES = 16 * 1024 * 1024;
 
+/** In `filter.resources` of a watch, this stands for every resource. */
+export const ALL_RESOURCES = '*';
+/** The most keys in `filter.resources`. */
+export const MAX_WATCHED_RESOURCES = 1_000;
+/** The name under which a worker registers its address. */
+export const SERVICE_ADDRESS = 'service';
+
+/** A resource as a watch with `filter.resources` sees it. */
+export interface WatchedResource {
+  /** Such as `stream:orders`. */
+  readonly key: string;
+  readonly shards: number;
+}
+
 /** A broker as watchers see it: the fields of the cluster file, and how to reach it. */
 export interface WatchedBroker extends Broker {
   readonly addresses: Readonly<Record<string, string>>;
@@ -45,7 +59,9 @@ export type WatchedChange =
   | { readonly kind: 'assignment'; readonly assignment: WatchedAssignment }
   | { readonly kind: 'removed'; readonly shard: string }
   | { readonly kind: 'broker'; readonly broker: WatchedBroker }
-  | { readonly kind: 'brokerRemoved'; readonly id: string };
+  | { readonly kind: 'brokerRemoved'; readonly id: string }
+  | { readonly kind: 'resource'; readonly resource: WatchedResource }
+  | { readonly kind: 'resourceRemoved'; readonly key: string };
 
 /** A point in the history of a cluster. */
 export interface HistoryPosition {
@@ -62,6 +78,8 @@ export type BrokerPush =
       readonly stamp?: string;
       readonly assignments: readonly WatchedAssignment[];
       readonly brokers: readonly WatchedBroker[];
+      /** Only with `filter.resources`. */
+      readonly resources?: readonly WatchedResource[];
       readonly done: boolean;
     }
   | {
@@ -91,6 +109,8 @@ export interface ShardReportMessage {
   readonly leaderOffset: number;
   readonly followers: Readonly<Record<string, number>>;
   readonly drained?: true;
+  /** The leader cannot serve this ephemeral shard, and asks that it be moved. */
+  readonly release?: true;
 }
 
 /** A broker's own copy of a shard that no copy in sync serves, in a `report`. */

@@ -1,18 +1,21 @@
 import type { AssignmentRow, Change } from '../state/index.ts';
 
-/** Which rows a watch wants. Without `broker`: all of them. */
+/** Which rows a watch wants. An empty filter selects all assignments. */
 export interface WatchFilter {
   readonly broker?: string;
+  /** Selects resources by their present key. Only a watch with this gets the resources themselves. */
+  readonly resource?: (key: string) => boolean;
 }
 
 /** The kinds of change that broker watches receive. */
 export type WatchedRowChange = Extract<
   Change,
-  { kind: 'assignment' | 'removed' | 'broker' | 'brokerRemoved' }
+  { kind: 'assignment' | 'removed' | 'broker' | 'brokerRemoved' | 'resource' | 'resourceRemoved' }
 >;
 
-/** Whether a watch wants this row: its broker has a copy, or is about to get one. */
+/** Whether a watch wants this row: it wants the resource, and its broker has a copy or is about to get one. */
 export function matchesFilter(row: AssignmentRow, filter: WatchFilter): boolean {
+  if (filter.resource?.(row.shard.slice(0, row.shard.lastIndexOf('/'))) === false) return false;
   return (
     filter.broker === undefined || row.replicas.includes(filter.broker) || row.move?.to === filter.broker
   );
@@ -38,7 +41,9 @@ export function filterChanges(changes: readonly Change[], filter: WatchFilter): 
       case 'brokerRemoved':
         return true;
       case 'resource':
+        return filter.resource?.(`${change.resource.kind}:${change.resource.name}`) === true;
       case 'resourceRemoved':
+        return filter.resource?.(change.resource) === true;
       case 'layout':
       case 'stops':
       case 'policy':

@@ -3,6 +3,7 @@ import {
   compareStrings,
   constraintsRow,
   hashText,
+  hasWorkerLabel,
   isLive,
   isServing,
   mayHold,
@@ -62,12 +63,14 @@ export class BrokerTable {
   readonly rank: Int32Array;
   /** The open brokers of the lowest rank. They share the leaderships. */
   readonly leading: readonly number[];
-  readonly #rules: Ruled;
+  /** `null` unless this is a pool. */
+  readonly #rules: Ruled | null;
+  readonly #hasWorkers: boolean;
   readonly #lateIds: ReadonlySet<string>;
   readonly #pools = new Map<string, BrokerTable>();
   readonly #index: ReadonlyMap<string, number>;
 
-  constructor(brokers: readonly Broker[], rules: Ruled = {}, late: ReadonlySet<string> = new Set()) {
+  constructor(brokers: readonly Broker[], rules: Ruled | null = null, late: ReadonlySet<string> = new Set()) {
     const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
     const column = (of: (row: Broker, b: number) => number, nowhere: number): Int32Array =>
       new Int32Array([...rows.map(of), nowhere]);
@@ -77,7 +80,9 @@ export class BrokerTable {
     this.weight = column((row) => row.weight, 1);
     this.cap = column((row) => row.maxShards ?? NO_CAP, NO_CAP);
     this.hash = column((row) => hashText(row.id), 0);
-    this.live = new Uint8Array(column((row) => Number(isLive(row) && mayHold(row, rules)), 0));
+    this.live = new Uint8Array(
+      column((row) => Number(isLive(row) && (rules === null || mayHold(row, rules))), 0),
+    );
     this.serving = new Uint8Array(column((row) => Number(isServing(row)), 0));
     const names = rows.map((row) => row.zone);
     this.zone = column(({ zone }, b) => (zone === null ? b : names.indexOf(zone)), this.nowhere);
@@ -100,9 +105,10 @@ export class BrokerTable {
     );
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
+    this.#hasWorkers = rows.some(({ labels }) => hasWorkerLabel(labels));
     this.#lateIds = late;
     this.late = new Uint8Array(column((row) => Number(late.has(row.id)), 0));
-    this.leaderZones = rules.leaderZones ?? [];
+    this.leaderZones = rules?.leaderZones ?? [];
     this.rank = column((row, b) => {
       if (whyLeadsNothing(row) !== null) return RANK.barred;
       if (this.takes[b] === 0) return this.live[b] === 1 ? RANK.cordoned : RANK.leaving;
@@ -111,10 +117,10 @@ export class BrokerTable {
     this.leading = this.best(this.open);
   }
 
-  /** The pool of a resource. Resources with the same rules share one, and those without any get this object. */
+  /** The pool of a resource. Resources with the same rules share one, and those without any get this object unless it has workers. */
   poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): BrokerTable {
     const leaderZones = own ?? policy.leaderZones ?? [];
-    if (constraints === null && leaderZones.length === 0) return this;
+    if (constraints === null && leaderZones.length === 0 && !this.#hasWorkers) return this;
     const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
     if (!this.#pools.has(key))
       this.#pools.set(key, new BrokerTable(this.rows, { constraints, leaderZones }, this.#lateIds));
@@ -199,7 +205,7 @@ export class BrokerTable {
   standing(b: number): string {
     const row = this.rows[b]!;
     return isLive(row)
-      ? (brokenConstraint(row, this.#rules) ??
+      ? ((this.#rules && brokenConstraint(row, this.#rules)) ??
           whyNoNewLeaders(row) ??
           (this.late[b] === 1 ? 'late to confirm' : 'live'))
       : this.lifecycle(b);

@@ -97,7 +97,7 @@ export class LayoutInput {
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
-    const brokers = (this.brokers = new BrokerTable(snapshot.brokers, {}, late));
+    const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, late));
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
     this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));

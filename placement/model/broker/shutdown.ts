@@ -1,6 +1,8 @@
 import type { Assignment } from '../shard/assignment.ts';
 import { isLive, isServing, type Broker, type DiskHealth } from './broker.ts';
-import { whyLeadsNothing } from './eligibility.ts';
+import { whyLeadsNothing, whyNoNewCopies } from './eligibility.ts';
+import { worksOn } from './workers.ts';
+import { splitShard } from '../fields/names.ts';
 import type { Resource } from '../resource/resource.ts';
 
 type Brokers = ReadonlyMap<string, Broker>;
@@ -32,11 +34,19 @@ export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
 
 /**
  * The brokers to which a stopping leader can hand a shard. A shard has one move at a time, so there is none while a copy
- * is being made: such a shard fails over when the lease ends.
+ * is being made: such a shard fails over when the lease ends. A worker has no records, so any other worker of the
+ * resource will do.
  */
-export function successorsOf({ leader, inSync, move }: Assignment, brokers: Brokers): string[] {
+export function successorsOf(row: Assignment & { readonly name?: string }, brokers: Brokers): string[] {
+  const { shard, name = shard, leader, inSync, move } = row;
   if (move !== null || !inSync.includes(leader)) return [];
-  return inSync.filter(
+  const { resource } = splitShard(name);
+  const takesOver = (broker: Broker): boolean =>
+    worksOn(broker.labels, resource) && whyNoNewCopies(broker) === null;
+  const able = worksOn(brokers.get(leader)?.labels, resource)
+    ? [...brokers.values()].filter(takesOver).map(({ id }) => id)
+    : inSync;
+  return able.filter(
     (id) => id !== leader && isLive(brokers.get(id)) && whyLeadsNothing(brokers.get(id)) === null,
   );
 }

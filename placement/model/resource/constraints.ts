@@ -1,3 +1,4 @@
+import { hasWorkerLabel } from '../broker/workers.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { compareStrings, inOrder } from '../fields/order.ts';
 
@@ -30,6 +31,8 @@ export interface Ruled {
 
 /** The constraint of a resource that a broker breaks, such as `lacks the label disk=ssd`; `null` if it meets all. */
 export function brokenConstraint({ zone, labels }: Labelled, { constraints }: Ruled): string | null {
+  if (hasWorkerLabel(labels) && !hasWorkerLabel(constraints?.brokers))
+    return 'is a worker of other resources';
   if (!constraints) return null;
   const { brokers = {}, notBrokers = {}, zones, notZones } = constraints;
   for (const key of Object.keys(brokers).sort(compareStrings))

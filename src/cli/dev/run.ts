@@ -64,7 +64,7 @@ export async function runDev(
   const secrets = await prepareSecrets(dataDirectory, topology, options.secure);
   const group = new Group({ ports: topology.ports, dataDirectory, copyRate: options.copyRate, secrets });
   const credentials = secrets !== null && { ca: secrets.caFile, tokenFile: secrets.tokenFile };
-  const connection = await connectionFrom({ endpoints: group.endpoints.join(), ...credentials }, environment);
+  const connection = connectionFrom({ endpoints: group.endpoints.join(), ...credentials }, environment);
   const client = new AdminClient({ ...connection, timeoutMs: CALL_TIMEOUT_MS });
   const seen: Seen = { frame: null };
   const stopped = new Promise<Failure>((resolve) => {

@@ -1,6 +1,7 @@
 import { isatty } from 'node:tty';
 import type { Clock } from '../../platform/clock.ts';
 import { createSystemClock } from '../../platform/clock.ts';
+import { lazyNet } from '../../platform/net/lazy-net.ts';
 import type { Net } from '../../platform/net/net.ts';
 import { readTextFile } from '../../platform/encoding/text-file.ts';
 import { printable } from '../../command/names.ts';
@@ -71,14 +72,6 @@ export function processEnvironment(): ProcessEnvironment {
       };
     },
     onOutputLost: (callback) => void (onLost = callback),
-  };
-}
-
-/** Loads WebSockets at the first use: help and offline commands need none. */
-function lazyNet(): Net {
-  return {
-    connect: async (...args) => (await import('../../platform/net/ws-dial.ts')).connect(...args),
-    listen: async (...args) => (await import('../../platform/net/ws-listen.ts')).listen(...args),
   };
 }
 

@@ -2,6 +2,7 @@ import type { ShardResult } from '../../protocol/index.ts';
 import type { Command, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
 import { recordContact } from './session-service.ts';
+import { release } from './release.ts';
 import { sameCopies } from './reports.ts';
 import type { ConfirmParams, ReportParams, ShardReportParams, ShardResults } from '../../node/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -35,6 +36,7 @@ export async function report(
   }
   const results = new Map<number, ShardResult>();
   const changes: { at: number; shard: ShardReportParams }[] = [];
+  const released: AssignmentRow[] = [];
   let affectsPlan = false;
   params.shards.forEach((reported, at) => {
     const checked = check(state, broker, reported);
@@ -42,6 +44,7 @@ export async function report(
       results.set(at, checked);
       return;
     }
+    if (reported.release) released.push(checked);
     // Brokers report by id, and the log knows shards by key.
     const shard = { ...reported, shard: checked.shard };
     const options = {
@@ -66,6 +69,7 @@ export async function report(
     const rows = await write(leaderTerm, { type: 'report', broker, incarnation, shards });
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));
   }
+  for (const row of released) await release(leaderTerm, state, row);
   return inOrder(params.shards, results);
 }
 

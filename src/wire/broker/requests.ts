@@ -7,14 +7,20 @@ import {
 import type { InventoryParams, ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { checkLengths } from '../../platform/encoding/lengths.ts';
-import type { CopyReportMessage, HistoryPosition, InventoryResource } from '../../protocol/index.ts';
+import {
+  MAX_WATCHED_RESOURCES,
+  type CopyReportMessage,
+  type HistoryPosition,
+  type InventoryResource,
+} from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
 /** One request, with every field checked. */
 export type BrokerRequest =
   | {
       readonly type: 'register';
-      readonly clusterId: string;
+      /** `null`: any cluster. */
+      readonly clusterId: string | null;
       readonly incarnation: number | null;
       readonly lineage?: number;
       readonly seen?: HistoryPosition;
@@ -30,6 +36,7 @@ export type BrokerRequest =
       readonly fromRevision: number | null;
       readonly stamp?: string;
       readonly broker: string | null;
+      readonly resources?: readonly string[];
     }
   | { readonly type: 'unwatch'; readonly watchId: number }
   | {
@@ -97,6 +104,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         fromRevision: optional(f, 'fromRevision', integer),
         ...readStamp(f),
         broker: filter === null ? null : optional(filter, 'broker', string),
+        ...(filter !== null && readResources(filter)),
       };
     }
     case 'unwatch':
@@ -139,7 +147,7 @@ function readRegister(f: Fields): BrokerRequest {
   const inventoryFor = optional(f, 'inventoryFor', integer);
   return {
     type: 'register',
-    clusterId: string(f, 'clusterId'),
+    clusterId: optional(f, 'clusterId', string),
     incarnation: optional(f, 'incarnation', integer),
     ...(lineage !== null && { lineage }),
     ...(seen !== null && { seen: { revision: integer(seen, 'revision'), ...readStamp(seen) } }),
@@ -191,6 +199,13 @@ function readCopy(f: Fields): CopyReportMessage {
   };
 }
 
+function readResources({ resources = null }: Fields): { resources?: readonly string[] } {
+  if (resources === null) return {};
+  const isList = Array.isArray(resources) && resources.every((key) => typeof key === 'string');
+  if (isList && resources.length <= MAX_WATCHED_RESOURCES) return { resources };
+  throw invalid('resources', `a list of at most ${MAX_WATCHED_RESOURCES} keys, such as stream:orders`);
+}
+
 function readStamp(f: Fields): { stamp?: string } {
   const stamp = optional(f, 'stamp', string);
   if (stamp === null) return {};
@@ -222,6 +237,7 @@ function readShardReport(f: Fields): ShardReportParams {
     leaderOffset: integer(f, 'leaderOffset'),
     followers: followers as Readonly<Record<string, number>>,
     drained: optional(f, 'drained', boolean) ?? false,
+    ...(optional(f, 'release', boolean) === true && { release: true }),
   };
 }
 

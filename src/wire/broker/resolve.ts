@@ -1,8 +1,9 @@
+import type { ResourceKind } from '../../../placement/model/index.ts';
 import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError, notFound } from '../../errors.ts';
-import { shardIdOf } from '../../state/index.ts';
+import { shardIdOf, type StateView } from '../../state/index.ts';
 import type { BrokerRequest } from './requests.ts';
 
 /** How long a linearizable read may take, ms. */
@@ -14,12 +15,20 @@ export async function resolve(
   request: Extract<BrokerRequest, { type: 'resolve' }>,
 ): Promise<BrokerAnswers['resolve']> {
   if (request.linearizable) await node.readBarrier(WAIT_MS);
-  const { state } = node;
   const name = parseResource(request.resource);
   if (name === null) {
     const message = `${JSON.stringify(request.resource.slice(0, 80))} is not a resource: write kind:name, as in stream:orders`;
     throw new EvenkeelError('invalid_argument', message);
   }
+  return leaderOf(node.state, name, request);
+}
+
+/** Returns the leader as the state has it. Either `shard` or `key` is given. */
+export function leaderOf(
+  state: StateView,
+  name: { readonly kind: ResourceKind; readonly name: string },
+  request: { readonly shard: number | null; readonly key: string | null },
+): BrokerAnswers['resolve'] {
   const key = `${name.kind}:${name.name}`;
   const resource = state.resources.get(key);
   if (resource === undefined) throw notFound(name.kind, name.name);

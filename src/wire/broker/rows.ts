@@ -1,6 +1,17 @@
-import { assignmentRow, brokerRow, splitShard } from '../../../placement/model/index.ts';
+import {
+  assignmentRow,
+  brokerRow,
+  resourceKey,
+  splitShard,
+  type Resource,
+} from '../../../placement/model/index.ts';
 import { ADOPTED } from '../../command/index.ts';
-import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../protocol/index.ts';
+import type {
+  WatchedAssignment,
+  WatchedBroker,
+  WatchedChange,
+  WatchedResource,
+} from '../../protocol/index.ts';
 import {
   resourceWithId,
   shardIdOf,
@@ -13,6 +24,10 @@ import type { WatchedRowChange } from '../../watch/index.ts';
 export function watchedBroker(row: BrokerRow): WatchedBroker {
   const { addresses, labels, storeId } = row;
   return { ...brokerRow(row), addresses, labels, storeId };
+}
+
+export function watchedResource(row: Resource): WatchedResource {
+  return { key: resourceKey(row), shards: row.shards };
 }
 
 export function watchedAssignment(row: AssignmentRow, state: StateView): WatchedAssignment {
@@ -38,5 +53,9 @@ export function watchedChange(change: WatchedRowChange, state: StateView): Watch
       return { kind: 'removed', shard: shardIdOf(change.previous) };
     case 'brokerRemoved':
       return { kind: 'brokerRemoved', id: change.id };
+    case 'resource':
+      return { kind: 'resource', resource: watchedResource(change.resource) };
+    case 'resourceRemoved':
+      return { kind: 'resourceRemoved', key: change.resource };
   }
 }

@@ -27,6 +27,7 @@ import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { resolve } from './resolve.ts';
 import { BrokerWatch } from './watch.ts';
+import { checkWorker } from './workers.ts';
 
 /** The most requests of one connection without a response. Heartbeats have a limit of their own. */
 export const MAX_REQUESTS_IN_FLIGHT = 64;
@@ -180,7 +181,7 @@ export class BrokerSession {
     const { node } = this.#host;
     const { type: _type, clusterId, ...params } = request;
     const { broker } = params;
-    if (clusterId !== node.clusterId) {
+    if (clusterId !== null && clusterId !== node.clusterId) {
       const message = `this is cluster ${node.clusterId}, not ${quote(clusterId)}: check the endpoints of the broker`;
       throw new EvenkeelError('wrong_cluster', message);
     }
@@ -190,6 +191,7 @@ export class BrokerSession {
     }
     this.#registering = true;
     try {
+      if (params.incarnation === null) await checkWorker(node, broker);
       const { session, ...result } = await this.#ask('broker.register', params);
       this.#self = { broker: broker.id, incarnation: result.incarnation, session };
       if (this.#closed) this.#tellDisconnected();
@@ -240,6 +242,7 @@ export class BrokerSession {
       },
       watchId,
       request.broker,
+      request.resources,
     );
     // Before the wait, so that waiting watches count towards the limit.
     this.#watches.set(watchId, {

@@ -1,5 +1,10 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
-import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
+import {
+  ALL_RESOURCES,
+  type BrokerPush,
+  type WatchedChange,
+  type WatchedResource,
+} from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
 import {
@@ -10,7 +15,7 @@ import {
   type ChangeSet,
 } from '../../state/index.ts';
 import { filterChanges, matchesFilter, Replay, type WatchFilter } from '../../watch/index.ts';
-import { watchedAssignment, watchedBroker, watchedChange } from './rows.ts';
+import { watchedAssignment, watchedBroker, watchedChange, watchedResource } from './rows.ts';
 
 /** The most changes in one message. */
 const MAX_WATCH_ROWS = 1_000;
@@ -36,6 +41,12 @@ const UNREAD_POLL_MS = 20;
 
 /** The most snapshots that one node sends at once. Others wait, so that small, urgent messages do not. */
 export const MAX_SNAPSHOTS_AT_ONCE = 4;
+
+/** The rows of a snapshot that come before the assignments. */
+interface Head {
+  readonly brokers: readonly BrokerRow[];
+  readonly resources: readonly WatchedResource[] | undefined;
+}
 
 export interface WatchHost {
   readonly gate: Gate;
@@ -68,11 +79,13 @@ export class BrokerWatch implements OpenWatch {
   #ended = false;
   readonly #snapshotTask = (): void => this.#sendSnapshot();
 
-  constructor(host: WatchHost, id: number, broker: string | null) {
+  constructor(host: WatchHost, id: number, broker: string | null, resources?: readonly string[]) {
     this.#host = host;
     this.#id = id;
     this.#replay = new Replay(host.node.feed);
-    this.#filter = broker === null ? {} : { broker };
+    const keys = new Set(resources);
+    const resource = (key: string): boolean => keys.has(key) || keys.has(ALL_RESOURCES);
+    this.#filter = { ...(broker !== null && { broker }), ...(resources && { resource }) };
   }
 
   get sentRevision(): number {
@@ -200,40 +213,41 @@ export class BrokerWatch implements OpenWatch {
     if (state.revision < this.#revision)
       throw new Error(`the state is at revision ${state.revision}, but ${this.#revision} was sent already`);
     this.#revision = state.revision;
-    this.#choose(state.assignments.list(), [...state.brokers.values()], 0, []);
+    const { resource: isWanted } = this.#filter;
+    const resources =
+      isWanted && [...state.resources.values()].map(watchedResource).filter(({ key }) => isWanted(key));
+    this.#choose(state.assignments.list(), { brokers: [...state.brokers.values()], resources }, 0, []);
   }
 
   /** Filters the rows, a part each turn, and sends the result. The rows are immutable. */
-  #choose(
-    rows: readonly AssignmentRow[],
-    brokers: readonly BrokerRow[],
-    from: number,
-    chosen: AssignmentRow[],
-  ): void {
+  #choose(rows: readonly AssignmentRow[], head: Head, from: number, chosen: AssignmentRow[]): void {
     if (this.#ended) return;
     const next = from + ROWS_AT_ONCE;
     for (const row of rows.slice(from, next)) if (matchesFilter(row, this.#filter)) chosen.push(row);
-    if (next >= rows.length) this.#sendChunk(chosen, brokers, 0);
-    else this.#host.clock.defer(() => this.#choose(rows, brokers, next, chosen));
+    if (next >= rows.length) this.#sendChunk(chosen, head, 0);
+    else this.#host.clock.defer(() => this.#choose(rows, head, next, chosen));
   }
 
-  #sendChunk(rows: readonly AssignmentRow[], brokers: readonly BrokerRow[], from: number): void {
+  #sendChunk(rows: readonly AssignmentRow[], head: Head, from: number): void {
     const { state } = this.#host.node;
     const next = from + MAX_CHUNK_ROWS;
-    // One list of brokers and then assignments, cut into chunks.
-    const brokerPart = brokers.slice(from, next);
-    const rowPart = rows.slice(Math.max(0, from - brokers.length), Math.max(0, next - brokers.length));
-    const done = next >= brokers.length + rows.length;
+    const { brokers, resources } = head;
+    // One list of brokers, resources and then assignments, cut into chunks.
+    const partOf = <T>(list: readonly T[], start: number): T[] =>
+      list.slice(Math.max(0, from - start), Math.max(0, next - start));
+    const headLength = brokers.length + (resources?.length ?? 0);
+    const done = next >= headLength + rows.length;
     this.#push({
       type: 'watch.snapshot',
       watchId: this.#id,
       revision: this.#revision,
-      assignments: rowPart.map((row) => watchedAssignment(row, state)),
-      brokers: brokerPart.map(watchedBroker),
+      assignments: partOf(rows, headLength).map((row) => watchedAssignment(row, state)),
+      brokers: partOf(brokers, 0).map(watchedBroker),
+      ...(resources && { resources: partOf(resources, brokers.length) }),
       done,
     });
     if (done) this.#leaveGate();
-    this.#whenRead(() => (done ? this.#follow() : this.#sendChunk(rows, brokers, next)));
+    this.#whenRead(() => (done ? this.#follow() : this.#sendChunk(rows, head, next)));
   }
 
   #armProgress(): void {

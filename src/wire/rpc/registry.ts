@@ -11,6 +11,7 @@ import { MEMBER_METHODS } from './methods/member.ts';
 import { MOVE_METHODS } from './methods/move.ts';
 import { PLACEMENT_METHODS } from './methods/placement.ts';
 import { RAFT_METHODS } from './methods/raft.ts';
+import { RESOLVE_METHODS } from './methods/resolve.ts';
 import { RESOURCE_METHODS } from './methods/resource.ts';
 import { SECURITY_METHODS } from './methods/security.ts';
 import { SESSION_METHODS } from './methods/session.ts';
@@ -30,6 +31,7 @@ const ADMIN_METHODS = [
   ...BROKER_MODE_METHODS,
   ...RESOURCE_METHODS,
   ...SHARD_METHODS,
+  ...RESOLVE_METHODS,
   ...MOVE_METHODS,
   ...PLACEMENT_METHODS,
   ...HISTORY_METHODS,

@@ -1,13 +1,43 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fnv1a64, shardOfKey } from '../../../src/protocol/jump-hash.ts';
+import { scaled } from '../../support/scale.ts';
+
+function hex(key: string) {
+  const { high, low } = fnv1a64(key);
+  return ((BigInt(high) << 32n) | BigInt(low)).toString(16);
+}
+
+/** The formula of docs/reference/protocol.md. */
+function documented(key: string, shards: number) {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of Buffer.from(key)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  let shard = -1;
+  for (let next = 0; next < shards;) {
+    shard = next;
+    hash = BigInt.asUintN(64, hash * 2862933555777941757n + 1n);
+    next = Math.floor((shard + 1) * (2 ** 31 / (Number(hash >> 33n) + 1)));
+  }
+  return shard;
+}
 
 describe('shardOfKey', () => {
+  it('computes what the formula does in 64 bits, for any text', () => {
+    const keys = fc.oneof(
+      fc.string({ unit: 'binary', maxLength: 600, size: 'max' }),
+      fc.string(),
+      fc.constant('\ud800'),
+    );
+    const agrees = (key: string, shards: number) => shardOfKey(key, shards) === documented(key, shards);
+    fc.assert(fc.property(keys, fc.integer({ min: 1, max: 100_000 }), agrees), { numRuns: scaled(500) });
+  });
+
   it('matches the reference vectors of FNV-1a', () => {
-    expect(fnv1a64('').toString(16)).toBe('cbf29ce484222325');
-    expect(fnv1a64('a').toString(16)).toBe('af63dc4c8601ec8c');
-    expect(fnv1a64('foobar').toString(16)).toBe('85944171f73967e8');
+    expect(hex('')).toBe('cbf29ce484222325');
+    expect(hex('a')).toBe('af63dc4c8601ec8c');
+    expect(hex('foobar')).toBe('85944171f73967e8');
   });
 
   it('matches the vectors in docs/reference/protocol.md', () => {
@@ -16,11 +46,11 @@ describe('shardOfKey', () => {
     expect(rows).toHaveLength(5);
     for (const [, name = '', cells = ''] of rows) {
       const key = name === '(empty)' ? '' : name.slice(1, -1);
-      const documented = cells.split('|').slice(0, 6).map(Number);
+      const listed = cells.split('|').slice(0, 6).map(Number);
       expect(
         [1, 2, 3, 12, 100, 1_000].map((shards) => shardOfKey(key, shards)),
         name,
-      ).toEqual(documented);
+      ).toEqual(listed);
     }
   });
 

@@ -1,5 +1,6 @@
+import type { Command } from 'commander';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../../errors.ts';
-import { parseCount } from '../../framework/arguments.ts';
+import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column, outputOption } from '../../framework/output/output.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
@@ -28,12 +29,19 @@ export function addBrokerData(noun: CliCommand, environment: CliEnvironment): vo
   clusterCommand(
     noun
       .command('append <shard> <value...>')
-      .description('append records through the broker that leads the shard')
-      .example('broker append orders/3 hello world'),
+      .description('append records to a shard, or with a resource and --key to the shard of that key')
+      .hook('preAction', takeRecordKey)
+      .example('broker append orders/3 hello world', 'broker append orders --key customer-42 hello'),
     environment,
-    async (session, _options, [shard = '', ...records]) => {
+    async (session, { recordKey: key }: { recordKey?: string }, [where = '', ...records]) => {
+      const resolved =
+        key === undefined
+          ? null
+          : await session.client.call('resolve', { ...resourceArgument(where, undefined), key });
+      const shard = resolved?.shard ?? where;
       const answer = await askLeader(session, shard, { type: 'append', records });
-      session.show({ data: answer, text: () => `offset ${String(answer['offset'])}` });
+      const text = `offset ${String(answer['offset'])}${resolved === null ? '' : ` of ${shard}`}`;
+      session.show({ data: { ...answer, ...(resolved && { shard }) }, text: () => text });
     },
   );
   clusterCommand(
@@ -50,6 +58,12 @@ export function addBrokerData(noun: CliCommand, environment: CliEnvironment): vo
       session.show({ data: answer, text: (wide) => table(COLUMNS, records, wide) });
     },
   );
+}
+
+/** Beside a shard, `--key` is the file of a private key, as in every command. Beside a resource it is the records' key. */
+function takeRecordKey(command: Command): void {
+  if (/\/\d+$/.test(command.args[0] ?? '')) return;
+  command.setOptionValue('recordKey', command.getOptionValue('key')).setOptionValue('key', undefined);
 }
 
 type Answer = Readonly<Record<string, unknown>>;

@@ -10,7 +10,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { knownIds, knownResources } from '../../framework/known-names.ts';
 import { resourceText } from '../../framework/output/output.ts';
 import { settingCandidates } from '../placement/policy-settings.ts';
-import { readProfiles } from '../../framework/profiles.ts';
+import { readProfiles } from '../../../client/profiles.ts';
 
 /** How long the Tab key waits for the cluster, ms. */
 const TIMEOUT_MS = 2_000;

@@ -1,4 +1,5 @@
 import { whyNoNewCopies } from '../../../../placement/model/broker/eligibility.ts';
+import { hasWorkerLabel, workerLabel, worksOn } from '../../../../placement/model/broker/workers.ts';
 import { resourceKey, splitShard } from '../../../../placement/model/fields/names.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
@@ -15,6 +16,7 @@ import { addVerb, type TargetOptions } from './verb.ts';
 interface CreateOptions extends TargetOptions, WaitOptions {
   readonly shards: number;
   readonly ephemeral?: true;
+  readonly workers?: true;
   readonly protect?: true;
   readonly label?: Record<string, string>;
   readonly dryRun?: true;
@@ -25,33 +27,46 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     .description(`create a ${noun.name()}`)
     .requiredOption('--shards <n>', 'number of shards', parseCount);
   withSettings(create)
-    .option('--ephemeral', 'its shards have no log to copy')
+    .option(
+      '--ephemeral',
+      'choose this if brokers keep no records of it: any broker takes over a lost shard, which else waits for a copy in sync',
+    )
+    .option('--workers', 'ephemeral, and only for the workers that name it in joinCluster')
     .option('--protect', 'refuse to delete it')
     .addOption(dryRunOption());
   withWait(create, 'every shard has a serving leader');
   clusterCommand(create, environment, async (session, options: CreateOptions, [name = '']) => {
     const { client } = session;
-    const { shards, label: labels, ephemeral, protect } = options;
+    const { shards, label: labels, ephemeral, workers, protect } = options;
+    const named = resourceArgument(name, options.kind);
+    const key = resourceKey(named);
+    const settings = settingsOf(create);
+    const brokers = { ...settings.constraints?.brokers, ...workerLabel(key, shards) };
     const resource = {
-      ...resourceArgument(name, options.kind),
-      ...settingsOf(create),
+      ...named,
+      ...settings,
+      ...(workers && { constraints: { ...settings.constraints, brokers } }),
       shards,
       labels,
-      durable: ephemeral !== true,
+      durable: !ephemeral && !workers,
       ...(protect && { protected: true }),
     };
     const callDryRun = (how: { dryRun: true }) => client.call('resource.create', { ...resource, ...how });
     if (options.dryRun) return showPreview(session, callDryRun);
-    if (resource.constraints || resource.leaderZones)
+    if (settings.constraints || resource.leaderZones)
       await previewRules(session, await callDryRun({ dryRun: true }), callDryRun);
-    const { items } = await client.call('broker.list');
+    const all = await client.call('broker.list');
+    const items = all.items.filter(({ labels }) =>
+      workers ? worksOn(labels, key) : !hasWorkerLabel(labels),
+    );
     const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
     const closed = items.filter((row) => row.lifecycle === 'live' && whyNoNewCopies(row) !== null);
     const answer = await client.call('resource.create', resource);
-    const key = resourceKey(resource);
     session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
     const { replicationFactor = 1 } = resource;
-    if (live < replicationFactor) {
+    if (workers) {
+      if (live === 0) environment.note('its shards are placed once a worker names it\n');
+    } else if (live < replicationFactor) {
       const lack = `each shard wants ${counted(replicationFactor, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
       environment.note(`warning: ${lack}; it is unhealthy until more brokers run\n`);
     } else if (live - closed.length < replicationFactor) {

@@ -11,7 +11,7 @@ import {
   withAbsolutePaths,
   writeProfiles,
   type Profile,
-} from '../../framework/profiles.ts';
+} from '../../../client/profiles.ts';
 
 const COLUMNS: readonly Column<Profile & { name: string; current: boolean }>[] = [
   { name: 'PROFILE', cell: ({ name }) => name },
@@ -46,7 +46,7 @@ export function defineProfile(noun: CliCommand, environment: CliEnvironment): vo
       async (name: string, { output: _output, ...given }: Profile & { output: string }, set: CliCommand) => {
         const problem = idProblem('profile', name);
         if (problem !== null) throw new EvenkeelError('invalid_argument', problem);
-        await connectionFrom(given, environment);
+        connectionFrom(given, environment);
         const { current, profiles } = readProfiles(env);
         writeProfiles(env, { current, profiles: new Map(profiles).set(name, withAbsolutePaths(given, '.')) });
         done(set, name, `saved profile ${name}`);

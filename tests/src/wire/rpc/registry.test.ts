@@ -133,6 +133,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'shard.list': { resource: 'orders', leader: 'b1', limit: 1 },
   'shard.show': { shard: 'stream:orders/0' },
   'shard.explain': { shard: 'orders/0' },
+  resolve: { name: 'orders', key: 'customer-42' },
   'shard.adopt': { shard: 'cache:kv/0', from: 'b1' },
   'shard.abandon': { shard: 'cache:kv/0', expectedGeneration: 4 },
   'move.list': {},

@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { quote } from '../../command/names.ts';
-import { EvenkeelError } from '../../errors.ts';
-import { parseDocument } from '../../platform/encoding/document.ts';
-import { readPrivateFile, writePrivateFile } from '../../platform/disk/private-file.ts';
-import type { CliEnvironment } from './environment.ts';
-import { didYouMean, similar } from '../../platform/text/similar.ts';
+import { quote } from '../platform/text/printable.ts';
+import { EvenkeelError } from '../errors.ts';
+import { parseDocument } from '../platform/encoding/document.ts';
+import { readPrivateFile, writePrivateFile } from '../platform/disk/private-file.ts';
+import { didYouMean, similar } from '../platform/text/similar.ts';
 
 const PATH_SETTINGS = ['ca', 'cert', 'key', 'tokenFile'] as const;
 const SETTINGS: readonly string[] = ['endpoints', ...PATH_SETTINGS];
@@ -19,7 +18,7 @@ export interface Profiles {
   readonly profiles: ReadonlyMap<string, Profile>;
 }
 
-type Env = CliEnvironment['env'];
+export type Env = Readonly<Record<string, string | undefined>>;
 
 function homeOf({ HOME, USERPROFILE }: Env): string | undefined {
   return HOME || USERPROFILE;

@@ -1,0 +1,31 @@
+import { parseCount, resourceArgument } from '../../framework/arguments.ts';
+import { clusterCommand } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { pairsText, table, type Column } from '../../framework/output/output.ts';
+import type { AdminResult } from '../../../client/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
+
+const COLUMNS: readonly Column<AdminResult<'resolve'>>[] = [
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  { name: 'LEADER', cell: ({ leader }) => leader },
+  { name: 'EPOCH', cell: ({ epoch }) => epoch },
+  { name: 'ADDRESSES', cell: ({ addresses }) => pairsText(addresses) },
+];
+
+export function defineResolve(noun: CliCommand, environment: CliEnvironment): void {
+  clusterCommand(
+    noun
+      .argument('<resource>', 'such as orders or cache:kv')
+      .argument('[key]', 'any text')
+      .option('--shard <n>', 'the number of a shard, in place of a key', parseCount)
+      .example('resolve orders customer-42', 'resolve cache:kv --shard 0'),
+    environment,
+    async ({ client, show }, { shard }: { shard?: number }, [resource = '', key]) => {
+      if ((key === undefined) === (shard === undefined))
+        throw new EvenkeelError('usage', 'give either a key or --shard');
+      const answer = await client.call('resolve', { ...resourceArgument(resource, undefined), key, shard });
+      show({ data: answer, text: (wide) => table(COLUMNS, [answer], wide) });
+    },
+  );
+}

@@ -1,0 +1,111 @@
+import { isServing } from '../../../placement/model/broker/broker.ts';
+import { splitShard } from '../../../placement/model/fields/names.ts';
+import {
+  SERVICE_ADDRESS,
+  type WatchedAssignment,
+  type WatchedBroker,
+  type WatchedChange,
+} from '../../protocol/index.ts';
+import { shardOf } from '../keys.ts';
+
+/** Where the shard of a key is served. */
+export interface Target {
+  /** The number of the shard, from 0. */
+  readonly shard: number;
+  readonly epoch: number;
+  /** The id of the worker or broker that leads the shard. */
+  readonly leader: string;
+  /** The `address` of a worker. For a broker its address `data`, or else its first. Empty if it has none. */
+  readonly address: string;
+  /** All its addresses, by name. */
+  readonly addresses: Readonly<Record<string, string>>;
+}
+
+/** One object for each broker, to which all its shards point. */
+interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'> {
+  readonly serves: boolean;
+}
+
+/** Two arrays by the number of the shard, in place of an object for each. */
+interface Table {
+  shards: number;
+  /** `null` while nobody serves the shard. */
+  readonly leaders: ({ current: Leader | null } | null)[];
+  readonly epochs: number[];
+}
+
+/** The leaders of some resources, with no more than a router needs. */
+export class Routes {
+  readonly #tables = new Map<string, Table>();
+  readonly #brokers = new Map<string, { current: Leader | null }>();
+
+  has(resource: string): boolean {
+    return (this.#tables.get(resource)?.shards ?? 0) > 0;
+  }
+
+  find(resource: string, key: string): Target | null {
+    const table = this.#tables.get(resource);
+    const shard = shardOf(key, Math.max(1, table?.shards ?? 1));
+    const broker = table?.leaders[shard]?.current;
+    if (table === undefined || table.shards === 0 || broker?.serves !== true) return null;
+    const { leader, address, addresses } = broker;
+    return { shard, epoch: table.epochs[shard] ?? 0, leader, address, addresses };
+  }
+
+  apply(change: WatchedChange): void {
+    switch (change.kind) {
+      case 'assignment':
+        return this.#assign(change.assignment);
+      case 'broker':
+        this.#broker(change.broker.id).current = leaderOf(change.broker);
+        return;
+      case 'brokerRemoved':
+        this.#brokers.delete(change.id);
+        return;
+      case 'resource':
+        this.#table(change.resource.key).shards = change.resource.shards;
+        return;
+      case 'resourceRemoved':
+        this.#tables.delete(change.key);
+        return;
+      case 'removed':
+      // A row goes only with its resource.
+    }
+  }
+
+  /** Takes the resources of an earlier view over that `isKept` selects. */
+  inherit(earlier: Routes, isKept: (resource: string) => boolean): void {
+    for (const [resource, table] of earlier.#tables) if (isKept(resource)) this.#tables.set(resource, table);
+  }
+
+  #assign({ shard, name = shard, leader, inSync, state, epoch, resourceRevision }: WatchedAssignment): void {
+    if (resourceRevision === null) return;
+    const { resource, number } = splitShard(name);
+    const { leaders, epochs } = this.#table(resource);
+    // Arrays with holes would be slower and larger.
+    while (leaders.length <= number) {
+      leaders.push(null);
+      epochs.push(0);
+    }
+    leaders[number] = state === 'active' && inSync.includes(leader) ? this.#broker(leader) : null;
+    epochs[number] = epoch;
+  }
+
+  #table(resource: string): Table {
+    const table = this.#tables.get(resource) ?? { shards: 0, leaders: [], epochs: [] };
+    this.#tables.set(resource, table);
+    return table;
+  }
+
+  #broker(id: string): { current: Leader | null } {
+    const broker = this.#brokers.get(id) ?? { current: null };
+    this.#brokers.set(id, broker);
+    return broker;
+  }
+}
+
+function leaderOf(broker: WatchedBroker): Leader {
+  const { id, addresses } = broker;
+  const address = addresses[SERVICE_ADDRESS] ?? addresses['data'] ?? Object.values(addresses)[0] ?? '';
+  return { leader: id, address, addresses, serves: isServing(broker) };
+}

@@ -1,0 +1,171 @@
+import { EvenkeelError, noResource } from '../../errors.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { RouteWatch } from './route-watch.ts';
+import type { Target } from './routes.ts';
+
+/** Longer than a failover, at the default timings. */
+const DEFAULT_SEND_MS = 15_000;
+/** The pauses before the same target is tried again. A change of the route ends a pause. */
+const BACKOFF = { firstMs: 5, maxMs: 250 };
+/** After this long without success, the view may be out of date. */
+const SUSPECT_MS = 1_000;
+/** Misdirected Request. */
+const NOT_THE_OWNER = 421;
+/** Errors of a connection that never opened, so that the request was not sent. */
+const NOT_SENT = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'UND_ERR_CONNECT_TIMEOUT'];
+/** Errors of a connection that broke. The request may have taken effect. */
+const BROKEN = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'UND_ERR_SOCKET', 'unreachable', 'outcome_unknown'];
+
+/** How `send` tries. */
+export interface SendOptions {
+  /** How long all attempts together may take, ms; 15,000 by default. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * The request may take effect twice. It is then also repeated if its connection breaks, or if the shard gets another
+   * leader while it waits for an answer.
+   */
+  readonly idempotent?: boolean | undefined;
+  /** Ends the call, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Makes one request to a target. The signal aborts if the router gives the attempt up. */
+export type Attempt<T> = (target: Target, signal: AbortSignal) => T | Promise<T>;
+
+export interface SendHost {
+  readonly clock: Clock;
+  readonly watch: RouteWatch;
+  /** Each is called when the routes have changed, and when the router closes. */
+  readonly listeners: Set<() => void>;
+  readonly isClosed: () => boolean;
+}
+
+/** One call of `send`. */
+export class Sending {
+  readonly #host: SendHost;
+  readonly #resource: string;
+  readonly #key: string;
+  readonly #options: SendOptions;
+  /** Looks whether the present wait is over. */
+  #look = (): void => {};
+  #isLate = false;
+
+  constructor(host: SendHost, resource: string, key: string, options: SendOptions) {
+    this.#host = host;
+    this.#resource = resource;
+    this.#key = key;
+    this.#options = options;
+  }
+
+  async run<T>(attempt: Attempt<T>): Promise<T> {
+    const { clock, listeners } = this.#host;
+    const { timeoutMs = DEFAULT_SEND_MS, signal } = this.#options;
+    const look = (): void => this.#look();
+    const deadline = clock.setTimeout(() => {
+      this.#isLate = true;
+      look();
+    }, timeoutMs);
+    listeners.add(look);
+    signal?.addEventListener('abort', look);
+    try {
+      return await this.#retry(attempt);
+    } finally {
+      clock.clearTimeout(deadline);
+      listeners.delete(look);
+      signal?.removeEventListener('abort', look);
+    }
+  }
+
+  async #retry<T>(attempt: Attempt<T>): Promise<T> {
+    const { clock, watch, isClosed } = this.#host;
+    const backoff = new Backoff(BACKOFF);
+    const beganAtMs = clock.now();
+    let failure: Failure = { why: 'nobody serves its shard', isUncertain: false };
+    for (;;) {
+      this.#options.signal?.throwIfAborted();
+      if (this.#isLate) throw this.#late(failure);
+      if (isClosed()) throw new EvenkeelError('refused', 'the router is closed');
+      if (watch.covers(this.#resource) && !watch.routes.has(this.#resource)) throw noResource(this.#resource);
+      const target = this.#target();
+      if (target !== null) {
+        const outcome = await this.#try(attempt, target);
+        if ('value' in outcome) return outcome.value;
+        failure = { ...outcome, isUncertain: failure.isUncertain || outcome.isUncertain };
+      }
+      if (clock.now() - beganAtMs >= SUSPECT_MS) watch.suspect();
+      await this.#pause(backoff.next(), target);
+    }
+  }
+
+  /** Rejects with the attempt's error, unless another attempt is safe. */
+  async #try<T>(attempt: Attempt<T>, target: Target): Promise<{ value: T } | Failure> {
+    const { idempotent = false } = this.#options;
+    const controller = new AbortController();
+    const hasMoved = (): boolean => (this.#target()?.leader ?? target.leader) !== target.leader;
+    const answer = (async () => ({ value: await attempt(target, controller.signal) }))();
+    try {
+      const outcome = await Promise.race([answer, this.#until(() => idempotent && hasMoved())]);
+      if (outcome === undefined) {
+        controller.abort();
+        return { why: `${target.leader} has not answered`, isUncertain: true };
+      }
+      if (!(outcome.value instanceof Response) || outcome.value.status !== NOT_THE_OWNER) return outcome;
+      // An unread body would keep its connection.
+      outcome.value.body?.cancel().catch(() => {});
+      return { why: `${target.leader} does not serve its shard`, isUncertain: false };
+    } catch (cause) {
+      const isRefused = hasCode(cause, ['unavailable', ...NOT_SENT]);
+      if (!isRefused && !(idempotent && hasCode(cause, BROKEN))) throw cause;
+      return { why: `${target.leader}: ${String(cause)}`, isUncertain: !isRefused, cause };
+    }
+  }
+
+  /** Waits for that long, or until the route is no longer the one that was tried. */
+  async #pause(ms: number, tried: Target | null): Promise<void> {
+    const { clock, isClosed } = this.#host;
+    let isOver = false;
+    const timer = clock.setTimeout(() => {
+      isOver = true;
+      this.#look();
+    }, ms);
+    await this.#until(() => isOver || isClosed() || this.#target()?.epoch !== tried?.epoch);
+    clock.clearTimeout(timer);
+  }
+
+  /** Resolves once the condition holds, the time is up, or the caller aborts. */
+  #until(holds: () => boolean): Promise<undefined> {
+    return new Promise((resolve) => {
+      this.#look = () => {
+        if (this.#isLate || this.#options.signal?.aborted === true || holds()) resolve(undefined);
+      };
+      this.#look();
+    });
+  }
+
+  #target(): Target | null {
+    return this.#host.watch.routes.find(this.#resource, this.#key);
+  }
+
+  #late({ why, isUncertain, cause }: Failure): EvenkeelError {
+    const { timeoutMs = DEFAULT_SEND_MS } = this.#options;
+    const message = `the request for a key of ${this.#resource} did not succeed within ${timeoutMs} ms: ${why}`;
+    const error = new EvenkeelError('deadline_exceeded', message, isUncertain ? { outcome: 'unknown' } : {});
+    if (cause !== undefined) error.cause = cause;
+    return error;
+  }
+}
+
+interface Failure {
+  readonly why: string;
+  /** The request may have taken effect. */
+  readonly isUncertain: boolean;
+  readonly cause?: unknown;
+}
+
+/** Looks at the error and at its cause, where `fetch` puts the error of the socket. */
+function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return [error, error instanceof Error && error.cause].some(
+    (each) => each instanceof Object && 'code' in each && codes.includes(String(each.code)),
+  );
+}

@@ -1,0 +1,99 @@
+import { resourceSettings } from '../../../placement/model/resource/resource.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { Random } from '../../platform/random.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from '../connection-options.ts';
+import { resourceOf } from '../keys.ts';
+import {
+  checkOptions,
+  DURATION,
+  FUNCTION,
+  OBJECT,
+  required,
+  TEXT,
+  wholeNumber,
+  type Rules,
+} from '../option-checks.ts';
+
+/** A shard that a worker owns. */
+export interface OwnedShard<Name extends string = string> {
+  /** The resource, as `resources` names it. */
+  readonly resource: Name;
+  /** The number of the shard, from 0. */
+  readonly shard: number;
+  /** The fencing number: every later owner has a higher one. Send it with writes, so that a store can refuse late ones. */
+  readonly epoch: number;
+  /** Aborts when the shard is handed over, and before the worker's lease ends. */
+  readonly signal: AbortSignal;
+}
+
+/** What `joinCluster` takes. */
+export interface WorkerOptions<Name extends string = string> extends ConnectionOptions {
+  /** Names this worker among the brokers of the cluster. No two running processes may share it. */
+  readonly id: string;
+  /** Where routers reach this worker, in any form, such as `http://10.0.0.7:8080`. */
+  readonly address?: string | undefined;
+  /** The resources to work on, by name: `jobs`, or `cache:sessions`. Missing ones are created. */
+  readonly resources: Readonly<Record<Name, { readonly shards: number }>>;
+  /**
+   * Called for each shard that the worker gets. It may work until the signal aborts, and a hand-over waits for it. If it
+   * returns earlier, the worker still owns the shard. If it throws, it is called again after a pause, and after three
+   * failures the shard goes to another worker.
+   */
+  readonly onShard?: ((shard: OwnedShard<NoInfer<Name>>) => unknown) | undefined;
+  /** Gets failed handlers, refusals and lost leases. By default they are written to standard error. */
+  readonly onError?: ((error: EvenkeelError) => void) | undefined;
+  /** How long a hand-over waits for a handler, ms; 5,000 by default. Keep it below `fenceTimeoutMs` of the policy. */
+  readonly handOverMs?: number | undefined;
+  /** How long joining may take, ms; 10,000 by default. */
+  readonly timeoutMs?: number | undefined;
+  /** The worker's rack or zone. */
+  readonly zone?: string | undefined;
+  /** Its share of the shards, relative to the other workers: 1 to 1,000; 1 by default. */
+  readonly weight?: number | undefined;
+  /** What further constraints of its resources select it by. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** With it, the worker joins no cluster of another id. */
+  readonly clusterId?: string | undefined;
+  /** Replaces the system's randomness. */
+  readonly random?: Random | undefined;
+}
+
+const RULES: Rules<WorkerOptions> = {
+  id: required(TEXT),
+  address: TEXT,
+  resources: required({ ...OBJECT, expected: 'an object such as { jobs: { shards: 64 } }' }),
+  onShard: FUNCTION,
+  onError: FUNCTION,
+  handOverMs: wholeNumber(0, 60_000),
+  timeoutMs: DURATION,
+  zone: TEXT,
+  weight: wholeNumber(1, 1_000),
+  labels: OBJECT,
+  clusterId: TEXT,
+  random: OBJECT,
+  ...CONNECTION_RULES,
+};
+
+/** One entry of `resources`. */
+export interface WorkerResource<Name extends string = string> extends ReturnType<typeof resourceOf> {
+  /** As the options spell it. */
+  readonly given: Name;
+  readonly shards: number;
+}
+
+/** Checks the options, and returns their resources. Throws `invalid_argument`. */
+export function checkedResources<Name extends string>(options: WorkerOptions<Name>): WorkerResource<Name>[] {
+  checkOptions('joinCluster', options, RULES);
+  const { min, max } = resourceSettings.shards;
+  const resources = (Object.keys(options.resources) as Name[]).map((given) => {
+    const settings = options.resources[given];
+    checkOptions(`joinCluster: resources.${given}`, settings, { shards: required(wholeNumber(min, max)) });
+    return { ...resourceOf(given), given, shards: settings.shards };
+  });
+  if (resources.length === 0)
+    throw new EvenkeelError('invalid_argument', 'joinCluster: resources is empty: name at least one');
+  const twice = resources.find(({ key }, at) => resources.findIndex((other) => other.key === key) < at);
+  if (twice !== undefined)
+    throw new EvenkeelError('invalid_argument', `joinCluster: resources names ${twice.key} twice`);
+  return resources;
+}

@@ -1,0 +1,27 @@
+import { hasWorkerLabel, namedResources, workerLabel } from '../../placement/model/broker/workers.ts';
+import { resourceKey, type Resource } from '../../placement/model/index.ts';
+
+type Constrained = Pick<Resource, 'constraints'>;
+
+export function isForWorkers({ constraints }: Constrained): boolean {
+  return hasWorkerLabel(constraints?.brokers);
+}
+
+/**
+ * Returns why a resource for workers cannot be so, or null. Workers map keys by the number of shards that they name, so
+ * while that number changed, two of them could own one key.
+ */
+export function workerResourceProblem(before: Resource | null, after: Resource): string | null {
+  const was = before !== null && isForWorkers(before);
+  if (!was && !isForWorkers(after)) return null;
+  const key = resourceKey(after);
+  if (before !== null && !was) return `${key} was not created for workers: create another with --workers`;
+  if (before !== null && before.shards !== after.shards)
+    return `${key} is for workers, so its ${before.shards} shards cannot change: create another resource`;
+  if (after.durable || after.replicationFactor > 1)
+    return `${key} is for workers, which keep no copies: it needs durable: false and replicationFactor: 1`;
+  const [named, other] = namedResources(after.constraints?.brokers);
+  if (named?.resource === key && named.shards === String(after.shards) && other === undefined) return null;
+  const label = Object.entries(workerLabel(key, after.shards)).flat().join('=');
+  return `${key} is for workers, so its constraints must require ${label}, and no other label of workers`;
+}

@@ -1,0 +1,26 @@
+import { successorsOf } from '../../../placement/model/broker/shutdown.ts';
+import { splitShard } from '../../../placement/model/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { AssignmentRow, StateView } from '../../state/index.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import { startMove } from '../operator-service.ts';
+
+/**
+ * Moves an ephemeral shard away from a worker that cannot serve it. If no move can start now, nothing happens, and the
+ * worker asks again.
+ */
+export async function release(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRow): Promise<void> {
+  const { shard, leader, generation } = row;
+  if (state.resources.get(splitShard(shard).resource)?.durable !== false) return;
+  const others = successorsOf(row, state.brokers).sort();
+  // A shard that fails on several workers should not swing between two of them.
+  const to = others.find((id) => id > leader) ?? others[0];
+  if (to === undefined) return;
+  const move = { shard, role: 'leader', from: leader, to, dryRun: false } as const;
+  try {
+    const asked = { expectedGeneration: generation, request: null, by: leader };
+    await startMove(leaderTerm, state, { ...move, ...asked });
+  } catch (error) {
+    if (!(error instanceof EvenkeelError) || error.retriable) throw error;
+  }
+}

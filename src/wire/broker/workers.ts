@@ -1,0 +1,38 @@
+import { hasWorkerLabel, namedResources, WORKERS_SINCE } from '../../../placement/model/broker/workers.ts';
+import type { BrokerRegistration } from '../../../placement/model/index.ts';
+import { parseResource, quote, versionRefusal } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { ControlNode } from '../../node/index.ts';
+
+/** How long the linearizable read may take, ms. */
+const WAIT_MS = 5_000;
+
+/**
+ * Refuses a worker that would never get a shard of a resource that it names. Other brokers pass.
+ *
+ * @throws EvenkeelError `conflict`, or `not_found` with the missing keys in `data.resources`
+ */
+export async function checkWorker(node: ControlNode, { labels }: BrokerRegistration): Promise<void> {
+  if (!hasWorkerLabel(labels)) return;
+  await node.readBarrier(WAIT_MS);
+  const { clusterVersion, resources } = node.state;
+  const tooEarly = versionRefusal({ version: WORKERS_SINCE, what: 'a worker' }, clusterVersion);
+  if (tooEarly !== null) throw tooEarly;
+  const missing: string[] = [];
+  for (const { resource: key, shards } of namedResources(labels)) {
+    if (parseResource(key) === null || !key.includes(':')) {
+      const rule = 'a name has 1 to 3 segments joined by /, of letters, digits, ., _ and -';
+      throw new EvenkeelError('invalid_argument', `${quote(key)} is not a valid resource: ${rule}`);
+    }
+    const row = resources.get(key);
+    if (row === undefined) missing.push(key);
+    else if (!hasWorkerLabel(row.constraints?.brokers))
+      throw new EvenkeelError('conflict', `${key} exists, but not for workers: choose another name`);
+    else if (String(row.shards) !== shards) {
+      const advice = 'the number cannot change, so name that number or another resource';
+      throw new EvenkeelError('conflict', `${key} has ${row.shards} shards, not ${shards}: ${advice}`);
+    }
+  }
+  if (missing.length > 0)
+    throw new EvenkeelError('not_found', `no resource named ${missing.join(', ')}`, { resources: missing });
+}
