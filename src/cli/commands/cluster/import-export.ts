@@ -1,4 +1,3 @@
-import type { AdminClient } from '../../../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { StagedImportItem } from '../../../wire/index.ts';
@@ -27,10 +26,8 @@ export function defineExport(command: CliCommand, environment: CliEnvironment): 
   clusterCommand(
     command,
     environment,
-    async ({ client, format }, { out = '-', local = false }: ExportOptions) => {
-      const { cluster } = await client
-        .call('export', local ? { consistency: 'local' } : {})
-        .catch(suggestLocal(local));
+    async ({ client, bulkClient, format }, { out = '-', local = false }: ExportOptions) => {
+      const cluster = await exportCluster({ client, bulkClient }, { local }).catch(suggestLocal(local));
       const pieces = piecesOf(cluster, format === 'yaml');
       if (out === '-') for (const piece of pieces) environment.out(piece);
       else await writeWholeFile(out, pieces);
@@ -108,7 +105,7 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
 }
 
 async function importFile(
-  { client, environment, confirm, confirmOrWarn, done }: Session,
+  { client, bulkClient, environment, confirm, confirmOrWarn, done }: Session,
   file: string,
   options: ImportOptions,
 ): Promise<void> {
@@ -119,7 +116,7 @@ async function importFile(
     : 'replace the policy and the resources';
   const ask = discardRecords ? confirm : confirmOrWarn;
   if (overwrite) await ask(`${what} with those of ${sourceOf(file)}`);
-  const answer = await importCluster(client, cluster, { overwrite, discardRecords });
+  const answer = await importCluster({ client, bulkClient }, cluster, { overwrite, discardRecords });
   const { brokers, resources, assignments } = cluster;
   const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;
   done(`imported ${counts}`, answer);
@@ -160,14 +157,22 @@ export async function readClusterFile(
   return files.readClusterFile(value, sourceOf(path), options);
 }
 
-export async function exportCluster(client: AdminClient): Promise<ClusterFile> {
-  const { cluster } = await client.call('export');
+type Clients = Pick<Session, 'client' | 'bulkClient'>;
+
+export async function exportCluster(
+  { client, bulkClient }: Clients,
+  { local = false } = {},
+): Promise<ClusterFile> {
+  const params = local ? ({ consistency: 'local' } as const) : {};
+  // A small read comes first, so that a missing quorum is reported within the usual time.
+  if (!local) await client.call('placement.policy.get');
+  const { cluster } = await bulkClient.call('export', params);
   return cluster;
 }
 
 /** Stages the file in parts. The commit then makes all of them visible at once. */
 export async function importCluster(
-  client: AdminClient,
+  { client, bulkClient }: Clients,
   cluster: ClusterFile & { readonly recovers?: number },
   how: { readonly overwrite: boolean; readonly discardRecords?: boolean },
 ): Promise<Readonly<Record<string, unknown>>> {
@@ -176,9 +181,9 @@ export async function importCluster(
   const { policy, stops, recovers, timeMs = null } = cluster;
   try {
     for (const [part, rows] of parts.entries()) {
-      await client.call('import.part', { importId, part, ...rows });
+      await bulkClient.call('import.part', { importId, part, ...rows });
     }
-    return await client.call('import.commit', {
+    return await bulkClient.call('import.commit', {
       importId,
       parts: parts.length,
       timeMs,

@@ -1,5 +1,6 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
+import { RpcLink } from '../../../../../src/client/admin-link.ts';
 import { parseClusterFile } from '../../../../../src/cluster-file/index.ts';
 import { AdminNode } from '../../../../support/fakes/admin-node.ts';
 import { runCli } from '../../../../support/worlds/cli.ts';
@@ -66,6 +67,21 @@ describe('import and export', () => {
     expect(JSON.parse(out)).toMatchObject(large);
     const rows = out.split('\n').filter((line) => line.startsWith('    {"shard":'));
     expect(rows).toHaveLength(10_000);
+  });
+
+  it.each([
+    [[], 60_000],
+    [['--timeout', '20s'], 20_000],
+  ])('with the flags %j, an export and the commit of an import may take %i ms', async (flags, limitMs) => {
+    const request = vi.spyOn(RpcLink.prototype, 'request');
+    onTestFinished(() => request.mockRestore());
+    await cli(['import', '-f', '-', ...flags], { '-': JSON.stringify(small) });
+    await cli(['export', ...flags]);
+    const limits = new Map(request.mock.calls.map(([method, , timeoutMs]) => [method, timeoutMs]));
+    for (const method of ['import.commit', 'export']) {
+      expect(limits.get(method)).toBeGreaterThan(limitMs - 9_000);
+      expect(limits.get(method)).toBeLessThan(limitMs + 1_000);
+    }
   });
 
   it('an unfinished import is listed and can be aborted', async () => {
