@@ -182,24 +182,31 @@ function* putAssignments(
   // The records of a recovered cluster carry its epochs, so those count as used.
   const generations = rebase(Math.max(state.maxGeneration, isRecovery ? highest(given) : 0), given);
   // Aims belong to a layout of the old cluster, and past failures to brokers that have not registered here yet.
-  for (const { aim: _aim, failures: _failures, ...row } of rows.assignments) {
+  for (const row of rows.assignments) {
     yield;
-    if (kept.has(splitShard(row.shard).resource)) continue;
-    const { move } = row;
-    state.putAssignment({
-      ...row,
+    const { shard, move, home } = row;
+    if (kept.size > 0 && kept.has(splitShard(shard).resource)) continue;
+    // The fields are named, because V8 is several times slower at spreading a row and adding to it.
+    const imported = {
+      shard,
+      leader: row.leader,
+      replicas: row.replicas,
+      inSync: row.inSync,
+      generation: generations(row.generation),
+      epoch: generations(row.epoch),
+      state: row.state,
+      failedMoves: row.failedMoves,
       move: move && {
         ...move,
         startedAtMs: times.at(move.startedAtMs),
         progressAtMs: times.at(move.progressAtMs),
       },
-      generation: generations(row.generation),
-      epoch: generations(row.epoch),
       drained: false,
       stagedIncarnation: move && (state.brokers.get(move.to)?.incarnation ?? null),
       served: 'leader',
       decision: null,
-    });
+    } as const;
+    state.putAssignment(home === undefined ? imported : { ...imported, home });
   }
 }
 

@@ -71,13 +71,14 @@ function writeRow(state: ClusterState, row: PlacementRow): RowResult {
   state.noteEvent(stepEvent(current, next, row.step, byHand, state.brokers.get(next.leader)));
   // A layout that is being made counts on its own promotions.
   if (row.rule === WITHOUT_LAYOUT) state.noteEvent({ event: 'leader_needed', shard });
-  state.putAssignment({
-    ...next,
+  const stored = {
     drained: current !== undefined && current.drained && keepsDrained(current, next),
     stagedIncarnation: stagedIncarnation(state, current, next),
     served: servedAfter(current, next),
     decision: decisionOf(state, current, row),
-  });
+  };
+  // V8 is several times slower at spreading a row and adding to it.
+  state.putAssignment(Object.assign({}, next, stored));
   return { shard, result: 'accepted', detail: '' };
 }
 

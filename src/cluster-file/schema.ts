@@ -68,13 +68,18 @@ const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(nul
 
 export const assignmentSchema = z
   .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })
-  .transform(({ move, moved: _moved, aim, home, failures, ...row }): Assignment => {
+  .transform((row): Assignment => {
+    const { move, aim, home, failures } = row;
     const inSync = row.inSync ?? row.replicas;
     return {
-      ...row,
+      shard: row.shard,
+      leader: row.leader,
+      replicas: row.replicas,
       inSync,
+      generation: row.generation,
       epoch: row.epoch ?? row.generation,
       state: row.state ?? (move?.step === 'fenced' ? 'draining' : 'active'),
+      failedMoves: row.failedMoves,
       move:
         move === null
           ? null

@@ -10,28 +10,28 @@ import { textProblem } from './names.ts';
  */
 export function fieldLimitProblem(what: string, table: FieldTable, row: object): Problem | null {
   const values = row as Readonly<Record<string, unknown>>;
-  for (const [key, field] of Object.entries<Field>(table)) {
-    const problem = valueProblem(`${what} ${key}`, field, values[key]);
+  for (const key in table) {
+    const problem = valueProblem(what, key, table[key] as Field, values[key]);
     if (problem !== null) return problem;
   }
   return null;
 }
 
-function valueProblem(what: string, shape: Shape, value: unknown): Problem | null {
+function valueProblem(what: string, key: string, shape: Shape, value: unknown): Problem | null {
   if (value === undefined || value === null) return null;
   if (shape.type === 'integer') {
     const { min, max } = shape;
     const number = Number(value);
-    return number < min || number > max ? over(`${what} ${number} must be ${min} to ${max}`) : null;
+    return number < min || number > max ? over(`${what} ${key} ${number} must be ${min} to ${max}`) : null;
   }
   if (shape.type === 'counter') {
     const number = Number(value);
-    return number > MAX_COUNTER ? over(`${what} ${number}, at most ${MAX_COUNTER} is allowed`) : null;
+    return number > MAX_COUNTER ? over(`${what} ${key} ${number}, at most ${MAX_COUNTER} is allowed`) : null;
   }
-  if (shape.type === 'record') return fieldLimitProblem(what, shape.of, value);
+  if (shape.type === 'record') return fieldLimitProblem(`${what} ${key}`, shape.of, value);
   if (shape.type !== 'list' || !Array.isArray(value) || shape.of.type === 'id') return null;
   for (const item of value) {
-    const problem = valueProblem(what, shape.of, item);
+    const problem = valueProblem(what, key, shape.of, item);
     if (problem !== null) return problem;
   }
   return null;

@@ -17,7 +17,11 @@ export function rowOf(step: Step, state: StateView): PlacementRow | null {
   const resource = state.resources.get(splitShard(step.shard).resource);
   if (resource === undefined) return null;
   const { why, ...decided } = step;
-  return { ...decided, resourceRevision: resource.createdRevision, rule: why.rule, detail: why.detail };
+  return Object.assign(decided, {
+    resourceRevision: resource.createdRevision,
+    rule: why.rule,
+    detail: why.detail,
+  });
 }
 
 /**

@@ -14,8 +14,9 @@ function converting<S extends z.ZodObject>(
 }
 
 /** An assignment of `import.part`. Its `moved` is ignored. */
-export const importedAssignmentSchema = converting(assignmentRowSchema, (given) => {
-  const { moved: _moved, ...row }: typeof given & { moved?: unknown } = given;
+export const importedAssignmentSchema = converting(assignmentRowSchema, (given: object) => {
+  if (!('moved' in given)) return given;
+  const { moved: _moved, ...row } = given;
   return row;
 });
 
