@@ -133,7 +133,9 @@ describe('a running quorum with invalid input', () => {
     ['--initial-cluster-state', 'maybe', /--initial-cluster-state/],
     ['--data-dir', '', /--data-dir .*must name a directory/],
   ])('refuses serve %s %s as a usage error', async (flag, value, says) => {
-    const node = new Process([...cluster.serveArguments(0), flag, value]);
+    const args = cluster.serveArguments(0);
+    const at = args.indexOf(flag);
+    const node = new Process(at < 0 ? [...args, flag, value] : args.with(at + 1, value));
     expect((await node.exited).code, node.stderr).toBe(2);
     expect(node.stderr).toMatch(says);
   });

@@ -119,13 +119,14 @@ describe('an invalid call of a method', () => {
       ]);
       // Clients send no body with a GET.
       if (verb === 'GET') return;
-      for (const body of ['{', '[1]', '7', 'null', DEEP, '{"colour": "red"}', `{"deadlineMs": "soon"}`]) {
+      for (const body of ['{', '[1]', '7', 'null', '{"colour": "red"}', `{"deadlineMs": "soon"}`]) {
         const [status, code, message] = await ask(verb, path, body);
         expect([status, code], `${body.slice(0, 50)}: ${message}`).toEqual([400, 'invalid_argument']);
         expect(message.length).toBeLessThan(1_000);
       }
-      const [status, code] = await ask(verb, path, JSON.stringify({ colour: TOO_LONG }));
-      expect([status, code]).toEqual([413, 'limit_exceeded']);
+      for (const body of [DEEP, JSON.stringify({ colour: TOO_LONG })]) {
+        expect((await ask(verb, path, body)).slice(0, 2)).toEqual([413, 'limit_exceeded']);
+      }
     },
   );
 
