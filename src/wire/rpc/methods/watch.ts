@@ -196,7 +196,8 @@ class Watch implements OpenWatch {
     const part = changes.slice(from, next).map(changeFields);
     if (this.#wantsHistory && next >= changes.length)
       part.push(...history.map((row) => ({ kind: 'history', history: worded(row) })));
-    if (part.length > 0) this.#notify('watch.changes', { ...this.#at(revision), changes: part, ...more });
+    if (part.length > 0)
+      this.#notify('watch.changes', Object.assign(this.#at(revision), { changes: part }, more));
     if (next < changes.length) {
       this.#clock.defer(() => this.#pushPart(set, next));
       return;
