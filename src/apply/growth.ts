@@ -2,8 +2,6 @@ import { MAX_STATE_BYTES, SHARD_BYTES } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { refuse, type Outcome } from './outcome.ts';
 
-export { bytesOf } from '../state/index.ts';
-
 /**
  * Refuses a command that would make the state too large for a snapshot. Shards that are not placed yet count as
  * placed. Commands that shrink the state always pass.

@@ -21,8 +21,8 @@ import {
   type Resource,
   modeChangeFields,
 } from '../../placement/model/index.ts';
-import type { ClusterState, ImportPart } from '../state/index.ts';
-import { bytesOf, growthProblem } from './growth.ts';
+import { bytesOf, type ClusterState, type ImportPart } from '../state/index.ts';
+import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
 import { newCreatedRevision } from './resource.ts';
 

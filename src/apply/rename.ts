@@ -1,7 +1,7 @@
 import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
 import { isForWorkers, namedResource, type Command } from '../command/index.ts';
-import type { ClusterState } from '../state/index.ts';
-import { bytesOf, growthProblem } from './growth.ts';
+import { bytesOf, type ClusterState } from '../state/index.ts';
+import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 
 /**

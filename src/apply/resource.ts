@@ -11,8 +11,8 @@ import {
   type ResourceChange,
   type ResourceCommand,
 } from '../command/index.ts';
-import type { ClusterState, ResourceRow } from '../state/index.ts';
-import { bytesOf, growthProblem } from './growth.ts';
+import { bytesOf, type ClusterState, type ResourceRow } from '../state/index.ts';
+import { growthProblem } from './growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
 

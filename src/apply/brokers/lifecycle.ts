@@ -18,8 +18,14 @@ import {
   MAX_STORE_ID_BYTES,
   type CommandOf,
 } from '../../command/index.ts';
-import { storeOf, type AssignmentRow, type BrokerRow, type ClusterState } from '../../state/index.ts';
-import { bytesOf, growthProblem } from '../growth.ts';
+import {
+  bytesOf,
+  storeOf,
+  type AssignmentRow,
+  type BrokerRow,
+  type ClusterState,
+} from '../../state/index.ts';
+import { growthProblem } from '../growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from '../outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from '../row.ts';
 import { noneNamed } from '../../errors.ts';

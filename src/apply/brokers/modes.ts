@@ -6,9 +6,9 @@ import {
   withOverride,
 } from '../../../placement/model/index.ts';
 import { labelsProblem, type CommandOf } from '../../command/index.ts';
-import type { ClusterState } from '../../state/index.ts';
+import { bytesOf, type ClusterState } from '../../state/index.ts';
 import { unknownBroker } from './lifecycle.ts';
-import { bytesOf, growthProblem } from '../growth.ts';
+import { growthProblem } from '../growth.ts';
 import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
 
 /** Begins, prolongs or ends a mode. A mode is small, and an operator needs it even if the state is full. */

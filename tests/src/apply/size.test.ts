@@ -1,7 +1,6 @@
 import { constants } from 'node:buffer';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { bytesOf } from '../../../src/apply/growth.ts';
 import {
   COMMITTED_ROW_BYTES,
   MAX_BROKERS,
@@ -12,6 +11,7 @@ import {
   SHARD_BYTES,
 } from '../../../src/command/index.ts';
 import {
+  bytesOf,
   canonicalValue,
   ClusterState,
   encodeSnapshot,
