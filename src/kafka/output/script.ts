@@ -20,6 +20,12 @@ tool() {
   "$name" --bootstrap-server "$server" "$@"
 }
 
+need() {
+  if command -v "$bin$1.sh" >/dev/null 2>&1 || command -v "$bin$1" >/dev/null 2>&1; then return; fi
+  echo "cannot find $bin$1: set KAFKA_BIN to the directory of Kafka's tools. Nothing was changed." >&2
+  exit 127
+}
+
 reassign() {
   file=$1
   shift
@@ -105,7 +111,10 @@ pause=\${POLL_SECONDS:-5}
 plan=$(dirname -- "$0")
 current=
 
-${FUNCTIONS}trap stopped EXIT
+${FUNCTIONS}
+need kafka-reassign-partitions
+need kafka-leader-election
+trap stopped EXIT
 trap 'exit 130' INT TERM
 
 ${steps.map(stepText).join('\n')}

@@ -64,6 +64,15 @@ describe('the scripts of a plan', () => {
     });
   });
 
+  it.each(['kafka-reassign-partitions.sh', 'kafka-leader-election'])('change nothing without %s', (name) => {
+    rmSync(join(home, 'kafka bin', name));
+    expect(run('run.sh', ['k:1'])).toEqual({
+      status: 127,
+      stderr: `cannot find kafka bin/${name.replace('.sh', '')}: set KAFKA_BIN to the directory of Kafka's tools. Nothing was changed.\n`,
+      calls: [],
+    });
+  });
+
   it('roll one batch back, with a config file and another throttle', () => {
     const { status, calls } = run('rollback.sh', ['k:1', '2'], {
       COMMAND_CONFIG: 'my *.conf',
