@@ -73,17 +73,29 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
   const unconfirmed = reported === null ? silent.filter((id) => targets.includes(id)) : [];
   const unstarted = reported === null ? [] : ascending(add.keys()).filter((id) => !running.has(id));
   const source = list?.source ?? 'the output of kcat';
+  const racks = racksOf(options, targets);
   return {
     live,
     removed: new Set(remove),
     targets,
-    racks: racksOf(options, targets),
+    racks,
     whyNotLive: reported === null ? 'in no Isr, and perhaps down' : `not live in ${source}`,
     notes: [
       ...noteOn('maybe_down', 'these brokers count as live, but are in no Isr', unconfirmed),
       ...noteOn('not_started', `start these brokers first, which are not live in ${source}`, unstarted),
+      ...noteOn(
+        'new_rack',
+        'check the spelling of these racks, which only added brokers are on',
+        newRacks(racks, add),
+      ),
     ],
   };
+}
+
+/** A mistyped rack would put two replicas on one real rack, and count as no violation. */
+function newRacks(racks: ReadonlyMap<number, string>, add: Racks): string[] {
+  const known = new Set([...racks].filter(([id]) => !add.has(id)).map(([, rack]) => rack));
+  return known.size === 0 ? [] : [...new Set(racks.values())].filter((rack) => !known.has(rack)).sort();
 }
 
 function seenIn({ topics }: Listing): Seen {

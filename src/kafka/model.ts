@@ -28,6 +28,7 @@ export interface Note {
     | 'proposal_ignored'
     | 'maybe_down'
     | 'not_started'
+    | 'new_rack'
     | 'left_alone'
     | 'offline'
     | 'out_of_sync'

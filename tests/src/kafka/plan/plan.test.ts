@@ -19,6 +19,15 @@ describe('planReassignment', () => {
     expect(summary.notes).toMatchObject([{ code: 'not_started', names: ['4', '5', '6'] }]);
   });
 
+  it('names a rack that only added brokers are on, since it may be mistyped', () => {
+    const notesWith = (rack) =>
+      planOf(topic('t', '1,2 2,1'), { ...on('ab'), add: new Map([[3, rack]]) }).summary.notes.filter(
+        ({ code }) => code === 'new_rack',
+      );
+    expect(notesWith('A')).toMatchObject([{ names: ['A'] }]);
+    expect(notesWith('a')).toEqual([]);
+  });
+
   it.each([{ include: ['ord*'] }, { include: ['*'], exclude: ['l*g*.a'] }, { exclude: ['logs.a'] }])(
     'changes only the topics of %j',
     (options) => {
