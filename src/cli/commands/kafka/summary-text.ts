@@ -92,10 +92,12 @@ function costLines({ changes, lowerBound, batches, elections }: Summary): string
       : `${count} (${count === least ? 'the proven minimum' : `the minimum is at least ${least}`})`;
   const size = changes.bytes === null ? 'size unknown without --log-dirs' : bytesText(changes.bytes);
   const withoutCopies = batches.filter(({ copies }) => copies === 0).length;
+  const cheap =
+    withoutCopies === 0 ? '' : ` (${counted(withoutCopies, 'batch copies', 'batches copy')} nothing)`;
   const changeLines = [
     `leader changes: ${against(changes.leaderChanges, lowerBound.leaderChanges)}`,
     `new copies:     ${against(changes.copies, lowerBound.copies)}${changes.copies === 0 ? '' : `, ${size}`}`,
-    `reassignments:  ${counted(changes.partitions, 'partition')} in ${counted(batches.length, 'batch', 'batches')}, ${withoutCopies} without copies`,
+    `reassignments:  ${counted(changes.partitions, 'partition')} in ${counted(batches.length, 'batch', 'batches')}${cheap}`,
   ];
   return [
     ...(changes.partitions === 0 ? ['nothing to reassign'] : changeLines),
