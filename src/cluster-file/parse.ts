@@ -12,6 +12,14 @@ import { inUsualForm, isDuration } from './usual-forms.ts';
 /** The most problems that one message lists. */
 const MAX_LISTED = 5;
 
+/** The types of the schemas, in words that suit both JSON and YAML. */
+const SHAPES: Partial<Record<string, string>> = {
+  array: 'a list',
+  object: 'keys with values',
+  record: 'keys with values',
+  string: 'text',
+};
+
 /**
  * Reads the text of a cluster file: JSON or YAML, or the API's answer to `export`.
  *
@@ -110,7 +118,14 @@ export function issueText(issue: z.core.$ZodIssue): string {
   if (expected === 'boolean') return 'must be true or false';
   if (expected === 'number' && typeof input === 'string')
     return `must be a whole number, not ${quote(input)}`;
-  return issue.message;
+  const shape = SHAPES[expected];
+  return shape === undefined ? issue.message : `must be ${shape}, not ${valueText(input)}`;
+}
+
+function valueText(value: unknown): string {
+  if (typeof value === 'string') return quote(value);
+  if (Array.isArray(value)) return 'a list';
+  return typeof value === 'object' ? 'keys with values' : JSON.stringify(value);
 }
 
 /** Names the key that was probably meant. Advice to remove a misspelled key would lose its setting. */

@@ -113,7 +113,7 @@ describe('defaults of a cluster file', () => {
 
 describe('a cluster file is refused for', () => {
   it.each<[string, unknown, RegExp]>([
-    ['a list instead of an object', [], /expected object/],
+    ['a list instead of an object', [], /must be keys with values, not a list/],
     ['a version that does not exist', file({ version: 0 }), /version/],
     ['no brokers', { version: 1, resources: [] }, /brokers: is missing/],
     ['an unknown key at the top', file({ nodes: [] }), /"nodes" is not a known key/],

@@ -61,7 +61,9 @@ describe('parseEvents', () => {
   });
 
   it.each<[string, unknown, RegExp]>([
-    ['an object instead of a list', { drain: 'b1' }, /expected array/],
+    ['an object instead of a list', { drain: 'b1' }, /must be a list, not keys with values/],
+    ['an id instead of a broker', [{ join: 'b4' }], /join: must be keys with values, not "b4"/],
+    ['a list instead of an id', [{ down: ['b1', 'b2'] }], /down: must be text, not a list/],
     ['a string instead of an event', ['drain'], /e\.json: \[0\]/],
     ['no event', [{ afterMs: 5 }], /e\.json\[0\]: has no event/],
     [
