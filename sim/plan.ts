@@ -15,6 +15,8 @@ const LEAST_FAULTS = 4;
 const FEW_PROPOSALS = 24;
 /** The part of runs in which resources are renamed. */
 const RENAME_PART = 0.1;
+/** The part with workers, of the runs whose brokers meet only the common faults. */
+const WORKERS_PART = 0.3;
 const REPLICATION_FACTORS = [2, 2, 3] as const;
 /** The end of the faults in a run with a lasting fault. */
 const LASTING_END_MS = 60_000;
@@ -179,6 +181,10 @@ function drawBrokers(seed: number, basis: DrawBasis, only?: readonly string[]): 
   const copies = (KEYS.length + 1) * SHARDS * replicationFactor;
   const room = random.pick([null, 2, 6]);
   const maxShards = room === null ? null : Math.ceil(copies / brokers.length) + room;
+  const isCommon = faults.every((kind) => kind in common);
+  const hasWorkers =
+    only?.includes('workers') ?? (isCommon && new SimRandom(seed, 'workers').chance(WORKERS_PART));
+  if (hasWorkers) faults.push('workers');
   const part = { brokers, maxShards, replicationFactor, faults, actions, records: drawRecords(random, KEYS) };
   const renames = new SimRandom(seed, 'rename');
   return (only?.includes('rename') ?? renames.chance(RENAME_PART)) ? withRenames(part, renames) : part;

@@ -15,6 +15,7 @@ import { SimClient } from './workload/client.ts';
 import { CallHistory } from './workload/history.ts';
 import { Operator } from './workload/operator.ts';
 import { RecordClient } from './workload/record-client.ts';
+import { Service } from './workload/service.ts';
 import { PROBE, Witness } from './workload/witness.ts';
 import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
@@ -77,6 +78,7 @@ class Run {
   readonly #world: SimWorld;
   readonly #cluster: VirtualCluster;
   readonly #history = new CallHistory();
+  readonly #service: Service | null;
   #recoveryMs = 0;
   readonly #random: SimRandom;
   #strandings = 0;
@@ -88,6 +90,7 @@ class Run {
     this.#world = new SimWorld(plan.seed);
     this.#cluster = new VirtualCluster(this.#world, plan, target);
     this.#random = this.#world.random('run');
+    this.#service = plan.faults.includes('workers') ? new Service(this.#cluster) : null;
   }
 
   async play(): Promise<void> {
@@ -102,6 +105,7 @@ class Run {
     scheduleFaults(this.#plan.actions, faults);
     this.#cluster.startAll();
     this.#watch();
+    this.#service?.start();
     this.#world.guard(witness.prepare());
     const clients = [...this.#startClients(), ...this.#startRecordClients()];
     await world.run({ untilMs: faultsEndMs });
@@ -240,6 +244,7 @@ class Run {
       () => {
         const view = this.#cluster.member(this.#plan.core[0] as string)?.placement;
         unbalanced = view?.unbalanced() ?? (view === undefined ? 'no view' : null);
+        unbalanced ??= this.#service?.unbalanced() ?? null;
         return unbalanced === null && operator.hasReverted;
       },
     );

@@ -13,6 +13,8 @@ export const KEYS = ['k1', 'k2', 'k3', 'k4', 'k5'] as const;
 export const SHARDS = 4;
 /** The first names of the resources that are renamed. They are no registers, because a rename changes the revision. */
 export const RENAMED = ['r1', 'r2'] as const;
+/** The resource of the workers, in a run that has some. */
+export const SERVICE = 'jobs';
 
 /** One operation of a client. It starts `thinkMs` after the client's last operation ended. */
 export interface SimOperation {

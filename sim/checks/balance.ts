@@ -1,5 +1,17 @@
 import { MODES, splitShard } from '../../placement/model/index.ts';
-import type { AssignmentRow, StateView } from '../../src/state/index.ts';
+import { hasWorkerLabel } from '../../placement/model/broker/workers.ts';
+import type { AssignmentRow, BrokerRow, StateView } from '../../src/state/index.ts';
+import { SERVICE } from '../scenario.ts';
+
+/** The brokers that are no workers. Workers and their shards have checks of their own. */
+export function storingBrokers({ brokers }: StateView): BrokerRow[] {
+  return [...brokers.values()].filter(({ labels }) => !hasWorkerLabel(labels));
+}
+
+/** The shards of those brokers. */
+export function storedShards({ assignments }: StateView): AssignmentRow[] {
+  return assignments.list().filter(({ shard }) => !shard.startsWith(`stream:${SERVICE}/`));
+}
 
 /** What is not balanced in a cluster of equal live brokers without faults. `null`: nothing. */
 export function unbalancedPart(state: StateView): string | null {
@@ -9,10 +21,12 @@ export function unbalancedPart(state: StateView): string | null {
     if (mode !== undefined) return `the ${mode} of broker ${broker.id} has not ended`;
     if (broker.shutdown ?? broker.disk) return `broker ${broker.id} is ${broker.shutdown ?? broker.disk}`;
   }
-  const leaders = new Counts([...state.brokers.keys()]);
+  const ids = storingBrokers(state).map(({ id }) => id);
+  const leaders = new Counts(ids);
   for (const resource of state.resources.values()) {
-    const own = new Counts([...state.brokers.keys()]);
-    const ownCopies = new Counts([...state.brokers.keys()]);
+    if (resource.name === SERVICE) continue;
+    const own = new Counts(ids);
+    const ownCopies = new Counts(ids);
     for (let n = 0; n < resource.shards; n++) {
       const row = state.assignments.get(`${resource.kind}:${resource.name}/${n}`);
       if (row === undefined) return `${resource.name}/${n} is placed nowhere`;

@@ -1,3 +1,4 @@
+import { splitShard } from '../../placement/model/index.ts';
 import { waitsForDisks } from '../../src/command/index.ts';
 import type { AssignmentRow, ChangeSet, StateView } from '../../src/state/index.ts';
 
@@ -15,7 +16,7 @@ export class RowChecks {
   applied({ changes }: ChangeSet): void {
     const written = changes.filter((change) => change.kind === 'assignment');
     for (const { previous, assignment } of written) {
-      if (previous !== null) mayFollow(previous, assignment);
+      if (previous !== null) mayFollow(previous, assignment, this.#isDurable(assignment));
       else if (assignment.generation <= this.#highest) {
         const { shard, generation } = assignment;
         throw new Error(
@@ -26,6 +27,10 @@ export class RowChecks {
     for (const { assignment } of written) this.#saw(assignment.generation);
     // After a restore, the rows name every copy that brokers have, whatever their caps.
     if (written.length > 0 && this.#state.origin.restore === undefined) this.#capsHold();
+  }
+
+  #isDurable({ shard }: AssignmentRow): boolean {
+    return this.#state.resources.get(splitShard(shard).resource)?.durable !== false;
   }
 
   #saw(generation: number): void {
@@ -46,14 +51,14 @@ export class RowChecks {
   }
 }
 
-function mayFollow(before: AssignmentRow, after: AssignmentRow): void {
+function mayFollow(before: AssignmentRow, after: AssignmentRow, isDurable: boolean): void {
   const { shard, leader, generation, epoch } = after;
   if (generation < before.generation || epoch < before.epoch) {
     throw new Error(`unsafe: ${shard} goes back from generation ${before.generation}, epoch ${before.epoch}`);
   }
   if (leader === before.leader) return;
   if (epoch !== generation) throw new Error(`unsafe: ${shard} changes its leader without a new epoch`);
-  if (!before.inSync.includes(leader) && !waitsForDisks(before)) {
+  if (isDurable && !before.inSync.includes(leader) && !waitsForDisks(before)) {
     throw new Error(`unsafe: ${shard} is led by ${leader}, which was not in sync`);
   }
 }

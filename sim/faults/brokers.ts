@@ -111,6 +111,8 @@ const KINDS: Kinds<BrokerAction | NetworkAction | HostAction | OperatorAction> =
 
 export const BROKERS: Family<BrokerAction> = {
   pools: { brokers: KINDS },
+  // `workload/service.ts` starts and restarts them.
+  ownKinds: ['workers'],
   inject: {
     island({ brokers, forMs }, injector) {
       const { cluster } = injector;

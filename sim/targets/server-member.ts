@@ -10,7 +10,7 @@ import type { Clock } from '../../src/platform/clock.ts';
 import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
 import { startNode } from '../../src/server.ts';
 import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../../src/state/index.ts';
-import { troubledPart, unbalancedPart } from '../checks/balance.ts';
+import { storedShards, storingBrokers, troubledPart, unbalancedPart } from '../checks/balance.ts';
 import { checkConditions } from '../checks/conditions.ts';
 import type { CopyChecks } from '../checks/copies.ts';
 import { RowChecks } from '../checks/rows.ts';
@@ -158,11 +158,10 @@ class ServerMember implements Member, PlacementView {
   }
 
   isSpare(broker: string): boolean {
-    const { assignments, brokers } = this.#node.state;
-    const isUp = [...brokers.values()].every((row) => isServing(row) && row.shutdown === undefined);
-    const isHeldTwice = assignments
-      .list()
-      .every(({ inSync }) => !inSync.includes(broker) || inSync.length > 1);
+    const isUp = storingBrokers(this.#node.state).every(
+      (row) => isServing(row) && row.shutdown === undefined,
+    );
+    const isHeldTwice = this.shards.every(({ inSync }) => !inSync.includes(broker) || inSync.length > 1);
     return isUp && isHeldTwice;
   }
 
@@ -175,11 +174,10 @@ class ServerMember implements Member, PlacementView {
   }
 
   lost(): string[] {
-    const { assignments, brokers } = this.#node.state;
+    const { state } = this.#node;
     const isHere = (lifecycle: Lifecycle): boolean => lifecycle === 'live' || lifecycle === 'draining';
-    if (![...brokers.values()].every(({ lifecycle }) => isHere(lifecycle))) return [];
-    return assignments
-      .list()
+    if (!storingBrokers(state).every(({ lifecycle }) => isHere(lifecycle))) return [];
+    return storedShards(state)
       .filter((row) => row.inSync.length === 0 && !waitsForDisks(row))
       .map(({ shard }) => shard);
   }
@@ -207,7 +205,7 @@ class ServerMember implements Member, PlacementView {
   }
 
   get shards(): readonly AssignmentRow[] {
-    return this.#node.state.assignments.list().map(byId);
+    return storedShards(this.#node.state).map(byId);
   }
 
   get troubles(): string[] {
