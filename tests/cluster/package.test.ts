@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../support/processes/cluster.ts';
+import { freePorts, rpc, until } from '../support/processes/cluster.ts';
 import { dependencies, installed, pack, type Packed } from '../support/processes/packed.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
-const EXAMPLES = ['plan', 'node', 'broker', 'admin'];
+const EXAMPLES = ['plan', 'node', 'broker', 'admin', 'counter/service', 'counter/client'];
 
 let directory: string;
 let packed: Packed;
@@ -95,6 +95,7 @@ describe('one part of the package', () => {
 
 describe('the examples', () => {
   const running: ChildProcess[] = [];
+  let endpoints = '';
   afterAll(() => {
     for (const child of running) child.kill('SIGKILL');
   });
@@ -104,6 +105,7 @@ describe('the examples', () => {
     const stdio = ['ignore', 'pipe', 'inherit'] as const;
     const child = spawn(process.execPath, [join('out', `${name}.js`), ...args], {
       cwd: project,
+      env: { ...process.env, EVENKEEL_ENDPOINTS: endpoints },
       stdio: [...stdio],
     });
     running.push(child);
@@ -142,7 +144,22 @@ describe('the examples', () => {
     const served = await start('node', address, `127.0.0.1:${peerPort}`, join(directory, 'data'));
     const broker = await start('broker', 'b1', address);
     expect(node(project, 'out/admin.js', 'payments', address)).toContain('leaders per broker: {"b1":6}');
+
+    endpoints = address;
+    const worker = await start('counter/service', 'w1', join(directory, 'counters'));
+    expect(await interrupt(await start('counter/client'))).toBe(0);
+    expect(await interrupt(worker)).toBe(0);
+
     expect(await interrupt(broker)).toBe(0);
+    const restarted = await start('broker', 'b1', address);
+    await until('its shards', async () => {
+      const { items } = await rpc<{ items: unknown[] }>(address, 'shard.list', {
+        resource: 'payments',
+        unhealthy: true,
+      });
+      return items.length === 0;
+    });
+    expect(await interrupt(restarted)).toBe(0);
     expect(await interrupt(served)).toBe(0);
   });
 });
