@@ -15,6 +15,8 @@ import { readTokenWithin, type TokenSource } from './token-source.ts';
 const CONNECT_TIMEOUT_MS = 2_000;
 /** How long after the call's deadline the client still waits for the node's own answer, ms. */
 const ANSWER_GRACE_MS = 500;
+/** The longest deadline that a node accepts, ms. A call with more time is tried again. */
+const MAX_DEADLINE_MS = 60_000;
 const BACKOFF = { firstMs: 50, maxMs: 500 };
 /** How long a call may take with its retries unless the client is given another time, ms. */
 export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
@@ -193,7 +195,7 @@ export class AdminClient {
   }
 
   #send(link: RpcLink, { method, params, expiresAt }: Attempt): Promise<AdminAnswer> {
-    const deadlineMs = Math.max(1, Math.floor(expiresAt - this.#clock.now()));
+    const deadlineMs = Math.min(MAX_DEADLINE_MS, Math.max(1, Math.floor(expiresAt - this.#clock.now())));
     return link.request(method, { deadlineMs, ...params }, deadlineMs + ANSWER_GRACE_MS);
   }
 

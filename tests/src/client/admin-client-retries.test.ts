@@ -24,6 +24,12 @@ function admin(options: Partial<AdminClientOptions> = {}) {
 }
 
 describe('an admin client', () => {
+  it('asks for no longer a deadline than a node accepts', async () => {
+    const { read, param } = admin({ timeoutMs: 120_000 });
+    await read();
+    expect(param(READ, 'deadlineMs')).toEqual([60_000]);
+  });
+
   it('moves on by one node, however many calls fail there', async () => {
     const { node, net, client, ended } = admin();
     node.next(READ, 'no_leader', 'no_leader');

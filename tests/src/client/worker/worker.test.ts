@@ -75,6 +75,17 @@ describe('workers', () => {
     expect([overlaps, [...running], w1.errors, w2.errors]).toEqual([[], [], [], []]);
   });
 
+  it('leave a moving shard without an owner only while messages travel and disks sync', async () => {
+    const world = await ServiceWorld.start();
+    const [w1, w2] = await world.workers(['w1', 'w2']);
+    const { shard, signal } = w1.shards()[0]!;
+    let abortedAtMs = 0;
+    signal.addEventListener('abort', () => (abortedAtMs = world.world.nowMs));
+    await world.call('move.start', { shard: `jobs/${shard}`, role: 'leader', to: 'w2' });
+    await world.until('the new owner', () => w2.shards().some((owned) => owned.shard === shard));
+    expect(world.world.nowMs - abortedAtMs).toBeLessThan(30);
+  });
+
   it('wait no longer than handOverMs for a handler that ignores its signal', async () => {
     const world = await ServiceWorld.start();
     const [w1, w2] = await world.workers(['w1', 'w2'], {
