@@ -1,5 +1,12 @@
 import type { Clock } from '../platform/clock.ts';
-import { compareShards, compareStrings, isServing, splitShard } from '../../placement/model/index.ts';
+import {
+  compareShards,
+  compareStrings,
+  isServing,
+  resourceKey,
+  splitShard,
+} from '../../placement/model/index.ts';
+import { hasWorkerLabel, namedResources } from '../../placement/model/broker/workers.ts';
 import type { BrokerRow, StateView } from '../state/index.ts';
 import { inSlices } from '../platform/slices.ts';
 
@@ -23,6 +30,7 @@ export interface StopObstacle {
 interface Tally {
   readonly reason: Harm;
   readonly permanent: boolean;
+  readonly forWorkers: boolean;
   readonly shards: string[];
   /** By broker with another copy: why nobody can rely on that. */
   readonly absent: Map<string, string>;
@@ -42,18 +50,25 @@ export async function stopObstacles(
   const doubts = new Map([...state.brokers].map(([other, row]) => [other, whyUnreliable(row, silent)]));
   const resources = new Map(state.resources);
   const isDraining = state.brokers.get(id)?.drain === true;
+  const others = [...state.brokers.values()].filter((row) => row.id !== id && doubts.get(row.id) === null);
+  // A worker keeps no records, so any other worker of the resource can take its shards.
+  const withOtherWorker = new Set(
+    others.flatMap(({ labels }) => namedResources(labels).map(({ resource }) => resource)),
+  );
   const tallies = new Map<string, Tally>();
   await inSlices(state.assignments.list(), clock, ({ shard, replicas, inSync, move, aim }) => {
     const resource = inSync.includes(id) ? resources.get(splitShard(shard).resource) : undefined;
     if (resource === undefined) return;
+    const forWorkers = hasWorkerLabel(resource.constraints?.brokers);
+    if (forWorkers && withOtherWorker.has(resourceKey(resource))) return;
     const { replicationFactor, minInSync = 1 } = resource;
     const left = inSync.filter((other) => other !== id && doubts.get(other) === null).length;
     if (left >= minInSync) return;
     const reason = left === 0 ? 'last_copy' : 'min_in_sync';
     const leaves = isDraining || move?.drops === id || aim?.replicas.includes(id) === false;
-    const permanent = replicationFactor <= minInSync && !leaves;
-    const key = `${reason} ${permanent}`;
-    const tally: Tally = tallies.get(key) ?? { reason, permanent, shards: [], absent: new Map() };
+    const permanent = replicationFactor <= minInSync && !leaves && !forWorkers;
+    const key = `${reason} ${permanent} ${forWorkers}`;
+    const tally: Tally = tallies.get(key) ?? { reason, permanent, forWorkers, shards: [], absent: new Map() };
     tallies.set(key, tally);
     tally.shards.push(shard);
     for (const other of replicas) {
@@ -73,9 +88,12 @@ function whyUnreliable(broker: BrokerRow, silent: ReadonlySet<string>): string |
   return broker.maintenance === undefined ? null : 'is in maintenance and may stop at any time';
 }
 
-function obstacleOf(id: string, { reason, permanent, shards, absent }: Tally): StopObstacle {
+function obstacleOf(id: string, { reason, permanent, forWorkers, shards, absent }: Tally): StopObstacle {
   const first = shards.sort(compareShards).slice(0, MAX_NAMED);
   const named = listed(first, shards.length);
+  const obstacle = { reason, permanent, count: shards.length, shards: first };
+  if (forWorkers)
+    return { ...obstacle, detail: `${id} is the last usable worker for ${named}: start another` };
   const harm =
     reason === 'last_copy'
       ? `${id} has the ${permanent ? 'only' : 'last usable'} copy of ${named}`
@@ -84,7 +102,7 @@ function obstacleOf(id: string, { reason, permanent, shards, absent }: Tally): S
   const cause = permanent
     ? `the replication factor leaves no copy to spare; raise it, or drain ${id}`
     : listed(others.slice(0, MAX_NAMED), others.length) || 'another copy is still to be made';
-  return { reason, permanent, count: shards.length, shards: first, detail: `${harm}: ${cause}` };
+  return { ...obstacle, detail: `${harm}: ${cause}` };
 }
 
 function listed(first: readonly string[], count: number): string {

@@ -126,6 +126,20 @@ it('a broker above its cap is listed until its copies have somewhere to go', asy
   expect(await run('cluster health')).toMatch(/settings: an operator has set maxShards of b1/);
 });
 
+it('a worker can stop if another one can take its shards', async () => {
+  await run('stream create jobs --shards 2 --workers');
+  await run('broker drain b1 --wait');
+  await run('broker set b1 --label evenkeel/worker/stream:jobs=2');
+  await run('broker undrain b1');
+  await world.advance(20_000);
+  expect(await run('broker can-stop b1', 10)).toContain(
+    'b1 is the last usable worker for stream:jobs/0, stream:jobs/1: start another',
+  );
+  await run('placement pause');
+  await run('broker set b2 --label evenkeel/worker/stream:jobs=2');
+  expect(await run('broker can-stop b1')).toMatch(/^b1 can stop; it leads 2 shards/);
+});
+
 describe('with three copies and minInSync 2', () => {
   beforeEach(async () => {
     for (const name of ['orders', 'cache:kv'])
