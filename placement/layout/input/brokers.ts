@@ -54,6 +54,8 @@ export class BrokerTable {
   readonly takes: Uint8Array;
   /** 1 if the broker has missed a deadline to confirm. It keeps what it has, and is the last to get more. */
   readonly late: Uint8Array;
+  /** The live brokers that are not late. */
+  readonly punctual: readonly number[];
   readonly open: readonly number[];
   /** `groups`, with only the open brokers and nowhere. */
   readonly openGroups: readonly (readonly number[])[];
@@ -108,6 +110,7 @@ export class BrokerTable {
     this.#hasWorkers = rows.some(({ labels }) => hasWorkerLabel(labels));
     this.#lateIds = late;
     this.late = new Uint8Array(column((row) => Number(late.has(row.id)), 0));
+    this.punctual = this.liveList.filter((b) => this.late[b] === 0);
     this.leaderZones = rules?.leaderZones ?? [];
     this.rank = column((row, b) => {
       if (whyLeadsNothing(row) !== null) return RANK.barred;

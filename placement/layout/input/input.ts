@@ -157,12 +157,14 @@ export class LayoutInput {
   /** Whether a late broker gets no copy of the shard, because enough others have one or can take one. */
   passesOver(s: number, b: number): boolean {
     if (this.brokers.late[b] === 0) return false;
-    const { liveList, takes, late } = this.pool(s);
-    const hasRoom = (other: number): boolean => takes[other] === 1 && this.free[other]! >= this.shards.count;
-    const able = liveList.filter(
-      (other) => late[other] === 0 && (this.copies.has(s, other) || hasRoom(other)),
-    );
-    return able.length >= this.shards.resource(s).replicationFactor;
+    const { punctual, takes } = this.pool(s);
+    let lacking = this.shards.resource(s).replicationFactor;
+    for (const other of punctual) {
+      const hasRoom = takes[other] === 1 && this.free[other]! >= this.shards.count;
+      if (hasRoom || this.copies.has(s, other)) lacking--;
+      if (lacking === 0) return true;
+    }
+    return false;
   }
 
   /** The closed brokers that keep a copy of the shard. */
