@@ -1,8 +1,8 @@
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 /** How long V8's helper threads mostly take to return a gigabyte of freed memory to the kernel, ms. */
-const RETURN_MEMORY_MS = 400;
+const RETURN_GIB_MS = 400;
 
 /**
  * Collects this thread's garbage, and blocks the thread while V8 returns the memory to the kernel. While hundreds of
@@ -11,6 +11,8 @@ const RETURN_MEMORY_MS = 400;
 export function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
+  const bytesBefore = getHeapStatistics().total_heap_size;
   collect();
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETURN_MEMORY_MS);
+  const freedGib = Math.max(0, bytesBefore - getHeapStatistics().used_heap_size) / 2 ** 30;
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Math.min(1, freedGib) * RETURN_GIB_MS);
 }
