@@ -29,7 +29,7 @@ async function timed(...args: string[]): Promise<number> {
 
 try {
   writeFileSync(path('cluster.json'), clusterFile());
-  await timed('import', '-f', path('cluster.json'), '--timeout', '60s');
+  await timed('import', '-f', path('cluster.json'));
   await cluster.sameHash();
   const leader = cluster.address(await cluster.leader());
   const { term } = await cluster.status();

@@ -59,7 +59,7 @@ async function ours(cluster: Cluster): Promise<System> {
   );
   const file = join(cluster.directory, 'cluster.json');
   writeFileSync(file, JSON.stringify(clusterFile(BROKERS, streams)));
-  const imported = await cluster.cli('import', '-f', file, '--timeout', '60s');
+  const imported = await cluster.cli('import', '-f', file);
   if (imported.code !== 0) throw new Error(imported.stderr);
   const caughtUp = async (node: number, leader: number): Promise<void> => {
     const { appliedIndex } = await raftStatus(cluster, leader);

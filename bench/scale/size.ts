@@ -2,6 +2,7 @@
  * A cluster of three real processes with 100,000 shards. Prints the table of docs/reference/benchmarks.md. For each phase it shows the
  * duration, the term before and after, and for each node the delay of its event loop (p99.9 and longest) and its memory.
  *   npm run bench -- size [--brokers 100] [--streams 8000] [--caches 4000] [--election-timeout-ms 1000] [--join-s 400]
+ * `--create-only` ends after the first phase.
  */
 import { parseArgs } from 'node:util';
 import { Cluster, rpc, until } from '../../tests/support/processes/cluster.ts';
@@ -22,6 +23,7 @@ const { values } = parseArgs({
     caches: { type: 'string', default: '4000' },
     'election-timeout-ms': { type: 'string', default: '1000' },
     'join-s': { type: 'string', default: '400' },
+    'create-only': { type: 'boolean', default: false },
   },
 });
 const layout = {
@@ -93,23 +95,7 @@ async function joinOneMore(): Promise<void> {
   }
 }
 
-try {
-  await rpc(cluster.address(await cluster.leader()), 'placement.policy.set', {
-    maxConcurrentMoves: SLOTS,
-    maxConcurrentHandovers: SLOTS,
-  });
-  console.log(
-    '| phase | seconds | term | leader: p99.9 ms, longest ms, resident MiB | followers: the same |\n| --- | ---: | ---: | ---: | ---: |',
-  );
-  brokers.push(...(await joinBrokers(cluster, 1, layout.brokers)));
-  const shards = shardsOf(layout).toLocaleString('en');
-  await phase(
-    `${shards} shards of ${layout.streams + layout.caches} resources created and served`,
-    async () => {
-      await createAll(cluster, layout);
-      await settled(cluster, BOUND_MS);
-    },
-  );
+async function laterPhases(): Promise<void> {
   await phase('idle for 10 s', () => new Promise((resolve) => setTimeout(resolve, 10_000)));
   await phase('one broker registers again', async () => {
     const [first] = brokers.splice(0, 1);
@@ -130,6 +116,26 @@ try {
   await phase('all three', () => restart(NODES));
   await phase('balanced again', () => settled(cluster, BOUND_MS));
   await phase('one more broker joins and gets its share', joinOneMore);
+}
+
+try {
+  await rpc(cluster.address(await cluster.leader()), 'placement.policy.set', {
+    maxConcurrentMoves: SLOTS,
+    maxConcurrentHandovers: SLOTS,
+  });
+  console.log(
+    '| phase | seconds | term | leader: p99.9 ms, longest ms, resident MiB | followers: the same |\n| --- | ---: | ---: | ---: | ---: |',
+  );
+  brokers.push(...(await joinBrokers(cluster, 1, layout.brokers)));
+  const shards = shardsOf(layout).toLocaleString('en');
+  await phase(
+    `${shards} shards of ${layout.streams + layout.caches} resources created and served`,
+    async () => {
+      await createAll(cluster, layout);
+      await settled(cluster, BOUND_MS);
+    },
+  );
+  if (!values['create-only']) await laterPhases();
   console.log(`\none hash: ${await cluster.sameHash()}`);
 } finally {
   for (const broker of brokers) broker.stop();
