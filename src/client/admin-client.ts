@@ -80,7 +80,8 @@ export class AdminClient {
    * Calls one admin method, and calls another node where the first cannot answer.
    *
    * @param method The method's name. Its params and its result are typed by the name.
-   * @param params The method's params; they may be left out where the method needs none.
+   * @param params The method's params; they may be left out where the method needs none. A `deadlineMs` above the
+   * client's `timeoutMs` gives this call that much time.
    * @returns The method's answer with `revision`, `term` and `leaderId`.
    * @throws {EvenkeelError} With the node's code; `unreachable` if no endpoint can be reached; `deadline_exceeded`
    * with `data.outcome === 'unknown'` if a write was sent and no node said in time whether it took effect.
@@ -90,7 +91,8 @@ export class AdminClient {
    */
   async call<M extends AdminMethod>(method: M, ...[params]: AdminArguments<M>): Promise<AdminResult<M>> {
     const given: Params = { ...params };
-    const expiresAt = this.#clock.now() + this.#timeoutMs;
+    const deadlineMs = typeof given['deadlineMs'] === 'number' ? given['deadlineMs'] : 0;
+    const expiresAt = this.#clock.now() + Math.max(this.#timeoutMs, deadlineMs);
     this.#isClosed = false;
     this.#calls += 1;
     try {

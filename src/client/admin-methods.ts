@@ -12,7 +12,14 @@ export type AdminResult<M extends AdminMethod> = AdminAnswer & AdminMethods[M]['
 
 /** The params as an argument, which may be left out where the method needs none. */
 export type AdminArguments<M extends AdminMethod> =
-  object extends AdminParams<M> ? [params?: AdminParams<M>] : [params: AdminParams<M>];
+  object extends AdminParams<M>
+    ? [params?: AdminParams<M> & OwnDeadline]
+    : [params: AdminParams<M> & OwnDeadline];
+
+interface OwnDeadline {
+  /** For a call that needs more time than the client's `timeoutMs`, ms. At most 60,000. */
+  readonly deadlineMs?: number;
+}
 
 type WriteMethod = {
   [M in AdminMethod]: AdminMethods[M]['kind'] extends 'write' ? M : never;

@@ -48,8 +48,7 @@ export async function startCluster(dev: Dev): Promise<boolean> {
   if (file !== null && items.length === 0) {
     display.step(`importing ${basename(topology.cluster)}`);
     // Paused, so that nothing moves before the brokers run.
-    const paused = { ...file, policy: { ...file.policy, paused: true } };
-    await importCluster({ client, bulkClient: client }, paused, { overwrite: true });
+    await importCluster(client, { ...file, policy: { ...file.policy, paused: true } }, { overwrite: true });
   } else display.step('the data directory has a cluster already: nothing is imported');
   await startBrokers(dev);
   return file !== null && !file.policy.paused;

@@ -1,7 +1,7 @@
 import { Option } from 'commander';
 import { AdminClient, DEFAULT_CALL_TIMEOUT_MS } from '../../client/admin-client.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { MAX_TIMEOUT_MS, parseTimeout } from './arguments.ts';
+import { parseTimeout } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import { addConnectionOptions, CONNECTION_GROUP, connectionOf } from './connection.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -11,8 +11,6 @@ import { print } from './output/print.ts';
 /** What a command gets to talk to the cluster and print its result. */
 export interface Session {
   readonly client: AdminClient;
-  /** For a call that handles the whole state. Without `--timeout` it has the longest time limit. */
-  readonly bulkClient: AdminClient;
   readonly command: CliCommand;
   readonly environment: CliEnvironment;
   readonly format: Format;
@@ -49,14 +47,11 @@ export function clusterCommand<Given extends object>(
   );
   return command.action(async () => {
     const options = command.opts<Given & { output: Format; timeout?: number }>();
-    const { output: format, timeout } = options;
-    const connection = await connectionOf(command, environment);
-    const client = new AdminClient({ ...connection, timeoutMs: timeout ?? DEFAULT_CALL_TIMEOUT_MS });
-    const bulkClient = new AdminClient({ ...connection, timeoutMs: timeout ?? MAX_TIMEOUT_MS });
+    const { output: format, timeout: timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = options;
+    const client = new AdminClient({ ...(await connectionOf(command, environment)), timeoutMs });
     let written: View | undefined;
     const session: Session = {
       client,
-      bulkClient,
       command,
       environment,
       format,
@@ -80,7 +75,6 @@ export function clusterCommand<Given extends object>(
       throw await reworded(error, command, client);
     } finally {
       client.close();
-      bulkClient.close();
     }
   });
 }

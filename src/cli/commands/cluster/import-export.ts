@@ -1,9 +1,10 @@
+import type { AdminClient } from '../../../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { StagedImportItem } from '../../../wire/index.ts';
 import { parseDocument } from '../../../platform/encoding/document.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
-import { parseList } from '../../framework/arguments.ts';
+import { MAX_TIMEOUT_MS, parseList } from '../../framework/arguments.ts';
 import { serialize, table, type Column } from '../../framework/output/output.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import { yamlInPieces } from '../../framework/output/yaml.ts';
@@ -26,8 +27,8 @@ export function defineExport(command: CliCommand, environment: CliEnvironment): 
   clusterCommand(
     command,
     environment,
-    async ({ client, bulkClient, format }, { out = '-', local = false }: ExportOptions) => {
-      const cluster = await exportCluster({ client, bulkClient }, { local }).catch(suggestLocal(local));
+    async ({ client, format }, { out = '-', local = false, timeout }: ExportOptions) => {
+      const cluster = await exportCluster(client, { local, timeout }).catch(suggestLocal(local));
       const pieces = piecesOf(cluster, format === 'yaml');
       if (out === '-') for (const piece of pieces) environment.out(piece);
       else await writeWholeFile(out, pieces);
@@ -35,7 +36,12 @@ export function defineExport(command: CliCommand, environment: CliEnvironment): 
   );
 }
 
-interface ExportOptions {
+/** Without `--timeout`, a call that handles the whole state gets the longest time limit. */
+interface TimeLimit {
+  readonly timeout?: number | undefined;
+}
+
+interface ExportOptions extends TimeLimit {
   readonly out?: string;
   readonly local?: boolean;
 }
@@ -67,7 +73,7 @@ function* rowPerLine(cluster: ClusterFile): Generator<string, void, void> {
   yield '\n}\n';
 }
 
-interface ImportOptions {
+interface ImportOptions extends TimeLimit {
   readonly file?: string;
   readonly overwrite?: boolean;
   readonly discardRecords?: boolean;
@@ -105,18 +111,18 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
 }
 
 async function importFile(
-  { client, bulkClient, environment, confirm, confirmOrWarn, done }: Session,
+  { client, environment, confirm, confirmOrWarn, done }: Session,
   file: string,
   options: ImportOptions,
 ): Promise<void> {
-  const { overwrite = false, discardRecords = false } = options;
+  const { overwrite = false, discardRecords = false, timeout } = options;
   const cluster = await recovered(environment, await readClusterFile(environment, file), options);
   const what = discardRecords
     ? 'delete all records, and replace every broker, resource and assignment'
     : 'replace the policy and the resources';
   const ask = discardRecords ? confirm : confirmOrWarn;
   if (overwrite) await ask(`${what} with those of ${sourceOf(file)}`);
-  const answer = await importCluster({ client, bulkClient }, cluster, { overwrite, discardRecords });
+  const answer = await importCluster(client, cluster, { overwrite, discardRecords, timeout });
   const { brokers, resources, assignments } = cluster;
   const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;
   done(`imported ${counts}`, answer);
@@ -157,33 +163,34 @@ export async function readClusterFile(
   return files.readClusterFile(value, sourceOf(path), options);
 }
 
-type Clients = Pick<Session, 'client' | 'bulkClient'>;
-
 export async function exportCluster(
-  { client, bulkClient }: Clients,
-  { local = false } = {},
+  client: AdminClient,
+  { local = false, timeout: deadlineMs = MAX_TIMEOUT_MS }: ExportOptions = {},
 ): Promise<ClusterFile> {
-  const params = local ? ({ consistency: 'local' } as const) : {};
   // A small read comes first, so that a missing quorum is reported within the usual time.
   if (!local) await client.call('placement.policy.get');
-  const { cluster } = await bulkClient.call('export', params);
+  const { cluster } = await client.call('export', { deadlineMs, ...(local && { consistency: 'local' }) });
   return cluster;
 }
 
 /** Stages the file in parts. The commit then makes all of them visible at once. */
 export async function importCluster(
-  { client, bulkClient }: Clients,
+  client: AdminClient,
   cluster: ClusterFile & { readonly recovers?: number },
-  how: { readonly overwrite: boolean; readonly discardRecords?: boolean },
+  {
+    timeout: deadlineMs = MAX_TIMEOUT_MS,
+    ...how
+  }: TimeLimit & { readonly overwrite: boolean; readonly discardRecords?: boolean },
 ): Promise<Readonly<Record<string, unknown>>> {
   const { importId, maxPartBytes } = await client.call('import.begin');
   const parts = splitParts(cluster, maxPartBytes);
   const { policy, stops, recovers, timeMs = null } = cluster;
   try {
     for (const [part, rows] of parts.entries()) {
-      await bulkClient.call('import.part', { importId, part, ...rows });
+      await client.call('import.part', { deadlineMs, importId, part, ...rows });
     }
-    return await bulkClient.call('import.commit', {
+    return await client.call('import.commit', {
+      deadlineMs,
       importId,
       parts: parts.length,
       timeMs,

@@ -14,7 +14,7 @@ import { AdminClient } from '../../../client/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import { MoveCount, worded } from '../../../views/index.ts';
-import { MAX_TIMEOUT_MS, parseCount } from '../../framework/arguments.ts';
+import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { simulatedTable } from '../history/table.ts';
 import { counted, outputOption, table, type Column } from '../../framework/output/output.ts';
@@ -107,15 +107,12 @@ async function startOf(
   options: SimulateOptions,
 ): Promise<ClusterFile> {
   if (options.file !== undefined) return readClusterFile(environment, options.file, options);
-  const connection = await connectionOf(command, environment);
-  const client = new AdminClient(connection);
-  const bulkClient = new AdminClient({ ...connection, timeoutMs: MAX_TIMEOUT_MS });
+  const client = new AdminClient(await connectionOf(command, environment));
   try {
     const files = await import('../../../cluster-file/index.ts');
-    return files.readClusterFile(await exportCluster({ client, bulkClient }), 'the export', options);
+    return files.readClusterFile(await exportCluster(client), 'the export', options);
   } finally {
     client.close();
-    bulkClient.close();
   }
 }
 
