@@ -58,8 +58,8 @@ const PACKAGE_FREE = ['raft', 'placement', 'watch', 'apply'];
 /** A room's public face is its `index.ts`. In these each file is its own, so that a program carries only what it uses. */
 const WITHOUT_FACE = ['platform'];
 
-/** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. */
-const FACE = /^(raft|sim|src\/[^/]+|placement(\/[^/]+)?)\/index\.ts$/;
+/** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. So has the client's kit. */
+const FACE = /^(raft|sim|src\/[^/]+|src\/client\/kit|placement(\/[^/]+)?)\/index\.ts$/;
 
 /** Small files that may be imported past their room's face, so that a short command does not load the whole room. */
 const LIGHT = [

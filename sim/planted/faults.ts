@@ -331,7 +331,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/broker/in-sync.ts',
+        file: 'src/client/kit/in-sync.ts',
         find: 'for (const id of requiredCopies(state)) {',
         replace: 'for (const id of requiredCopies(state).slice(0, 0)) {',
       },
@@ -344,7 +344,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/broker/copy/sink.ts',
+        file: 'src/client/kit/copy/sink.ts',
         find: 'const end = await log.appendAt(message.from, records);',
         replace:
           'const end = message.from === log.end ? log.end + records.length : null;\n        void log.appendAt(message.from, records);',
@@ -358,7 +358,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/broker/in-sync.ts',
+        file: 'src/client/kit/in-sync.ts',
         find: 'const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));',
         replace: 'const added = row.replicas.filter((id) => !row.inSync.includes(id));',
       },
@@ -371,7 +371,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/broker/data-api.ts',
+        file: 'src/client/kit/data-api.ts',
         find: 'const end = led.readableEnd;',
         replace: 'const end = Math.max(led.readableEnd, led.log.end);',
       },
@@ -428,7 +428,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'belowMinInSync',
     edits: [
       {
-        file: 'src/broker/led-shard.ts',
+        file: 'src/client/kit/led-shard.ts',
         find: 'if (this.#tooFew() !== null) {',
         replace: 'if (this.#waiters.length < 0 && this.#tooFew() !== null) {',
       },

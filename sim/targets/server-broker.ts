@@ -65,9 +65,8 @@ export async function storedRecords({
   const options = { random: process.random, clusterId: CLUSTER_ID, id };
   const { records } = await openBrokerDirectory(disk, DATA_DIR, options);
   const stored = new Map<string, string[]>();
-  for (const shard of records.shards) {
-    const log = records.get(shard);
-    const rows = (await log?.read(0, log.end)) ?? [];
+  for (const { shard, log, end } of records.found) {
+    const rows = end === 0 ? [] : await log.read(0, end);
     stored.set(
       shard,
       rows.map(({ payload }) => Buffer.from(payload).toString('utf8')),

@@ -54,3 +54,18 @@ export type { OwnedShard, WorkerOptions } from './worker/options.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
 export type { Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';
+export { startBroker, type Broker } from './kit/start-broker.ts';
+export type { BrokerOptions } from './kit/options.ts';
+export type { Appended, ReadResult } from './kit/data-api.ts';
+export type { BrokerLog } from './kit/replicated-broker.ts';
+export type {
+  Awaitable,
+  BrokerStorage,
+  EpochStarts,
+  FoundLog,
+  LogId,
+  LogStorage,
+  NoteName,
+  StoredRecord,
+} from './kit/storage/storage.ts';
+export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';

@@ -1,16 +1,15 @@
 import type { Random } from '../../platform/random.ts';
 import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { StoreCount } from '../../client/index.ts';
 import { sealOldStore } from '../../upgrade/3a7cf9e/broker-directory.ts';
 import { RecordStore } from './record-store.ts';
-import { StoreIdentity } from './identity.ts';
+import { IdentityFile } from './identity.ts';
 import { StoreMark } from './mark.ts';
 import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 
 /** A broker's data directory, opened and locked; its identity matches the broker. */
 export interface BrokerDirectory {
-  readonly identity: StoreIdentity;
+  readonly identity: IdentityFile;
   readonly records: RecordStore;
   close(): Promise<void>;
 }
@@ -29,7 +28,7 @@ export async function openBrokerDirectory(
   await disk.makeDirectory(path);
   const unlock = await disk.lock(`${path}/lock`);
   try {
-    const identity = await StoreIdentity.open(disk, `${path}/broker.json`, options);
+    const identity = await IdentityFile.open(disk, `${path}/broker.json`, options);
     const store = await disk.openStore(`${path}/records`, { createIfMissing: !identity.isOld });
     const { records, mark } = await openRecords(disk, path, identity, syncs?.measured(store) ?? store).catch(
       async (error: unknown) => {
@@ -52,34 +51,6 @@ export async function openBrokerDirectory(
   }
 }
 
-/** Returns what the cluster needs to know about a directory. A position counts only in the lineage that it came from. */
-export function storeCountOf(
-  { identity, records }: BrokerDirectory,
-  restoring: Pick<StoreCount, 'inventory' | 'keep'> = {},
-): StoreCount {
-  return {
-    ...restoring,
-    get storeId() {
-      return identity.storeId;
-    },
-    get lineage() {
-      return identity.lineage;
-    },
-    get seen() {
-      return records.seen?.lineage === identity.lineage ? records.seen.position : null;
-    },
-    get hasRecords() {
-      return records.hasRecords;
-    },
-    count: (registered) => identity.count(registered),
-    takeBack: () => identity.takeBack(),
-    join: (lineage) => identity.join(lineage),
-    see(position) {
-      if (identity.lineage !== null) records.see({ lineage: identity.lineage, position });
-    },
-  };
-}
-
 /**
  * Checks every record, and that the store has not lost writes that the mark beside it counts. A directory of 3a7cf9e gets
  * today's format only then.
@@ -87,14 +58,14 @@ export function storeCountOf(
 async function openRecords(
   disk: Disk,
   path: string,
-  identity: StoreIdentity,
+  identity: IdentityFile,
   store: KeyValueStore,
 ): Promise<{ readonly records: RecordStore; readonly mark: StoreMark }> {
   let records: RecordStore;
   try {
     if (identity.isOld) await sealOldStore(store);
     records = await RecordStore.open(store);
-    if (identity.isOld) await identity.raiseFormat();
+    if (identity.isOld) await identity.save(identity.current);
   } catch (error) {
     if (error instanceof EvenkeelError && error.code === 'corrupt') throw damaged(path, error.message);
     throw error;

@@ -1,7 +1,7 @@
 import type { Random } from '../../platform/random.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
-import type { LogPosition } from './log-position.ts';
+import { epochBefore, type LogPosition } from '../../client/kit/index.ts';
 import type { DroppedLog } from './record-store.ts';
 import { parseIdentity, type IdentityRecord } from './identity.ts';
 
@@ -49,16 +49,18 @@ export async function inspectBrokerDirectory(
       const { clusterId, broker: id, storeId, starts, lineage = null } = identity;
       const directory = await openBrokerDirectory(disk, path, { random, clusterId, id });
       try {
-        const { shards, dropped } = directory.records;
-        const logs = shards.flatMap((shard) => {
-          const log = directory.records.get(shard);
-          if (log === undefined || log.end === 0) return [];
-          const { resourceRevision, end } = log;
-          return [{ shard, resourceRevision, lastEpoch: log.epochBefore(end), end }];
-        });
+        const { found, dropped } = directory.records;
+        const logs = found
+          .filter(({ end }) => end > 0)
+          .map(({ shard, resourceRevision, epochs, end }) => ({
+            shard,
+            resourceRevision,
+            lastEpoch: epochBefore(epochs, end),
+            end,
+          }));
         const records = logs.reduce((sum, { end }) => sum + end, 0);
         return {
-          shards: shards.length,
+          shards: found.length,
           records,
           storeId,
           starts,

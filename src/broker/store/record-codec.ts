@@ -1,13 +1,6 @@
 import { crc32 } from 'node:zlib';
+import type { EpochStarts, StoredPosition, StoredRecord } from '../../client/kit/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { HistoryPosition } from '../../protocol/index.ts';
-
-/** One record of a shard. */
-export interface StoredRecord {
-  /** The epoch of the leader that took it. */
-  readonly epoch: number;
-  readonly payload: Uint8Array;
-}
 
 /** The description of one shard's log in the store. */
 export interface ShardMeta {
@@ -18,19 +11,12 @@ export interface ShardMeta {
   readonly resourceRevision: number;
   /** Offset after the last record; records start at offset 0. */
   readonly end: number;
-  /** Where each epoch's records begin: `[epoch, offset]`, both increasing. */
-  readonly epochs: readonly (readonly [number, number])[];
+  readonly epochs: EpochStarts;
   /**
    * Present once the log is set aside: its shard, and ms since 1970. `shard` is then a name that no row has, so a release
    * that does not know this field deletes the log as it would have done at once.
    */
   readonly dropped?: { readonly shard: string; readonly atMs: number };
-}
-
-/** The newest position in the cluster's history under which the store was written. */
-export interface StoredPosition {
-  readonly lineage: number;
-  readonly position: HistoryPosition;
 }
 
 const META = 'm'.charCodeAt(0);

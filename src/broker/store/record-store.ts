@@ -1,25 +1,19 @@
 import type { KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
-import { EvenkeelError } from '../../errors.ts';
-import type { LogPosition } from './log-position.ts';
+import type { FoundLog, LogId, LogPosition, LogStorage, StoredPosition } from '../../client/kit/index.ts';
 import {
   decodeMeta,
   decodePosition,
-  decodeRecord,
   encodeMeta,
   encodePosition,
-  encodeRecord,
   metaKey,
   METAS,
   POSITION_KEY,
-  recordKey,
   type ShardMeta,
-  type StoredPosition,
-  type StoredRecord,
 } from './record-codec.ts';
 import { SEAL, StoreSeal } from './seal.ts';
+import { deleteRecords, StoredLog } from './stored-log.ts';
 
 const METAS_PER_READ = 1_000;
-const DELETES_PER_WRITE = 1_000;
 /** How many records the check at start reads at a time: one record has up to 8 MiB, but most are far smaller. */
 const CHECKED_PER_READ = 64;
 /** The most operations in one synced write. */
@@ -61,7 +55,7 @@ export class RecordStore {
   wallNow: () => number = () => 0;
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
-  readonly #logs = new Map<string, ShardLog>();
+  readonly #found: Required<FoundLog>[] = [];
   /** By id, in the order in which they were set aside. */
   readonly #dropped = new Map<number, DroppedMeta>();
   #seen: StoredPosition | null = null;
@@ -92,8 +86,10 @@ export class RecordStore {
     for (const meta of metas.filter(isDropped).sort((a, b) => a.dropped.atMs - b.dropped.atMs))
       opened.#dropped.set(meta.id, meta);
     for (const meta of metas.filter((each) => !isDropped(each))) {
-      const log = opened.#adopt(meta);
-      for (let at = 0; at < log.end; at += CHECKED_PER_READ) await log.read(at, CHECKED_PER_READ);
+      const found = opened.#adopt(meta);
+      for (let at = 0; at < meta.end; at += CHECKED_PER_READ)
+        await found.log.read(at, Math.min(CHECKED_PER_READ, meta.end - at));
+      opened.#found.push(found);
     }
     return opened;
   }
@@ -108,18 +104,9 @@ export class RecordStore {
     this.#fail(error);
   }
 
-  /** The shards that it has a log of. */
-  get shards(): readonly string[] {
-    return [...this.#logs.keys()];
-  }
-
-  get(shard: string): ShardLog | undefined {
-    return this.#logs.get(shard);
-  }
-
-  /** Whether any log has a record, apart from those set aside. */
-  get hasRecords(): boolean {
-    return [...this.#logs.values()].some(({ end }) => end > 0);
+  /** The logs that were in use when it was opened, as they were then. */
+  get found(): readonly Required<FoundLog>[] {
+    return this.#found;
   }
 
   /** The logs that are set aside, the oldest first. */
@@ -148,50 +135,22 @@ export class RecordStore {
     if (!this.#isSeenWritten) await this.#write([]);
   }
 
-  /** Returns the shard's log, or a new one. A log of another creation of its resource is set aside first. */
-  async openShard(shard: string, resourceRevision: number): Promise<ShardLog> {
-    const known = this.#logs.get(shard);
-    if (known?.resourceRevision === resourceRevision) return known;
-    if (known !== undefined) await this.removeShard(shard);
-    const raced = this.#logs.get(shard);
-    if (raced !== undefined) return raced;
-    return this.#adopt({ id: this.#lastId + 1, shard, resourceRevision, end: 0, epochs: [] });
+  /** Returns a new log. Its first append writes it. */
+  create({ shard, resourceRevision }: LogId): LogStorage {
+    return this.#adopt({ id: this.#lastId + 1, shard, resourceRevision, end: 0, epochs: [] }).log;
   }
 
-  /** Sets the shard's log aside. */
-  async removeShard(shard: string): Promise<void> {
-    const log = this.#logs.get(shard);
-    if (log === undefined) return;
-    this.#logs.delete(shard);
-    await log.drop();
-  }
-
-  /** Sets the shard's log aside for good. */
-  async keepShard(shard: string): Promise<void> {
-    const log = this.#logs.get(shard);
-    this.#logs.delete(shard);
-    await log?.drop(KEPT_FOR_GOOD);
-  }
-
-  /**
-   * Takes the shard's log that was set aside last back into use, unless the shard has a log with records.
-   *
-   * @param resourceRevision - only a log of this creation of the resource.
-   * @returns whether it did.
-   */
-  async undrop(shard: string, resourceRevision?: number): Promise<boolean> {
+  /** Takes the log with this id that was set aside last back into use. */
+  async restore({ shard, resourceRevision }: LogId): Promise<FoundLog | null> {
     const found = [...this.#dropped.values()].findLast(
-      (each) =>
-        each.dropped.shard === shard && each.resourceRevision === (resourceRevision ?? each.resourceRevision),
+      (each) => each.dropped.shard === shard && each.resourceRevision === resourceRevision,
     );
-    if (found === undefined || (this.#logs.get(shard)?.end ?? 0) > 0) return false;
+    if (found === undefined) return null;
     this.#dropped.delete(found.id);
-    await this.removeShard(shard);
     const { dropped: _dropped, ...rest } = found;
     const meta = { ...rest, shard };
     await this.#write([{ type: 'put', key: metaKey(meta.id), value: encodeMeta(meta) }]);
-    this.#adopt(meta);
-    return true;
+    return this.#adopt(meta);
   }
 
   /** Deletes the logs that were set aside at or before that time, ms since 1970, and with `deleteKept` those kept for good. */
@@ -211,28 +170,29 @@ export class RecordStore {
     await this.#store.close();
   }
 
-  #adopt(meta: ShardMeta): ShardLog {
+  #adopt(meta: ShardMeta): Required<FoundLog> {
     this.#lastId = Math.max(this.#lastId, meta.id);
-    const log = new ShardLog(
+    const log = new StoredLog(
       {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
         fail: (error) => this.#fail(error),
-        setAside: (old, atMs) => this.#setAside(old, atMs),
+        setAside: (old, keep) => this.#setAside(old, keep),
       },
       meta,
     );
-    this.#logs.set(meta.shard, log);
-    return log;
+    const { shard, resourceRevision, end, epochs } = meta;
+    return { shard, resourceRevision, log, end, epochs };
   }
 
   /** Returns the description of an empty log that can take the place of this one. */
-  async #setAside(meta: ShardMeta, atMs = Math.floor(this.wallNow())): Promise<ShardMeta> {
+  async #setAside(meta: ShardMeta, keep: boolean): Promise<ShardMeta> {
     const { id, shard, resourceRevision, end } = meta;
     if (end === 0) {
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
       return meta;
     }
+    const atMs = keep ? KEPT_FOR_GOOD : Math.floor(this.wallNow());
     const aside = { ...meta, shard: `dropped:${id}`, dropped: { shard, atMs } };
     await this.#write([{ type: 'put', key: metaKey(id), value: encodeMeta(aside) }]);
     this.#dropped.set(id, aside);
@@ -298,19 +258,6 @@ function isDropped(meta: ShardMeta): meta is DroppedMeta {
   return meta.dropped !== undefined;
 }
 
-async function deleteRecords(
-  write: KeyValueStore['write'],
-  id: number,
-  from: number,
-  until: number,
-): Promise<void> {
-  for (let at = from; at < until; at += DELETES_PER_WRITE) {
-    const count = Math.min(DELETES_PER_WRITE, until - at);
-    const keys = Array.from({ length: count }, (_, i) => recordKey(id, at + i));
-    await write(keys.map((key) => ({ type: 'delete', key }) as const));
-  }
-}
-
 async function readDescriptions(store: KeyValueStore): Promise<[Uint8Array, Uint8Array][]> {
   const all: [Uint8Array, Uint8Array][] = [];
   for (let { gte } = METAS; ;) {
@@ -319,179 +266,5 @@ async function readDescriptions(store: KeyValueStore): Promise<[Uint8Array, Uint
     const last = rows.at(-1);
     if (rows.length < METAS_PER_READ || last === undefined) return all;
     gte = Uint8Array.from([...last[0], 0]);
-  }
-}
-
-/** What a shard's log uses of the store. */
-interface Access {
-  readonly range: KeyValueStore['range'];
-  readonly write: KeyValueStore['write'];
-  /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
-  readonly fail: (error: unknown) => Error;
-  readonly setAside: (meta: ShardMeta, atMs?: number) => Promise<ShardMeta>;
-}
-
-/** One shard's records. Changes run one after the other. */
-export class ShardLog {
-  readonly #store: Access;
-  #meta: ShardMeta;
-  #last: Promise<void> = Promise.resolve();
-  #truncations = 0;
-  #isDropped = false;
-
-  constructor(store: Access, meta: ShardMeta) {
-    this.#store = store;
-    this.#meta = meta;
-  }
-
-  get shard(): string {
-    return this.#meta.shard;
-  }
-
-  get resourceRevision(): number {
-    return this.#meta.resourceRevision;
-  }
-
-  /** Offset of the next record. Every record below it is on disk. */
-  get end(): number {
-    return this.#meta.end;
-  }
-
-  /** Epoch of the record before `offset`; 0 if there is none. */
-  epochBefore(offset: number): number {
-    let found = 0;
-    for (const [epoch, start] of this.#meta.epochs) if (start < offset) found = epoch;
-    return found;
-  }
-
-  /** Offset of the first record of a later epoch; the log's end if there is none. */
-  endOfEpoch(epoch: number): number {
-    return this.#meta.epochs.find(([one]) => one > epoch)?.[1] ?? this.#meta.end;
-  }
-
-  /** Resolves once the changes that were asked for so far have ended. */
-  idle(): Promise<void> {
-    return this.#last;
-  }
-
-  /**
-   * Resolves with the log's new end once the records are on disk. Epochs never decrease.
-   *
-   * @param check - runs when their turn comes, and throws if they are no longer wanted.
-   */
-  append(records: readonly StoredRecord[], check?: () => void): Promise<number> {
-    return this.#inTurn(() => {
-      check?.();
-      return this.#append(records);
-    });
-  }
-
-  /**
-   * Appends records that belong at `from`. If the log does not end there when their turn comes, it writes nothing and
-   * resolves with `null`: earlier records, or the same ones sent twice, were still being written.
-   */
-  appendAt(from: number, records: readonly StoredRecord[]): Promise<number | null> {
-    return this.#inTurn(() => (this.#meta.end === from ? this.#append(records) : Promise.resolve(null)));
-  }
-
-  /**
-   * Returns up to `limit` records from an offset on.
-   *
-   * @throws `corrupt`, and ends the store, if a record is damaged or missing.
-   */
-  async read(from: number, limit: number): Promise<StoredRecord[]> {
-    const { id, end } = this.#meta;
-    const until = Math.min(end, from + limit);
-    if (until <= from) return [];
-    const truncations = this.#truncations;
-    const rows = await this.#store.range({
-      gte: recordKey(id, from),
-      lt: recordKey(id, until),
-      limit: until - from,
-    });
-    // A truncation during the read may have removed some of these records.
-    if (this.#truncations !== truncations) return [];
-    try {
-      return this.#checked(from, until, rows);
-    } catch (error) {
-      throw this.#store.fail(error);
-    }
-  }
-
-  /** Keeps the records below `end`; resolves once the others are deleted from disk. With 0 they are set aside. */
-  truncate(end: number): Promise<void> {
-    return this.#inTurn(() => this.#truncate(end));
-  }
-
-  /** Sets the log aside. Later calls reject. */
-  drop(atMs?: number): Promise<void> {
-    return this.#inTurn(async () => {
-      this.#isDropped = true;
-      await this.#setAside(atMs);
-    });
-  }
-
-  /**
-   * Throws `corrupt` unless the rows are the records from `from` to `until - 1`, each with the epoch in the
-   * description.
-   */
-  #checked(from: number, until: number, rows: readonly [Uint8Array, Uint8Array][]): StoredRecord[] {
-    if (rows.length < until - from) {
-      const found = `the store has ${rows.length} of the ${until - from} records from offset ${from} on`;
-      throw new EvenkeelError('corrupt', `${this.shard}: ${found}: the broker's store is damaged`);
-    }
-    return rows.map(([, value], i) => {
-      const record = decodeRecord(from + i, value);
-      if (record.epoch === this.epochBefore(from + i + 1)) return record;
-      const what = `record ${from + i} has epoch ${record.epoch}, not ${this.epochBefore(from + i + 1)}`;
-      throw new EvenkeelError('corrupt', `${this.shard}: ${what}: the broker's store is damaged`);
-    });
-  }
-
-  async #append(records: readonly StoredRecord[]): Promise<number> {
-    const { id, end } = this.#meta;
-    const operations: StoreOperation[] = [];
-    const epochs = [...this.#meta.epochs];
-    records.forEach((record, i) => {
-      const last = epochs.at(-1)?.[0] ?? 0;
-      if (record.epoch < last)
-        throw new Error(`${this.shard}: cannot append a record of epoch ${record.epoch} after epoch ${last}`);
-      if (record.epoch > last) epochs.push([record.epoch, end + i]);
-      operations.push({ type: 'put', key: recordKey(id, end + i), value: encodeRecord(end + i, record) });
-    });
-    const meta = { ...this.#meta, end: end + records.length, epochs };
-    operations.push({ type: 'put', key: metaKey(id), value: encodeMeta(meta) });
-    await this.#store.write(operations);
-    this.#meta = meta;
-    return meta.end;
-  }
-
-  async #truncate(end: number): Promise<void> {
-    const { id, end: before } = this.#meta;
-    if (end >= before) return;
-    if (end === 0) return this.#setAside();
-    this.#truncations++;
-    const meta = { ...this.#meta, end, epochs: this.#meta.epochs.filter(([, start]) => start < end) };
-    // The description changes first: after a crash no reader reaches the remaining records, and appends overwrite them.
-    await this.#store.write([{ type: 'put', key: metaKey(id), value: encodeMeta(meta) }]);
-    this.#meta = meta;
-    await deleteRecords(this.#store.write, id, end, before);
-  }
-
-  async #setAside(atMs?: number): Promise<void> {
-    this.#truncations++;
-    this.#meta = await this.#store.setAside(this.#meta, atMs);
-  }
-
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
-    const turn = this.#last.then(() => {
-      if (this.#isDropped) throw new Error(`${this.shard}: this broker has deleted its copy`);
-      return run();
-    });
-    this.#last = turn.then(
-      () => {},
-      () => {},
-    );
-    return turn;
   }
 }

@@ -1,4 +1,5 @@
 import type { Random } from '../../platform/random.ts';
+import { ShardLogs } from '../../client/kit/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
@@ -22,7 +23,7 @@ export async function undropCopies(disk: Disk, path: string, random: Random): Pr
   const { clusterId, broker: id } = parseIdentity(file, bytes);
   const directory = await openBrokerDirectory(disk, path, { random, clusterId, id });
   try {
-    const { records } = directory;
+    const records = new ShardLogs(directory.records, directory.records.found);
     const restored: string[] = [];
     for (const shard of new Set(records.dropped.map((log) => log.shard)))
       if (await records.undrop(shard)) restored.push(shard);

@@ -1,5 +1,5 @@
 import { ReferenceBroker, DATA_PATH, type ReferenceBrokerOptions } from '../../../src/broker/index.ts';
-import { COPY_PATH } from '../../../src/broker/copy/protocol.ts';
+import { COPY_PATH } from '../../../src/client/kit/copy/protocol.ts';
 import type { WatchedAssignment } from '../../../src/protocol/index.ts';
 import { ManualDisk } from '../../support/fakes/manual-disk.ts';
 import { ScriptedNet } from '../../support/fakes/scripted-net.ts';

@@ -52,10 +52,10 @@ async function openBroker(disk: Disk, id: string): Promise<object> {
   const directory = await openBrokerDirectory(disk, 'data', { random, clusterId: 'test', id });
   const { records, identity } = directory;
   const logs = await Promise.all(
-    records.shards.map(async (shard) => [shard, await records.get(shard)?.read(0, 1_000)]),
+    records.found.map(async ({ shard, log, end }) => [shard, await log.read(0, end)]),
   );
   await directory.close();
-  return { storeId: identity.storeId, logs };
+  return { storeId: identity.current.storeId, logs };
 }
 
 const open = (disk: Disk, id: string) => (id.startsWith('n') ? openNode(disk, id) : openBroker(disk, id));

@@ -6,6 +6,8 @@ import { EvenkeelError } from '../../../../src/errors.ts';
 import { ManualDisk, someRecords } from '../../../support/fakes/manual-disk.ts';
 import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+import { logsOf } from '../../../support/fakes/shard-logs.ts';
+import { identityIn } from './identity-in.ts';
 
 const random = { nextUint32: () => 10 };
 const open = (disk: ManualDisk) => openBrokerDirectory(disk, 'data', { random, clusterId: 'test', id: 'b1' });
@@ -14,7 +16,12 @@ const settle = () => new VirtualClock({ thorough: true }).settle();
 async function opened() {
   const disk = new ManualDisk();
   const directory = await open(disk);
-  return { disk, directory, log: await directory.records.openShard('s/0', 3) };
+  return {
+    disk,
+    directory,
+    identity: await identityIn(directory.identity, random),
+    log: await logsOf(directory.records).openShard('s/0', 3),
+  };
 }
 
 describe('the data directory of a broker', () => {
@@ -48,7 +55,7 @@ describe('the data directory of a broker', () => {
     await log.append(someRecords(1, 1));
     await directory.close();
     disk.files.delete('data/mark');
-    expect((await open(disk)).records.get('s/0')?.end).toBe(1);
+    expect(logsOf((await open(disk)).records).get('s/0')?.end).toBe(1);
   });
 
   it('stays locked until its mark counts the last write', async () => {
@@ -73,11 +80,11 @@ describe('the data directory of a broker', () => {
   });
 
   it('shows an inspection its identity and where each log with records ends, and is closed again', async () => {
-    const { disk, directory, log } = await opened();
+    const { disk, directory, identity, log } = await opened();
     await log.append([...someRecords(2, 1), ...someRecords(1, 4)]);
-    await (await directory.records.openShard('s/1', 3)).append(someRecords(2, 2));
-    await (await directory.records.openShard('s/2', 3)).append([]);
-    await Promise.all([directory.identity.count(0), directory.identity.join(7)]);
+    await (await logsOf(directory.records).openShard('s/1', 3)).append(someRecords(2, 2));
+    await (await logsOf(directory.records).openShard('s/2', 3)).append([]);
+    await Promise.all([identity.count(0), identity.join(7)]);
     await directory.close();
     expect(await (await inspectBrokerDirectory(disk, 'data', random))?.check()).toEqual({
       ...{ shards: 3, records: 5, storeId: '0000000a'.repeat(4), starts: 1, lineage: 7 },
@@ -93,9 +100,9 @@ describe('the data directory of a broker', () => {
   it.each(['join', 'count', 'takeBack', 'renew'] as const)(
     'resolves %s only once its identity is on disk',
     async (change) => {
-      const { disk, directory } = await opened();
+      const { disk, identity } = await opened();
       disk.replacing.block();
-      const done = outcomeOf(directory.identity[change](0));
+      const done = outcomeOf(identity[change](0));
       await settle();
       expect(done.now).toBe('waiting');
     },
@@ -108,10 +115,10 @@ describe('the data directory of a broker', () => {
   });
 
   it('keeps its count if that cannot be written, and counts on afterwards', async () => {
-    const { disk, directory } = await opened();
+    const { disk, identity } = await opened();
     disk.replacing.failure = new Error('no space');
-    await expect(directory.identity.count(0)).rejects.toThrow('no space');
+    await expect(identity.count(0)).rejects.toThrow('no space');
     disk.replacing.failure = null;
-    expect(await directory.identity.count(0)).toMatchObject({ starts: 1 });
+    expect(await identity.count(0)).toMatchObject({ starts: 1 });
   });
 });

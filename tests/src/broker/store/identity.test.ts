@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { StoreIdentity } from '../../../../src/broker/store/identity.ts';
+import { IdentityFile } from '../../../../src/broker/store/identity.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { identityIn } from './identity-in.ts';
 
 describe("the identity of a broker's store", () => {
   let w: BrokerWorld;
@@ -10,7 +11,9 @@ describe("the identity of a broker's store", () => {
   const disk = () => w.disk('b1').diskOf(w.process('b1'));
   const open = () => {
     const owner = { random: w.process('b1').random, clusterId: 'test', id: 'b1' };
-    return w.settled(StoreIdentity.open(disk(), 'broker.json', owner));
+    return w.settled(
+      IdentityFile.open(disk(), 'broker.json', owner).then((file) => identityIn(file, owner.random)),
+    );
   };
 
   it('counts every registration before it is sent, and keeps the count over a power cut', async () => {

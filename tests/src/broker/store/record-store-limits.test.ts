@@ -4,13 +4,14 @@ import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
 import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+import { logsOf } from '../../../support/fakes/shard-logs.ts';
 
 async function stored(records: number) {
   const disk = new ManualStore();
   const store = await RecordStore.open(disk);
   const failures: Error[] = [];
   store.onFailure = (error) => void failures.push(error);
-  const log = await store.openShard('s/0', 1);
+  const log = await logsOf(store).openShard('s/0', 1);
   await log.append(someRecords(records, 1));
   return { disk, store, log, failures, settle: () => new VirtualClock({ thorough: true }).settle() };
 }
@@ -18,10 +19,12 @@ async function stored(records: number) {
 describe('a record store that is opened again', () => {
   it('has all of 1,001 shards, and gives a new shard a place of its own', async () => {
     const { disk, store } = await stored(1);
-    const logs = await Promise.all(Array.from({ length: 1_000 }, (_, i) => store.openShard(`t/${i}`, 1)));
+    const logs = await Promise.all(
+      Array.from({ length: 1_000 }, (_, i) => logsOf(store).openShard(`t/${i}`, 1)),
+    );
     await Promise.all(logs.map((log) => log.append([])));
-    await (await (await RecordStore.open(disk)).openShard('u/0', 1)).append(someRecords(1, 2));
-    expect((await RecordStore.open(disk)).shards).toHaveLength(1_002);
+    await (await logsOf(await RecordStore.open(disk)).openShard('u/0', 1)).append(someRecords(1, 2));
+    expect(logsOf(await RecordStore.open(disk)).shards).toHaveLength(1_002);
   });
 
   it.each([63, 64, 128])('notices that record %d of 129 is damaged', async (offset) => {
@@ -43,7 +46,7 @@ describe('a record store that is opened again', () => {
     const ends: unknown[] = [];
     disk.write = async (operations) => {
       await write(operations);
-      ends.push((await RecordStore.open(disk)).get('s/0')?.end);
+      ends.push(logsOf(await RecordStore.open(disk)).get('s/0')?.end);
     };
     await log.truncate(1);
     expect(ends).toEqual([1, 1]);
@@ -56,7 +59,7 @@ describe('a record store', () => {
     await log.truncate(2);
     // Each write also has the seal, which is a row like the description.
     expect([disk.writes.slice(1), disk.rows.size]).toEqual([[2, 1_001, 2], 4]);
-    await store.openShard('s/0', 2);
+    await logsOf(store).openShard('s/0', 2);
     expect(disk.rows.size).toBe(4);
     await store.purge(0);
     expect(disk.rows.size).toBe(1);
@@ -67,21 +70,27 @@ describe('a record store', () => {
     await log.truncate(0);
     await log.append([{ epoch: 9, payload: Uint8Array.of(1) }]);
     const reopened = await RecordStore.open(disk);
-    expect([reopened.get('s/0')?.end, reopened.dropped]).toMatchObject([1, [{ shard: 's/0', end: 3 }]]);
-    expect(await reopened.undrop('s/0')).toBe(false);
+    expect([logsOf(reopened).get('s/0')?.end, reopened.dropped]).toMatchObject([
+      1,
+      [{ shard: 's/0', end: 3 }],
+    ]);
+    expect(await logsOf(reopened).undrop('s/0')).toBe(false);
   });
 
   it('begins another write once 4,096 operations wait', async () => {
     const { disk, store } = await stored(0);
-    const logs = await Promise.all([1, 2].map((i) => store.openShard(`s/${i}`, 1)));
+    const logs = await Promise.all([1, 2].map((i) => logsOf(store).openShard(`s/${i}`, 1)));
     await Promise.all(logs.map((log, i) => log.append(someRecords(i === 0 ? 4_095 : 1, 1))));
     expect(disk.writes.slice(1)).toEqual([4_097, 3]);
   });
 
   it('gives one log to all who open a shard while its old log is deleted', async () => {
     const { store } = await stored(1);
-    const [first, second] = await Promise.all([store.openShard('s/0', 2), store.openShard('s/0', 2)]);
-    expect([first === second, store.get('s/0') === first]).toEqual([true, true]);
+    const [first, second] = await Promise.all([
+      logsOf(store).openShard('s/0', 2),
+      logsOf(store).openShard('s/0', 2),
+    ]);
+    expect([first === second, logsOf(store).get('s/0') === first]).toEqual([true, true]);
   });
 
   it('counts a write only once it is synced, and closes only after that', async () => {

@@ -4,6 +4,7 @@ import { metaKey, recordKey } from '../../../../src/broker/store/record-codec.ts
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import type { SimProcess } from '../../../../sim/index.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
+import { logsOf } from '../../../support/fakes/shard-logs.ts';
 
 const SHARD = 'stream:orders/0';
 const records = (epoch: number, ...texts: string[]) =>
@@ -32,12 +33,12 @@ describe('the record store of a broker', () => {
 
   it('a power cut loses no acknowledged record, and the store keeps its id', async () => {
     const first = await directory();
-    const log = await w.settled(first.records.openShard(SHARD, 7));
+    const log = await w.settled(logsOf(first.records).openShard(SHARD, 7));
     await w.settled(log.append(records(1, 'a', 'b')));
     await w.settled(log.append(records(4, 'c')));
     const again = await restart();
-    expect(again.identity.storeId).toBe(first.identity.storeId);
-    const kept = again.records.get(SHARD);
+    expect(again.identity.current.storeId).toBe(first.identity.current.storeId);
+    const kept = logsOf(again.records).get(SHARD);
     expect(kept?.end).toBe(3);
     expect(kept?.epochBefore(3)).toBe(4);
     expect(kept?.endOfEpoch(1)).toBe(2);
@@ -50,7 +51,7 @@ describe('the record store of a broker', () => {
   });
 
   it('records that no longer fit the end of the log when their turn comes are not written', async () => {
-    const log = await w.settled((await directory()).records.openShard(SHARD, 7));
+    const log = await w.settled(logsOf((await directory()).records).openShard(SHARD, 7));
     // The leader sends the same record at two epochs, the second while the first is still being written.
     const [first, again] = await w.settled(
       Promise.all([log.appendAt(0, records(1, 'a')), log.appendAt(0, records(1, 'a'))]),
@@ -62,27 +63,27 @@ describe('the record store of a broker', () => {
 
   it('truncated records and removed shards do not come back', async () => {
     const first = await directory();
-    const log = await w.settled(first.records.openShard(SHARD, 7));
-    const other = await w.settled(first.records.openShard('stream:orders/1', 7));
+    const log = await w.settled(logsOf(first.records).openShard(SHARD, 7));
+    const other = await w.settled(logsOf(first.records).openShard('stream:orders/1', 7));
     await w.settled(log.append(records(1, 'a', 'b', 'c')));
     await w.settled(other.append(records(1, 'x')));
     await w.settled(log.truncate(1));
     await w.settled(log.append(records(2, 'd')));
-    await w.settled(first.records.removeShard('stream:orders/1'));
+    await w.settled(logsOf(first.records).removeShard('stream:orders/1'));
     await expect(w.settled(other.append(records(1, 'y')))).rejects.toThrow(/has deleted its copy/);
     const again = await restart();
-    expect(again.records.shards).toEqual([SHARD]);
-    const read = await w.settled(again.records.get(SHARD)?.read(0, 10) ?? Promise.resolve([]));
+    expect(logsOf(again.records).shards).toEqual([SHARD]);
+    const read = await w.settled(logsOf(again.records).get(SHARD)?.read(0, 10) ?? Promise.resolve([]));
     expect(read.map(({ payload }) => Buffer.from(payload).toString())).toEqual(['a', 'd']);
   });
 
   it('a log truncated to the start of an epoch takes records of a lower epoch next', async () => {
-    const log = await w.settled((await directory()).records.openShard(SHARD, 7));
+    const log = await w.settled(logsOf((await directory()).records).openShard(SHARD, 7));
     await w.settled(log.append(records(1, 'a')));
     await w.settled(log.append(records(3, 'unacknowledged')));
     await w.settled(log.truncate(1));
     expect(await w.settled(log.append(records(2, 'b')))).toBe(2);
-    const kept = (await restart()).records.get(SHARD);
+    const kept = logsOf((await restart()).records).get(SHARD);
     expect([kept?.epochBefore(1), kept?.epochBefore(2), kept?.endOfEpoch(1)]).toEqual([1, 2, 1]);
     const read = await w.settled(kept?.read(0, 10) ?? Promise.resolve([]));
     expect(read.map(({ epoch, payload }) => [epoch, Buffer.from(payload).toString()])).toEqual([
@@ -95,8 +96,8 @@ describe('the record store of a broker', () => {
     const { records: store } = await directory();
     const failures: string[] = [];
     store.onFailure = (error) => failures.push(error.message);
-    const log = await w.settled(store.openShard(SHARD, 7));
-    const other = await w.settled(store.openShard('stream:orders/1', 7));
+    const log = await w.settled(logsOf(store).openShard(SHARD, 7));
+    const other = await w.settled(logsOf(store).openShard('stream:orders/1', 7));
     await w.settled(log.append(records(1, 'a')));
     w.disk('b1').failNextWrite();
     const failing = log.append(records(1, 'b'));
@@ -110,9 +111,9 @@ describe('the record store of a broker', () => {
     await expect(w.settled(log.truncate(0))).rejects.toThrow(/input\/output error/);
     expect(failures).toEqual(['input/output error (simulated)']);
     const again = (await restart()).records;
-    expect(again.get('stream:orders/1')).toBeUndefined();
+    expect(logsOf(again).get('stream:orders/1')).toBeUndefined();
     // The failed write may still be on disk.
-    expect(again.get(SHARD)?.end).toBeLessThanOrEqual(2);
+    expect(logsOf(again).get(SHARD)?.end).toBeLessThanOrEqual(2);
   });
 
   it.each(['in the middle', 'at the end'])('a read notices a record that is missing %s', async (where) => {
@@ -121,7 +122,7 @@ describe('the record store of a broker', () => {
     const store = await w.settled(RecordStore.open(rows));
     const failures: string[] = [];
     store.onFailure = (error) => failures.push(error.message);
-    const log = await w.settled(store.openShard(SHARD, 7));
+    const log = await w.settled(logsOf(store).openShard(SHARD, 7));
     await w.settled(log.append(records(1, 'a', 'b', 'c')));
     const key = recordKey(1, where === 'at the end' ? 2 : 1);
     await w.settled(rows.write([{ type: 'delete', key }]));
@@ -132,13 +133,13 @@ describe('the record store of a broker', () => {
 
   it('records of an earlier creation of the resource are deleted', async () => {
     const { records: store } = await directory();
-    await w.settled((await w.settled(store.openShard(SHARD, 7))).append(records(1, 'old')));
-    expect((await w.settled(store.openShard(SHARD, 9))).end).toBe(0);
+    await w.settled((await w.settled(logsOf(store).openShard(SHARD, 7))).append(records(1, 'old')));
+    expect((await w.settled(logsOf(store).openShard(SHARD, 9))).end).toBe(0);
   });
 
   it('a flipped bit is found at start or by the read, and never returned', async () => {
     const first = await directory();
-    const log = await w.settled(first.records.openShard(SHARD, 7));
+    const log = await w.settled(logsOf(first.records).openShard(SHARD, 7));
     await w.settled(log.append(records(1, 'a', 'b', 'c')));
     process.kill();
     w.disk('b1').settle(false);
@@ -146,7 +147,7 @@ describe('the record store of a broker', () => {
     process = w.process('b1');
     const look = async (): Promise<void> => {
       const { records: store } = await directory();
-      await w.settled(store.get(SHARD)?.read(0, 10) ?? Promise.resolve([]));
+      await w.settled(logsOf(store).get(SHARD)?.read(0, 10) ?? Promise.resolve([]));
     };
     await expect(look()).rejects.toMatchObject({ code: 'corrupt' });
   });
@@ -160,7 +161,7 @@ describe('the record store of a broker', () => {
       message: expect.stringContaining('belongs to broker b1 of cluster test'),
     });
     await expect(directory('b1', 'else')).rejects.toMatchObject({ code: 'wrong_directory' });
-    expect((await directory()).identity.storeId).toBe(first.identity.storeId);
+    expect((await directory()).identity.current.storeId).toBe(first.identity.current.storeId);
   });
 
   it('appends of one turn share a synced write', async () => {
@@ -183,7 +184,9 @@ describe('the record store of a broker', () => {
         },
       }),
     );
-    const logs = await Promise.all([0, 1, 2, 3].map((i) => opened.openShard(`stream:orders/${i}`, 1)));
+    const logs = await Promise.all(
+      [0, 1, 2, 3].map((i) => logsOf(opened).openShard(`stream:orders/${i}`, 1)),
+    );
     await w.settled(Promise.all(logs.map((log) => log.append(records(1, 'a')))));
     expect(writes).toBeLessThanOrEqual(2);
   });
@@ -196,7 +199,7 @@ describe('the record store of a broker', () => {
     async function fill(): Promise<void> {
       const { records: store } = await directory();
       for (const shard of [SHARD, 'stream:orders/1']) {
-        const log = await w.settled(store.openShard(shard, 7));
+        const log = await w.settled(logsOf(store).openShard(shard, 7));
         await w.settled(log.append(records(1, 'a', 'b')));
         await w.settled(log.append(records(1, 'c')));
       }
@@ -209,7 +212,7 @@ describe('the record store of a broker', () => {
     it('whose last write is missing, which LevelDB does not report', async () => {
       await fill();
       const old = w.disk('b1').copy();
-      const log = (await directory()).records.get(SHARD);
+      const log = logsOf((await directory()).records).get(SHARD);
       await w.settled(log?.append(records(1, 'lost')) ?? Promise.resolve(0));
       await w.run(10);
       const mark = await w.settled(w.disk('b1').diskOf(process).readFile('data/mark'));
@@ -230,8 +233,8 @@ describe('the record store of a broker', () => {
 
     it('that lacks a write in the middle, but has later ones', async () => {
       const { records: store } = await directory();
-      const log = await w.settled(store.openShard(SHARD, 7));
-      const other = await w.settled(store.openShard('stream:orders/1', 7));
+      const log = await w.settled(logsOf(store).openShard(SHARD, 7));
+      const other = await w.settled(logsOf(store).openShard('stream:orders/1', 7));
       await w.settled(log.append(records(1, 'a')));
       const raw = await rows();
       const before = await w.settled(raw.get(metaKey(1)));

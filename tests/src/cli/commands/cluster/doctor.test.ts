@@ -7,6 +7,7 @@ import { createSystemRandom } from '../../../../../src/platform/random.ts';
 import { runCli } from '../../../../support/worlds/cli.ts';
 import { openTestDirectory, temporaryDirectory } from '../../../../support/data-directories.ts';
 import { wholeSnapshot, writeTo } from '../../../../support/snapshot-data.ts';
+import { logsOf } from '../../../../support/fakes/shard-logs.ts';
 
 const random = createSystemRandom();
 let directory: { path: string; remove: () => Promise<void> };
@@ -144,7 +145,7 @@ describe('doctor', () => {
     const open = () =>
       openBrokerDirectory(createLevelDisk(), directory.path, { random, clusterId: 'test', id: 'b1' });
     const broker = await open();
-    const log = await broker.records.openShard('stream:s/0', 1);
+    const log = await logsOf(broker.records).openShard('stream:s/0', 1);
     const record = (value: number) => ({ epoch: 1, payload: new Uint8Array(50).fill(value) });
     await log.append([record(1), record(2)]);
     await broker.close();

@@ -1,0 +1,34 @@
+/**
+ * A replicated broker that keeps its records in memory. It joins the cluster of `npm start`:
+ *
+ *     node memory-broker.js m1
+ *
+ * After a restart it is empty, and copies its shards again from the other brokers.
+ */
+import { startBroker, type BrokerStorage, type StoredRecord } from 'evenkeel/client';
+
+const storage: BrokerStorage = {
+  open: () => [],
+  create({ shard }) {
+    console.log(`keeps a copy of ${shard}`);
+    const records: StoredRecord[] = [];
+    return {
+      append: (more) => records.push(...more),
+      read: (from, count) => records.slice(from, from + count),
+      truncate: (end) => records.splice(end),
+      drop: () => console.log(`dropped its copy of ${shard}`),
+    };
+  },
+  // The notes must be lost with the records: the cluster then knows that this store is a new one.
+  load: () => null,
+  save: () => {},
+};
+
+const [id = 'm1', clusterId = 'dev'] = process.argv.slice(2);
+// `dataApi` serves `evenkeel broker append` and `broker read`. An API of your own calls `broker.append` and `broker.read`.
+const broker = await startBroker({ id, clusterId, storage, dataApi: true });
+console.log(`${id} has joined`);
+
+const stop = (): void => void broker.close();
+process.once('SIGINT', stop).once('SIGTERM', stop);
+if ((await broker.stopped) !== null) process.exitCode = 1;

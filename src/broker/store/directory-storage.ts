@@ -1,0 +1,112 @@
+import type { DiskHealth } from '../../../placement/model/index.ts';
+import type {
+  BrokerLog,
+  BrokerStorage,
+  FoundLog,
+  Identity,
+  LogId,
+  LogStorage,
+  NoteName,
+  StoredPosition,
+  StoreOwner,
+} from '../../client/kit/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Disk } from '../../platform/disk/disk.ts';
+import { SyncTimes } from '../../platform/disk/sync-times.ts';
+import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
+import { DiskJudge } from './disk-health.ts';
+
+const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
+
+export interface DirectoryStorageOptions extends StoreOwner {
+  readonly disk: Disk;
+  readonly dataDir: string;
+  /** How long a copy that the cluster has taken away stays on disk before it is deleted, ms. A day by default. */
+  readonly keepDroppedMs?: number | undefined;
+  /** Deletes the copies that it has set aside for good after a restore. */
+  readonly deleteKept?: boolean | undefined;
+  readonly clock: Clock;
+  readonly log: BrokerLog;
+}
+
+/** The storage of the reference broker. The logs and `seen` are in LevelDB, and the other notes in files beside it. */
+export class DirectoryStorage implements BrokerStorage {
+  readonly #options: DirectoryStorageOptions;
+  readonly #syncs: SyncTimes;
+  readonly #judge = new DiskJudge();
+  #opened: BrokerDirectory | null = null;
+
+  constructor(options: DirectoryStorageOptions) {
+    this.#options = options;
+    this.#syncs = new SyncTimes(options.clock);
+  }
+
+  /** @throws `directory_in_use`, `wrong_directory`, `newer_format` or `corrupt`. */
+  async open(fail: (error: Error) => void): Promise<readonly FoundLog[]> {
+    const { disk, dataDir, clock } = this.#options;
+    this.#opened = await openBrokerDirectory(disk, dataDir, this.#options, this.#syncs);
+    const { records } = this.#opened;
+    records.wallNow = () => clock.wallNow();
+    records.onFailure = fail;
+    return records.found;
+  }
+
+  create(id: LogId): LogStorage {
+    return this.#directory.records.create(id);
+  }
+
+  async load(name: NoteName): Promise<string | null> {
+    const { identity, records } = this.#directory;
+    if (name === 'identity') return JSON.stringify(identity.current);
+    if (name === 'seen') return records.seen && JSON.stringify(records.seen);
+    const bytes = await this.#options.disk.readFile(this.#catalogFile);
+    return bytes && Buffer.from(bytes).toString();
+  }
+
+  save(name: NoteName, text: string): Promise<void> {
+    const { identity, records } = this.#directory;
+    if (name === 'identity') return identity.save(JSON.parse(text) as Identity);
+    if (name === 'catalog') return this.#options.disk.replaceFile(this.#catalogFile, Buffer.from(text));
+    if (text !== JSON.stringify(records.seen)) this.stage(name, text);
+    return records.flushSeen();
+  }
+
+  stage(_name: 'seen', text: string): void {
+    this.#directory.records.see(JSON.parse(text) as StoredPosition);
+  }
+
+  get dropped(): readonly LogId[] {
+    return this.#directory.records.dropped;
+  }
+
+  restore(id: LogId): Promise<FoundLog | null> {
+    return this.#directory.records.restore(id);
+  }
+
+  upkeep(): Promise<void> {
+    const { clock, deleteKept, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
+    return this.#directory.records.purge(clock.wallNow() - keepDroppedMs, deleteKept);
+  }
+
+  health(): DiskHealth {
+    const { clock, log } = this.#options;
+    const before = this.#judge.health;
+    const longestMs = this.#syncs.takeLongestMs();
+    const disk = this.#judge.look({ longestMs, nowMs: clock.now() });
+    if (disk !== before) log.warn({ disk, longestMs }, 'the health of the disk has changed');
+    return disk;
+  }
+
+  close(): Promise<void> {
+    return this.#directory.close();
+  }
+
+  get #directory(): BrokerDirectory {
+    if (this.#opened === null) throw new Error('the data directory is not open');
+    return this.#opened;
+  }
+
+  get #catalogFile(): string {
+    return `${this.#options.dataDir}/catalog.json`;
+  }
+}

@@ -1,0 +1,120 @@
+import {
+  epochBefore,
+  epochsBelow,
+  epochsWith,
+  type LogStorage,
+  type StoredRecord,
+} from '../../client/kit/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
+import {
+  decodeRecord,
+  encodeMeta,
+  encodeRecord,
+  metaKey,
+  recordKey,
+  type ShardMeta,
+} from './record-codec.ts';
+
+const DELETES_PER_WRITE = 1_000;
+
+/** What a shard's log uses of the store. */
+interface Access {
+  readonly range: KeyValueStore['range'];
+  readonly write: KeyValueStore['write'];
+  /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
+  readonly fail: (error: unknown) => Error;
+  readonly setAside: (meta: ShardMeta, keep: boolean) => Promise<ShardMeta>;
+}
+
+/** One shard's records in the record store. Every change is synced when it resolves. */
+export class StoredLog implements LogStorage {
+  readonly #store: Access;
+  #meta: ShardMeta;
+  #truncations = 0;
+
+  constructor(store: Access, meta: ShardMeta) {
+    this.#store = store;
+    this.#meta = meta;
+  }
+
+  async append(records: readonly StoredRecord[]): Promise<void> {
+    const { id, end, epochs } = this.#meta;
+    const meta = { ...this.#meta, end: end + records.length, epochs: epochsWith(epochs, end, records) };
+    const operations = records.map((record, i): StoreOperation => ({
+      type: 'put',
+      key: recordKey(id, end + i),
+      value: encodeRecord(end + i, record),
+    }));
+    operations.push({ type: 'put', key: metaKey(id), value: encodeMeta(meta) });
+    await this.#store.write(operations);
+    this.#meta = meta;
+  }
+
+  /** @throws `corrupt`, and ends the store, if a record is damaged or missing. */
+  async read(from: number, count: number): Promise<StoredRecord[]> {
+    const { id } = this.#meta;
+    const until = from + count;
+    const truncations = this.#truncations;
+    const rows = await this.#store.range({
+      gte: recordKey(id, from),
+      lt: recordKey(id, until),
+      limit: count,
+    });
+    // A truncation during the read may have removed some of these records.
+    if (this.#truncations !== truncations) return [];
+    try {
+      return this.#checked(from, until, rows);
+    } catch (error) {
+      throw this.#store.fail(error);
+    }
+  }
+
+  /** With 0, the records are set aside. */
+  async truncate(end: number): Promise<void> {
+    if (end === 0) return this.drop(false);
+    const { id, end: before, epochs } = this.#meta;
+    this.#truncations++;
+    const meta = { ...this.#meta, end, epochs: epochsBelow(epochs, end) };
+    // The description changes first: after a crash no reader reaches the remaining records, and appends overwrite them.
+    await this.#store.write([{ type: 'put', key: metaKey(id), value: encodeMeta(meta) }]);
+    this.#meta = meta;
+    await deleteRecords(this.#store.write, id, end, before);
+  }
+
+  async drop(keep: boolean): Promise<void> {
+    this.#truncations++;
+    this.#meta = await this.#store.setAside(this.#meta, keep);
+  }
+
+  /**
+   * Throws `corrupt` unless the rows are the records from `from` to `until - 1`, each with the epoch in the
+   * description.
+   */
+  #checked(from: number, until: number, rows: readonly [Uint8Array, Uint8Array][]): StoredRecord[] {
+    const { shard, epochs } = this.#meta;
+    if (rows.length < until - from) {
+      const found = `the store has ${rows.length} of the ${until - from} records from offset ${from} on`;
+      throw new EvenkeelError('corrupt', `${shard}: ${found}: the broker's store is damaged`);
+    }
+    return rows.map(([, value], i) => {
+      const record = decodeRecord(from + i, value);
+      if (record.epoch === epochBefore(epochs, from + i + 1)) return record;
+      const what = `record ${from + i} has epoch ${record.epoch}, not ${epochBefore(epochs, from + i + 1)}`;
+      throw new EvenkeelError('corrupt', `${shard}: ${what}: the broker's store is damaged`);
+    });
+  }
+}
+
+export async function deleteRecords(
+  write: KeyValueStore['write'],
+  id: number,
+  from: number,
+  until: number,
+): Promise<void> {
+  for (let at = from; at < until; at += DELETES_PER_WRITE) {
+    const count = Math.min(DELETES_PER_WRITE, until - at);
+    const keys = Array.from({ length: count }, (_, i) => recordKey(id, at + i));
+    await write(keys.map((key) => ({ type: 'delete', key }) as const));
+  }
+}

@@ -1,0 +1,51 @@
+import { isServing } from '../../../placement/model/broker/broker.ts';
+import type { BrokerClient } from '../broker-client.ts';
+import type { CopyReportMessage } from '../../protocol/index.ts';
+import type { ShardLogs } from './storage/shard-logs.ts';
+
+/** Reports this broker's copies of shards that no copy in sync serves: no leader does, and an operator may adopt one. */
+export class CopyReporter {
+  readonly #client: BrokerClient;
+  readonly #records: ShardLogs;
+  /** By shard: what the Raft leader was told. */
+  #sent = new Map<string, CopyReportMessage>();
+
+  constructor(client: BrokerClient, records: ShardLogs) {
+    this.#client = client;
+    this.#records = records;
+  }
+
+  /** Called with every heartbeat that got a response. */
+  beat(isNewTerm: boolean): void {
+    const copies = this.#unserved();
+    const due = copies.filter(({ shard, generation, end }) => {
+      const sent = this.#sent.get(shard);
+      return isNewTerm || sent?.generation !== generation || sent.end !== end;
+    });
+    this.#sent = new Map(copies.map((copy) => [copy.shard, copy]));
+    // The next heartbeat reports them again.
+    if (due.length > 0) this.#client.reportCopies(due).catch(() => this.#sent.clear());
+  }
+
+  #unserved(): CopyReportMessage[] {
+    const { assignments, brokers } = this.#client.view;
+    const serves = (id: string): boolean => isServing(brokers.get(id));
+    const copies: CopyReportMessage[] = [];
+    let aside: ReadonlySet<string> | undefined;
+    for (const { shard, generation, inSync, resourceRevision } of assignments.values()) {
+      if (inSync.some(serves)) continue;
+      const log = this.#records.get(shard);
+      const end = log?.resourceRevision === resourceRevision ? log.end : 0;
+      aside ??= new Set(this.#records.dropped.map((each) => `${each.shard} ${each.resourceRevision}`));
+      const setAside = end === 0 && aside.has(`${shard} ${resourceRevision}`);
+      copies.push({
+        shard,
+        generation,
+        end,
+        lastEpoch: log?.epochBefore(end) ?? 0,
+        ...(setAside && { setAside }),
+      });
+    }
+    return copies;
+  }
+}

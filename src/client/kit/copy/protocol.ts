@@ -1,0 +1,47 @@
+/**
+ * How followers copy from leaders, at `/copy` of the address named `copy`: MessagePack in binary frames. The follower
+ * dials.
+ */
+export const COPY_PATH = '/copy';
+export const COPY_SUBPROTOCOL = 'evenkeel.copy.v1+msgpack';
+/** The name of this address in a broker's registration. */
+export const COPY_ADDRESS = 'copy';
+export const MAX_COPY_FRAME_BYTES = 8 * 1024 * 1024;
+/** The most records in one message. */
+export const RECORDS_PER_MESSAGE = 256;
+/** The most bytes of records in one message. The rest of the frame is for their epochs and lengths. */
+export const RECORD_BYTES_PER_MESSAGE = MAX_COPY_FRAME_BYTES - 64 * 1024;
+
+/** From the follower to the leader. */
+export type FollowMessage =
+  | {
+      readonly type: 'hello';
+      readonly clusterId: string;
+      readonly broker: string;
+      readonly incarnation: number;
+    }
+  /** Asks for all records from `end` on. `lastEpoch` is the epoch of the record before `end`; 0 if there is none. */
+  | {
+      readonly type: 'follow';
+      readonly shard: string;
+      readonly epoch: number;
+      readonly end: number;
+      readonly lastEpoch: number;
+    }
+  /** The follower has every record below `end` on disk. */
+  | { readonly type: 'ack'; readonly shard: string; readonly epoch: number; readonly end: number }
+  | { readonly type: 'unfollow'; readonly shard: string };
+
+/** From the leader to the follower. */
+export type LeadMessage =
+  | {
+      readonly type: 'records';
+      readonly shard: string;
+      readonly epoch: number;
+      readonly from: number;
+      readonly records: readonly (readonly [epoch: number, payload: Uint8Array])[];
+    }
+  /** The follower's log differs from the leader's from `to` on: it removes those records and asks again. */
+  | { readonly type: 'truncate'; readonly shard: string; readonly epoch: number; readonly to: number }
+  /** The broker does not lead the shard at that epoch: the follower asks again later. */
+  | { readonly type: 'refused'; readonly shard: string; readonly epoch: number };

@@ -1,0 +1,124 @@
+import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../../protocol/index.ts';
+import type { Connection } from '../../../platform/net/net.ts';
+import { CLOSE } from '../../../platform/net/close-codes.ts';
+import type { FollowMessage, LeadMessage } from './protocol.ts';
+import type { LedShard } from '../led-shard.ts';
+
+const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
+/** A follower that leaves this much unread is disconnected; it dials again. Bytes. */
+const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
+
+export interface CopySourceHost {
+  readonly clusterId: string;
+  /** The shard, if this broker leads it and has opened it. */
+  led(shard: string): LedShard | undefined;
+  /** The lowest incarnation of a broker that may copy; 0 if this one has seen none. */
+  incarnationOf(broker: string): number;
+  ended(source: CopySource): void;
+}
+
+/** The leader's side of one follower's connection. */
+export class CopySource {
+  readonly #host: CopySourceHost;
+  readonly #connection: Connection;
+  readonly #following = new Set<string>();
+  #broker: string | null = null;
+  #incarnation = 0;
+
+  constructor(host: CopySourceHost, connection: Connection) {
+    this.#host = host;
+    this.#connection = connection;
+    connection.onMessage = (frame) => this.#take(frame);
+    connection.onClose = () => this.#ended();
+  }
+
+  close(code: number, reason: string): void {
+    this.#connection.close(code, reason);
+    this.#ended();
+  }
+
+  readonly #send = (message: LeadMessage): void => {
+    if (this.#connection.bufferedBytes > MAX_UNREAD_BYTES) this.#connection.terminate();
+    else this.#connection.send(codec.encode(message));
+  };
+
+  #take(frame: string | Uint8Array): void {
+    let message: FollowMessage;
+    try {
+      message = readFollow(codec.decode(frame));
+    } catch (error) {
+      this.close(CLOSE.protocol, error instanceof Error ? error.message : 'malformed frame');
+      return;
+    }
+    if (message.type === 'hello') {
+      this.#greet(message);
+      return;
+    }
+    const broker = this.#broker;
+    if (broker === null) {
+      this.close(CLOSE.protocol, 'the first message must be hello');
+      return;
+    }
+    // The follower may have registered again since its hello. This process then speaks for an older store.
+    if (this.#isReplaced(broker, this.#incarnation)) return;
+    const { shard } = message;
+    const led = this.#host.led(shard);
+    switch (message.type) {
+      case 'follow':
+        if (led?.epoch !== message.epoch) {
+          this.#send({ type: 'refused', shard, epoch: message.epoch });
+          return;
+        }
+        this.#following.add(shard);
+        led.follow(broker, this.#incarnation, message.end, message.lastEpoch, this.#send);
+        return;
+      case 'ack':
+        if (led?.epoch === message.epoch) led.acknowledge(broker, this.#incarnation, message.end);
+        return;
+      case 'unfollow':
+        this.#following.delete(shard);
+        led?.detach(broker, this.#send);
+    }
+  }
+
+  #greet({ clusterId, broker, incarnation }: Extract<FollowMessage, { type: 'hello' }>): void {
+    if (clusterId !== this.#host.clusterId)
+      this.close(CLOSE.refused, `this broker belongs to cluster ${this.#host.clusterId}, not ${clusterId}`);
+    else if (!this.#isReplaced(broker, incarnation)) {
+      this.#broker = broker;
+      this.#incarnation = incarnation;
+    }
+  }
+
+  /** Closes the connection, and returns true, if the follower has registered again since this incarnation. */
+  #isReplaced(broker: string, incarnation: number): boolean {
+    if (incarnation >= this.#host.incarnationOf(broker)) return false;
+    this.close(
+      CLOSE.replaced,
+      `broker ${broker} has registered again or departed: this process may not copy`,
+    );
+    return true;
+  }
+
+  #ended(): void {
+    if (this.#broker !== null) {
+      for (const shard of this.#following) this.#host.led(shard)?.detach(this.#broker, this.#send);
+    }
+    this.#following.clear();
+    this.#host.ended(this);
+  }
+}
+
+/** Checks the fields that this file uses; throws if one is wrong. */
+function readFollow(message: unknown): FollowMessage {
+  const m = (typeof message === 'object' && message !== null ? message : {}) as Record<string, unknown>;
+  const text = (key: string): boolean => typeof m[key] === 'string';
+  const count = (key: string): boolean => Number.isSafeInteger(m[key]) && (m[key] as number) >= 0;
+  const fits =
+    (m['type'] === 'hello' && text('clusterId') && text('broker') && count('incarnation')) ||
+    (m['type'] === 'follow' && text('shard') && count('epoch') && count('end') && count('lastEpoch')) ||
+    (m['type'] === 'ack' && text('shard') && count('epoch') && count('end')) ||
+    (m['type'] === 'unfollow' && text('shard'));
+  if (!fits) throw new Error('malformed message: expected hello, follow, ack or unfollow');
+  return message as FollowMessage;
+}

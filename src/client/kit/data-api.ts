@@ -1,0 +1,176 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { Connection } from '../../platform/net/net.ts';
+import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
+import { MAX_RECORDS_PER_APPEND, type LedShard } from './led-shard.ts';
+import type { StoredRecord } from './storage/storage.ts';
+
+/** How clients append and read, at `/data` of the address named `data`: JSON in text frames, shaped as at `/broker`. */
+export const DATA_PATH = '/data';
+export const DATA_SUBPROTOCOL = 'evenkeel.data.v1+json';
+/** The name of this address in a broker's registration. */
+export const DATA_ADDRESS = 'data';
+export const MAX_DATA_FRAME_BYTES = 1024 * 1024;
+export const MAX_RECORDS_PER_READ = 1_000;
+const MAX_RECORD_BYTES = 1024 * 1024;
+
+/** Where appended records are. */
+export interface Appended {
+  /** Of the first record. */
+  readonly offset: number;
+  readonly epoch: number;
+}
+
+/** A part of a shard's records. */
+export interface ReadResult {
+  readonly records: readonly (StoredRecord & { readonly offset: number })[];
+  /** The offset after the shard's last acknowledged record. */
+  readonly end: number;
+}
+
+export interface DataHost {
+  /** Returns the id of the shard with this name; throws `unavailable` if this broker has no copy of it. */
+  idOf(name: string): string;
+  /** Returns the shard with this id if this broker may serve it as leader right now; throws `unavailable` (retriable) if not. */
+  serve(shard: string): LedShard;
+  /** Whether the records that it has taken may still be acknowledged: it is served, or drains under the lease. */
+  mayAcknowledge(led: LedShard): boolean;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * Serves one client's connection.
+ *
+ * - `append {shard, records: [text]}` returns `{offset, epoch}` once every in-sync copy has the records on disk.
+ * - `read {shard, from, limit?}` returns `{records: [{offset, epoch, value}], end}`, acknowledged records only.
+ *
+ * `shard` is the present name. With `shardId` in its place, a request reaches the same records after any rename.
+ */
+export function serveData(host: DataHost, connection: Connection): void {
+  connection.onMessage = (frame) => {
+    let message: Fields;
+    try {
+      message = parseStrictJson(String(frame), 'the request') as Fields;
+      if (typeof message !== 'object' || message === null || !Number.isSafeInteger(message['id']))
+        throw new Error();
+    } catch {
+      connection.close(CLOSE.protocol, 'a request must be a JSON object with an integer id');
+      return;
+    }
+    const { id, type } = message;
+    respond(host, message)
+      .then((fields) => connection.send(JSON.stringify({ id, type: `${String(type)}.ok`, ...fields })))
+      .catch((error: unknown) => {
+        const known = error instanceof EvenkeelError ? error : new EvenkeelError('internal', String(error));
+        const { code, message: text, retriable, data } = known;
+        connection.send(
+          JSON.stringify({ id, type: 'error', error: { code, message: text, retriable, data } }),
+        );
+      });
+  };
+}
+
+async function respond(host: DataHost, message: Fields): Promise<object> {
+  switch (message['type']) {
+    case 'append':
+      return append(host, shardIn(host, message), payloadsIn(message));
+    case 'read':
+      return asText(await read(host, shardIn(host, message), message));
+    default:
+      throw new EvenkeelError('unknown_method', 'the request type must be append or read');
+  }
+}
+
+function shardIn(host: DataHost, { shard, shardId }: Fields): string {
+  if (typeof shardId === 'string' && shard === undefined) return shardId;
+  if (typeof shard === 'string' && shardId === undefined) return host.idOf(shard);
+  throw new EvenkeelError('invalid_argument', 'shard must be a string, or shardId in its place');
+}
+
+function payloadsIn({ records }: Fields): Uint8Array[] {
+  if (!Array.isArray(records) || records.length === 0 || !records.every((one) => typeof one === 'string')) {
+    throw new EvenkeelError(
+      'invalid_argument',
+      `records must be an array of 1 to ${MAX_RECORDS_PER_APPEND} strings`,
+    );
+  }
+  return records.map((text: string) => Buffer.from(text, 'utf8'));
+}
+
+function asText({ records, end }: ReadResult): object {
+  return {
+    records: records.map(({ offset, epoch, payload }) => ({
+      offset,
+      epoch,
+      value: Buffer.from(payload).toString('utf8'),
+    })),
+    end,
+  };
+}
+
+/** Returns copies of a caller's records, since a storage may keep them. Throws `invalid_argument` or `limit_exceeded`. */
+export function checkedPayloads(payloads: readonly Uint8Array[]): Uint8Array[] {
+  if (
+    !Array.isArray(payloads) ||
+    payloads.length === 0 ||
+    !payloads.every((one) => one instanceof Uint8Array)
+  ) {
+    const message = `the records must be an array of 1 to ${MAX_RECORDS_PER_APPEND} buffers`;
+    throw new EvenkeelError('invalid_argument', message);
+  }
+  if (payloads.some(({ length }) => length > MAX_RECORD_BYTES))
+    throw new EvenkeelError('limit_exceeded', `a record may have at most ${MAX_RECORD_BYTES} bytes`);
+  return payloads.map((payload) => Buffer.from(payload));
+}
+
+/** Appends to the shard with this id, and resolves once the records are acknowledged. */
+export async function append(
+  host: DataHost,
+  shard: string,
+  payloads: readonly Uint8Array[],
+): Promise<Appended> {
+  const led = host.serve(shard);
+  let offset: number;
+  try {
+    offset = await led.append(payloads);
+  } catch (error) {
+    // A failed write may still be on disk, and the next leader may find it there.
+    const refused = error instanceof EvenkeelError && error.code !== 'disk_failed';
+    if (refused) throw error;
+    throw new EvenkeelError(
+      'outcome_unknown',
+      `the disk of the broker that led ${shard} failed during the append; ask the next leader whether it has the records`,
+    );
+  }
+  // The copies have the records, but after the lease another leader may have removed them.
+  if (!host.mayAcknowledge(led)) {
+    throw new EvenkeelError(
+      'outcome_unknown',
+      `the lease on ${shard} ended during the append; ask its leader whether it has the records`,
+    );
+  }
+  return { offset, epoch: led.recordEpoch };
+}
+
+/** Reads acknowledged records of the shard with this id. */
+export async function read(host: DataHost, shard: string, { from, limit }: Fields): Promise<ReadResult> {
+  const start = from ?? 0;
+  const most = limit ?? MAX_RECORDS_PER_READ;
+  if (!isCount(start) || !isCount(most)) {
+    throw new EvenkeelError('invalid_argument', 'from and limit must be integers, 0 or more');
+  }
+  const led = host.serve(shard);
+  const end = led.readableEnd;
+  const count = Math.min(most, MAX_RECORDS_PER_READ, Math.max(0, end - start));
+  const records = await led.log.read(start, count);
+  // During the read the lease may have ended, or another leader's records replaced these.
+  if (host.serve(shard) !== led) {
+    throw new EvenkeelError('unavailable', `the leader of ${shard} changed during the read; retry`);
+  }
+  return { records: records.map(({ epoch, payload }, i) => ({ offset: start + i, epoch, payload })), end };
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}

@@ -1,0 +1,343 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { Followers, type FollowersOptions, type SendToCopy } from './copy/followers.ts';
+import {
+  afterEvent,
+  isWhole,
+  openInSync,
+  requiredCopies,
+  setToReport,
+  type InSyncEvent,
+  type InSyncState,
+} from './in-sync.ts';
+import { isAhead, type LogPosition } from './storage/log-position.ts';
+import type { ShardLog } from './storage/shard-log.ts';
+import { appendRefusal } from '../min-in-sync.ts';
+
+/** The most records in one append. */
+export const MAX_RECORDS_PER_APPEND = 1_000;
+
+interface LedShardOptions extends FollowersOptions {
+  readonly self: string;
+  readonly row: WatchedAssignment;
+  /** This broker's leadership of the epoch just before, if it had that. */
+  readonly before?: LedShard | undefined;
+  /** Called when there may be something to report. */
+  readonly onChange: () => void;
+}
+
+interface Waiter {
+  readonly end: number;
+  readonly resolve: () => void;
+  readonly reject: (error: EvenkeelError) => void;
+}
+
+/**
+ * A shard that this broker leads at one epoch, and at the fence that ends it. It takes records, and acknowledges those
+ * that every required copy has on disk. `Followers` sends them to the copies. `InSyncState` decides which copies are
+ * required, and which set the broker reports.
+ */
+export class LedShard {
+  /** The epoch of the records that it takes. */
+  readonly recordEpoch: number;
+  readonly log: ShardLog;
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  readonly #followers: Followers;
+  readonly #waiters: Waiter[] = [];
+  #row: WatchedAssignment;
+  /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
+  readonly #opened: LogPosition;
+  #isBehind = false;
+  #state: InSyncState;
+  #acknowledged = 0;
+  #appending = 0;
+  #closed = false;
+
+  constructor(options: LedShardOptions) {
+    const { self, row, log, clock, copyRate, before } = options;
+    this.#row = row;
+    this.recordEpoch = row.epoch;
+    this.log = log;
+    this.#opened = { lastEpoch: log.epochBefore(log.end), end: log.end };
+    this.#clock = clock;
+    this.#onChange = options.onChange;
+    const onFailure = (error: unknown): void => {
+      if (!this.#closed) options.onFailure(error);
+    };
+    this.#followers = new Followers({ log, clock, copyRate, onFailure }, () => this.#row);
+    this.#state = openInSync({
+      self,
+      row,
+      end: log.end,
+      nowMs: clock.now(),
+      // A copy that was ahead never attached, so it seems to lag. It must get the time to show its log again.
+      before: before === undefined || before.#isBehind ? undefined : before.#state,
+    });
+    if (row.state === 'draining') this.#beginFence();
+    this.#answerWaiters();
+  }
+
+  get epoch(): number {
+    return this.#row.epoch;
+  }
+
+  /** Whether every append has its answer. */
+  get isIdle(): boolean {
+    return this.#appending === 0 && this.#waiters.length === 0;
+  }
+
+  get row(): WatchedAssignment {
+    return this.#row;
+  }
+
+  /**
+   * An in-sync copy is ahead of the log that this leader opened with, so this log may lack acknowledged records (its disk
+   * went back in time). The leader then serves nothing, truncates no copy, and reports itself out of sync.
+   */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** Every record below this offset is on the disk of every in-sync copy, and has reached `minInSync` of them. */
+  get acknowledged(): number {
+    return this.#acknowledged;
+  }
+
+  /**
+   * The offset at which reads end. A new leader does not know how far its predecessors acknowledged. Until the in-sync
+   * copies have every record that was in its log at the start, this throws `unavailable` (as in KIP-207), or
+   * `too_few_in_sync`.
+   */
+  get readableEnd(): number {
+    if (this.#isBehind) throw this.#behind();
+    if (this.acknowledged < this.#opened.end) {
+      throw (
+        this.#tooFew() ??
+        new EvenkeelError('unavailable', `${this.#row.shard} has a new leader that is not ready yet; retry`)
+      );
+    }
+    return this.acknowledged;
+  }
+
+  /** Whether `update` may take this row. A fence keeps the appends under way, so that they get their answers. */
+  continuesWith({ epoch, state }: WatchedAssignment): boolean {
+    return epoch === this.epoch || (state === 'draining' && this.#row.state === 'active' && !this.#closed);
+  }
+
+  /** Takes a newer row from the watch. At a fence, each copy must compare its log again. */
+  update(row: WatchedAssignment): void {
+    if (row.epoch !== this.epoch) this.#beginFence();
+    this.#row = row;
+    const { byBroker } = this.#followers;
+    for (const id of byBroker.keys()) if (!row.replicas.includes(id)) byBroker.delete(id);
+    this.#take({ type: 'row', row, nowMs: this.#clock.now() });
+    this.#followers.sendToAll(this.#state);
+  }
+
+  /** Ends the epoch. The next leader may or may not have the records that still wait. */
+  close(): void {
+    this.#closed = true;
+    this.#followers.byBroker.clear();
+    this.#giveUp(
+      `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
+    );
+  }
+
+  /**
+   * Appends records, at most `MAX_RECORDS_PER_APPEND`.
+   *
+   * @returns the first record's offset, once every in-sync copy has the records on disk.
+   * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, or `outcome_unknown` if the epoch ends or too many copies
+   * fall out of sync first.
+   */
+  async append(payloads: readonly Uint8Array[]): Promise<number> {
+    this.#assertOpen();
+    if (payloads.length > MAX_RECORDS_PER_APPEND) {
+      throw new EvenkeelError(
+        'limit_exceeded',
+        `an append of ${payloads.length} records is too large: send at most ${MAX_RECORDS_PER_APPEND} at once`,
+      );
+    }
+    this.#appending++;
+    let end: number;
+    try {
+      const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
+      end = await this.log.append(records, () => this.#assertOpen());
+    } finally {
+      this.#appending--;
+    }
+    const done = new Promise<void>((resolve, reject) => this.#waiters.push({ end, resolve, reject }));
+    if (this.#closed) this.close();
+    this.#take({ type: 'appended', end, nowMs: this.#clock.now() });
+    this.#followers.sendToAll(this.#state);
+    await done;
+    return end - payloads.length;
+  }
+
+  /** A copy asks for all records from its end on. */
+  follow(broker: string, incarnation: number, end: number, lastEpoch: number, send: SendToCopy): void {
+    const { shard, replicas } = this.#row;
+    const known = this.#followers.byBroker.get(broker);
+    const isOld = known !== undefined && known.incarnation > incarnation;
+    this.#compare(broker, { lastEpoch, end });
+    if (this.#closed || this.#isBehind || isOld || !replicas.includes(broker)) {
+      send({ type: 'refused', shard, epoch: this.epoch });
+      return;
+    }
+    const to = this.#commonEnd(end, lastEpoch);
+    if (to < end) {
+      send({ type: 'truncate', shard, epoch: this.epoch, to });
+      return;
+    }
+    this.#followers.byBroker.set(broker, { incarnation, send, isSending: false });
+    this.#take({ type: 'attached', copy: broker, end, nowMs: this.#clock.now() });
+    this.#onChange();
+    this.#followers.sendTo(broker, this.#state);
+  }
+
+  acknowledge(broker: string, incarnation: number, end: number): void {
+    const follower = this.#followers.byBroker.get(broker);
+    if (follower === undefined || follower.incarnation !== incarnation || end > this.log.end) return;
+    follower.isSending = false;
+    this.#take({ type: 'acked', copy: broker, end, nowMs: this.#clock.now() });
+    if (isWhole(this.#state, broker)) this.#onChange();
+    this.#followers.sendTo(broker, this.#state);
+  }
+
+  /** The copy's connection is closed. Its records stay on its disk. */
+  detach(broker: string, send: SendToCopy): void {
+    const follower = this.#followers.byBroker.get(broker);
+    if (follower?.send !== send) return;
+    follower.send = null;
+    this.#take({ type: 'detached', copy: broker });
+  }
+
+  /** A broker registered again: the offsets of its older incarnation no longer count. */
+  forget(broker: string, olderThan: number): void {
+    const follower = this.#followers.byBroker.get(broker);
+    if (follower === undefined || follower.incarnation >= olderThan) return;
+    this.#followers.byBroker.delete(broker);
+    this.#take({ type: 'forgotten', copy: broker, nowMs: this.#clock.now() });
+    this.#onChange();
+  }
+
+  /** Whether heartbeats must report its offsets: a move is under way, or a copy is out of sync. */
+  get needsOffsetReports(): boolean {
+    return this.#row.move !== null || this.#state.row.inSync.length < this.#row.replicas.length;
+  }
+
+  /** A report of offsets only. */
+  offsets(): ShardReportMessage {
+    const followers: Record<string, number> = {};
+    for (const [id, { end }] of this.#state.copies) if (end !== null) followers[id] = end;
+    return {
+      shard: this.#row.shard,
+      generation: this.#state.row.generation,
+      leaderOffset: this.log.end,
+      followers,
+    };
+  }
+
+  /**
+   * Returns the change to report now, or `null` if there is none: a new in-sync set, or that the fenced shard is drained.
+   * The caller sends it and passes the result to `answered`. Until then this returns `null`.
+   */
+  change(): ShardReportMessage | null {
+    if (this.#isBehind) {
+      const others = this.#state.row.inSync.filter((id) => id !== this.#state.self);
+      return { ...this.offsets(), inSync: others };
+    }
+    if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
+    const change = setToReport(this.#state, this.#clock.now());
+    const inSync = change ?? this.#state.row.inSync;
+    const isDrained = this.#isDrained(inSync);
+    if (change === null && !isDrained) return null;
+    const report = { ...this.offsets(), inSync, ...(isDrained ? { drained: true as const } : {}) };
+    this.#take({ type: 'reported', inSync });
+    return report;
+  }
+
+  /** Takes the result of a report that `change` returned. `accepted` is also false if no result came. */
+  answered({ generation }: ShardReportMessage, accepted: boolean): void {
+    this.#take({ type: 'answered', generation, accepted });
+  }
+
+  #beginFence(): void {
+    const nowMs = this.#clock.now();
+    this.#followers.byBroker.clear();
+    for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
+    this.#onChange();
+  }
+
+  /**
+   * Ends this leadership if an in-sync copy may have records that this log lacks. Records of this epoch came from here.
+   */
+  #compare(broker: string, position: LogPosition): void {
+    if (this.#isBehind || !requiredCopies(this.#state).includes(broker)) return;
+    if (position.lastEpoch === this.recordEpoch || !isAhead(position, this.#opened)) return;
+    this.#isBehind = true;
+    this.close();
+    this.#onChange();
+  }
+
+  #assertOpen(): void {
+    const { shard, state } = this.#row;
+    if (this.#isBehind) throw this.#behind();
+    if (this.#closed || state === 'draining') {
+      throw new EvenkeelError(
+        'unavailable',
+        `${shard} is moving to another leader; resolve its leader and retry`,
+      );
+    }
+    const refusal = this.#tooFew();
+    if (refusal !== null) throw refusal;
+  }
+
+  #tooFew(): EvenkeelError | null {
+    return appendRefusal(this.#row, this.#state.row.inSync);
+  }
+
+  #behind(): EvenkeelError {
+    const message = `${this.#row.shard}: another copy has records that its leader lacks, and takes over; resolve the leader and retry`;
+    return new EvenkeelError('unavailable', message);
+  }
+
+  /** Whether a fenced shard has every record on all of these copies, including the move's destination. */
+  #isDrained(copies: readonly string[]): boolean {
+    const { state, move } = this.#row;
+    if (state !== 'draining' || move === null || !copies.includes(move.to)) return false;
+    return this.#appending === 0 && copies.every((id) => isWhole(this.#state, id));
+  }
+
+  #take(event: InSyncEvent): void {
+    this.#state = afterEvent(this.#state, event);
+    this.#answerWaiters();
+  }
+
+  #answerWaiters(): void {
+    if (this.#tooFew() !== null) {
+      this.#giveUp(
+        `${this.#row.shard} fell below minInSync during the append; too few copies may have the records`,
+      );
+      return;
+    }
+    const { acknowledged } = this.#state;
+    this.#acknowledged = acknowledged;
+    while (this.#waiters[0] !== undefined && this.#waiters[0].end <= acknowledged) {
+      this.#waiters.shift()?.resolve();
+    }
+  }
+
+  #giveUp(why: string): void {
+    for (const { reject } of this.#waiters.splice(0)) reject(new EvenkeelError('outcome_unknown', why));
+  }
+
+  /** Returns how far a copy's log matches this one, judged by the epoch of its last record; `end` if all of it does. */
+  #commonEnd(end: number, lastEpoch: number): number {
+    if (end === 0) return 0;
+    if (end <= this.log.end && this.log.epochBefore(end) === lastEpoch) return end;
+    return Math.min(end - 1, this.log.endOfEpoch(lastEpoch));
+  }
+}

@@ -1,0 +1,79 @@
+import type { Random } from '../../platform/random.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from '../connection-options.ts';
+import {
+  checkOptions,
+  DURATION,
+  FLAG,
+  OBJECT,
+  required,
+  TEXT,
+  wholeNumber,
+  type Rule,
+  type Rules,
+} from '../option-checks.ts';
+import type { BrokerLog } from './replicated-broker.ts';
+import type { BrokerStorage } from './storage/storage.ts';
+
+/** What `startBroker` takes. */
+export interface BrokerOptions extends ConnectionOptions {
+  /** Names this broker in the cluster. No two running processes may share it. */
+  readonly id: string;
+  /** The broker joins no cluster of another id. That of `npm start` is `dev`. */
+  readonly clusterId: string;
+  readonly storage: BrokerStorage;
+  /** Where it listens for other brokers, who must reach it there; `127.0.0.1:0` by default. It asks for no credentials. */
+  readonly listen?: string | undefined;
+  /** Where clients reach your own API, by name, such as `{ service: 'http://10.0.0.7:8080' }`. Routers see these. */
+  readonly addresses?: Readonly<Record<string, string>> | undefined;
+  /** Also serves `evenkeel broker append` and `broker read` at `listen`, to anybody. */
+  readonly dataApi?: boolean | undefined;
+  /** The broker's rack or zone. */
+  readonly zone?: string;
+  /** Its share of the shards, relative to the other brokers: 1 to 1,000; 1 by default. */
+  readonly weight?: number;
+  /** The most copies on it. */
+  readonly maxShards?: number;
+  /** What the constraints of resources select it by. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Limit for each copy that is not in sync yet, in records a second; 10,000 by default. */
+  readonly copyRate?: number | undefined;
+  /** How long joining may take, ms; 10,000 by default. */
+  readonly timeoutMs?: number | undefined;
+  /** A logger such as pino's. By default, warnings are written to standard error. */
+  readonly log?: BrokerLog | undefined;
+  /** Replaces the system's randomness. */
+  readonly random?: Random | undefined;
+}
+
+const RULES: Rules<BrokerOptions> = {
+  id: required(TEXT),
+  clusterId: required(TEXT),
+  storage: required(withMethods('open', 'create', 'load', 'save')),
+  listen: TEXT,
+  addresses: {
+    expected: 'an object with names other than copy and data',
+    accepts: (value) => OBJECT.accepts(value) && !['copy', 'data'].some((name) => name in Object(value)),
+  },
+  dataApi: FLAG,
+  zone: TEXT,
+  weight: wholeNumber(1, 1_000),
+  maxShards: wholeNumber(0),
+  labels: OBJECT,
+  copyRate: wholeNumber(1),
+  timeoutMs: DURATION,
+  log: withMethods('info', 'warn'),
+  random: OBJECT,
+  ...CONNECTION_RULES,
+};
+
+/** @throws {EvenkeelError} `invalid_argument` */
+export function checkBrokerOptions(options: BrokerOptions): void {
+  checkOptions('startBroker', options, RULES);
+}
+
+function withMethods(...names: string[]): Rule {
+  return {
+    expected: `an object with the methods ${names.join(', ')}`,
+    accepts: (value) => names.every((name) => typeof Object(value)[name] === 'function'),
+  };
+}

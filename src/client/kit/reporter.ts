@@ -1,0 +1,71 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { ShardReportMessage } from '../../protocol/index.ts';
+import type { BrokerClient } from '../broker-client.ts';
+import type { LedShard } from './led-shard.ts';
+import { SendQueue } from './send-queue.ts';
+
+interface SentReport {
+  readonly led: LedShard;
+  readonly message: ShardReportMessage;
+}
+
+/**
+ * Reports the shards that this broker leads to the control plane: changes of the in-sync set at once, offsets with the
+ * heartbeats, and the offsets of every shard to a new Raft leader. Each heartbeat also checks every led shard for a
+ * change: a copy that falls silent causes no event, and a failed report must be repeated.
+ */
+export class Reporter {
+  readonly #client: BrokerClient;
+  readonly #led: ReadonlyMap<string, LedShard>;
+  readonly #queue: SendQueue;
+  /** Shards whose offsets the Raft leader still needs. */
+  readonly #offsetsDue = new WeakSet<LedShard>();
+
+  constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
+    this.#client = client;
+    this.#led = led;
+    this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
+  }
+
+  /** The shard may have something to report. */
+  changed(shard: string): void {
+    this.#queue.add(shard);
+  }
+
+  /** Called with every heartbeat that got a response. */
+  beat(isNewTerm: boolean): void {
+    for (const [shard, led] of this.#led) {
+      if (isNewTerm || led.needsOffsetReports) this.#offsetsDue.add(led);
+      this.#queue.add(shard);
+    }
+  }
+
+  #send(shards: readonly string[]): Promise<void> | null {
+    const reports: SentReport[] = [];
+    const changes = new Set<LedShard>();
+    for (const shard of shards) {
+      const led = this.#led.get(shard);
+      if (led === undefined || (led.row.state === 'assigning' && !led.isBehind)) continue;
+      const change = led.change();
+      if (change !== null) changes.add(led);
+      if (change === null && !this.#offsetsDue.has(led)) continue;
+      this.#offsetsDue.delete(led);
+      reports.push({ led, message: change ?? led.offsets() });
+    }
+    return reports.length === 0 ? null : this.#report(reports, changes);
+  }
+
+  async #report(reports: readonly SentReport[], changes: ReadonlySet<LedShard>): Promise<void> {
+    const accepted = new Set<string>();
+    try {
+      const results = await this.#client.report(reports.map(({ message }) => message));
+      for (const { shard, result } of results) if (result === 'accepted') accepted.add(shard);
+    } catch {
+      // Refused, or no response: the next heartbeat checks these shards again.
+      for (const { led } of reports) this.#offsetsDue.add(led);
+    }
+    for (const { led, message } of reports) {
+      if (changes.has(led)) led.answered(message, accepted.has(message.shard));
+    }
+  }
+}

@@ -1,0 +1,236 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { WatchedAssignment } from '../../protocol/index.ts';
+import type { BrokerView, ViewUpdate } from '../broker-view.ts';
+import type { Net } from '../../platform/net/net.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { COPY_ADDRESS } from './copy/protocol.ts';
+import { CopySink } from './copy/sink.ts';
+import { LedShard } from './led-shard.ts';
+import type { ShardLog } from './storage/shard-log.ts';
+import type { ShardLogs } from './storage/shard-logs.ts';
+
+const SEED_RECORDS_PER_APPEND = 256;
+
+export interface ShardKeeperOptions {
+  readonly self: string;
+  readonly clusterId: string;
+  readonly net: Net;
+  readonly clock: Clock;
+  readonly records: ShardLogs;
+  readonly view: BrokerView;
+  readonly copyRate: number;
+  readonly seedRecords: number;
+  /** This broker's incarnation; `null` while the view is older than its registration and must not be acted on. */
+  readonly incarnation: () => number | null;
+  /** Called when a shard may have something to report. */
+  readonly onChange: (shard: string) => void;
+  /** Called when a shard opened at a new epoch, or has a new row while it waits to be confirmed. */
+  readonly onOpened: (shard: string) => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/**
+ * Carries out the rows of the view: opens and closes shards that this broker leads, keeps its copies, drops old ones.
+ */
+export class ShardKeeper {
+  readonly led = new Map<string, LedShard>();
+  readonly #options: ShardKeeperOptions;
+  /** By the id of the leading broker. */
+  readonly #sinks = new Map<string, CopySink>();
+  /** By shard: the sink that keeps this broker's copy. */
+  readonly #followed = new Map<string, CopySink>();
+  /** Shards whose row is being carried out; `true` if the row has changed since. */
+  readonly #busy = new Map<string, boolean>();
+  /** By shard: the leadership that has ended, while a newer row interrupts the opening of the next. */
+  readonly #ledBefore = new Map<string, LedShard>();
+  /** An update came while the view was too old to act on: the next update goes through every row. */
+  #missed = false;
+  #closed = false;
+
+  constructor(options: ShardKeeperOptions) {
+    this.#options = options;
+  }
+
+  update(update: ViewUpdate): void {
+    const { view, records } = this.#options;
+    if (this.#options.incarnation() === null) {
+      this.#missed = true;
+      return;
+    }
+    if (update.kind === 'all' || this.#missed) {
+      this.#missed = false;
+      for (const shard of new Set([...view.assignments.keys(), ...records.shards])) this.#carryOut(shard);
+      for (const id of view.brokers.keys()) this.#brokerChanged(id);
+      return;
+    }
+    for (const id of update.brokers) this.#brokerChanged(id);
+    for (const shard of update.shards) this.#carryOut(shard);
+  }
+
+  /**
+   * Starts over after a new registration: this broker leads nothing until its rows say so, and dials with its new
+   * incarnation.
+   */
+  startOver(): void {
+    for (const shard of [...this.led.keys()]) this.#stopLeading(shard);
+    for (const sink of this.#sinks.values()) sink.close();
+    this.#sinks.clear();
+    this.#followed.clear();
+    this.#ledBefore.clear();
+    this.#missed = true;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const shard of [...this.led.keys()]) this.#stopLeading(shard);
+    for (const sink of this.#sinks.values()) sink.close();
+    this.#sinks.clear();
+  }
+
+  #carryOut(shard: string): void {
+    if (this.#busy.has(shard)) {
+      this.#busy.set(shard, true);
+      return;
+    }
+    this.#busy.set(shard, false);
+    unawaited(this.#work(shard));
+  }
+
+  async #work(shard: string): Promise<void> {
+    try {
+      do {
+        this.#busy.set(shard, false);
+        await this.#apply(shard, this.#options.view.assignments.get(shard));
+      } while (this.#busy.get(shard) === true && !this.#closed);
+    } catch (error) {
+      if (!this.#closed) this.#options.onFailure(error);
+    } finally {
+      this.#busy.delete(shard);
+    }
+  }
+
+  async #apply(shard: string, row: WatchedAssignment | undefined): Promise<void> {
+    const { self, records } = this.#options;
+    const incarnation = this.#options.incarnation();
+    if (this.#closed || incarnation === null) return;
+    if (row === undefined) {
+      this.#stopLeading(shard);
+      this.#unfollow(shard);
+      await records.removeShard(shard);
+      return;
+    }
+    // The resource is deleted; another change removes the row soon.
+    if (row.resourceRevision === null) return;
+    // The resource was deleted and created again: `openShard` below sets this log aside.
+    if (records.get(shard)?.resourceRevision !== row.resourceRevision) {
+      this.#stopLeading(shard);
+      this.#unfollow(shard);
+    }
+    const leads = row.leader === self && row.inSync.includes(self);
+    const open = this.led.get(shard);
+    if (leads && open?.continuesWith(row) === true) return this.#lead(row, open.log);
+    const before = leads ? (open ?? this.#ledBefore.get(shard)) : undefined;
+    this.#stopLeading(shard);
+    if (row.leader === self) this.#unfollow(shard);
+    if (leads && row.adopted === true) await records.undrop(shard, row.resourceRevision);
+    const log = await records.openShard(shard, row.resourceRevision);
+    // An epoch begins at the end of the log, and a write of the last epoch may still move that end.
+    if (leads) await log.idle();
+    // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
+    if (this.#closed || this.#options.incarnation() !== incarnation) return;
+    if (this.#options.view.assignments.get(shard) !== row) {
+      if (before !== undefined) this.#ledBefore.set(shard, before);
+    } else if (leads) this.#lead(row, log, before);
+    else if (row.leader !== self) this.#follow(row, log);
+  }
+
+  #lead(row: WatchedAssignment, log: ShardLog, before?: LedShard): void {
+    const { self, clock, copyRate, onChange, onOpened, onFailure } = this.#options;
+    const { shard } = row;
+    let led = this.led.get(shard);
+    if (led === undefined) {
+      led = new LedShard({
+        self,
+        row,
+        log,
+        before,
+        clock,
+        copyRate,
+        onChange: () => onChange(shard),
+        onFailure,
+      });
+      this.led.set(shard, led);
+      if (log.end === 0) unawaited(this.#seed(led));
+    } else {
+      led.update(row);
+    }
+    if (row.state === 'assigning') onOpened(shard);
+    onChange(shard);
+  }
+
+  /** Appends something to copy, for demonstrations. Only a leader that opens an empty shard does this. */
+  async #seed(led: LedShard): Promise<void> {
+    const { seedRecords } = this.#options;
+    for (let at = 0; at < seedRecords; at += SEED_RECORDS_PER_APPEND) {
+      const count = Math.min(SEED_RECORDS_PER_APPEND, seedRecords - at);
+      const payloads = Array.from({ length: count }, (_, i) => Buffer.from(`${led.row.shard} ${at + i}`));
+      try {
+        await led.append(payloads);
+      } catch {
+        // The shard moved to another leader, which has the acknowledged records.
+        return;
+      }
+    }
+  }
+
+  #stopLeading(shard: string): void {
+    this.led.get(shard)?.close();
+    this.led.delete(shard);
+    this.#ledBefore.delete(shard);
+  }
+
+  #follow(row: WatchedAssignment, log: ShardLog): void {
+    const sink = this.#sinkTo(row.leader);
+    const before = this.#followed.get(row.shard);
+    if (before !== sink) this.#unfollow(row.shard);
+    if (sink === null) return;
+    this.#followed.set(row.shard, sink);
+    sink.follow(log, row.epoch);
+  }
+
+  #unfollow(shard: string): void {
+    const sink = this.#followed.get(shard);
+    if (sink === undefined) return;
+    this.#followed.delete(shard);
+    sink.unfollow(shard);
+    if (!sink.isIdle) return;
+    sink.close();
+    for (const [id, one] of this.#sinks) if (one === sink) this.#sinks.delete(id);
+  }
+
+  /** Returns `null` while the address of the broker is not known. */
+  #sinkTo(broker: string): CopySink | null {
+    const { net, clock, clusterId, self, view } = this.#options;
+    const incarnation = this.#options.incarnation();
+    const address = view.brokers.get(broker)?.addresses[COPY_ADDRESS];
+    if (address === undefined || incarnation === null) return null;
+    const known = this.#sinks.get(broker);
+    if (known?.address === address && known.incarnation === incarnation) return known;
+    const sink = new CopySink({ net, clock, clusterId, self, address, incarnation });
+    this.#sinks.set(broker, sink);
+    return sink;
+  }
+
+  /**
+   * A broker has a new address or registration: its copies of shards led here are checked again, and this one dials it
+   * again.
+   */
+  #brokerChanged(id: string): void {
+    const { view } = this.#options;
+    const incarnation = view.countsFrom(id) ?? Infinity;
+    for (const led of this.led.values()) led.forget(id, incarnation);
+    const sink = this.#sinks.get(id);
+    if (sink !== undefined && sink.address === view.brokers.get(id)?.addresses[COPY_ADDRESS]) return;
+    for (const row of view.assignments.values()) if (row.leader === id) this.#carryOut(row.shard);
+  }
+}

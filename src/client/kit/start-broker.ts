@@ -1,0 +1,137 @@
+import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { lazyNet } from '../../platform/net/lazy-net.ts';
+import { createSystemRandom } from '../../platform/random.ts';
+import { within } from '../../platform/waits.ts';
+import { connectingOf } from '../connection-options.ts';
+import { checkOptions, FLAG, wholeNumber } from '../option-checks.ts';
+import type { Appended, ReadResult } from './data-api.ts';
+import { checkBrokerOptions, type BrokerOptions } from './options.ts';
+import { DEFAULT_COPY_RATE, ReplicatedBroker, type BrokerLog } from './replicated-broker.ts';
+
+const DEFAULT_JOIN_MS = 10_000;
+
+/** A running replicated broker. `startBroker` returns it. Shards go by their present names, such as `stream:orders/3`. */
+export interface Broker {
+  readonly id: string;
+  /** Where it listens for other brokers, `host:port`. */
+  readonly address: string;
+  /** Resolves once the broker has stopped: with the cause if it stopped by itself, else with `null`. */
+  readonly stopped: Promise<Error | null>;
+  /** Returns the shards that it serves as leader now. The answer holds for this moment. */
+  shards(): { readonly shard: string; readonly epoch: number }[];
+  /**
+   * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them.
+   *
+   * @throws {EvenkeelError} `unavailable` (ask the leader) or `too_few_in_sync` if nothing was stored; `outcome_unknown` if
+   *   the records may or may not survive; `invalid_argument`; `limit_exceeded`.
+   */
+  append(shard: string, payloads: readonly Uint8Array[]): Promise<Appended>;
+  /**
+   * Returns acknowledged records from an offset on, at most 1,000.
+   *
+   * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync` or `invalid_argument`.
+   */
+  read(shard: string, from?: number, limit?: number): Promise<ReadResult>;
+  /**
+   * Hands its leaderships over and stops, for a restart: its copies wait for its return.
+   *
+   * @param options `timeoutMs`: how long the hand-overs may take, 20,000 ms by default.
+   */
+  close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
+  /**
+   * Leaves the cluster for good, and stops.
+   *
+   * @param options `drain`, true by default: first waits until other brokers have taken all its copies.
+   */
+  leave(options?: { readonly drain?: boolean | undefined }): Promise<void>;
+}
+
+/**
+ * Runs a replicated broker on a storage of yours. The kit keeps the in-sync set, copies records, acknowledges them, and
+ * follows fences and drains. It resolves once the broker has a lease; shards arrive afterwards.
+ *
+ * @throws {EvenkeelError} `invalid_argument` for a wrong option; `wrong_directory` if the storage is another broker's;
+ *   `address_in_use`; `unreachable` after `timeoutMs`; or the cluster's refusal. Also what `storage.open` throws.
+ * @example
+ * const broker = await startBroker({ id: 'b1', clusterId: 'dev', storage });
+ * const { offset } = await broker.append('stream:orders/0', [Buffer.from('hello')]);
+ */
+export async function startBroker(options: BrokerOptions): Promise<Broker> {
+  checkBrokerOptions(options);
+  const { id, timeoutMs = DEFAULT_JOIN_MS, log = warningsOf(id) } = options;
+  const { net: controlNet, ...connecting } = connectingOf(options);
+  const joined = settable<null>();
+  const stopped = settable<Error | null>();
+  let trouble = new EvenkeelError('unreachable', 'no node has answered');
+  const broker = new ReplicatedBroker({
+    ...options,
+    ...connecting,
+    controlNet,
+    net: options.net ?? lazyNet(),
+    random: options.random ?? createSystemRandom(),
+    listen: options.listen ?? '127.0.0.1:0',
+    copyRate: options.copyRate ?? DEFAULT_COPY_RATE,
+    dataApi: options.dataApi ?? false,
+    seedRecords: 0,
+    log,
+    onLease: () => joined.set(null),
+    onTrouble: (error) => (trouble = error),
+    onStopped: stopped.set,
+  });
+  const { address } = await broker.start();
+  const failure = await within(
+    connecting.clock,
+    timeoutMs,
+    Promise.race([joined.value, stopped.value]),
+    () => {
+      const message = `broker ${id} could not join within ${timeoutMs} ms: ${trouble.message}`;
+      return new EvenkeelError(trouble.code, message, trouble.data);
+    },
+  );
+  if (failure !== null) {
+    await broker.stop();
+    throw failure;
+  }
+  let closing: Promise<void> | undefined;
+  return {
+    id,
+    address,
+    stopped: stopped.value.then(async (reason) => {
+      if (reason === null) return null;
+      log.warn({}, `the broker has stopped: ${reason.message}`);
+      // The failure may also keep the storage from closing.
+      await broker.stop().catch(() => {});
+      return reason;
+    }),
+    shards: () => broker.shards(),
+    append: (shard, payloads) => broker.append(shard, payloads),
+    read: (shard, from, limit) => broker.read(shard, from, limit),
+    async close(how = {}) {
+      checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
+      await (closing ??= broker.close(how));
+      stopped.set(null);
+    },
+    async leave(how = {}) {
+      checkOptions('leave', how, { drain: FLAG });
+      await broker.leave({ drain: how.drain ?? true });
+      stopped.set(null);
+    },
+  };
+}
+
+function settable<T>(): { readonly value: Promise<T>; readonly set: (value: T) => void } {
+  let set: (value: T) => void = () => {};
+  const value = new Promise<T>((resolve) => (set = resolve));
+  return { value, set };
+}
+
+function warningsOf(id: string): BrokerLog {
+  return {
+    info: () => {},
+    warn(fields, message) {
+      const details = Object.keys(fields).length === 0 ? '' : ` ${JSON.stringify(fields)}`;
+      process.stderr.write(`evenkeel: broker ${id}: ${message}${details}\n`);
+    },
+  };
+}

@@ -1,0 +1,95 @@
+import { splitShard } from '../../../../placement/model/fields/names.ts';
+import type { BrokerView } from '../../broker-view.ts';
+import type { Inventory, InventoryResource } from '../../../protocol/index.ts';
+import type { ShardLogs } from './shard-logs.ts';
+import type { BrokerStorage } from './storage.ts';
+
+const FORMAT_VERSION = 1;
+
+type Known = Pick<Inventory, 'brokers' | 'resources'>;
+
+/**
+ * The note `catalog`: the brokers and resources that this broker last knew. Its logs show neither empty shards nor other
+ * brokers, and a cluster that was restored from an older backup needs both. Without the note, the logs alone count.
+ */
+export class Catalog {
+  readonly #storage: BrokerStorage;
+  readonly #view: BrokerView;
+  #savedRevision = 0;
+  #saved = '';
+
+  constructor(storage: BrokerStorage, view: BrokerView) {
+    this.#storage = storage;
+    this.#view = view;
+  }
+
+  /** Writes what the view shows, if that has changed. One call at a time. */
+  async save(): Promise<void> {
+    const { revision } = this.#view;
+    if (revision === 0 || revision === this.#savedRevision) return;
+    const text = JSON.stringify({ formatVersion: FORMAT_VERSION, ...knownIn(this.#view) });
+    if (text !== this.#saved) await this.#storage.save('catalog', text);
+    this.#saved = text;
+    this.#savedRevision = revision;
+  }
+
+  /** Implements `StoreCount.inventory`. */
+  async inventory(records: ShardLogs): Promise<Inventory> {
+    const { brokers, resources } = this.#view.revision > 0 ? knownIn(this.#view) : await this.#load();
+    const copies = records.shards.flatMap((shard) => {
+      const log = records.get(shard);
+      return log
+        ? [{ shard, resourceRevision: log.resourceRevision, lastEpoch: log.epochBefore(log.end) }]
+        : [];
+    });
+    const ofLogs = copies.map(({ shard, resourceRevision }) => resourceOf(shard, resourceRevision));
+    return { brokers, resources: merged([...resources, ...ofLogs]), copies };
+  }
+
+  async #load(): Promise<Known> {
+    const text = await this.#storage.load('catalog');
+    try {
+      const { formatVersion, brokers, resources } = JSON.parse(text ?? '');
+      if (formatVersion === FORMAT_VERSION) return { brokers: [...brokers], resources: [...resources] };
+    } catch {
+      // The note is missing or damaged.
+    }
+    return { brokers: [], resources: [] };
+  }
+}
+
+function knownIn({ brokers, assignments }: BrokerView): Known {
+  const resources: InventoryResource[] = [];
+  for (const { shard, name, resourceRevision, replicas, move, minInSync } of assignments.values()) {
+    if (resourceRevision === null) continue;
+    resources.push({
+      ...resourceOf(shard, resourceRevision),
+      replicationFactor: Math.max(1, replicas.length - Number(move !== null && move.drops !== null)),
+      ...(name !== undefined && { name: splitShard(name).resource }),
+      ...(minInSync !== undefined && { minInSync }),
+    });
+  }
+  const present = [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'left');
+  return { brokers: present.map(({ id }) => id), resources: merged(resources) };
+}
+
+/** Returns the least that a shard shows of its resource. */
+function resourceOf(shard: string, resourceRevision: number): InventoryResource {
+  const { resource, number } = splitShard(shard);
+  return { id: resource, resourceRevision, shards: number + 1, replicationFactor: 1 };
+}
+
+/** Returns one item for each creation of a resource, with the highest counts. */
+function merged(resources: readonly InventoryResource[]): InventoryResource[] {
+  const byCreation = new Map<string, InventoryResource>();
+  for (const next of resources) {
+    const key = `${next.id} ${next.resourceRevision}`;
+    const first = byCreation.get(key) ?? next;
+    byCreation.set(key, {
+      ...first,
+      shards: Math.max(first.shards, next.shards),
+      replicationFactor: Math.max(first.replicationFactor, next.replicationFactor),
+    });
+  }
+  return [...byCreation.values()];
+}

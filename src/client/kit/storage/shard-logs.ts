@@ -1,0 +1,135 @@
+import { EvenkeelError } from '../../../errors.ts';
+import { searchEpochs } from './epochs.ts';
+import { readExactly, ShardLog, type ShardLogHost } from './shard-log.ts';
+import type { BrokerStorage, FoundLog, LogId, LogStorage } from './storage.ts';
+
+type LogsStorage = Pick<BrokerStorage, 'create' | 'dropped' | 'restore'>;
+
+export interface ShardLogsOptions {
+  /** Returns a promise if something must be stored before the next change of a log. */
+  readonly beforeChange?: () => Promise<void> | null;
+  /** Called once, before the call that failed rejects. */
+  readonly onFailure?: (error: Error) => void;
+}
+
+/**
+ * The logs that a broker has in use, one for each shard. After the first failure, and after `close`, it changes none: a
+ * storage that went on after a failed write could lose the records behind it.
+ */
+export class ShardLogs {
+  readonly #storage: LogsStorage;
+  readonly #host: ShardLogHost;
+  readonly #logs = new Map<string, ShardLog>();
+  /** By shard: the last creation, drop or restore under way. The next one waits for it. */
+  readonly #underWay = new Map<string, Promise<unknown>>();
+  #ended: Error | null = null;
+
+  constructor(storage: LogsStorage, found: readonly Required<FoundLog>[], options: ShardLogsOptions = {}) {
+    this.#storage = storage;
+    this.#host = {
+      beforeChange: () => {
+        if (this.#ended !== null) throw this.#ended;
+        return options.beforeChange?.() ?? null;
+      },
+      fail: (error) => {
+        if (this.#ended !== null) return this.#ended;
+        this.#ended = error instanceof Error ? error : new Error(String(error));
+        options.onFailure?.(this.#ended);
+        return this.#ended;
+      },
+    };
+    for (const log of found) this.#adopt(log);
+  }
+
+  /** The shards that it has a log of. */
+  get shards(): readonly string[] {
+    return [...this.#logs.keys()];
+  }
+
+  get(shard: string): ShardLog | undefined {
+    return this.#logs.get(shard);
+  }
+
+  /** Whether any log has a record, apart from those set aside. */
+  get hasRecords(): boolean {
+    return [...this.#logs.values()].some(({ end }) => end > 0);
+  }
+
+  /** The logs that are set aside, the oldest first. */
+  get dropped(): readonly LogId[] {
+    return this.#storage.dropped ?? [];
+  }
+
+  /** Returns the shard's log, or a new one. A log of another creation of its resource is dropped first. */
+  async openShard(shard: string, resourceRevision: number): Promise<ShardLog> {
+    const known = this.#logs.get(shard);
+    if (known?.resourceRevision === resourceRevision) return known;
+    if (known !== undefined) await this.removeShard(shard);
+    while (this.#underWay.has(shard)) await this.#underWay.get(shard);
+    const raced = this.#logs.get(shard);
+    if (raced !== undefined) return raced;
+    const adopt = (log: LogStorage): ShardLog => this.#adopt({ shard, resourceRevision, log, end: 0, epochs: [] });
+    const created = this.#storage.create({ shard, resourceRevision });
+    return 'then' in created ? this.#inTurn(shard, async () => adopt(await created)) : adopt(created);
+  }
+
+  /** Drops the shard's log; with `keep`, the storage never deletes it. */
+  async removeShard(shard: string, keep = false): Promise<void> {
+    const log = this.#logs.get(shard);
+    if (log === undefined) return;
+    this.#logs.delete(shard);
+    await this.#inTurn(shard, () => log.drop(keep));
+  }
+
+  /**
+   * Takes the shard's log that was set aside last back into use, unless the shard has a log with records.
+   *
+   * @param resourceRevision - only a log of this creation of the resource.
+   * @returns whether it did.
+   */
+  async undrop(shard: string, resourceRevision?: number): Promise<boolean> {
+    const id = this.dropped.findLast(
+      (each) => each.shard === shard && each.resourceRevision === (resourceRevision ?? each.resourceRevision),
+    );
+    if (id === undefined || (this.#logs.get(shard)?.end ?? 0) > 0) return false;
+    await this.removeShard(shard);
+    return this.#inTurn(shard, async () => {
+      const found = await this.#storage.restore?.(id);
+      if (found) this.#adopt(await withEpochs(found));
+      return Boolean(found);
+    });
+  }
+
+  /** Refuses further changes, and resolves once those under way have ended. */
+  async close(): Promise<void> {
+    this.#ended ??= new EvenkeelError('outcome_unknown', 'the broker has stopped');
+    await Promise.allSettled([
+      ...this.#underWay.values(),
+      ...Array.from(this.#logs.values(), (log) => log.idle()),
+    ]);
+  }
+
+  #adopt(found: Required<FoundLog>): ShardLog {
+    const log = new ShardLog(found, this.#host);
+    this.#logs.set(found.shard, log);
+    return log;
+  }
+
+  async #inTurn<T>(shard: string, task: () => Promise<T>): Promise<T> {
+    const turn = this.#underWay.get(shard)?.then(task) ?? task();
+    this.#underWay.set(shard, turn);
+    try {
+      return await turn;
+    } finally {
+      if (this.#underWay.get(shard) === turn) this.#underWay.delete(shard);
+    }
+  }
+}
+
+/** Searches a log for its epochs, unless its storage knows them. */
+export async function withEpochs(found: FoundLog): Promise<Required<FoundLog>> {
+  const { shard, resourceRevision, log, end } = found;
+  const epochAt = async (offset: number): Promise<number> =>
+    (await readExactly(shard, log, offset, 1))[0]?.epoch ?? 0;
+  return { shard, resourceRevision, log, end, epochs: found.epochs ?? (await searchEpochs(end, epochAt)) };
+}

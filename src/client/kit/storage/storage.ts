@@ -1,0 +1,83 @@
+import type { DiskHealth } from '../../../../placement/model/index.ts';
+
+/** A method of a storage may return its result at once, or as a promise. */
+export type Awaitable<T> = T | Promise<T>;
+
+/** One record of a shard. */
+export interface StoredRecord {
+  /** The epoch of the leader that took it. */
+  readonly epoch: number;
+  readonly payload: Uint8Array;
+}
+
+/** Names a log. A storage has at most one log of a shard in use. */
+export interface LogId {
+  /** The id of the shard, such as `stream:orders/3`. No rename changes it. */
+  readonly shard: string;
+  /** Differs if the resource was deleted and created again. */
+  readonly resourceRevision: number;
+}
+
+/** Where each epoch's records begin: `[epoch, offset]`, both increasing. */
+export type EpochStarts = readonly (readonly [epoch: number, offset: number])[];
+
+/** The records of one shard, numbered from 0. The kit makes one change at a time, but may read during a change. */
+export interface LogStorage {
+  /** Adds records at the end. A crash may keep the first few of them, but never a part of one. */
+  append(records: readonly StoredRecord[]): Awaitable<unknown>;
+  /** Returns `count` records from an offset on. The kit asks only for records that exist. */
+  read(from: number, count: number): Awaitable<readonly StoredRecord[]>;
+  /** Removes the records from offset `end` on. */
+  truncate(end: number): Awaitable<unknown>;
+  /** Makes every change so far survive a power cut. Leave it out only if each change does that by itself. */
+  sync?(): Awaitable<unknown>;
+  /**
+   * Takes the log out of use, durably: `open` no longer finds it. Set it aside for a while before you delete it.
+   *
+   * @param keep - never delete it: it may have records that no other copy has.
+   */
+  drop(keep: boolean): Awaitable<unknown>;
+}
+
+/** A log that a storage has. */
+export interface FoundLog extends LogId {
+  readonly log: LogStorage;
+  /** The number of its records. */
+  readonly end: number;
+  /** Without this, the kit searches the records for it. */
+  readonly epochs?: EpochStarts;
+}
+
+/** The texts that the kit keeps beside the logs: the store's id, the last revision seen, and what a restore needs. */
+export type NoteName = 'identity' | 'seen' | 'catalog';
+
+/**
+ * Where a replicated broker keeps its records. If a method of a log fails, the broker stops. `storageChecks` tests
+ * an implementation.
+ */
+export interface BrokerStorage {
+  /**
+   * Locks the storage against other processes, and returns its logs, synced. Empty logs may be left out.
+   *
+   * @param fail - stops the broker. Call it if work in the background fails.
+   */
+  open(fail: (error: Error) => void): Awaitable<readonly FoundLog[]>;
+  /** Returns a new, empty log. Any earlier log of the shard has been dropped. */
+  create(id: LogId): Awaitable<LogStorage>;
+  /** Returns the text that was saved last under this name, if any. */
+  load(name: NoteName): Awaitable<string | null | undefined>;
+  /** Replaces a text, atomically and durably. */
+  save(name: NoteName, text: string): Awaitable<unknown>;
+  close?(): Awaitable<unknown>;
+
+  /** Makes `seen` part of the next change of any log. Without this, the kit saves it before that change. */
+  stage?(name: 'seen', text: string): void;
+  /** The logs that are set aside and that `restore` can return, the oldest first. */
+  readonly dropped?: readonly LogId[];
+  /** Takes the newest such log back into use, durably, because an operator has adopted it. `null`: it is gone. */
+  restore?(id: LogId): Awaitable<FoundLog | null>;
+  /** Called with each heartbeat, unless it still runs, and never while the cluster refuses the broker. Delete old logs here. */
+  upkeep?(): Awaitable<unknown>;
+  /** Called with each heartbeat. The cluster moves leaderships away from a disk that is not `ok`. */
+  health?(): DiskHealth;
+}

@@ -1,0 +1,65 @@
+import type { StoreCount } from '../../store-count.ts';
+import { StoreIdentity, type StoreOwner } from './identity.ts';
+import { Seen } from './seen.ts';
+import { ShardLogs, withEpochs } from './shard-logs.ts';
+import type { BrokerStorage, FoundLog } from './storage.ts';
+
+/** What the kit keeps in an open storage. */
+export interface Store {
+  readonly identity: StoreIdentity;
+  readonly seen: Seen;
+  readonly records: ShardLogs;
+  close(): Promise<void>;
+}
+
+/** @throws what the storage throws, `wrong_directory` or `corrupt`. The storage is then closed. */
+export async function openStore(
+  storage: BrokerStorage,
+  owner: StoreOwner,
+  onFailure: (error: Error) => void,
+): Promise<Store> {
+  const found = await storage.open(onFailure);
+  try {
+    const identity = await StoreIdentity.open(storage, owner);
+    const seen = new Seen(storage, (await storage.load('seen')) ?? null);
+    const logs: Required<FoundLog>[] = [];
+    for (const log of found) logs.push(await withEpochs(log));
+    const records = new ShardLogs(storage, logs, { beforeChange: () => seen.beforeChange(), onFailure });
+    const close = async (): Promise<void> => {
+      await records.close();
+      await storage.close?.();
+    };
+    return { identity, seen, records, close };
+  } catch (error) {
+    await storage.close?.();
+    throw error;
+  }
+}
+
+/** Returns what the cluster needs to know about a store. */
+export function storeCountOf(
+  { identity, seen, records }: Store,
+  restoring: Pick<StoreCount, 'inventory' | 'keep'>,
+): StoreCount {
+  return {
+    ...restoring,
+    get storeId() {
+      return identity.storeId;
+    },
+    get lineage() {
+      return identity.lineage;
+    },
+    get seen() {
+      return seen.in(identity.lineage);
+    },
+    get hasRecords() {
+      return records.hasRecords;
+    },
+    count: (registered) => identity.count(registered),
+    takeBack: () => identity.takeBack(),
+    join: (lineage) => identity.join(lineage),
+    see(position) {
+      if (identity.lineage !== null) seen.see({ lineage: identity.lineage, position });
+    },
+  };
+}

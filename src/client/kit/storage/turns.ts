@@ -1,0 +1,18 @@
+/** Runs tasks one after the other, also after one has failed. */
+export class Turns {
+  #last: Promise<void> = Promise.resolve();
+
+  /** Resolves once the tasks so far have ended. */
+  idle(): Promise<void> {
+    return this.#last;
+  }
+
+  take<T>(task: () => Promise<T>): Promise<T> {
+    const turn = this.#last.then(task);
+    this.#last = turn.then(
+      () => {},
+      () => {},
+    );
+    return turn;
+  }
+}

@@ -1,0 +1,306 @@
+import { describe, expect, it } from 'vitest';
+import type { LeadMessage } from '../../../../src/client/kit/copy/protocol.ts';
+import { LedShard } from '../../../../src/client/kit/led-shard.ts';
+import { RecordStore } from '../../../../src/broker/store/record-store.ts';
+import type { WatchedAssignment } from '../../../../src/protocol/index.ts';
+import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
+import { staged } from '../../../support/rows.ts';
+import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+import { shownRow } from '../../../support/fakes/scripted-node.ts';
+import { logsOf } from '../../../support/fakes/shard-logs.ts';
+
+const ROW = shownRow('s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'] });
+const FENCE = { state: 'draining', generation: 6, epoch: 6, move: staged({ step: 'fenced' }) } as const;
+
+/** The leader b1 at epoch 5, whose log opens with some records of epoch 4. */
+async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {}) {
+  const [clock, disk] = [new VirtualClock({ thorough: true }), new ManualStore()];
+  const log = await logsOf(await RecordStore.open(disk)).openShard(ROW.shard, 1);
+  await log.append(someRecords(records, 4));
+  const calls = { changes: 0, failures: [] as unknown[] };
+  const row = { ...ROW, ...fields };
+  const led = new LedShard({
+    ...{ self: 'b1', row, log, clock, copyRate },
+    onChange: () => void calls.changes++,
+    onFailure: (error) => void calls.failures.push(error),
+  });
+  /** `got` has the messages to the copy: records as `from+count`. */
+  const follow = (copy: string, end = 0, lastEpoch = 0, incarnation = 1) => {
+    const got: string[] = [];
+    const send = (m: LeadMessage): void =>
+      void got.push(m.type === 'records' ? `${m.from}+${m.records.length}` : m.type);
+    led.follow(copy, incarnation, end, lastEpoch, send);
+    return { got, detach: () => led.detach(copy, send) };
+  };
+  const append = async (count = 1) => {
+    const outcome = outcomeOf(led.append(someRecords(count, 0).map(({ payload }) => payload)));
+    await clock.settle();
+    return outcome;
+  };
+  return { clock, disk, log, row, led, calls, follow, append };
+}
+
+type Options = Partial<WatchedAssignment> & { records?: number; copyRate?: number };
+type Rig = Awaited<ReturnType<typeof leading>>;
+
+describe('the records that a leader sends', () => {
+  it('go to a copy in sync at once, 256 at most, and one message at a time', async () => {
+    const { clock, led, follow, append } = await leading({ records: 300, copyRate: 1 });
+    const { got } = follow('b2');
+    await append();
+    expect(got).toEqual(['0+256']);
+    for (const end of [256, 301]) {
+      led.acknowledge('b2', 1, end);
+      await clock.settle();
+    }
+    expect(got).toEqual(['0+256', '256+45']);
+  });
+
+  it.each([
+    [100, 25, '0+10', 100],
+    [100, 4, '0+4', 40],
+    [2, 4, '0+1', 500],
+    [8_000, 300, '0+256', 32],
+  ])(
+    'go to a copy out of sync at %d a second: of %d first %s after %d ms',
+    async (copyRate, records, part, ms) => {
+      const { clock, follow } = await leading({ records, copyRate });
+      const { got } = follow('b3');
+      await clock.advance(ms - 1);
+      expect(got).toEqual([]);
+      await clock.advance(1);
+      expect(got).toEqual([part]);
+    },
+  );
+
+  it('are not limited for a copy that a report under way may have added', async () => {
+    const { led, follow, append } = await leading({ copyRate: 1 });
+    const { got } = follow('b3');
+    led.change();
+    await append(5);
+    expect(got).toEqual(['0+5']);
+  });
+
+  it('start again for a copy that asks again while a message is under way', async () => {
+    const { clock, follow } = await leading({ records: 3 });
+    follow('b2');
+    await clock.settle();
+    const { got } = follow('b2', 1, 4);
+    await clock.settle();
+    expect(got).toEqual(['1+2']);
+  });
+
+  it.each([
+    ['the epoch ends', ({ led }: Rig) => led.close()],
+    ['the shard is fenced', ({ led }: Rig) => led.update({ ...ROW, ...FENCE })],
+    [
+      'the copy leaves the row',
+      ({ led }: Rig) => led.update({ ...ROW, generation: 6, replicas: ['b1', 'b2'] }),
+    ],
+    ['its broker registers again', ({ led }: Rig) => led.forget('b3', 2)],
+    ['the copy asks again', ({ follow }: Rig) => void follow('b3')],
+  ])('are dropped if %s while they are read', async (_, happen) => {
+    const rig = await leading({ records: 1 });
+    rig.disk.reading.block();
+    const { got } = rig.follow('b3');
+    await rig.clock.advance(1);
+    happen(rig);
+    rig.disk.reading.release();
+    await rig.clock.settle();
+    expect(got).toEqual([]);
+  });
+
+  it('do not go to a copy whose connection has closed, nor does it count as in sync', async () => {
+    const { clock, led, follow, append } = await leading();
+    const { got, detach } = follow('b3');
+    detach();
+    expect(led.change()).toBeNull();
+    await append();
+    await clock.advance(100);
+    expect(got).toEqual([]);
+  });
+
+  it.each([
+    ['stops the broker while it leads', 1],
+    ['is ignored after the epoch', 0],
+  ])('may be unreadable, which %s', async (_, failures) => {
+    const { clock, disk, led, calls, follow } = await leading({ records: 1 });
+    disk.reading.failure = new Error('cannot read');
+    follow('b2');
+    if (failures === 0) led.close();
+    await clock.settle();
+    expect(calls.failures).toHaveLength(failures);
+  });
+});
+
+describe('a leader', () => {
+  it('refuses a broker that has no copy, and every broker after its epoch', async () => {
+    const { led, follow } = await leading();
+    expect(follow('b4').got).toEqual(['refused']);
+    led.close();
+    expect(follow('b2').got).toEqual(['refused']);
+  });
+
+  it('does not count a copy that it has told to truncate', async () => {
+    const { led, follow } = await leading({ records: 2 });
+    expect([follow('b2', 2, 3).got, led.acknowledged]).toEqual([['truncate'], 0]);
+  });
+
+  it('counts acknowledgements of the incarnation that follows only, and none beyond its log', async () => {
+    const { led, follow } = await leading({ records: 2 });
+    led.acknowledge('b2', 2, 2);
+    follow('b2', 0, 0, 2);
+    for (const incarnation of [1, 3]) led.acknowledge('b2', incarnation, 2);
+    led.acknowledge('b2', 2, 3);
+    expect(led.acknowledged).toBe(0);
+  });
+
+  it('forgets the offset of a copy only for a newer incarnation, and says so', async () => {
+    const { led, calls, follow } = await leading({ records: 2 });
+    follow('b3', 2, 4, 2);
+    led.forget('b3', 2);
+    expect([led.offsets().followers, calls.changes]).toEqual([{ b3: 2 }, 1]);
+    led.forget('b3', 3);
+    expect([led.offsets(), calls.changes]).toEqual([
+      { shard: 's/0', generation: 5, leaderOffset: 2, followers: {} },
+      2,
+    ]);
+  });
+
+  it('answers each append with its own first offset, as far as the copies have come', async () => {
+    const { clock, led, follow, append } = await leading();
+    follow('b2');
+    const appends = [await append(2), await append(1), await append(3)];
+    led.acknowledge('b2', 1, 5);
+    await clock.settle();
+    expect([appends.map(({ now }) => now), led.readableEnd]).toEqual([[0, 2, 'waiting'], 5]);
+  });
+
+  it('takes 1,000 records in one append, but not 1,001', async () => {
+    const { log, append } = await leading({ inSync: ['b1'] });
+    expect((await append(1_001)).now).toMatchObject({ code: 'limit_exceeded' });
+    expect([(await append(1_000)).now, log.end]).toEqual([0, 1_000]);
+  });
+
+  it('is idle only while no append is being written or waits for a copy, also after a failed one', async () => {
+    const { clock, disk, led, follow, append } = await leading();
+    follow('b2');
+    disk.writing.block();
+    await append();
+    expect(led.isIdle).toBe(false);
+    disk.writing.release();
+    await clock.settle();
+    expect(led.isIdle).toBe(false);
+    led.acknowledge('b2', 1, 1);
+    expect(led.isIdle).toBe(true);
+    disk.writing.failure = new Error('cannot write');
+    await append();
+    expect(led.isIdle).toBe(true);
+  });
+
+  it('that is the only copy in sync returns the records of earlier epochs at once', async () => {
+    expect((await leading({ records: 2, inSync: ['b1'] })).led.readableEnd).toBe(2);
+  });
+
+  it.each([
+    [{ inSync: ROW.replicas }, false],
+    [{ inSync: ROW.replicas, move: staged() }, true],
+    [{ inSync: ['b1', 'b2'] }, true],
+  ])('with the row %j reports offsets with its heartbeats: %s', async (fields, needs) => {
+    expect((await leading(fields)).led.needsOffsetReports).toBe(needs);
+  });
+
+  it.each(['is not confirmed', 'has ended'])('reports no change for an epoch that %s', async (how) => {
+    const { led, follow } = await leading(how === 'has ended' ? {} : { state: 'assigning' });
+    follow('b3');
+    if (how === 'has ended') led.close();
+    expect(led.change()).toBeNull();
+  });
+
+  it('is behind a copy that a report under way may have added, and says so once', async () => {
+    const { led, calls, follow } = await leading();
+    follow('b3');
+    led.change();
+    calls.changes = 0;
+    for (const copy of ['b3', 'b3']) follow(copy, 1, 4);
+    expect([led.isBehind, calls.changes]).toEqual([true, 1]);
+  });
+
+  it('is behind a copy by the log that it opened with, whatever it has appended since', async () => {
+    const { led, follow, append } = await leading({ records: 1 });
+    await append(5);
+    follow('b2', 2, 4);
+    expect(led.isBehind).toBe(true);
+  });
+});
+
+describe('a leader with too few copies in sync', () => {
+  it('fails the appends that wait, shows none of their records, and takes no more', async () => {
+    const { clock, log, row, led, append } = await leading({ minInSync: 2 });
+    const waiting = await append();
+    led.update({ ...row, generation: 6, inSync: ['b1'] });
+    await clock.settle();
+    expect([waiting.now, (await append()).now]).toMatchObject([
+      { code: 'outcome_unknown' },
+      { code: 'too_few_in_sync' },
+    ]);
+    expect([led.readableEnd, log.end]).toEqual([0, 1]);
+  });
+
+  it('knows so from its accepted report, before the row arrives', async () => {
+    const { clock, led, append } = await leading({ minInSync: 2, records: 1 });
+    clock.jump(10_001);
+    led.answered(led.change() ?? led.offsets(), true);
+    expect((await append()).now).toMatchObject({ code: 'too_few_in_sync' });
+    expect(() => led.readableEnd).toThrow(/minInSync/);
+  });
+});
+
+describe('a leader at a fence', () => {
+  it.each([
+    ['active', { epoch: 5, state: 'active' }, true],
+    ['active', { epoch: 6, state: 'draining' }, true],
+    ['active', { epoch: 6, state: 'active' }, false],
+    ['assigning', { epoch: 6, state: 'draining' }, false],
+    ['draining', { epoch: 6, state: 'draining' }, false],
+  ] as const)('goes on from %s at epoch 5 to %j: %s', async (state, next, continues) => {
+    expect((await leading({ state })).led.continuesWith({ ...ROW, ...next })).toBe(continues);
+  });
+
+  it('does not go on if it was closed', async () => {
+    const { led } = await leading();
+    led.close();
+    expect(led.continuesWith({ ...ROW, ...FENCE })).toBe(false);
+  });
+
+  it('is drained only after each copy has compared its log again, and says so once', async () => {
+    const { led, follow } = await leading();
+    follow('b2');
+    led.update({ ...ROW, ...FENCE });
+    expect(led.change()).toBeNull();
+    follow('b2');
+    expect(led.change()).toMatchObject({ generation: 6, inSync: ['b1', 'b2'], drained: true });
+    expect(led.change()).toBeNull();
+  });
+
+  it.each([
+    ['the destination is not in sync', { ...FENCE, move: staged({ to: 'b3' }) }],
+    ['the move is only staged', { move: staged() }],
+  ])('is not drained while %s', async (_, fields) => {
+    const { led, follow } = await leading(fields);
+    follow('b2');
+    expect(led.change()).toBeNull();
+  });
+
+  it('does not write an append that was waiting for its turn', async () => {
+    const { clock, disk, log, led, append } = await leading();
+    disk.writing.block();
+    await append();
+    const second = await append();
+    led.update({ ...ROW, ...FENCE });
+    disk.writing.release();
+    await clock.settle();
+    expect([second.now, log.end]).toMatchObject([{ code: 'unavailable' }, 1]);
+  });
+});
