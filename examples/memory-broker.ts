@@ -5,6 +5,7 @@
  *
  * After a restart it is empty, and copies its shards again from the other brokers.
  */
+import { createInterface } from 'node:readline';
 import { startBroker, type BrokerStorage, type StoredRecord } from 'evenkeel/client';
 
 const storage: BrokerStorage = {
@@ -24,11 +25,17 @@ const storage: BrokerStorage = {
   save: () => {},
 };
 
-const [id = 'm1', clusterId = 'dev'] = process.argv.slice(2);
+const [id = process.env['EVENKEEL_ID'] ?? 'm1', clusterId = 'dev'] = process.argv.slice(2);
 // `dataApi` serves `evenkeel broker append` and `broker read`. An API of your own calls `broker.append` and `broker.read`.
 const broker = await startBroker({ id, clusterId, storage, dataApi: true });
 console.log(`${id} has joined`);
 
+// `evenkeel broker check` asks what it serves.
+if (process.env['EVENKEEL_CHECK'])
+  createInterface(process.stdin).on('line', () => {
+    console.log('serving', ...broker.shards().map(({ shard, epoch }) => `${shard}=${epoch}`));
+  });
+
 const stop = (): void => void broker.close();
 process.once('SIGINT', stop).once('SIGTERM', stop);
-if ((await broker.stopped) !== null) process.exitCode = 1;
+process.exit((await broker.stopped) === null ? 0 : 1);

@@ -178,6 +178,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   [`dev --brokers ${HUGE}`, 2, /whole number/],
   ['dev --port 99999 --cluster good.json', 3, /--port 99999.*\(invalid_argument\)/],
   ['dev --cluster missing.json', 3, /no such file: missing\.json/],
+  ['broker check', 2, /missing required argument 'command'/],
+  ['broker check -- no-such-program', 3, /cannot run "no-such-program": .*\(not_found\)/],
   ['broker run', 2, /required option '--id <id>' not specified/],
   ['broker run --id b9 --cluster-id c --data-dir d --copy-rate 0', 2, /1 or more/],
   // Contradictory arguments.
@@ -258,7 +260,7 @@ describe('an invalid command', () => {
     '%s',
     async (_, line, code, says) => {
       const alone =
-        /^(plan|completion|dev|doctor|backup verify|restore|recover|kafka|broker run|broker undrop|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
+        /^(plan|completion|dev|doctor|backup verify|restore|recover|kafka|broker run|broker check|broker undrop|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
           line,
         );
       const args = [...line.split(' '), ...(alone ? [] : ['--endpoints', cluster.endpoints])];

@@ -22,7 +22,15 @@ const SCHEMA = await answerSchema();
 const validate = new Ajv2020({ strict: false }).compile(JSON.parse(SCHEMA));
 
 /** These succeed only with real processes or disks: tests/cluster, and doctor.test.ts beside this file, pin that. */
-const SUCCEED_ELSEWHERE = ['serve', 'dev', 'broker run', 'broker undrop', 'recover', 'doctor'];
+const SUCCEED_ELSEWHERE = [
+  'serve',
+  'dev',
+  'broker run',
+  'broker check',
+  'broker undrop',
+  'recover',
+  'doctor',
+];
 
 /** Fields that change with the timing or the encoding of the log, which are not the subject here. */
 const UNSTABLE =

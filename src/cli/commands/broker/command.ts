@@ -36,6 +36,7 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     (await import('./remove.ts')).addRemove(noun, environment);
     (await import('./evict.ts')).addEviction(noun, environment);
     (await import('./run.ts')).addBrokerRun(noun, environment);
+    (await import('./check.ts')).addBrokerCheck(noun, environment);
     (await import('./data.ts')).addBrokerData(noun, environment);
   });
 }

@@ -1,0 +1,32 @@
+/** The rules that `broker check` can find broken. docs/guides/other-languages.md lists them. */
+export const RULES = {
+  answer:
+    'answer each line "serving?" on standard input with one line "serving SHARD=EPOCH ...", and flush it',
+  run: 'keep running until SIGTERM, whatever happens to the connection or the lease',
+  messages: 'send only requests that the protocol defines',
+  register:
+    'register as EVENKEEL_ID at EVENKEEL_ENDPOINTS, and again after a lost connection or must_register',
+  starts: 'increase starts before each new registration with the same storeId',
+  heartbeat: 'send a heartbeat every heartbeatMs',
+  watch: 'watch with your own id as the filter',
+  confirm: 'confirm a row that is assigning and names you as leader, in sync',
+  active: 'serve a shard while its row is active and names you as leader, in sync, and only then',
+  copy: 'copy records to the other replicas, and report them in inSync',
+  fence: 'when a row is draining, first stop serving its shard, then report drained',
+  lease: 'serve only until leaseMs after you sent the last heartbeat that was answered',
+  epoch: 'never serve a shard at an older epoch than its newest owner',
+  shutdown: 'at SIGTERM send stopping, hand over, stop serving, send stopped or leave, and exit',
+} as const;
+
+/** The checked program has broken a rule. */
+export class Violation extends Error {
+  readonly rule: keyof typeof RULES;
+  /** The id of the process. */
+  readonly who: string;
+
+  constructor(rule: keyof typeof RULES, who: string, what: string) {
+    super(`${who} ${what}`);
+    this.rule = rule;
+    this.who = who;
+  }
+}

@@ -1,0 +1,180 @@
+import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
+import type { Assignment } from '../../../placement/model/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { Violation } from './rules.ts';
+import type { Subject } from './subject.ts';
+import { LEASE_MS, type Trial } from './trial.ts';
+
+/** How much longer than a lease the answers to heartbeats are delayed, ms. */
+const BEYOND_LEASE_MS = 250;
+
+/** The two processes. The first one suffers the faults. */
+export interface Pair {
+  first: Subject;
+  readonly second: Subject;
+}
+
+interface Step {
+  readonly name: string;
+  readonly shows: string;
+  run(trial: Trial, pair: Pair): Promise<void>;
+}
+
+/** The steps of `broker check`, in order. After each, the first process serves a shard, until it shuts down. */
+export const STEPS: readonly Step[] = [
+  { name: 'join', shows: 'two processes register, confirm their shards and serve them', run: join },
+  { name: 'move', shows: 'a shard is fenced, drained and handed over, in both directions', run: move },
+  { name: 'reconnect', shows: 'a process returns after its node has closed the connection', run: reconnect },
+  { name: 'lease', shows: 'answers that come after the lease do not renew it', run: delay },
+  {
+    name: 'pause',
+    shows: 'a process that was paused past its lease serves nothing, and joins again',
+    run: pause,
+  },
+  { name: 'restart', shows: 'a process that was killed joins again', run: restart },
+  { name: 'shutdown', shows: 'a process hands its shards over at SIGTERM', run: shutDown },
+];
+
+async function join(trial: Trial, { first, second }: Pair): Promise<void> {
+  await trial.until(() => notJoined(trial, first) ?? notJoined(trial, second));
+  const { labels, storeId } = first.witness.registration ?? {};
+  if (!hasWorkerLabel(labels)) {
+    const durable = Boolean(storeId);
+    await trial.create({ name: 'check', shards: 4, durable, replicationFactor: durable ? 2 : 1 });
+  }
+  await trial.until(() => notServed(trial));
+  // From here on, only the check moves shards.
+  await trial.admin.call('placement.policy.set', { paused: true });
+  await give(trial, first);
+}
+
+async function move(trial: Trial, { first, second }: Pair): Promise<void> {
+  await give(trial, second);
+  await give(trial, first);
+}
+
+async function reconnect(trial: Trial, { first }: Pair): Promise<void> {
+  const { sessions } = first.witness;
+  const leaseEndMs = trial.environment.clock.now() + LEASE_MS;
+  first.proxy.disconnect();
+  await trial.until(() => {
+    if (first.witness.sessions === sessions)
+      return new Violation('register', first.id, 'did not connect again');
+    return first.witness.leaseEndMs > leaseEndMs
+      ? null
+      : new Violation('heartbeat', first.id, 'sent no more heartbeats');
+  });
+  await give(trial, first);
+}
+
+async function delay(trial: Trial, { first }: Pair): Promise<void> {
+  const { proxy } = first;
+  const { clock } = trial.environment;
+  const silent = new Violation('heartbeat', first.id, 'sent no more heartbeats');
+  proxy.heartbeatDelayMs = LEASE_MS + BEYOND_LEASE_MS;
+  await trial.until(() => (proxy.delayed.ended > 0 ? null : silent));
+  const lateMs = clock.now() + BEYOND_LEASE_MS;
+  await trial.until(() => notAnswered(first, lateMs));
+  proxy.heartbeatDelayMs = 0;
+  // The next step needs a lease that no late answer can shorten.
+  await trial.until(() => (proxy.delayed.ended === proxy.delayed.begun ? null : silent));
+  const calmMs = clock.now() + BEYOND_LEASE_MS;
+  await trial.until(() => notAnswered(first, calmMs));
+  await give(trial, first);
+}
+
+async function pause(trial: Trial, { first }: Pair): Promise<void> {
+  const release = first.proxy.hold();
+  first.program?.signal('SIGSTOP');
+  await trial.until(() => notServed(trial, first));
+  // The question waits in its input, and no news from the cluster can help it to answer.
+  const askedAtMs = trial.environment.clock.now();
+  void first.ask();
+  first.program?.signal('SIGCONT');
+  await trial.until(() => notAnswered(first, askedAtMs));
+  release();
+  await trial.until(() => notJoined(trial, first));
+  await give(trial, first);
+}
+
+async function restart(trial: Trial, pair: Pair): Promise<void> {
+  const killed = pair.first;
+  await killed.kill();
+  await trial.until(() => notEnded(killed));
+  pair.first = await trial.start(killed.id);
+  await trial.until(() => notJoined(trial, pair.first));
+  await give(trial, pair.first);
+}
+
+async function shutDown(trial: Trial, { first }: Pair): Promise<void> {
+  await trial.admin.call('placement.policy.set', { paused: false });
+  first.mayEnd = true;
+  first.program?.signal('SIGTERM');
+  await trial.until(() => notEnded(first));
+  const { hasSentStopping, stoppedAtMs } = first.witness;
+  if (!hasSentStopping) throw new Violation('shutdown', first.id, 'ended without sending stopping');
+  if (stoppedAtMs === Infinity)
+    throw new Violation('shutdown', first.id, 'ended without sending stopped or leave');
+  await trial.until(() => notServed(trial, first));
+}
+
+/** Moves the first shard to this process, and waits until all shards are served. */
+async function give(trial: Trial, { id }: Subject): Promise<void> {
+  await trial.until(async () => {
+    const [row] = trial.rows;
+    const violation = notServed(trial);
+    if (violation !== null || row === undefined || row.leader === id) return violation;
+    try {
+      await trial.admin.call('move.start', { shard: row.shard, to: id });
+      return new Violation('confirm', id, `did not take ${row.shard}`);
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      return new Violation('register', id, `could not be given ${row.shard}: ${error.message}`);
+    }
+  });
+}
+
+function notJoined({ environment }: Trial, subject: Subject): Violation | null {
+  const { id, witness } = subject;
+  if (witness.sessions === 0) return new Violation('register', id, 'did not register');
+  if (witness.leaseEndMs === -Infinity)
+    return new Violation('heartbeat', id, 'sent no heartbeat that was accepted');
+  if (witness.leaseEndMs < environment.clock.now())
+    return new Violation('register', id, 'has no lease, and got no new one');
+  if (!witness.hasWatch) return new Violation('watch', id, 'did not start a watch');
+  return notAnswered(subject, environment.clock.now() - LEASE_MS);
+}
+
+function notAnswered({ id, askedAtMs }: Subject, sinceMs: number): Violation | null {
+  return askedAtMs >= sinceMs ? null : new Violation('answer', id, 'did not say what it serves');
+}
+
+function notEnded({ id, program }: Subject): Violation | null {
+  return program?.end ? null : new Violation('shutdown', id, 'did not exit');
+}
+
+/** Says why not every shard is served, with all its copies in sync. A process that is `away` must lead none. */
+function notServed(trial: Trial, away?: Subject): Violation | null {
+  if (trial.rows.length === 0) return new Violation('register', 'the cluster', 'could place no shard');
+  for (const row of trial.rows) {
+    const violation = problemOf(trial, row, away);
+    if (violation !== null) return violation;
+  }
+  return null;
+}
+
+function problemOf(trial: Trial, row: Assignment, away?: Subject): Violation | null {
+  const { shard, leader, state, epoch, move: moving, inSync, replicas } = row;
+  const subject = trial.subjects.get(leader);
+  if (subject === undefined || subject === away)
+    return new Violation('copy', leader, `still leads ${shard}: no other process could take it`);
+  const absent = notJoined(trial, subject);
+  if (absent !== null) return absent;
+  if (state === 'assigning') return new Violation('confirm', leader, `did not confirm ${shard}`);
+  if (state === 'draining') return new Violation('fence', leader, `did not report ${shard} as drained`);
+  if (subject.serving?.get(shard) !== epoch)
+    return new Violation('active', leader, `does not serve ${shard} at epoch ${epoch}`);
+  if (away === undefined && (moving !== null || inSync.length < replicas.length))
+    return new Violation('copy', leader, `did not bring the other copy of ${shard} in sync`);
+  return null;
+}

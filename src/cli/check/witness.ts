@@ -1,0 +1,127 @@
+import type {
+  BrokerPush,
+  Registration,
+  ShardReportMessage,
+  WatchedAssignment,
+} from '../../protocol/index.ts';
+import { Violation } from './rules.ts';
+
+/** A request, an answer or a push of the broker protocol. */
+export type Message = Readonly<Record<string, unknown>>;
+
+/** By shard: the epoch at which a process says that it serves. */
+export type Serving = ReadonlyMap<string, number>;
+
+/** Two processes on one machine may round their clocks differently, ms. */
+const CLOCK_SLACK_MS = 20;
+
+/**
+ * Follows what one process has sent and been sent, and judges what it says it serves. A verdict never depends on the
+ * speed of the machine: the process made its answer after the question, and knew no more than was sent before the answer.
+ */
+export class Witness {
+  /** The last registration that the node has accepted for this id, also from an earlier process. */
+  registration: Registration | null;
+  /** How many registrations and resumptions the node has accepted. */
+  sessions = 0;
+  hasWatch = false;
+  /** The latest moment at which its lease can end. */
+  leaseEndMs = -Infinity;
+  /** When it said that it had stopped serving for good. */
+  stoppedAtMs = Infinity;
+  hasSentStopping = false;
+  readonly #id: string;
+  /** `shard=epoch` of each active row that it was sent as leader. */
+  readonly #granted = new Set<string>();
+  /** By `shard@generation` of a draining row: its epoch. */
+  readonly #fences = new Map<string, number>();
+  readonly #drains: { readonly shard: string; readonly epoch: number; readonly atMs: number }[] = [];
+
+  constructor(id: string, registration: Registration | null) {
+    this.#id = id;
+    this.registration = registration;
+  }
+
+  /** Takes a request as it arrives. Returns whether it changes what the process may serve. */
+  sent(request: Message, atMs: number): boolean {
+    if (request['type'] === 'shutdown' && request['step'] === 'stopping') this.hasSentStopping = true;
+    if (request['step'] === 'stopped' || request['leaseEnded'] === true) {
+      this.stoppedAtMs = Math.min(this.stoppedAtMs, atMs);
+      return true;
+    }
+    if (request['type'] !== 'report' || !Array.isArray(request['shards']))
+      return request['type'] === 'confirm';
+    const drained = (request['shards'] as (ShardReportMessage | null)[]).flatMap((each) =>
+      each?.drained ? [each] : [],
+    );
+    for (const { shard, generation } of drained)
+      this.#drains.push({ shard, epoch: this.#fences.get(`${shard}@${generation}`) ?? 0, atMs });
+    return drained.length > 0;
+  }
+
+  /**
+   * Takes an answer as it is delivered.
+   *
+   * @param atMs - when its request arrived.
+   * @throws {Violation}
+   */
+  answered(request: Message, atMs: number, answer: Message): void {
+    if (answer['type'] === 'heartbeat.ok')
+      this.leaseEndMs = Math.max(this.leaseEndMs, atMs + Number(answer['leaseMs']));
+    if (answer['type'] === 'watch.ok') this.hasWatch = true;
+    if (answer['type'] === 'register.ok') this.#registered(request);
+    const error = answer['error'] as { code: string; message: string } | undefined;
+    if (error?.code === 'invalid_argument' || error?.code === 'unknown_method')
+      throw new Violation(
+        'messages',
+        this.#id,
+        `sent a ${String(request['type'])} that was refused: ${error.message}`,
+      );
+  }
+
+  /** Takes a push as it is delivered. */
+  pushed(push: BrokerPush): void {
+    if (push.type === 'watch.snapshot') for (const row of push.assignments) this.#see(row);
+    if (push.type !== 'watch.changes') return;
+    for (const change of push.changes) if (change.kind === 'assignment') this.#see(change.assignment);
+  }
+
+  /** @throws {Violation} if the process may not have served these shards at any time since it was asked. */
+  judge(serving: Serving, askedAtMs: number): void {
+    for (const [shard, epoch] of serving) {
+      const broken = (rule: Violation['rule'], when: string): Violation =>
+        new Violation(rule, this.#id, `served ${shard} at epoch ${epoch} ${when}`);
+      if (this.stoppedAtMs <= askedAtMs) throw broken('shutdown', 'after it had said that it had stopped');
+      if (!this.#granted.has(`${shard}=${epoch}`))
+        throw broken('active', 'without an active row of that epoch');
+      if (
+        this.#drains.some((drain) => drain.shard === shard && drain.epoch >= epoch && drain.atMs <= askedAtMs)
+      )
+        throw broken('fence', 'after it had reported the shard as drained');
+      const overMs = Math.round(askedAtMs - this.leaseEndMs);
+      if (overMs === Infinity) throw broken('lease', 'before any heartbeat was answered');
+      if (overMs > CLOCK_SLACK_MS) throw broken('lease', `${overMs} ms after its lease had ended`);
+    }
+  }
+
+  #registered(request: Message): void {
+    const before = this.registration;
+    const now = request['broker'] as Registration;
+    this.sessions++;
+    if (now.id !== this.#id) throw new Violation('register', this.#id, `registered as ${now.id}`);
+    if (typeof request['incarnation'] === 'number') return;
+    this.registration = now;
+    if (before?.starts && before.storeId === now.storeId && (now.starts ?? 0) <= before.starts)
+      throw new Violation(
+        'starts',
+        this.#id,
+        `registered with starts ${now.starts ?? 'missing'} after ${before.starts}`,
+      );
+  }
+
+  #see({ shard, leader, inSync, state, epoch, generation }: WatchedAssignment): void {
+    if (leader !== this.#id) return;
+    if (state === 'active' && inSync.includes(leader)) this.#granted.add(`${shard}=${epoch}`);
+    if (state === 'draining') this.#fences.set(`${shard}@${generation}`, epoch);
+  }
+}
