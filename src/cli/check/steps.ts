@@ -1,6 +1,7 @@
 import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
 import type { Assignment } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { unawaited } from '../../platform/unawaited.ts';
 import { Violation } from './rules.ts';
 import type { Subject } from './subject.ts';
 import { LEASE_MS, type Trial } from './trial.ts';
@@ -89,7 +90,7 @@ async function pause(trial: Trial, { first }: Pair): Promise<void> {
   await trial.until(() => notServed(trial, first));
   // The question waits in its input, and no news from the cluster can help it to answer.
   const askedAtMs = trial.environment.clock.now();
-  void first.ask();
+  unawaited(first.ask());
   first.program?.signal('SIGCONT');
   await trial.until(() => notAnswered(first, askedAtMs));
   release();

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import type { BrokerPush } from '../../protocol/index.ts';
 import { DEV_CLUSTER_ID } from '../dev/group.ts';
@@ -66,7 +67,7 @@ export class Subject {
 
   /** Asks again, unless a question is open. */
   poll(): void {
-    if (this.#unanswered === 0) void this.ask();
+    if (this.#unanswered === 0) unawaited(this.ask());
   }
 
   /** Asks what it serves, and judges the answer. It never rejects: a violation ends the check. */

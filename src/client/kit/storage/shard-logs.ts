@@ -68,7 +68,8 @@ export class ShardLogs {
     while (this.#underWay.has(shard)) await this.#underWay.get(shard);
     const raced = this.#logs.get(shard);
     if (raced !== undefined) return raced;
-    const adopt = (log: LogStorage): ShardLog => this.#adopt({ shard, resourceRevision, log, end: 0, epochs: [] });
+    const adopt = (log: LogStorage): ShardLog =>
+      this.#adopt({ shard, resourceRevision, log, end: 0, epochs: [] });
     const created = this.#storage.create({ shard, resourceRevision });
     return 'then' in created ? this.#inTurn(shard, async () => adopt(await created)) : adopt(created);
   }
