@@ -139,7 +139,7 @@ export interface InventoryResource {
 
 /** What a broker has from before a restore of its cluster. */
 export interface Inventory {
-  /** The brokers that it knew, apart from those that had left. */
+  /** The brokers that it knew, apart from those that had left and had no copy in sync. */
   readonly brokers: readonly string[];
   readonly resources: readonly InventoryResource[];
   /** `lastEpoch` is 0 for an empty copy. */

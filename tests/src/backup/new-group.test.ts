@@ -98,7 +98,7 @@ describe('a restored cluster', () => {
     expect(await w.read()).toEqual(w.acknowledged);
   });
 
-  it.each(['before'])('waits for a last copy whose broker has left %s the backup', async (when) => {
+  it.each(['before', 'after'])('waits for a last copy whose broker has left %s the backup', async (when) => {
     const w = await RestoredWorld.start(['b1']);
     const early = await w.backup();
     w.startBroker('b2');

@@ -70,7 +70,10 @@ function knownIn({ brokers, assignments }: BrokerView): Known {
     });
   }
   const present = [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'left');
-  return { brokers: present.map(({ id }) => id), resources: merged(resources) };
+  // A broker that has left may have the last copy in sync.
+  const inSync = [...assignments.values()].flatMap((row) => row.inSync);
+  const ids = new Set([...present.map(({ id }) => id), ...inSync]);
+  return { brokers: [...ids], resources: merged(resources) };
 }
 
 /** Returns the least that a shard shows of its resource. */
