@@ -10,14 +10,13 @@ import { startBroker, type BrokerStorage, type StoredRecord } from 'evenkeel/cli
 
 const storage: BrokerStorage = {
   open: () => [],
-  create({ shard }) {
-    console.log(`keeps a copy of ${shard}`);
+  create() {
     const records: StoredRecord[] = [];
     return {
       append: (more) => records.push(...more),
       read: (from, count) => records.slice(from, from + count),
       truncate: (end) => records.splice(end),
-      drop: () => console.log(`dropped its copy of ${shard}`),
+      drop: () => records.splice(0),
     };
   },
   // The notes must be lost with the records: the cluster then knows that this store is a new one.
@@ -28,7 +27,6 @@ const storage: BrokerStorage = {
 const [id = process.env['EVENKEEL_ID'] ?? 'm1', clusterId = 'dev'] = process.argv.slice(2);
 // `dataApi` serves `evenkeel broker append` and `broker read`. An API of your own calls `broker.append` and `broker.read`.
 const broker = await startBroker({ id, clusterId, storage, dataApi: true });
-console.log(`${id} has joined`);
 
 // `evenkeel broker check` asks what it serves.
 if (process.env['EVENKEEL_CHECK'])
@@ -38,4 +36,5 @@ if (process.env['EVENKEEL_CHECK'])
 
 const stop = (): void => void broker.close();
 process.once('SIGINT', stop).once('SIGTERM', stop);
+console.log(`${id} has joined`);
 process.exit((await broker.stopped) === null ? 0 : 1);

@@ -9,7 +9,7 @@ import { dependencies, installed, pack, type Packed } from '../support/processes
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
-const EXAMPLES = ['plan', 'node', 'broker', 'admin', 'counter/service', 'counter/client'];
+const EXAMPLES = ['plan', 'node', 'broker', 'admin', 'memory-broker', 'counter/service', 'counter/client'];
 
 let directory: string;
 let packed: Packed;
@@ -160,6 +160,7 @@ describe('the examples', () => {
       return items.length === 0;
     });
     expect(await interrupt(restarted)).toBe(0);
+    expect(await interrupt(await start('memory-broker', 'm1', 'example'))).toBe(0);
     expect(await interrupt(served)).toBe(0);
   });
 });
