@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import { isServing } from '../../../../placement/model/broker/broker.ts';
+import { hasDeparted } from '../../../../placement/model/broker/shutdown.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { leaderOf } from '../../broker/resolve.ts';
 import { defineRead } from '../method.ts';
@@ -26,7 +28,13 @@ const resolve = defineRead({
   handler({ node: { state } }, { kind, name, key = null, shard = null }) {
     if ((key === null) === (shard === null))
       throw new EvenkeelError('invalid_argument', 'resolve takes either a shard or a key');
-    return leaderOf(state, { kind, name }, { key, shard });
+    const answer = leaderOf(state, { kind, name }, { key, shard });
+    const leader = state.brokers.get(answer.leader);
+    if (leader === undefined || !isServing(leader) || hasDeparted(leader)) {
+      const message = `nobody serves ${answer.shard}: its leader ${answer.leader} has stopped; retry`;
+      throw new EvenkeelError('unavailable', message);
+    }
+    return answer;
   },
 });
 
