@@ -128,12 +128,21 @@ function valueText(value: unknown): string {
   return typeof value === 'object' ? 'keys with values' : JSON.stringify(value);
 }
 
+/** What other systems call our keys. */
+const SYNONYMS = new Map([
+  ['shards', ['partitions']],
+  ['replicationFactor', ['replicas']],
+  ['zone', ['rack']],
+]);
+
 /** Names the key that was probably meant. Advice to remove a misspelled key would lose its setting. */
 function unknownKeysText(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code !== 'unrecognized_keys') return undefined;
   const known = Object.keys((issue.inst as z.ZodObject).shape).filter((key) => !IGNORED_KEYS.includes(key));
   const [first = '', ...others] = issue.keys;
-  const hint = didYouMean(similar(first, known)) ?? `the keys are ${known.join(', ')}`;
+  const synonyms = known.filter((key) => SYNONYMS.get(key)?.includes(first));
+  const hint =
+    didYouMean(synonyms.length > 0 ? synonyms : similar(first, known)) ?? `the keys are ${known.join(', ')}`;
   const more = others.length === 0 ? '' : ` (nor is ${others.slice(0, MAX_LISTED).map(quote).join(', ')})`;
   return `${quote(first)} is not a known key${more}: ${hint}`;
 }
