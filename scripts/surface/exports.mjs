@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { CompilerState, Extractor, ExtractorConfig } from '@microsoft/api-extractor';
+import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { ApiItemContainerMixin, ApiModel } from '@microsoft/api-extractor-model';
 import { line, nameOf } from './record.ts';
 
@@ -50,7 +50,7 @@ function configure({ root, file, files, modelFile }) {
       // An exported interface may inherit members from one that is not exported.
       docModel: { enabled: true, apiJsonFilePath: modelFile, includeForgottenExports: true },
       tsdocMetadata: { enabled: false },
-      messages: { compilerMessageReporting: { default: { logLevel: 'error' } } },
+      messages: { compilerMessageReporting: { default: { logLevel: ExtractorLogLevel.Error } } },
     },
   });
 }

@@ -52,7 +52,9 @@ describe.each(Object.entries(STANDINGS))('two brokers that are %s', (_name, stan
   });
 
   it('get half each beside a broker that has no copy yet', () => {
-    expect(split(afterLoss([...two, broker('empty')], [onBoth(21)])).toSorted()).toEqual([10, 11]);
+    expect(split(afterLoss([...two, broker('empty')], [onBoth(21)])).toSorted((a, b) => a - b)).toEqual([
+      10, 11,
+    ]);
   });
 
   it('share promotions by weight', () => {

@@ -195,7 +195,7 @@ export function* resumeShards(state: ClusterState, { shards }: CommandOf<'resume
       const detail = `after a restore, ${leader} had the newest copy, with ${records} records`;
       const generation = row.generation + 1;
       state.putAssignment({
-        ...(withHome(withAim(row, undefined), undefined) as AssignmentRow),
+        ...withHome<AssignmentRow>(withAim(row, undefined), undefined),
         leader,
         replicas,
         inSync,

@@ -76,7 +76,7 @@ describe('a restored cluster', () => {
       row.shards,
       row.replicationFactor,
     ]);
-    expect(shapes.sort()).toEqual([
+    expect(shapes.sort((a, b) => (String(a) < String(b) ? -1 : 1))).toEqual([
       ['again', 2, 1],
       ['old', 6, 2],
       ['renamed', 7, 2],

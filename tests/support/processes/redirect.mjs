@@ -3,7 +3,7 @@
 import { Socket } from 'node:net';
 
 const proxies = new Map(Object.entries(JSON.parse(process.env.TEST_LINKS ?? '{}')));
-const connect = Socket.prototype.connect;
+const connect = Reflect.get(Socket.prototype, 'connect');
 
 Socket.prototype.connect = function (...args) {
   const [first] = args;

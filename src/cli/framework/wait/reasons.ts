@@ -8,7 +8,10 @@ export async function waitingReasons(
   client: AdminClient,
   concerns: (shard: string) => boolean,
 ): Promise<string[]> {
-  const { waiting, unplaceable, paused, later = [] } = await client.call('placement.plan');
+  const plan = await client.call('placement.plan');
+  const { waiting, unplaceable, paused } = plan;
+  // A node of an earlier release does not send it.
+  const { later = [] }: Partial<typeof plan> = plan;
   const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
   const counts = new Map<string, number>();
   for (const { reason, detail } of rows) {

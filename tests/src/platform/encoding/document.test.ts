@@ -44,7 +44,7 @@ test.each([
 
 test.each(['a: [,,,]', 'a: &x &x &x &x 1'])('the mistakes of %s cost no stack traces', (text) => {
   const { prototype } = yamlPackage().Composer;
-  const { compose } = prototype;
+  const compose = Reflect.get(prototype, 'compose');
   const stacks: string[] = [];
   const spy = vi.spyOn(prototype, 'compose').mockImplementation(function* (...args) {
     for (const document of compose.apply(this, args)) {

@@ -293,9 +293,12 @@ test('bodies that are read in turns arrive whole, also at a reader that pauses',
 test('an offer of HTTP/2 is ignored, request after request on one connection, with a body of any length', async () => {
   const ports = new Set();
   const { at } = await listen({
-    http: async (request, response) => {
+    http: (request, response) => {
       ports.add(request.socket.remotePort);
-      response.end(await buffer(request));
+      buffer(request).then(
+        (body) => response.end(body),
+        () => response.destroy(),
+      );
     },
   });
   const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });

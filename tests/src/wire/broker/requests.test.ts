@@ -95,13 +95,13 @@ it.each([
 
 it('the length of every list and map is checked before its items', () => {
   const list = new Array(10_001).fill(null);
-  const map = { ...list };
+  const map = Object.fromEntries(list.entries());
   for (const [type, fields, place] of [
     ['confirm', { shards: list }, 'shards'],
     ['report', { shards: [{ inSync: list }] }, 'shards.0.inSync'],
     ['report', { shards: [{ followers: map }] }, 'shards.0.followers'],
     ['register', { broker: { labels: map } }, 'broker.labels'],
     ['register', { broker: { addresses: map } }, 'broker.addresses'],
-  ])
+  ] as const)
     expect(() => readRequest(type, fields)).toThrow(`the request: ${place} has 10001 items, at most 10000`);
 });
