@@ -252,13 +252,18 @@ export class BrokerWatch implements OpenWatch {
 
   #armProgress(): void {
     this.#progress = this.#host.clock.setTimeout(() => {
-      if (this.#unsubscribe !== null) {
+      if (this.#unsubscribe !== null && !this.#mayMislead()) {
         // The changes in the ring since the last message were not for this watcher.
         this.#revision = Math.max(this.#revision, this.#host.node.feed.revision);
         this.#push({ type: 'watch.progress', watchId: this.#id, revision: this.#revision });
       }
       this.#armProgress();
     }, PROGRESS_MS);
+  }
+
+  /** A node without a leader may be missing moves. A router has no heartbeat to notice that, so silence sends it elsewhere. */
+  #mayMislead(): boolean {
+    return this.#filter.resource !== undefined && this.#host.node.leadership().leaderId === null;
   }
 
   #isFull(): boolean {

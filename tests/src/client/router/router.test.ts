@@ -47,6 +47,20 @@ describe('route', () => {
     await world.until('the new leader', () => router.route('jobs', key)?.leader === 'w2');
   });
 
+  it.each(['follower', 'leader'])('follows moves although its node, a %s, is cut off', async (role) => {
+    const { world, w1, key } = await service();
+    const leader = world.leader(world.nodes);
+    const lone = world.nodes.find((node) => (node === leader) === (role === 'leader'))?.process.host ?? '';
+    const others = ['n1', 'n2', 'n3'].filter((id) => id !== lone);
+    const endpoints = [lone, ...others].map((id) => `${id}:7401`);
+    const router = await world.router({ resources: ['jobs'], endpoints, random: { nextUint32: () => 0 } });
+    for (const id of others) world.network.setCut(id, lone, true);
+    await world.advance(10_000);
+    await world.outcome(w1.close());
+    await world.advance(30_000);
+    expect(router.route('jobs', key)?.leader).toBe('w2');
+  });
+
   it('follows a stream of brokers as it grows, is renamed and is deleted', async () => {
     const world = await ServiceWorld.start();
     await world.broker('b1');
