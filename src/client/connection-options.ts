@@ -76,8 +76,8 @@ export function connectingOf(options: ConnectionOptions): Connecting {
 }
 
 function dialingFor({ net, endpoints, token, tokenFile, ca, cert, key }: ConnectionOptions): Dialing {
-  const namesFiles = (tokenFile ?? ca ?? cert ?? key) !== undefined;
-  // Such a network may have TLS already, and addresses of its own.
+  const namesFiles = [tokenFile, ca, cert, key].some(PATH.accepts);
+  // Such a network may have addresses of its own, and TLS already, from keys in PEM that are still among the options.
   if (net !== undefined && typeof endpoints === 'object' && !namesFiles) return { net, endpoints, token };
   const given = { endpoints: endpoints && [endpoints].flat().join(), token, tokenFile, ca, cert, key };
   const env = net !== undefined && endpoints !== undefined ? {} : process.env;

@@ -8,6 +8,7 @@ import {
   createSystemClock,
   createWebSocketNet,
   joinCluster,
+  withTls,
 } from '../../../src/client/index.ts';
 import { writeProfiles } from '../../../src/client/profiles.ts';
 import { SecuredNodes } from '../../support/worlds/secured-nodes.ts';
@@ -82,6 +83,12 @@ it.each([
   ],
 ])('the options %j get a clear error', (options, message) => {
   expect(() => new AdminClient(options as never)).toThrow(message);
+});
+
+it('a client with its own network ignores the keys in PEM that the network was built from', () => {
+  const keys = { ca: '-----BEGIN CERTIFICATE-----', key: '-----BEGIN PRIVATE KEY-----' };
+  const net = withTls(createWebSocketNet(), () => keys);
+  expect(() => new AdminClient({ ...keys, net, endpoints: ['127.0.0.1:1'] })).not.toThrow();
 });
 
 it('a broker client names the option that it lacks', () => {
