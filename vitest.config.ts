@@ -7,25 +7,32 @@ const ISOLATED = ['tests/src/platform/disk/{errors,leveldb-disk}.test.ts', 'test
 /** These start real processes of the built binary. */
 const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
 /** The few of them that `npm test` runs. */
-const QUICK_CLUSTER = ['tests/cluster/{level,reference-brokers}.test.ts'];
+const QUICK_CLUSTER = ['tests/cluster/{level,transfer}.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 
-/** These play whole scenarios or start other programs, and take many seconds each. Only the long suite runs them. */
+/** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
 const SLOW = [
-  'tests/sim/faults/*.test.ts',
+  'tests/placement/{same-everywhere,what-if/modes}.test.ts',
   'tests/scripts/release.test.ts',
+  'tests/sim/{faults/*,checks/linearizability}.test.ts',
   'tests/src/access/matrix.test.ts',
-  'tests/src/apply/same-bytes.test.ts',
-  'tests/src/cli/framework/output/standard-output.test.ts',
-  'tests/src/control/planner/open-plan.test.ts',
+  'tests/src/apply/{same-bytes,slices}.test.ts',
+  'tests/src/backup/new-group.test.ts',
+  'tests/src/cli/{commands/placement/stop,framework/output/standard-output}.test.ts',
+  'tests/src/client/{kit/in-sync-model,shutdown}.test.ts',
+  'tests/src/control/{operator-service,planner/open-plan,planner/worker-planner}.test.ts',
   'tests/src/log/crash-points.test.ts',
+  'tests/src/state/tables/shard-map.test.ts',
+  'tests/src/wire/{broker/watch,peer/tls}.test.ts',
 ];
 
 /** The files that make more random runs in the long suite. */
 const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
   .map((name) => `tests/${name}`)
   .filter((file) => file.endsWith('.test.ts'))
-  .filter((file) => /\bscaled\(/.test(readFileSync(join(import.meta.dirname, file), 'utf8')));
+  .filter((file) =>
+    /\bscaled\(|storage-conformance/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+  );
 
 /** Files share their workers, which then load each module once. */
 const IN_PROCESS = {

@@ -16,6 +16,7 @@ import {
   type TestWrite,
   type WholeSnapshot,
 } from '../support/snapshot-data.ts';
+import { scaled } from '../support/scale.ts';
 
 /** One durable place. After the previous storage is closed, `open` returns a new one that finds its data. */
 export interface StorageUnderTest {
@@ -321,7 +322,7 @@ export function describeStorage(name: string, factory: () => Promise<StorageUnde
             await fresh.cleanUp();
           },
         ),
-        { numRuns: 40 },
+        { numRuns: scaled(40) },
       );
     });
   });

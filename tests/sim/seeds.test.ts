@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { scaled } from '../support/scale.ts';
+import { SCALE, scaled } from '../support/scale.ts';
 import { drawPlan, RAFT_TARGET, runPlan, SERVER_TARGET } from '../../sim/index.ts';
 import { playInWorkers, type SeedTask } from '../../sim/workers.ts';
 
@@ -38,7 +38,8 @@ describe('the simulated world', () => {
     expect(played).toBe(TASKS.length);
   }, 900_000);
 
-  it('gives the same history for the same seed', async () => {
+  // Slow outside the bundle, so only the long suite runs it.
+  it.runIf(SCALE >= 1)('gives the same history for the same seed', async () => {
     for (const [target, brokers] of [
       [SERVER_TARGET, true],
       [RAFT_TARGET, false],

@@ -17,6 +17,7 @@ function change(before: AssignmentRow, after: AssignmentRow, maxShards: number |
   const broker = { id: 'b1', maxShards } as BrokerRow;
   const state = {
     origin: {},
+    resources: new Map(),
     assignments: rowsOf(after, row({ shard: 'stream:s/1' })),
     brokers: new Map([['b1', broker]]),
   } as unknown as StateView;
@@ -38,6 +39,7 @@ describe('RowChecks', () => {
   it('finds a shard that starts at a used generation', () => {
     const state = {
       origin: {},
+      resources: new Map(),
       assignments: rowsOf(row({ shard: 'stream:s/1', generation: 7 })),
       brokers: new Map(),
     } as unknown as StateView;

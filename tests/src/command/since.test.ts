@@ -30,7 +30,11 @@ function* paths(shape: Shape, path: string, version: number): Generator<[string,
 }
 
 const everything = Object.entries<FieldTable>(COMMANDS).flatMap(([type, fields]) => [
-  ...paths({ type: 'record', of: fields }, type, requirementOf({ type } as Command).version),
+  ...paths(
+    { type: 'record', of: fields },
+    type,
+    requirementOf({ type, resource: {}, resources: [], changes: [] } as unknown as Command).version,
+  ),
 ]);
 
 it('no command or field needs a version that this release does not speak', () => {
