@@ -18,13 +18,15 @@ export class IdentityFile {
   readonly isOld: boolean;
   readonly #disk: Disk;
   readonly #file: string;
+  readonly #formatVersion: number;
   #current: Identity;
 
-  private constructor(disk: Disk, file: string, identity: Identity, isOld: boolean) {
+  private constructor(disk: Disk, file: string, { formatVersion, isOld, ...identity }: IdentityRecord) {
     this.#disk = disk;
     this.#file = file;
     this.#current = identity;
-    this.isOld = isOld;
+    this.isOld = isOld === true;
+    this.#formatVersion = this.isOld ? FORMAT_VERSION : formatVersion;
   }
 
   /**
@@ -35,22 +37,22 @@ export class IdentityFile {
   static async open(disk: Disk, file: string, owner: StoreOwner): Promise<IdentityFile> {
     const found = await disk.readFile(file);
     if (found === null) {
-      const made = new IdentityFile(disk, file, newIdentity(owner), false);
+      const made = new IdentityFile(disk, file, { formatVersion: FORMAT_VERSION, ...newIdentity(owner) });
       await made.save(made.current);
       return made;
     }
-    const { formatVersion: _format, isOld, ...identity } = parseIdentity(file, found);
+    const identity = parseIdentity(file, found);
     checkOwner(file, identity, owner);
-    return new IdentityFile(disk, file, identity, isOld === true);
+    return new IdentityFile(disk, file, identity);
   }
 
   get current(): Identity {
     return this.#current;
   }
 
-  /** Also gives the directory today's number, so that earlier releases refuse it. */
+  /** A directory of 3a7cf9e gets today's number. One of 5ce08ca keeps its own, so that the broker can go back. */
   async save(identity: Identity): Promise<void> {
-    const text = JSON.stringify({ formatVersion: FORMAT_VERSION, ...identity });
+    const text = JSON.stringify({ formatVersion: this.#formatVersion, ...identity });
     await this.#disk.replaceFile(this.#file, Buffer.from(text));
     this.#current = identity;
   }

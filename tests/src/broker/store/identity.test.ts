@@ -25,6 +25,14 @@ describe("the identity of a broker's store", () => {
     expect(await w.settled(again.count(0))).toEqual({ storeId: first.storeId, starts: 3 });
   });
 
+  it('keeps the format of 5ce08ca, so that the broker can go back to that release', async () => {
+    const stored = { formatVersion: 1, clusterId: 'test', broker: 'b1', storeId: 's', starts: 4 };
+    await w.settled(disk().replaceFile('broker.json', Buffer.from(JSON.stringify(stored))));
+    await w.settled((await open()).count(0));
+    const saved = await w.settled(disk().readFile('broker.json'));
+    expect(JSON.parse(Buffer.from(saved).toString())).toEqual({ ...stored, starts: 5 });
+  });
+
   it('uses the number of a refused registration again, so a twin that keeps being refused gets no higher count', async () => {
     const identity = await open();
     await w.settled(identity.count(0));
