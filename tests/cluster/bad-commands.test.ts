@@ -146,6 +146,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['broker undrop missing', 3, /missing is not the data directory of a broker/],
   ['broker undrop good.json', 3, /good\.json is not the data directory of a broker/],
   ['recover --data-dir good.json', 3, /good\.json is not the data directory of a node/],
+  ['resolve s --shard 99', 3, /shard 99 does not exist.*\(not_found\)/],
   ['shard adopt s/99 --from b2 --yes', 3, /s\/99.*\(not_found\)/],
   ['shard adopt s/0 --from b2 --yes', 4, /stream:s\/0: b1 has all records.*\(refused\)/],
   ['cluster version lower', 2, /Allowed choices are hold, release, raise/],

@@ -76,7 +76,11 @@ describe('an invalid call of a method', () => {
     for (const { param, type, nullable } of properties(method)) {
       const never = NEVER[type];
       if (never === undefined) throw new Error(`${param}: the test has no invalid value of type ${type}`);
-      for (const value of never) if (value !== null || !nullable) wrong.push([param, { [param]: value }]);
+      const isAnyText = name === 'resolve' && param === 'key';
+      for (const value of never) {
+        const isValid = value === null ? nullable : isAnyText && typeof value === 'string';
+        if (!isValid) wrong.push([param, { [param]: value }]);
+      }
     }
     for (const [named, params] of wrong) {
       const { code, message, data } = await refusal(name, params);
