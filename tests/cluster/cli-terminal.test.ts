@@ -89,9 +89,9 @@ describe('on a terminal', () => {
   });
 
   it('--wait draws a bar, and removes it at Ctrl-C', async (context) => {
-    const tmux = terminal(context, 80, 24);
+    const tmux = terminal(context, 200, 24);
     tmux.type('evenkeel broker drain west-1 --wait', 'Enter');
-    await tmux.shows(/draining west-1\n░+ west-1: 0 leaders, 30 copies left.*$/);
+    await tmux.shows(/draining west-1\nwaiting until [^░]*\n░+ west-1: 0 leaders, 30 copies left.*$/);
     tmux.type('C-c');
     expect(await tmux.shows(/the drain continues/)).not.toContain('░');
   });

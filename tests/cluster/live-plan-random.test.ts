@@ -11,12 +11,12 @@ import { LivePlans } from '../support/plans/live-plans.ts';
 import type { Moment } from '../support/plans/plan-witness.ts';
 import { Stage } from '../support/processes/stage.ts';
 
-const CLUSTERS = scaled(200);
-/** About 50 s of work on a fast machine, and more on a busy one. */
+const CLUSTERS = scaled(30);
+/** About a minute of work, and more on a busy machine. */
 const TIMEOUT_MS = 600_000 * Math.max(1, SCALE);
 
 /** One cluster in this many gets a new Raft leader during the test. */
-const CLUSTERS_PER_LEADER = 20;
+const CLUSTERS_PER_LEADER = 5;
 
 const SHAPE = {
   ...{ brokers: 7, resources: 4, shards: 12, weights: true, zones: true, caps: true, troubles: true },

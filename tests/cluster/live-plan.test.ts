@@ -16,7 +16,9 @@ describe('the plan of a running cluster', () => {
   const json = async (...args: string[]): Promise<Record<string, unknown>> => {
     const { code, stdout, stderr } = await stage.cluster.cli(...args, '-o', 'json');
     expect(code, stderr).toBe(0);
-    return { ...(JSON.parse(stdout) as object), command: null, revision: null, term: null, leaderId: null };
+    // The time until something is due runs on between two plans.
+    const answer = JSON.parse(stdout, (key, value) => (key === 'inMs' ? null : value));
+    return { ...answer, command: null, revision: null, term: null, leaderId: null };
   };
 
   /** Returns both plans without the envelope of a cluster's result. */
@@ -26,7 +28,7 @@ describe('the plan of a running cluster', () => {
     const { stdout } = await stage.cluster.cli('export');
     writeFileSync(path, stdout);
     // An export has no layout that is finished, so the offline plan makes its own.
-    const own = stdout.includes('"layout"') ? {} : { layout: null };
+    const own = stdout.includes('"layout"') ? {} : { layout: null, objectiveParts: null };
     return [
       { ...live, ...own },
       { ...(await json('plan', '-f', path)), ...own },
@@ -48,8 +50,8 @@ describe('the plan of a running cluster', () => {
     await until('a copy under way', async () =>
       [...stage.watcher.rows.values()].some(({ move, inSync }) => move !== null && !inSync.includes(move.to)),
     );
-    await until('no hand-over under way', async () =>
-      [...stage.watcher.rows.values()].every(({ state }) => state === 'active'),
+    await until('the hand-overs to end', async () =>
+      [...stage.watcher.rows.values()].every(({ leader, state }) => leader !== 'b4' && state === 'active'),
     );
     await same('with a copy under way');
     stage.release();

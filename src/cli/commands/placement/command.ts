@@ -73,7 +73,8 @@ const ABSENT: ReadonlySet<string> = new Set(['down', 'left', 'drained']);
 /** Returns the actual spreads, and then those without the brokers that should have no share. */
 function spreadLines(levels: Levels): string[] {
   // A node of an earlier release sends neither.
-  const { actual = levels, leftOut = [] }: Partial<Levels> = levels;
+  const actual = levels.actual ?? levels;
+  const leftOut = levels.leftOut ?? [];
   const resources = Object.keys(levels.leaders).length;
   const named = (rows: readonly LeftOut[]): string =>
     rows

@@ -11,7 +11,7 @@ export async function waitingReasons(
   const plan = await client.call('placement.plan');
   const { waiting, unplaceable, paused } = plan;
   // A node of an earlier release does not send it.
-  const { later = [] }: Partial<typeof plan> = plan;
+  const later = plan.later ?? [];
   const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
   const counts = new Map<string, number>();
   for (const { reason, detail } of rows) {
