@@ -23,7 +23,13 @@ beforeAll(() => (cluster = new DevCluster()).start(), 120_000);
 afterAll(() => cluster.stop());
 
 it('the reads of a real cluster return exactly the documented fields', async () => {
-  const examples = [{}, { id: 'b1' }, { name: 'orders' }, { shard: 'perf-quorum/4' }];
+  const examples = [
+    {},
+    { id: 'b1' },
+    { name: 'orders', key: 'k' },
+    { name: 'orders' },
+    { shard: 'perf-quorum/4' },
+  ];
   for (const { name, kind, http, isDocument, params, answer } of RPC_METHODS) {
     if (kind !== 'read' || http === null || isDocument) continue;
     const given = examples.find((example) => params.safeParse(example).success);
