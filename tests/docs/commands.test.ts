@@ -31,7 +31,8 @@ it('the reads of a real cluster return exactly the documented fields', async () 
     { shard: 'perf-quorum/4' },
   ];
   for (const { name, kind, http, isDocument, params, answer } of RPC_METHODS) {
-    if (kind !== 'read' || http === null || isDocument) continue;
+    // The chunks of a backup have tests of their own.
+    if (kind !== 'read' || http === null || isDocument || name === 'backup.read') continue;
     const given = examples.find((example) => params.safeParse(example).success);
     const result = await cluster.client.call(name as 'raft.status', given as never);
     const { revision, term, leaderId } = result;
