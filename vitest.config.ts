@@ -15,15 +15,17 @@ const SLOW = [
   'tests/placement/{same-everywhere,what-if/modes}.test.ts',
   'tests/scripts/release.test.ts',
   'tests/sim/{faults/*,checks/linearizability}.test.ts',
-  'tests/src/access/matrix.test.ts',
+  'tests/src/access/{limits,matrix,tokens}.test.ts',
   'tests/src/apply/{same-bytes,slices}.test.ts',
   'tests/src/backup/new-group.test.ts',
-  'tests/src/cli/{commands/placement/stop,framework/output/standard-output}.test.ts',
+  'tests/src/broker/import.test.ts',
+  'tests/src/cli/{commands/broker/modes,commands/placement/stop,framework/output/standard-output}.test.ts',
   'tests/src/client/{kit/in-sync-model,shutdown}.test.ts',
-  'tests/src/control/{operator-service,planner/open-plan,planner/worker-planner}.test.ts',
+  'tests/src/control/{brokers/unresponsive,operator-service,planner/open-plan,planner/worker-planner}.test.ts',
   'tests/src/log/crash-points.test.ts',
+  'tests/src/node/members/membership.test.ts',
   'tests/src/state/tables/shard-map.test.ts',
-  'tests/src/wire/{broker/watch,peer/tls}.test.ts',
+  'tests/src/wire/{broker/watch,peer/tls,rpc/registry}.test.ts',
 ];
 
 /** The files that make more random runs in the long suite. */

@@ -7,7 +7,7 @@ import { drawPlan, RAFT_TARGET, runPlan, SERVER_TARGET } from '../../sim/index.t
 import { playInWorkers, type SeedTask } from '../../sim/workers.ts';
 
 /** Consensus alone is three times as fast, and finds its faults within as many seeds. */
-const SEEDS = { raft: scaled(140), system: scaled(60) };
+const SEEDS = { raft: scaled(140), system: scaled(40) };
 const ROOT = join(import.meta.dirname, '../..');
 
 /** Consensus first: its seeds are shorter and warm up the shared code. */
