@@ -12,7 +12,7 @@ const SIM = ['tests/sim/seeds.test.ts'];
 
 /** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
 const SLOW = [
-  'tests/placement/{same-everywhere,what-if/modes}.test.ts',
+  'tests/placement/{balance,cases,same-everywhere,tight-caps,what-if/modes}.test.ts',
   'tests/scripts/release.test.ts',
   'tests/sim/{faults/*,checks/linearizability}.test.ts',
   'tests/src/access/{limits,matrix,tokens}.test.ts',
@@ -22,6 +22,7 @@ const SLOW = [
   'tests/src/cli/{commands/broker/modes,commands/placement/stop,framework/output/standard-output}.test.ts',
   'tests/src/client/{kit/in-sync-model,shutdown}.test.ts',
   'tests/src/control/{brokers/unresponsive,operator-service,planner/open-plan,planner/worker-planner}.test.ts',
+  'tests/src/kafka/properties.test.ts',
   'tests/src/log/crash-points.test.ts',
   'tests/src/node/members/membership.test.ts',
   'tests/src/state/tables/shard-map.test.ts',
