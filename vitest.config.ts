@@ -9,6 +9,8 @@ const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.
 /** The few of them that `npm test` runs. */
 const QUICK_CLUSTER = ['tests/cluster/{level,transfer}.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
+/** These check the deployment files with programs that npm does not install. */
+const DEPLOY = ['tests/deploy/**/*.test.ts'];
 
 /** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
 const SLOW = [
@@ -39,7 +41,7 @@ const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true
 
 /** Files share their workers, which then load each module once. */
 const IN_PROCESS = {
-  exclude: [...CLUSTER, ...SIM, ...ISOLATED],
+  exclude: [...CLUSTER, ...SIM, ...ISOLATED, ...DEPLOY],
   setupFiles: ['tests/support/fixed-seed.ts'],
   isolate: false,
   maxWorkers: '100%',
@@ -51,7 +53,7 @@ const SEEDS = { include: SIM, testTimeout: 240_000, fileParallelism: false };
 /** All random runs (`tests/support/scale.ts`). */
 const FULL = { env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' } };
 
-/** `npm test` runs the first four, one after the other, and `npm run test:long` those named `long-…`. */
+/** `npm test` runs the first four, one after the other. `test:long` and `check:deploy` run those named after their mode. */
 const PROJECTS = [
   {
     name: 'unit',
@@ -66,9 +68,12 @@ const PROJECTS = [
   { name: 'long-unit', ...IN_PROCESS, ...FULL, include: [...RANDOM, ...SLOW], testTimeout: 300_000 },
   { name: 'long-cluster', ...PROCESSES, ...FULL, include: CLUSTER, exclude: QUICK_CLUSTER },
   { name: 'long-sim', ...SEEDS, ...FULL },
+  { name: 'deploy', include: DEPLOY, testTimeout: 300_000, hookTimeout: 600_000, fileParallelism: false },
 ];
 
-/** `--mode long` chooses the long suite. */
+/** The suite that a project belongs to, or that `--mode` chooses. */
+const suiteOf = (name: string): string => /^(long|deploy)\b/.exec(name)?.[0] ?? 'quick';
+
 export default defineConfig(({ mode }) => ({
   test: {
     coverage: {
@@ -76,10 +81,8 @@ export default defineConfig(({ mode }) => ({
       include: ['raft/**/*.ts', 'placement/**/*.ts', 'src/**/*.ts'],
       reporter: ['text-summary', 'html'],
     },
-    projects: PROJECTS.filter(({ name }) => name.startsWith('long-') === (mode === 'long')).map(
-      (test, groupOrder) => ({
-        test: { ...test, sequence: { groupOrder }, experimental: { fsModuleCache: true } },
-      }),
-    ),
+    projects: PROJECTS.filter(({ name }) => suiteOf(name) === suiteOf(mode)).map((test, groupOrder) => ({
+      test: { ...test, sequence: { groupOrder }, experimental: { fsModuleCache: true } },
+    })),
   },
 }));

@@ -1,0 +1,52 @@
+// Finds and runs the programs that check the deployment files. A missing one fails the check: nothing is skipped.
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
+import { accessSync, constants } from 'node:fs';
+import { delimiter, join } from 'node:path';
+
+export const ROOT = join(import.meta.dirname, '..', '..');
+
+const debian = (name: string): string => `apt-get install ${name}`;
+const condaForge = (name: string): string => `conda install -c conda-forge ${name}`;
+
+const INSTALL = {
+  actionlint: condaForge('actionlint'),
+  'docker-compose': condaForge('docker-compose'),
+  etcd: condaForge('etcd'),
+  helm: condaForge('kubernetes-helm'),
+  'kube-apiserver': condaForge('kubernetes-server'),
+  kubectl: condaForge('kubernetes-client'),
+  prometheus: debian('prometheus'),
+  promtool: debian('prometheus'),
+  'systemd-analyze': debian('systemd'),
+};
+
+export type Tool = keyof typeof INSTALL;
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the path of a tool, or throws an error that says how to install it. */
+export function tool(name: Tool): string {
+  const folders = (process.env['PATH'] ?? '').split(delimiter);
+  const path = folders.map((folder) => join(folder, name)).find(isExecutable);
+  if (path === undefined) throw new Error(`${name} is not on PATH. Install it with: ${INSTALL[name]}`);
+  return path;
+}
+
+/** Runs a tool in the repository's root and returns its stdout. If it fails, the error has all that it printed. */
+export function runTool(name: Tool, args: string[], options: SpawnSyncOptions = {}): string {
+  const { status, stdout, stderr, error } = spawnSync(tool(name), args, {
+    cwd: ROOT,
+    ...options,
+    encoding: 'utf8',
+  });
+  if (error) throw error;
+  if (status !== 0) throw new Error(`${name} ${args.join(' ')} exited with ${status}:\n${stdout}${stderr}`);
+  return stdout;
+}
