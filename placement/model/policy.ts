@@ -1,6 +1,7 @@
 import { zoneList } from './resource/constraints.ts';
 import { defaultsOf, type FieldTable, type RowOf } from './fields/field.ts';
 import { inOrder } from './fields/order.ts';
+import { MEASURES_SINCE } from './shard/measures.ts';
 
 /**
  * - `broker`: balance brokers first, then zones
@@ -24,6 +25,7 @@ const UNSET_POLICY = {
   dampWindowMs: 1_800_000,
   dampForMs: 120_000,
   evictUnresponsive: true,
+  loadTolerance: null as number | null,
 };
 
 function unset(key: keyof typeof UNSET_POLICY): { optional: true; derived: string } {
@@ -139,6 +141,16 @@ export const policyFields = {
     ...unset('dampForMs'),
     meaning:
       'how long a damped broker must stay up to get leaderships back. Each further down doubles this, up to 32 times as long; 0: no damping',
+  },
+  loadTolerance: {
+    type: 'integer',
+    min: 0,
+    max: 1_000,
+    nullable: true,
+    ...unset('loadTolerance'),
+    since: MEASURES_SINCE,
+    meaning:
+      "leaderships are handed over when a broker's load is more than this percentage above the bound; `null`: load moves nothing",
   },
 } as const satisfies FieldTable;
 

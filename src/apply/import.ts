@@ -16,6 +16,7 @@ import {
   modesOf,
   resourceKey,
   splitShard,
+  withMeasures,
   withAim,
   type Assignment,
   type Resource,
@@ -206,7 +207,7 @@ function* putAssignments(
       served: 'leader',
       decision: null,
     } as const;
-    state.putAssignment(home === undefined ? imported : { ...imported, home });
+    state.putAssignment(withMeasures(home === undefined ? imported : { ...imported, home }, row));
   }
 }
 

@@ -9,6 +9,7 @@ import {
   policyFields,
   resourceFields,
   stopFields,
+  withMeasures,
   type Assignment,
   type Broker,
   type FieldTable,
@@ -71,7 +72,7 @@ export const assignmentSchema = z
   .transform((row): Assignment => {
     const { move, aim, home, failures } = row;
     const inSync = row.inSync ?? row.replicas;
-    return {
+    const assignment: Assignment = {
       shard: row.shard,
       leader: row.leader,
       replicas: row.replicas,
@@ -93,6 +94,7 @@ export const assignmentSchema = z
       ...(home === undefined ? {} : { home }),
       ...(failures === undefined ? {} : { failures }),
     };
+    return withMeasures(assignment, row);
   });
 
 const { shape: policyShape } = rowSchema(policyFields, FILE_VALUES);

@@ -61,6 +61,8 @@ function shapeSchema(shape: Shape, values: ValueSchemas): z.ZodType {
       return z.boolean();
     case 'integer':
       return values.integer(shape);
+    case 'number':
+      return z.number().min(shape.min).max(shape.max);
     case 'counter':
       return z.int().min(0);
     case 'id':

@@ -19,7 +19,7 @@ export function fieldLimitProblem(what: string, table: FieldTable, row: object):
 
 function valueProblem(what: string, key: string, shape: Shape, value: unknown): Problem | null {
   if (value === undefined || value === null) return null;
-  if (shape.type === 'integer') {
+  if (shape.type === 'integer' || shape.type === 'number') {
     const { min, max } = shape;
     const number = Number(value);
     return number < min || number > max ? over(`${what} ${key} ${number} must be ${min} to ${max}`) : null;

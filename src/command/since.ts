@@ -48,6 +48,11 @@ function fieldCheck(field: Field, path: string): Check | null {
 
 function shapeCheck(shape: Shape, path: string): Check | null {
   if (shape.type === 'record') return recordCheck(shape.of, path);
+  if (shape.type === 'oneOf' && shape.added !== undefined) {
+    const added = Object.entries(shape.added);
+    const needs = new Map(added.map(([value, version]) => [value, { version, what: `${path} ${value}` }]));
+    return (value) => needs.get(value as string) ?? null;
+  }
   const check = shape.type === 'list' ? shapeCheck(shape.of, path) : null;
   return check && ((items) => highest((items as readonly unknown[]).map(check)));
 }

@@ -179,7 +179,7 @@ describe.skipIf(!hasRelease(RELEASE))(`a rolling upgrade from ${TITLE}`, () => {
     await expectNoMoveUndone(upgrade);
     await upgrade.restartNodes(MAIN, [0, 2]);
     await upgrade.restartBrokers(MAIN, BROKERS);
-    expect(await admin.call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 2 });
+    expect(await admin.call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 3 });
 
     // The old release must read a snapshot of the new one, and the entries of the other members.
     await admin.call('raft.snapshot', { member: 'n1' });
@@ -194,7 +194,7 @@ describe.skipIf(!hasRelease(RELEASE))(`a rolling upgrade from ${TITLE}`, () => {
     expect(await upgrade.cli('cluster version raise')).toContain('n3 does not answer');
     await rig.cluster.startNode(2);
     await upgrade.cli('cluster version release');
-    await until('the rise', async () => (await admin.call('cluster.version')).version === 2);
+    await until('the rise', async () => (await admin.call('cluster.version')).version === 3);
     await upgrade.stopCalls();
     await load.verify();
     await rig.cluster.sameHash();

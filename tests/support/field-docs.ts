@@ -14,6 +14,7 @@ function valuesOf(key: string, shape: Shape): string {
     case 'boolean':
       return '`true`, `false`';
     case 'integer':
+    case 'number':
       return `${shape.min.toLocaleString('en')} to ${shape.max.toLocaleString('en')}`;
     case 'counter':
       return key.endsWith('Ms') ? 'a time, ms' : 'a count';

@@ -28,6 +28,7 @@ const RULES = {
   leads_nothing: 'its leader should lead nothing for now (objective leadersPerResource)',
   leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective leadersPerResource)',
   home: 'its leadership comes home to the broker that gave it away for a while',
+  load: 'its leadership moves to level the load of the brokers',
   drain: 'a draining broker gives everything up (objective unmet)',
   restore: 'it lacks a copy (objective unmet)',
   surplus: 'it has more copies than its replication factor (objective unmet)',

@@ -24,11 +24,18 @@ export type Shape =
   | { readonly type: 'boolean' }
   /** A whole number that a user sets, from `min` to `max`. */
   | { readonly type: 'integer'; readonly min: number; readonly max: number }
+  /** A measured value, which may have a fraction, from `min` to `max`. */
+  | { readonly type: 'number'; readonly min: number; readonly max: number }
   /** A count or a cluster time in ms: a whole number from 0 to `MAX_COUNTER`. */
   | { readonly type: 'counter' }
   /** The id of a broker or zone, `orders`, `stream:orders/3`, any text. */
   | { readonly type: 'id' | 'resourceName' | 'shard' | 'text' }
-  | { readonly type: 'oneOf'; readonly of: readonly string[] }
+  /** `added` has the cluster version that brought a value, like `since`. */
+  | {
+      readonly type: 'oneOf';
+      readonly of: readonly string[];
+      readonly added?: Readonly<Record<string, number>>;
+    }
   /** A map from text to text. */
   | { readonly type: 'map' }
   /** A change to a map: new text for a key, or `null` to remove it. */
@@ -48,7 +55,7 @@ export type ValueOf<F> = F extends { nullable: true } ? PlainValueOf<F> | null :
 
 type PlainValueOf<F> = F extends { type: 'boolean' }
   ? boolean
-  : F extends { type: 'integer' | 'counter' }
+  : F extends { type: 'integer' | 'number' | 'counter' }
     ? number
     : F extends { type: 'oneOf'; of: readonly (infer V)[] }
       ? V

@@ -3,6 +3,7 @@ import { isServing, MODES, type Broker } from '../broker/broker.ts';
 import { MOST_TRIES } from '../shard/failures.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { isTemporarilyAbsent } from '../shard/home.ts';
+import { MEASURES_SINCE } from '../shard/measures.ts';
 import { resourceKey } from '../fields/names.ts';
 import type { Policy } from '../policy.ts';
 import { resourceRow, type Resource } from '../resource/resource.ts';
@@ -49,13 +50,19 @@ export const EVENTS = {
   leader_needed: { settles: false, replaces: true },
   imported: { settles: false, replaces: true },
   rebalance: { settles: false, replaces: true },
+  load_changed: { settles: true, replaces: false },
 } as const;
 
 const EVENT_NAMES = Object.keys(EVENTS) as (keyof typeof EVENTS)[];
 
 /** An event, and what it happened to. */
 export const causeFields = {
-  event: { type: 'oneOf', of: EVENT_NAMES, meaning: 'what happened' },
+  event: {
+    type: 'oneOf',
+    of: EVENT_NAMES,
+    added: { load_changed: MEASURES_SINCE },
+    meaning: 'what happened',
+  },
   broker: { type: 'id', optional: true, meaning: 'the broker that it happened to' },
   resource: { type: 'text', optional: true, meaning: 'the resource that it happened to' },
   shard: { type: 'shard', optional: true, meaning: 'the shard that it happened to' },
@@ -147,8 +154,14 @@ export function policyEvent(before: Policy, after: Policy): Cause | null {
     'restoreAfterMs',
     'approval',
     'leaderZones',
+    'loadTolerance',
   ]);
   return counts ? { event: 'policy_changed' } : null;
+}
+
+/** The event in new loads of some shards. New sizes ask for no layout. */
+export function loadEvent({ loadTolerance = null }: Policy): Cause | null {
+  return loadTolerance === null ? null : { event: 'load_changed' };
 }
 
 /** The event in a leader's report of the in-sync set. The destination of a move is expected to change. */

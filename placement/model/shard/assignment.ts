@@ -1,5 +1,6 @@
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
+import { measureFields, MEASURES_SINCE } from './measures.ts';
 
 /**
  * The leader of an `assigning` shard has not confirmed yet. The leader of a `draining` shard is fenced and
@@ -30,9 +31,13 @@ export const REASONS = [
   'operator',
   'constraint',
   'shutdown',
+  'load',
 ] as const;
 /** Why a write was made. */
 export type Reason = (typeof REASONS)[number];
+
+/** The type of a field that has a reason. */
+export const reasonShape = { type: 'oneOf', of: REASONS, added: { load: MEASURES_SINCE } } as const;
 
 const id = { type: 'id' } as const;
 
@@ -51,7 +56,7 @@ export const moveFields = {
     of: MOVE_STEPS,
     meaning: 'a leader move is `staged`, then `fenced`; a follower move is `joining`',
   },
-  reason: { type: 'oneOf', of: REASONS, meaning: 'why the move started' },
+  reason: { ...reasonShape, meaning: 'why the move started' },
   copied: {
     type: 'boolean',
     derived: 'true if `to` is out of sync',
@@ -90,7 +95,7 @@ export const aimFields = {
     min: 1,
     meaning: 'the brokers that are to have a copy, including the leader',
   },
-  reason: { type: 'oneOf', of: REASONS, meaning: 'the most urgent reason among the moves that lead there' },
+  reason: { ...reasonShape, meaning: 'the most urgent reason among the moves that lead there' },
   forTotals: {
     type: 'boolean',
     optional: true,
@@ -161,6 +166,7 @@ export const assignmentFields = {
     meaning:
       'the broker among `replicas` that gave the leadership away for maintenance, damping or its disk, and is to get it back. Layouts set it',
   },
+  ...measureFields,
 } as const satisfies FieldTable;
 
 export interface Assignment extends RowOf<typeof assignmentFields> {}

@@ -21,7 +21,7 @@ type BrokerTable = ReadonlyMap<string, Broker>;
 
 /** Whether moves with this reason only improve balance. They may wait for approval, and can be discarded. */
 export function isOptional(reason: Reason): boolean {
-  return reason === 'balance' || reason === 'zone' || reason === 'level';
+  return reason === 'balance' || reason === 'zone' || reason === 'level' || reason === 'load';
 }
 
 /** Returns the row with this aim, or without any if there is none or the row has arrived. */

@@ -1,5 +1,6 @@
 import type { Assignment } from './assignment.ts';
 import { withHome } from './home.ts';
+import { withMeasures } from './measures.ts';
 import { withAim } from './route.ts';
 import type { DecidedStep } from './step.ts';
 
@@ -55,7 +56,8 @@ export function writeStep(
   };
   const isBack = leader === current?.home && leader !== current.leader;
   const isByHand = move?.reason === 'operator' && move.role === 'leader';
-  return withHome(withAim(row, (current ?? step).aim), isBack || isByHand ? undefined : current?.home);
+  const aimed = withAim(withMeasures(row, current), (current ?? step).aim);
+  return withHome(aimed, isBack || isByHand ? undefined : current?.home);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { assignmentFields, MOVE_ROLES, REASONS } from './assignment.ts';
+import { assignmentFields, MOVE_ROLES, reasonShape } from './assignment.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 
 /** Every kind of write that a pass may decide. */
@@ -45,7 +45,7 @@ export const stepFields = {
   from: { ...broker, nullable: true, meaning: 'the broker that gives it up, if any' },
   to: { ...broker, nullable: true, meaning: 'the broker that takes it, if any' },
   drops: { ...broker, nullable: true, meaning: 'the copy that this write removes' },
-  reason: { type: 'oneOf', of: REASONS, meaning: 'why it moves' },
+  reason: { ...reasonShape, meaning: 'why it moves' },
   copies: { type: 'boolean', meaning: 'whether this write starts a copy of the data' },
   expect: {
     type: 'counter',

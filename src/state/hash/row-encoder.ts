@@ -63,9 +63,11 @@ export class RowEncoder {
     this.bytes += textBytes(text.length, (bits & NOT_ASCII) === 0);
   }
 
-  /** Every number of the state is a safe integer. */
+  /** Every number of the state is from 0 to 2^53 - 1. A fraction counts to 32 binary places. */
   #number(value: number): void {
-    this.#word(4, numberBytes(value));
+    const isWhole = Number.isInteger(value);
+    this.#word(isWhole ? 4 : 9, numberBytes(value));
+    if (!isWhole) this.#word(((value % 1) * 0x100000000) | 0);
     this.#word(value | 0);
     this.#word(Math.floor(value / 0x100000000));
   }
@@ -104,6 +106,7 @@ function textBytes(length: number, isAscii: boolean): number {
 }
 
 function numberBytes(value: number): number {
+  if (!Number.isInteger(value)) return 9;
   return value < 128 ? 1 : value <= 0xffffffff ? 5 : 9;
 }
 

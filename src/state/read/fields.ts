@@ -101,6 +101,11 @@ export function asInteger(value: unknown, path: string): number {
   return value;
 }
 
+export function asNumber(value: unknown, path: string): number {
+  if (typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER) return value;
+  throw new Malformed(path, 'must be a number from 0 to 2^53 - 1');
+}
+
 export function asBoolean(value: unknown, path: string): boolean {
   if (typeof value !== 'boolean') throw new Malformed(path, 'must be true or false');
   return value;

@@ -1,5 +1,15 @@
 import type { Field, FieldTable, RowOf, Shape } from '../../../placement/model/index.ts';
-import { asBoolean, asInteger, asList, asMap, asMapOf, asOneOf, asString, Malformed } from './fields.ts';
+import {
+  asBoolean,
+  asInteger,
+  asList,
+  asMap,
+  asMapOf,
+  asNumber,
+  asOneOf,
+  asString,
+  Malformed,
+} from './fields.ts';
 
 type Read = (value: unknown, path: string) => unknown;
 
@@ -47,6 +57,8 @@ function readOf(shape: Shape): Read {
     case 'integer':
     case 'counter':
       return asInteger;
+    case 'number':
+      return asNumber;
     case 'id':
     case 'resourceName':
     case 'shard':

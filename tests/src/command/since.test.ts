@@ -16,10 +16,19 @@ it.each([
   expect(requirementReader('x', since(2, { rows }))(command)).toEqual(requirement);
 });
 
+it('a value that a later version added needs that version', () => {
+  const read = requirementReader('x', { why: { type: 'oneOf', of: ['old', 'new'], added: { new: 3 } } });
+  expect(read({ why: 'old' })).toEqual({ version: 1, what: 'x' });
+  expect(read({ why: 'new' })).toEqual({ version: 3, what: 'x.why new' });
+});
+
 function* paths(shape: Shape, path: string, version: number): Generator<[string, number]> {
   if (shape.type === 'list') yield* paths(shape.of, `${path}[]`, version);
-  else if (shape.type !== 'record')
-    yield [`${path} ${shape.type === 'oneOf' ? shape.of.join('|') : shape.type}`, version];
+  else if (shape.type === 'oneOf') {
+    const { of, added = {} } = shape;
+    yield [`${path} ${of.filter((value) => !(value in added)).join('|')}`, version];
+    for (const [value, from] of Object.entries(added)) yield [`${path} ${value}`, Math.max(version, from)];
+  } else if (shape.type !== 'record') yield [`${path} ${shape.type}`, version];
   else {
     yield [path, version];
     for (const [key, field] of Object.entries(shape.of)) {

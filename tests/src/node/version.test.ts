@@ -34,7 +34,7 @@ async function held() {
 it('a new cluster starts at the version of this release, with no revision', async () => {
   const w = new ServerWorld();
   const lives = await w.quorum();
-  await w.until('the rise', () => lives.every((life) => versionOf(life) === 2), 500);
+  await w.until('the rise', () => lives.every((life) => versionOf(life) === 3), 500);
   expect(lives[0].running.node.state.revision).toBe(0);
 });
 
@@ -51,7 +51,7 @@ it('a newer command is refused on every member, and reaches no log, until the ve
   }
   expect(await call('raft.status')).toMatchObject({ lastIndex });
   await call('resource.create', { name: 's', shards: 1 });
-  expect(await call('cluster.version.raise')).toMatchObject({ version: 2, held: false });
+  expect(await call('cluster.version.raise')).toMatchObject({ version: 3, held: false });
   for (const life of lives) await expect(propose(life)).rejects.toMatchObject({ code: 'not_found' });
   expect(JSON.stringify(await call('history.list'))).toContain('version_raised');
 });
@@ -62,9 +62,9 @@ it('a hold spreads, and outlives restarts and the member that was given it', asy
   for (const life of lives) w.kill(life);
   const rest = [w.begin('n2'), w.begin('n3')];
   await w.advance(10_000);
-  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 2 });
+  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 3 });
   await call('cluster.version.release');
-  await w.until('the rise', () => rest.every((life) => versionOf(life) === 2));
+  await w.until('the rise', () => rest.every((life) => versionOf(life) === 3));
 });
 
 it('with a member down, raising is refused and a release waits for it', async () => {
@@ -80,7 +80,7 @@ it('with a member down, raising is refused and a release waits for it', async ()
   await w.advance(5_000);
   expect(await call('cluster.version')).toMatchObject({ version: 1, held: false });
   const back = w.begin('n3');
-  await w.until('the rise', () => versionOf(back) === 2);
+  await w.until('the rise', () => versionOf(back) === 3);
 });
 
 it('a learner that is down keeps the version from rising', async () => {
@@ -109,5 +109,5 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
   for (const life of lives) w.kill(life);
   const alone = w.begin('n1', { holdClusterVersion: 1 });
   await w.until('its start', () => alone.node !== null);
-  expect(versionOf(alone)).toBe(2);
+  expect(versionOf(alone)).toBe(3);
 });

@@ -31,7 +31,7 @@ beforeAll(async () => {
   admin.node.serve('member.change', async ({ id }) => ({ id, changed: true, warning: null }));
   admin.node.serve('node.version', async ({ hold }) => ({
     release: '0.2.0',
-    speaks: { min: 1, max: 2 },
+    speaks: { min: 1, max: 3 },
     hold,
   }));
   admin.node.serve('backup.begin', async () => ({ backupId: 1, revision: 5 }));
