@@ -10,6 +10,7 @@ COPY scripts scripts
 COPY raft raft
 COPY placement placement
 COPY src src
+COPY console console
 RUN npm run build && npm prune --omit=dev
 
 FROM ${BASE}

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { importProblems } from './import-rules.ts';
 import { wordProblems } from './words.ts';
 
-const SOURCE = /^(raft|placement|src|sim)\/.*\.ts$/;
+const SOURCE = /^(raft|placement|src|sim|console\/src)\/.*\.tsx?$/;
 /** The changelog keeps what it said; the table of retired words has to name them. */
 const EXEMPT =
   /^(CHANGELOG\.md|LICENSE|package-lock\.json|docs\/glossary\.md|scripts\/words\.ts|tests\/tidy\.test\.ts)$/;

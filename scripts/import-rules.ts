@@ -27,6 +27,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   backup: 'errors platform raft state apply log node upgrade version',
   metrics: 'platform raft state command node access views control placement wire version',
   cli: 'errors backup platform raft placement protocol state command apply log node access views cluster-file kafka wire client broker upgrade version',
+  console: 'errors placement protocol views cluster-file',
   sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control client broker config server',
 };
 
@@ -119,7 +120,8 @@ function problemOf(path: string, specifier: string, isType: boolean): string | n
   }
   const target = resolve(path, specifier);
   const other = roomOf(target);
-  if (other === room) return null;
+  // The console is a program of its own, and may name any type.
+  if (other === room || (room === 'console' && isType)) return null;
   if (!mayImport(room, other, isType)) {
     return `${room} may not import ${other}: data flows one way (ARCHITECTURE.md)`;
   }

@@ -18,8 +18,11 @@ function component(name, { version, license, integrity, optional }) {
   };
 }
 
+/** Built into the console, so they ship although nobody installs them. */
+const IN_CONSOLE = ['node_modules/preact'];
+
 const shipped = Object.entries(packages)
-  .filter(([, { dev }]) => !dev)
+  .filter(([path, { dev }]) => !dev || IN_CONSOLE.includes(path))
   .map(([path, entry]) => component(path.split('node_modules/').at(-1), entry));
 const bill = {
   bomFormat: 'CycloneDX',

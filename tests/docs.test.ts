@@ -28,9 +28,8 @@ describe('ARCHITECTURE.md', () => {
     let folder = '';
     const missing: string[] = [];
     for (const [, name = ''] of text.matchAll(/`([\w./-]+(?:\/|\.ts|\.md))`/g)) {
-      const isWhole = /^(src|raft|placement|sim|bench|deploy|surface|scripts|tests|docs|examples)\//.test(
-        name,
-      );
+      const isWhole =
+        /^(src|raft|placement|sim|console|bench|deploy|surface|scripts|tests|docs|examples)\//.test(name);
       const path = isWhole ? name : join(folder, name);
       if (isWhole && !name.endsWith('.md')) folder = name.endsWith('/') ? name : dirname(name);
       if (!existsSync(join(ROOT, path))) missing.push(path);

@@ -62,7 +62,7 @@ describe('the house rules bite', () => {
 
 /** A source file that stands in the room. */
 function fileIn(room: string): string {
-  if (['raft', 'placement', 'sim'].includes(room)) return `${room}/a.ts`;
+  if (['raft', 'placement', 'sim', 'console'].includes(room)) return `${room}/a.ts`;
   return readdirSync(join(ROOT, 'src')).includes(`${room}.ts`) ? `src/${room}.ts` : `src/${room}/a.ts`;
 }
 
