@@ -99,6 +99,7 @@ const ROUTINE: ReadonlySet<Cause['event']> = new Set([
   'move_failed',
   'aim_missed',
   'in_sync_changed',
+  'load_changed',
   'row_refused',
   'time_passed',
   'leader_needed',

@@ -1,0 +1,169 @@
+// Compares the load of each broker with its bound: what it would carry if the load were as level as it can be.
+// Example: three equal brokers lead a load of 90, so the bound is 30. If one shard alone has 40, the bound is 40.
+import {
+  compareShards,
+  resourceKey,
+  splitShard,
+  type Assignment,
+  type Broker,
+  type Policy,
+  type Resource,
+} from '../../model/index.ts';
+import { BrokerTable, RANK } from '../input/brokers.ts';
+
+/** The most shards that `tooHot` names. */
+const MOST_NAMED = 5;
+
+/** The load of the shards that one broker leads. */
+export interface BrokerLoad {
+  readonly broker: string;
+  readonly load: number;
+  /** In proportion to its weight. `null`: it has no share of any load, as during a drain or a cordon. */
+  readonly bound: number | null;
+  /** `load` divided by `bound`. */
+  readonly ratio: number | null;
+}
+
+/** A shard that puts any leader above its share, by more than the tolerance. */
+export interface HotShard {
+  readonly shard: string;
+  readonly load: number;
+  /** The share of the load of the largest broker that may lead it. */
+  readonly share: number;
+}
+
+/** How level the load of a cluster is. */
+export interface LoadLevels {
+  /** By id. */
+  readonly brokers: readonly BrokerLoad[];
+  /** The broker with the highest ratio. No placement brings that below 1. */
+  readonly busiest: BrokerLoad & { readonly bound: number; readonly ratio: number };
+  /** The hottest first, at most five. */
+  readonly tooHot: readonly HotShard[];
+}
+
+/**
+ * Returns each broker's load against its bound. A shard without a load counts as 0. It reads every assignment once.
+ *
+ * @returns `null` if no shard has a load, or if no broker could take any.
+ */
+export function loadLevels(rows: {
+  readonly brokers: Iterable<Broker>;
+  readonly resources: Iterable<Resource>;
+  readonly assignments: Iterable<Pick<Assignment, 'shard' | 'leader' | 'load'>>;
+  readonly policy: Policy;
+}): LoadLevels | null {
+  const brokers = new BrokerTable([...rows.brokers]);
+  const pools = new Map(
+    [...rows.resources].map((row) => [resourceKey(row), brokers.poolOf(row, rows.policy)]),
+  );
+  const tally = new LoadTally(brokers);
+  for (const { shard, leader, load = 0 } of rows.assignments) {
+    const pool = load > 0 ? pools.get(splitShard(shard).resource) : undefined;
+    if (pool !== undefined) tally.add(pool, brokers.find(leader) ?? brokers.nowhere, { shard, load });
+  }
+  return tally.levels(rows.policy.loadTolerance ?? 0);
+}
+
+type Loaded = Omit<HotShard, 'share'>;
+
+interface PoolLoad {
+  total: number;
+  /** The hottest first. */
+  readonly hottest: Loaded[];
+}
+
+/** Brokers that can pass load to each other, because they may lead the same resources. */
+export interface LoadGroup {
+  readonly members: readonly number[];
+  /** The load for each unit of weight, if it could be divided at will. */
+  readonly mean: number;
+  /** The same, but no lower than the hottest shard and the constraints allow. */
+  readonly bound: number;
+}
+
+/** Adds up loads by broker and by pool. */
+export class LoadTally {
+  readonly #brokers: BrokerTable;
+  readonly #led: Float64Array;
+  readonly #pools = new Map<BrokerTable, PoolLoad>();
+
+  constructor(brokers: BrokerTable) {
+    this.#brokers = brokers;
+    this.#led = new Float64Array(brokers.nowhere + 1);
+  }
+
+  add(pool: BrokerTable, leader: number, loaded: Loaded): void {
+    this.#led[leader]! += loaded.load;
+    // A cordoned broker keeps its load, so the others do not share it.
+    if (pool.rank[leader] === RANK.cordoned || pool.leading.length === 0) return;
+    if (!this.#pools.has(pool)) this.#pools.set(pool, { total: 0, hottest: [] });
+    const sum = this.#pools.get(pool)!;
+    sum.total += loaded.load;
+    const { hottest } = sum;
+    if (hottest.length === MOST_NAMED && hotterFirst(loaded, hottest.at(-1)!) > 0) return;
+    hottest.push(loaded);
+    hottest.sort(hotterFirst).splice(MOST_NAMED);
+  }
+
+  groups(): LoadGroup[] {
+    let sets: Set<number>[] = [];
+    for (const { leading } of this.#pools.keys()) {
+      const met = sets.filter((set) => leading.some((b) => set.has(b)));
+      const joined = new Set([...leading, ...met.flatMap((set) => [...set])]);
+      sets = [...sets.filter((set) => !met.includes(set)), joined];
+    }
+    return sets.map((set) => {
+      const mean = this.#meanWithin(set);
+      let bound = mean;
+      for (const [{ leading }, { hottest }] of this.#pools) {
+        if (!set.has(leading[0]!)) continue;
+        const alone = hottest[0]!.load / this.#largestWeight(leading);
+        bound = Math.max(bound, alone, this.#meanWithin(new Set(leading)));
+      }
+      return { members: [...set].sort((a, b) => a - b), mean, bound };
+    });
+  }
+
+  /** @param tolerance In percent. */
+  levels(tolerance: number): LoadLevels | null {
+    const { rows, weight } = this.#brokers;
+    const groupOf = new Map(this.groups().flatMap((group) => group.members.map((b) => [b, group])));
+    let busiest: LoadLevels['busiest'] | undefined;
+    const brokers = rows.map(({ id: broker }, b): BrokerLoad => {
+      const load = this.#led[b]!;
+      const bound = (groupOf.get(b)?.bound ?? 0) * weight[b]!;
+      if (bound === 0) return { broker, load, bound: null, ratio: null };
+      const row = { broker, load, bound, ratio: load / bound };
+      if (busiest === undefined || row.ratio > busiest.ratio) busiest = row;
+      return row;
+    });
+    const tooHot = [...this.#pools].flatMap(([{ leading }, { hottest }]) => {
+      const share = groupOf.get(leading[0]!)!.mean * this.#largestWeight(leading);
+      return hottest.flatMap((row) => (row.load > share * limitOf(tolerance) ? { ...row, share } : []));
+    });
+    return busiest === undefined
+      ? null
+      : { brokers, busiest, tooHot: tooHot.sort(hotterFirst).slice(0, MOST_NAMED) };
+  }
+
+  /** The load that only these brokers may lead, for each unit of their weight. */
+  #meanWithin(set: ReadonlySet<number>): number {
+    let load = 0;
+    for (const [{ leading }, { total }] of this.#pools) if (leading.every((b) => set.has(b))) load += total;
+    return load / [...set].reduce((sum, b) => sum + this.#brokers.weight[b]!, 0);
+  }
+
+  #largestWeight(among: readonly number[]): number {
+    return among.reduce((most, b) => Math.max(most, this.#brokers.weight[b]!), 0);
+  }
+}
+
+/** The highest ratio that is within a tolerance in percent. It leaves room for the rounding of sums. */
+export function limitOf(tolerance: number): number {
+  return 1 + tolerance / 100 + 1e-9;
+}
+
+function hotterFirst(a: Loaded, b: Loaded): number {
+  return b.load - a.load || compareShards(a.shard, b.shard);
+}
