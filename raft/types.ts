@@ -52,7 +52,10 @@ export interface Configuration {
   readonly learnersNext: readonly MemberId[];
   /** Every id of the four lists above has a record. */
   readonly members: Readonly<Record<MemberId, MemberRecord>>;
-  /** The ids that were removed. They never come back: what such a member remembers could mislead the group. */
+  /**
+   * The ids that were removed and have not returned. An id returns like a new one, as a learner. A member is its id and
+   * its directory, so it never votes in place of its former self.
+   */
   readonly removed: readonly MemberId[];
 }
 

@@ -87,6 +87,7 @@ function applyChange(draft: Draft, { type, id, record }: ConfigurationChange): v
   // An outgoing voter keeps its vote until the joint configuration ends, so it cannot be a learner yet.
   if (type === 'addLearner') (draft.outgoing.has(id) ? draft.learnersNext : draft.learners).add(id);
   if (type === 'remove') draft.removed.add(id);
+  else draft.removed.delete(id);
 }
 
 function finish(draft: Draft): Configuration {

@@ -43,8 +43,6 @@ function isChanging({ log }: CoreState): boolean {
 function checkChange(core: CoreState, change: ConfigurationChange): void {
   const { type, id, record } = change;
   const { configuration } = core.log;
-  if (configuration.removed.includes(id))
-    throw new ConfigurationRefusal(`${id} was removed, and a removed id never comes back: choose another id`);
   const before = Object.hasOwn(configuration.members, id) ? configuration.members[id] : undefined;
   const joins = type === 'addLearner' && record !== undefined;
   if (before === undefined && type !== 'addVoter' && !joins)

@@ -20,7 +20,7 @@ const CHANGES = ['membersChange', 'silentLearner'];
 /** Shorter than most commits, so that a new leader is asked before the first entry of its term commits. */
 const LOOK_MS = 2;
 const PROMOTE_EVERY_MS = 200;
-/** A removed id never comes back, so removals are rare. */
+/** A removed node stays down, so removals are rare. */
 const REMOVAL_PART = 0.02;
 const LEAST_VOTERS = 2;
 const LOOK_EVERY_MS = 200;

@@ -307,12 +307,19 @@ describe('hazards of membership', () => {
     expect(cluster.core('b').term).toBe(1);
   });
 
-  test('a removed id never comes back, and an unknown one cannot change', () => {
+  test('hazard 30: a removed id returns only as a learner, and an unknown one cannot change', () => {
     const cluster = cluster4();
     change(cluster, 'remove', 'c');
     cluster.run(300);
-    expect(() => change(cluster, 'addLearner', 'c')).toThrow(/c was removed, and a removed id never/);
+    expect(() => change(cluster, 'addVoter', 'c')).toThrow(/c must be a learner/);
     expect(() => change(cluster, 'remove', 'x')).toThrow(/x is not a member/);
+    change(cluster, 'addLearner', 'c');
+    cluster.run(300);
+    expect(cluster.core('b').log.configuration).toMatchObject({
+      voters: ['a', 'b'],
+      learners: ['c'],
+      removed: [],
+    });
   });
 
   test('a learner that was added to become a voter is promoted once it has caught up', () => {

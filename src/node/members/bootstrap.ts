@@ -72,7 +72,7 @@ export interface BootstrapOptions {
  * the others have agreed on its new directory.
  *
  * @returns the configuration to start with, and the group as it was when this member formed or joined it
- * @throws EvenkeelError `corrupt`, with the directory to restore, or `member_removed`
+ * @throws EvenkeelError `corrupt`, with the directory to restore
  */
 export async function findGroup(
   options: BootstrapOptions,
@@ -195,13 +195,7 @@ class Search {
   /** Returns the group once it names this member with this directory. */
   #joined({ group, index, configuration }: KnownGroup): Group | null {
     const { memberId, directoryId } = this.#options;
-    const { members, removed } = configuration;
-    if (removed.includes(memberId)) {
-      throw new EvenkeelError(
-        'member_removed',
-        `${memberId} was removed from the group, and its id cannot be used again: choose another --node-id`,
-      );
-    }
+    const { members } = configuration;
     if (members[memberId]?.directory !== directoryId) return this.#tell(this.#whyWaiting(configuration));
     const rows = Object.entries(members).map(([id, { address, directory }]) => {
       return { id, address, directoryId: directory };

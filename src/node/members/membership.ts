@@ -192,19 +192,20 @@ function additionOf(
   }
   if (Object.keys(members).length >= MAX_GROUP_MEMBERS)
     throw new EvenkeelError('limit_exceeded', `a group has at most ${MAX_GROUP_MEMBERS} members`);
-  if (applicant === undefined && !configuration.removed.includes(id)) {
+  if (applicant === undefined) {
     throw new EvenkeelError(
       'not_found',
-      `${id} does not run yet: start it with \`evenkeel serve --node-id ${id} --initial-cluster-state existing\`, ` +
-        'with itself and a member in --members, then run this again. If it runs, its log says why it is refused',
+      `${id} does not run yet: start it on an empty directory with \`evenkeel serve --node-id ${id} ` +
+        '--initial-cluster-state existing`, with itself and a member in --members, then run this again. If it runs, ' +
+        'its log says why it is refused',
     );
   }
-  const place = address ?? applicant?.address ?? '';
+  const place = address ?? applicant.address;
   checkAddress(configuration, id, place);
   return {
     type: 'addLearner',
     id,
-    record: { directory: applicant?.directory ?? '', address: place, promote },
+    record: { directory: applicant.directory, address: place, promote },
   };
 }
 

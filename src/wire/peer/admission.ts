@@ -41,6 +41,8 @@ export class Admission {
   readonly #applicants = new Map<MemberId, Applicant & { readonly heardAtMs: number }>();
   /** By data directory: its newest start that this member has heard of. */
   readonly #boots = new Map<string, { readonly count: number; readonly id: string }>();
+  /** By member: the data directory that it had when this one saw its removal. */
+  readonly #removedWith = new Map<MemberId, string>();
 
   constructor(self: PeerIdentity, initial: ReadonlyMap<MemberId, string>, clock: Clock) {
     this.#self = self;
@@ -91,6 +93,11 @@ export class Admission {
     if (roster === null || this.#isForeign(roster)) return false;
     if (roster.index < Math.max(this.#joined?.index ?? 0, this.#roster?.index ?? 0)) return false;
     const isNews = roster.index > (this.#roster?.index ?? -1);
+    for (const [id, { directory }] of Object.entries(this.#roster?.configuration.members ?? {})) {
+      if (!roster.configuration.removed.includes(id)) continue;
+      this.#removedWith.set(id, directory);
+      this.#applicants.delete(id);
+    }
     this.#roster = roster;
     return isNews;
   }
@@ -134,7 +141,7 @@ export class Admission {
         `another node also runs as ${memberId}: give each node its own --node-id`,
       );
     }
-    if (!this.isMember(memberId, directoryId)) return this.#strangerRefusal(identity);
+    if (!this.isMember(memberId, directoryId)) return this.#strangerRefusal(identity, roster);
     return this.#oldDirectoryRefusal(identity);
   }
 
@@ -151,11 +158,15 @@ export class Admission {
     return [this.#own, this.#roster?.configuration].some((known) => known?.removed.includes(id) === true);
   }
 
-  #strangerRefusal({ memberId, directoryId }: PeerIdentity): EvenkeelError {
+  #strangerRefusal({ memberId, directoryId }: PeerIdentity, told: Roster | null): EvenkeelError {
     const newest = this.#newest;
     if (newest === null)
       return new EvenkeelError('not_member', `this node does not know ${memberId}, and has no group yet`);
-    if (newest.removed.includes(memberId)) return removal(memberId);
+    // The former member exits when it hears of its removal. A node that goes on asking has a new directory.
+    const isBack =
+      told?.configuration.removed.includes(memberId) === true &&
+      this.#removedWith.get(memberId) !== directoryId;
+    if (newest.removed.includes(memberId) && !isBack) return removal(memberId);
     const named = ownValue(newest.members, memberId);
     const text =
       named === undefined
@@ -241,6 +252,7 @@ export class Admission {
 function removal(id: MemberId): EvenkeelError {
   return new EvenkeelError(
     'member_removed',
-    `${id} was removed from the group, and its id cannot be used again: start a new member under another id`,
+    `${id} was removed from the group. To bring it back, start it with an empty data directory and run ` +
+      `\`evenkeel member add ${id}\``,
   );
 }

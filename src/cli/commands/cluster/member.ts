@@ -46,12 +46,12 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
   clusterCommand(
     member
       .command('remove <member>')
-      .description('remove a member for ever: its id cannot be used again')
+      .description('remove a member: it can return only with an empty data directory')
       .destructive()
       .example('member remove n3'),
     environment,
     async (session, _options, [id = '']) => {
-      await session.confirm(`remove member ${id} for ever`);
+      await session.confirm(`remove member ${id}`);
       report(session, `removed ${id}`, await session.client.call('member.remove', { id }));
     },
   );

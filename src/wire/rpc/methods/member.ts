@@ -77,7 +77,7 @@ const promote = defineWrite({
 const remove = defineWrite({
   role: 'admin',
   name: 'member.remove',
-  summary: 'Removes a member for ever; a leader hands over first',
+  summary: 'Removes a member; a leader hands over first',
   params: { id: memberId },
   answer: changedSchema,
   http: { verb: 'DELETE', path: '/members/{id}' },

@@ -123,7 +123,7 @@ describe('a change of members', () => {
     a.onChange = () => {
       throw new RaftError(raftCode, 'not now');
     };
-    await expect(change(add('gone'))).rejects.toMatchObject({ code, message: 'not now' });
+    await expect(change({ action: 'remove', id: 'b' })).rejects.toMatchObject({ code, message: 'not now' });
     expect(a.proposed).toEqual([]);
   });
 

@@ -215,12 +215,61 @@ describe('members that come and go', () => {
     const again = w.begin(id);
     await w.until('the second end', () => again.fatal !== null);
     expect(again.fatal).toMatchObject({ code: 'member_removed' });
-    w.kill(again);
-    w.disk(id).wipe();
-    const empty = w.begin(id);
-    await w.until('the refusal', () => empty.refused !== null);
-    expect(empty.refused).toMatchObject({ code: 'member_removed' });
+    expect(applicantsOf(leader)).toEqual([]);
     expect(leader.running.node.leadership()).toMatchObject({ term, established: true });
+  });
+
+  it('hazard 30: a removed id returns with an empty directory, and its old directory stays out', async () => {
+    const w = new ServerWorld();
+    const [n1, n2, n3] = await w.quorum();
+    await change(w, n1, { action: 'remove', id: 'n3' });
+    await w.until('the end', () => n3.fatal !== null);
+    w.kill(n3);
+    await write(w, n1, 'meanwhile');
+    await expect(change(w, n1, { action: 'add', id: 'n3', address: null, promote: true })).rejects.toThrow(
+      /n3 does not run yet: start it on an empty directory/,
+    );
+
+    const old = w.disk('n3').copy();
+    w.disk('n3').wipe();
+    const empty = w.begin('n3');
+    await w.advance(5_000);
+    expect([empty.node, empty.refused, votersOf(n1)]).toEqual([null, null, ['n1', 'n2']]);
+    expect(empty.logged.join('\n')).toContain('run `evenkeel member add n3`');
+    await change(w, n1, { action: 'add', id: 'n3', address: null, promote: true });
+    await w.until('n3 to vote', () => empty.node !== null && votersOf(empty).includes('n3'));
+    expect(has(empty, 'meanwhile')).toBe(true);
+
+    // Its log has its own removal. It reads past that at a restart, and counts towards the quorum.
+    w.kill(empty);
+    w.kill(n2);
+    const restarted = w.begin('n3');
+    await w.until('a leader', () => w.leader([n1, restarted]) !== undefined);
+    await write(w, n1, 'after');
+
+    w.kill(restarted);
+    w.disk('n3').restore(old);
+    const former = w.begin('n3');
+    await w.until('the end of the former n3', () => (former.fatal ?? former.refused) !== null);
+    await expect(write(w, n1, 'without a quorum')).rejects.toThrow();
+  });
+
+  it('a member that was down while an id left and returned follows it', async () => {
+    const w = new ServerWorld();
+    const [n1, n2, n3] = await w.quorum();
+    const n4 = await join(w, w.leader([n1, n2, n3]) ?? n1, 'n4', 'n1');
+    await change(w, n1, { action: 'remove', id: 'n4' });
+    await w.until('the removal', () => n4.fatal !== null && !votersOf(n3).includes('n4'));
+    w.kill(n4);
+    w.kill(n3);
+    await w.until('a leader', () => w.leader([n1, n2]) !== undefined);
+    w.disk('n4').wipe();
+    const returned = await join(w, w.leader([n1, n2]) ?? n1, 'n4', 'n1');
+    w.kill(n2);
+    const late = w.begin('n3');
+    await w.until('a leader', () => w.leader([n1, late, returned]) !== undefined);
+    await write(w, returned, 'after');
+    await w.until('the write on n3', () => has(late, 'after'));
   });
 
   it('a leader that is removed hands over first', async () => {

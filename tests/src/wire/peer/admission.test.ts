@@ -155,6 +155,18 @@ it.each([
   expect(at.refusal(identity, null)?.code).toBe(code);
 });
 
+it('a removed id may apply again once it knows of its removal, and has another directory', () => {
+  const at = admission();
+  at.configure(THREE, 2, true);
+  at.note(helloOf(identityOf('c'), 'a', 'control'));
+  at.configure({ ...group(['a', 'b']), removed: ['c'] }, 3, true);
+  expect(at.applicants).toEqual([]);
+  const empty = identityOf('c', { directoryId: 'new' });
+  expect(at.refusal(identityOf('c'), at.roster)?.code).toBe('member_removed');
+  expect(at.refusal(empty, null)?.code).toBe('member_removed');
+  expect(at.refusal(empty, at.roster)?.code).toBe('not_member');
+});
+
 it('a member counts as removed by the log or by the roster, and is itself excluded only once it has joined', () => {
   const at = admission();
   at.learn({ group: 'g', index: 2, configuration: { ...THREE, removed: ['a'] } });
