@@ -182,6 +182,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['broker check', 2, /missing required argument 'command'/],
   ['broker check -- no-such-program', 3, /cannot run "no-such-program": .*\(not_found\)/],
   ['broker run', 2, /required option '--id <id>' not specified/],
+  ['broker run --id b9 --cluster-id c --data-dir d --advertise 0.0.0.0', 2, /other brokers can dial/],
+  ['broker run --id b9 --cluster-id c --data-dir d --probe-listen 7602', 2, /must be host:port/],
   ['broker run --id b9 --cluster-id c --data-dir d --copy-rate 0', 2, /1 or more/],
   // Contradictory arguments.
   ['placement policy --expected-revision 3', 2, /--expected-revision is for a change/],

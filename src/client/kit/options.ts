@@ -1,3 +1,4 @@
+import { isDialable } from '../../platform/net/address.ts';
 import type { Random } from '../../platform/random.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connection-options.ts';
 import {
@@ -21,8 +22,10 @@ export interface BrokerOptions extends ConnectionOptions {
   /** The broker joins no cluster of another id. That of `npm start` is `dev`. */
   readonly clusterId: string;
   readonly storage: BrokerStorage;
-  /** Where it listens for other brokers, who must reach it there; `127.0.0.1:0` by default. It asks for no credentials. */
+  /** Where it listens for other brokers; `127.0.0.1:0` by default. It asks for no credentials. */
   readonly listen?: string | undefined;
+  /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
+  readonly advertise?: string | undefined;
   /** Where clients reach your own API, by name, such as `{ service: 'http://10.0.0.7:8080' }`. Routers see these. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
   /** Also serves `evenkeel broker append` and `broker read` at `listen`, to anybody. */
@@ -50,6 +53,10 @@ const RULES: Rules<BrokerOptions> = {
   clusterId: required(TEXT),
   storage: required(withMethods('open', 'create', 'load', 'save')),
   listen: TEXT,
+  advertise: {
+    expected: 'a host or host:port that other brokers can dial',
+    accepts: (value) => typeof value === 'string' && isDialable(value),
+  },
   addresses: {
     expected: 'an object with names other than copy and data',
     accepts: (value) => OBJECT.accepts(value) && !['copy', 'data'].some((name) => name in Object(value)),

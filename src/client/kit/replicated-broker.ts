@@ -26,6 +26,7 @@ import {
   type DataHost,
   type ReadResult,
 } from './data-api.ts';
+import { withPortOf } from '../../platform/net/address.ts';
 import type { LedShard } from './led-shard.ts';
 import { Reporter } from './reporter.ts';
 import { ShardKeeper } from './shard-keeper.ts';
@@ -44,6 +45,8 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly token?: TokenSource | undefined;
   /** Where this broker listens for other brokers and for clients, `host:port`; port 0 takes a free one. */
   readonly listen: string;
+  /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
+  readonly advertise?: string | undefined;
   /** Further addresses to register. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
   /** Whether it serves `/data`. */
@@ -200,6 +203,17 @@ export class ReplicatedBroker {
     return this.#parts?.client.hasLease() === true;
   }
 
+  /** Returns why it is not ready, or `null` if it has a lease and its copies are in sync. Those that move to it do not count. */
+  whyNotReady(): string | null {
+    const client = this.#parts?.client;
+    if (client?.hasLease() !== true) return 'the broker has no lease';
+    if (client.view.revision < this.#servesFrom) return 'the broker does not know its shards yet';
+    const { id } = this.#options;
+    const rows = [...client.view.assignments.values()];
+    const behind = rows.filter(({ inSync, move }) => !inSync.includes(id) && move?.to !== id);
+    return behind.length === 0 ? null : `copies not in sync: ${behind.length} of ${rows.length}`;
+  }
+
   /** Shards that this broker may serve as leader right now. */
   get serving(): readonly string[] {
     return [...(this.#parts?.keeper.led.keys() ?? [])].filter((shard) => this.#mayServe(shard));
@@ -342,8 +356,9 @@ export class ReplicatedBroker {
     client.reportDisk(this.#options.storage.health?.() ?? 'ok').catch(() => {});
   }
 
-  #registration(address: string): Registration {
-    const { id, labels, dataApi } = this.#options;
+  #registration(bound: string): Registration {
+    const { id, labels, dataApi, advertise } = this.#options;
+    const address = advertise === undefined ? bound : withPortOf(advertise, bound);
     const addresses = {
       ...this.#options.addresses,
       [COPY_ADDRESS]: address,

@@ -21,6 +21,11 @@ export interface Broker {
   /** Returns the shards that it serves as leader now. The answer holds for this moment. */
   shards(): { readonly shard: string; readonly epoch: number }[];
   /**
+   * Returns why it is not ready, or `null` if it has a lease and its copies are in sync. Copies that are moving to it do not
+   * count. For a readiness probe; it does no I/O.
+   */
+  whyNotReady(): string | null;
+  /**
    * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them.
    *
    * @throws {EvenkeelError} `unavailable` (ask the leader) or `too_few_in_sync` if nothing was stored; `outcome_unknown` if
@@ -105,6 +110,7 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
       return reason;
     }),
     shards: () => broker.shards(),
+    whyNotReady: () => broker.whyNotReady(),
     append: (shard, payloads) => broker.append(shard, payloads),
     read: (shard, from, limit) => broker.read(shard, from, limit),
     async close(how = {}) {

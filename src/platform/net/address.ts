@@ -1,3 +1,6 @@
+/** RFC 1035, 2.3.4. */
+const MAX_HOST_LENGTH = 253;
+
 /**
  * Parses `host:port`, with IPv6 addresses in brackets. Port 0 asks for any free port.
  * @returns null if the text is not an address
@@ -15,6 +18,18 @@ export function addressOfEndpoint(endpoint: string): string | null {
   const usualPort = url?.[1] === 's' ? 443 : 80;
   const forms = url === null ? [endpoint] : [url[2] ?? '', `${url[2]}:${usualPort}`];
   return forms.find((form) => (parseAddress(form)?.port ?? 0) > 0) ?? null;
+}
+
+/** Whether others can dial `host:port` or `host`: it is not a wildcard address, and its port is not 0. */
+export function isDialable(text: string): boolean {
+  const address = parseAddress(text) ?? parseAddress(`${text}:1`);
+  if (address === null || address.host.length > MAX_HOST_LENGTH) return false;
+  return address.port > 0 && !['0.0.0.0', '::'].includes(address.host);
+}
+
+/** Returns `host:port` as it is, and a host alone with the port of the other address. */
+export function withPortOf(text: string, other: string): string {
+  return parseAddress(text) === null ? `${text}:${parseAddress(other)?.port}` : text;
 }
 
 /** Whether only this machine can reach `host:port`. */

@@ -2,11 +2,13 @@ import { InvalidArgumentError, Option } from 'commander';
 import type { BrokerSettings } from '../../../../placement/model/index.ts';
 import { ERRORS, EvenkeelError } from '../../../errors.ts';
 import { LOG_LEVELS, type LogLevel } from '../../../platform/logging/levels.ts';
+import { isDialable, parseAddress } from '../../../platform/net/address.ts';
 import { collectLabels, parseCount, parseDuration, parsePositive } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { CliExit } from '../../framework/run.ts';
 import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { probesOf } from './probes.ts';
 import { MAX_STOPPING_MS } from '../../../../placement/model/broker/shutdown.ts';
 
 const DEFAULT_COPY_RATE = 10_000;
@@ -18,6 +20,8 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly clusterId: string;
   readonly dataDir: string;
   readonly listen: string;
+  readonly advertise?: string;
+  readonly probeListen?: string;
   readonly label?: Record<string, string>;
   readonly copyRate: number;
   readonly seedRecords: number;
@@ -37,6 +41,12 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
     .requiredOption('--cluster-id <id>', 'cluster that the broker belongs to')
     .requiredOption('--data-dir <dir>', 'directory for its records')
     .option('--listen <host:port>', 'address for other brokers and clients', '127.0.0.1:0')
+    .option('--advertise <host[:port]>', 'where they reach it (the address of --listen)', parseAdvertised)
+    .option(
+      '--probe-listen <host:port>',
+      'address for /livez, and for /readyz: it has a lease and its copies are in sync',
+      parseProbeAddress,
+    )
     .option('--zone <zone>', 'zone of the broker (a zone of its own)')
     .option('--max-shards <n>', 'the most copies on the broker (no limit)', parseCount)
     .option('--weight <n>', 'its share of the load, relative to other brokers (1)', parseCount)
@@ -63,6 +73,16 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
   addConnectionOptions(command).action(() => runBroker(command, environment));
 }
 
+function parseAdvertised(text: string): string {
+  if (isDialable(text)) return text;
+  throw new InvalidArgumentError('it must be a host or host:port that other brokers can dial');
+}
+
+function parseProbeAddress(text: string): string {
+  if ((parseAddress(text)?.port ?? 0) > 0) return text;
+  throw new InvalidArgumentError('it must be host:port, as in 0.0.0.0:7602');
+}
+
 function parseShutdownTimeout(text: string): number {
   const ms = parseDuration(text);
   if (ms > MAX_STOPPING_MS) throw new InvalidArgumentError('it must be at most 5m');
@@ -72,7 +92,7 @@ function parseShutdownTimeout(text: string): number {
 async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
   const options = command.opts<RunOptions>();
   const connection = await connectionOf(command, environment);
-  const { id, clusterId, dataDir, listen, copyRate, seedRecords } = options;
+  const { id, clusterId, dataDir, listen, advertise, probeListen, copyRate, seedRecords } = options;
   const { ReferenceBroker } = await import('../../../broker/index.ts');
   const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
   const { createLogger } = await import('../../../platform/logging/logger.ts');
@@ -89,13 +109,15 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   let stoppedItself: (reason: Error) => void = () => undefined;
   const stopped = new Promise<Error>((resolve) => (stoppedItself = resolve));
   onUncaughtError((error) => stoppedItself(error));
+  const net = waitingForOwnName(environment.net, environment.clock, (reason) => log.warn({}, reason));
   const broker = new ReferenceBroker({
     id,
     clusterId,
     dataDir,
     listen,
+    advertise,
     ...connection,
-    net: waitingForOwnName(environment.net, environment.clock, (reason) => log.warn({}, reason)),
+    net,
     controlNet: connection.net,
     ...settingsOf(options),
     ...(options.label !== undefined && { labels: options.label }),
@@ -108,7 +130,14 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     log,
     onStopped: (reason) => stoppedItself(reason),
   });
-  const started = await Promise.race([broker.start(), interrupted, stopped]);
+  const start = async (): Promise<{ readonly address: string }> => {
+    if (probeListen !== undefined) await net.listen(probeListen, probesOf(broker));
+    const started = await broker.start();
+    if (advertise === undefined && !isDialable(started.address))
+      log.warn({}, `other machines cannot reach this broker at ${started.address}: give --advertise`);
+    return started;
+  };
+  const started = await Promise.race([start(), interrupted, stopped]);
   // It has not registered yet, so it has nothing to hand over.
   if (typeof started === 'string')
     return log.info({ signal: started }, 'stopping before the broker is ready');

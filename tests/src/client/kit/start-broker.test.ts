@@ -67,6 +67,34 @@ describe("brokers on the kit, with an author's storage", () => {
     expect(await texts(again)).toEqual(['a', 'b']);
   });
 
+  it('are ready once they have a lease and their copies are in sync', async () => {
+    const [leader, follower] = await pair();
+    expect([leader.whyNotReady(), follower.whyNotReady()]).toEqual([null, null]);
+    await w.settled(follower.close());
+    expect(follower.whyNotReady()).toBe('the broker has no lease');
+    await append(leader, 'b');
+    w.network.setCut(follower.id, leader.id, true);
+    const again = await start(follower.id, follower.storage);
+    await w.run(3_000);
+    expect(again.whyNotReady()).toBe('copies not in sync: 1 of 1');
+    w.network.setCut(follower.id, leader.id, false);
+    await w.until('it is ready', () => again.whyNotReady() === null);
+    expect(again.storage.logs.get(SHARD)?.synced).toHaveLength(2);
+  });
+
+  it.each([
+    ['b1.brokers', 'b1.brokers:1'],
+    ['[fd00::7]', '[fd00::7]:1'],
+    ['b1.brokers:9000', 'b1.brokers:9000'],
+  ])('register the advertised address %s', async (advertise, copy) => {
+    await start('b1', new MemoryStorage(), { advertise });
+    expect(w.quorum.machine.view.brokers.get('b1')?.addresses).toEqual({ copy });
+  });
+
+  it.each(['', '0.0.0.0', '[::]:1', 'b1:0', 'http://b1:1'])('refuse to advertise "%s"', async (advertise) => {
+    await expect(start('b1', new MemoryStorage(), { advertise })).rejects.toThrow(/advertise.*can dial/);
+  });
+
   it('copy everything again after a restart with an empty storage, also more than fits one frame', async () => {
     const [leader, follower] = await pair();
     await w.settled(follower.close());

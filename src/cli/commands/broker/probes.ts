@@ -1,0 +1,19 @@
+import type { ListenOptions } from '../../../platform/net/net.ts';
+
+const PROBES = ['/livez', '/readyz'];
+
+/** Returns a listener's options for the probes of `broker run`. */
+export function probesOf(broker: { whyNotReady(): string | null }): ListenOptions {
+  return {
+    routes: {},
+    probes: PROBES,
+    http({ url = '' }, response) {
+      const [path = ''] = url.split('?', 1);
+      const answer = (status: number, text: string): void =>
+        void response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`);
+      if (!PROBES.includes(path)) return answer(404, `this port serves only ${PROBES.join(' and ')}`);
+      const reason = path === '/readyz' ? broker.whyNotReady() : null;
+      return reason === null ? answer(200, 'ok') : answer(503, `not ok: ${reason}`);
+    },
+  };
+}
