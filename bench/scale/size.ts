@@ -1,6 +1,7 @@
 /**
  * A cluster of three real processes with 100,000 shards. Prints the table of docs/reference/benchmarks.md. For each phase it shows the
  * duration, the term before and after, and for each node the delay of its event loop (p99.9 and longest) and its memory.
+ * A node reports the delays of the last one to two minutes, so those of a short phase include the phase before it.
  *   npm run bench -- size [--brokers 100] [--streams 8000] [--caches 4000] [--election-timeout-ms 1000] [--join-s 400]
  * `--create-only` ends after the first phase.
  */
@@ -33,6 +34,8 @@ const layout = {
 };
 const NODES = [0, 1, 2];
 const BOUND_MS = 900_000;
+/** Shorter than a node remembers a delay. */
+const SCRAPE_MS = 50_000;
 /** The most that the policy allows. These brokers have no data, so they can copy everything at once. */
 const SLOTS = 1_000;
 
@@ -43,19 +46,23 @@ const brokers: LightBroker[] = [];
 
 async function phase(name: string, run: () => Promise<unknown>): Promise<void> {
   const before = await cluster.status();
-  // Each scrape resets the metrics of the event loop.
-  await Promise.all(NODES.map((node) => metricsOf(cluster, node)));
+  const scrapes = NODES.map((): Map<string, number>[] => []);
+  const scrape = async (node: number): Promise<unknown> =>
+    scrapes[node]?.push(await metricsOf(cluster, node));
+  // A node that is restarting does not answer.
+  const timer = setInterval(() => void Promise.allSettled(NODES.map(scrape)), SCRAPE_MS);
   const began = performance.now();
-  await run();
+  await run().finally(() => clearInterval(timer));
   const seconds = ((performance.now() - began) / 1_000).toFixed(1);
   const { term, leaderId } = await cluster.status();
   const nodes = await Promise.all(
     NODES.map(async (node) => {
-      const figures = await metricsOf(cluster, node);
-      const delay = (percentile: string): string =>
-        ((figures.get(`evenkeel_event_loop_delay_seconds{percentile="${percentile}"}`) ?? 0) * 1_000).toFixed(
-          0,
-        );
+      await scrape(node);
+      const delay = (percentile: string): string => {
+        const series = `evenkeel_event_loop_delay_seconds{percentile="${percentile}"}`;
+        const delays = (scrapes[node] ?? []).map((figures) => figures.get(series) ?? 0);
+        return (Math.max(...delays) * 1_000).toFixed(0);
+      };
       const text = `${delay('99.9')}, ${delay('100')}, ${residentMib(cluster, node)}`;
       return { leads: leaderId === `n${node + 1}`, text };
     }),

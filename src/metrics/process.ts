@@ -1,15 +1,28 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import type { Histogram } from 'node:perf_hooks';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import { QUANTILES } from './deprecated.ts';
+import { LOOP_RESOLUTION_MS, watchLoopDelay } from './loop-delay.ts';
 import { MS_PER_SECOND, type Described } from './metric.ts';
 
-const LOOP_RESOLUTION_MS = 10;
 const NS_PER_MS = 1e6;
+/** For the timer of prom-client's own measurement, which cannot be turned off. */
+const UNUSED_RESOLUTION_MS = 3_600_000;
+
+/** The gauges of the event loop that prom-client resets at each scrape, and what each shows of our histogram, in ns. */
+const LAG_GAUGES: Readonly<Record<string, (loop: Histogram) => number>> = {
+  min: (loop) => loop.min,
+  max: (loop) => loop.max,
+  mean: (loop) => loop.mean,
+  stddev: (loop) => loop.stddev,
+  p50: (loop) => loop.percentile(50),
+  p90: (loop) => loop.percentile(90),
+  p99: (loop) => loop.percentile(99),
+};
 
 export const LOOP_DELAY = {
   name: 'event_loop_delay_seconds',
   type: 'gauge',
-  help: 'Delay of timers in the event loop since the last scrape. The series by quantile are deprecated',
+  help: 'Delay of timers in the event loop in the last one to two minutes. The series by quantile are deprecated',
   labels: { percentile: ['50', '99', '99.9', '100'], quantile: Object.values(QUANTILES).sort() },
 } as const satisfies Described;
 
@@ -19,15 +32,15 @@ export interface ProcessMetrics {
 }
 
 /**
- * Call this once per process, even if the process runs several nodes: its timer (every 10 ms) and its
+ * Call this once per process, even if the process runs several nodes: its timers (every 10 ms) and its
  * observer of garbage collection run until the process ends.
  */
 export function createProcessMetrics(node: string): ProcessMetrics {
   const registry = new Registry();
   registry.setDefaultLabels({ node });
-  collectDefaultMetrics({ register: registry });
-  const loop = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
-  loop.enable();
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: UNUSED_RESOLUTION_MS });
+  const recentDelays = watchLoopDelay();
+  replaceLagGauges(registry, recentDelays);
   const { name, help, labels } = LOOP_DELAY;
   const delay = new Gauge({
     name: `evenkeel_${name}`,
@@ -37,6 +50,7 @@ export function createProcessMetrics(node: string): ProcessMetrics {
   });
   return {
     exposition: () => {
+      const loop = recentDelays();
       for (const percentile of labels.percentile) {
         // The histogram measures the time between two runs of a timer, including the timer's own period.
         const lateMs = loop.percentile(Number(percentile)) / NS_PER_MS - LOOP_RESOLUTION_MS;
@@ -44,8 +58,24 @@ export function createProcessMetrics(node: string): ProcessMetrics {
         delay.set({ percentile }, seconds);
         delay.set({ quantile: QUANTILES[percentile] }, seconds);
       }
-      loop.reset();
       return registry.metrics();
     },
   };
+}
+
+function replaceLagGauges(registry: Registry, recentDelays: () => Histogram): void {
+  for (const [statistic, read] of Object.entries(LAG_GAUGES)) {
+    const name = `nodejs_eventloop_lag_${statistic}_seconds`;
+    registry.removeSingleMetric(name);
+    const gauge = new Gauge({
+      name,
+      help: `Time between runs of a timer of ${LOOP_RESOLUTION_MS} ms in the last one to two minutes: ${statistic}`,
+      registers: [],
+      collect() {
+        const loop = recentDelays();
+        this.set(loop.count === 0 ? 0 : read(loop) / NS_PER_MS / MS_PER_SECOND);
+      },
+    });
+    registry.registerMetric(gauge);
+  }
 }

@@ -107,7 +107,6 @@ describe('/metrics of a real quorum', () => {
     await until('a heartbeat', async () => (await sum('broker_heartbeats_total{result="ok"}')) > 0);
     expect(await sum('broker_connections')).toBeGreaterThanOrEqual(3);
     expect(await sum('watches{surface="broker"}')).toBeGreaterThanOrEqual(3);
-    // The delay is measured from one scrape to the next.
     await until(
       'a delay',
       async () => ((await scrape(node))['event_loop_delay_seconds{percentile="99.9"}'] ?? 0) > 0,
