@@ -21,6 +21,7 @@ tests:
             exp_annotations:
               summary: 'Broker b2 is gone and still has copies'
               description: 'Start it. `evenkeel cluster health` says when its copies are replaced.'
+              runbook_url: docs/guides/brokers.md#a-broker-died
 
   - name: a lost leader, but not an election
     interval: 1m
@@ -37,6 +38,7 @@ tests:
             exp_annotations:
               summary: 'Node n1 knows no Raft leader'
               description: 'Start or reconnect members until a majority runs.'
+              runbook_url: docs/guides/backup.md#the-quorum-is-lost
 
   - name: an unserved shard, but not a hand-over
     interval: 1m
@@ -56,6 +58,7 @@ tests:
             exp_annotations:
               summary: 'Some shards have no serving leader'
               description: 'Run `evenkeel cluster health`, and start the brokers that have their copies.'
+              runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
 
   - name: a failing drain, but not one failed move
     interval: 1m
@@ -75,6 +78,7 @@ tests:
             exp_annotations:
               summary: 'Moves keep failing while b2 drains'
               description: '`evenkeel cluster health` names the destination. Check its log.'
+              runbook_url: docs/guides/rebalancing.md#when-moves-fail
 
   - name: a drain that stands still, but not a slow one
     interval: 1m
@@ -94,6 +98,7 @@ tests:
             exp_annotations:
               summary: 'No copy has left the draining broker b2 for 15 minutes'
               description: 'Run `evenkeel placement plan` to see what the drain waits for.'
+              runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
 
   - name: a stuck hand-over, but not a long series of them
     interval: 1m
@@ -111,3 +116,199 @@ tests:
             exp_annotations:
               summary: 'Some shards wait for their leader to open or release them'
               description: '`evenkeel cluster health` names the broker. Check its log.'
+              runbook_url: docs/guides/brokers.md#unresponsive-brokers
+
+  - name: the nodes stop one after the other
+    interval: 1m
+    input_series:
+      - series: up{job="evenkeel",instance="n1:7401"}
+        values: 1x4 0x20
+      - series: up{job="evenkeel",instance="n2:7401"}
+        values: 1x14 0x10
+      - series: up{job="evenkeel",instance="n3:7401"}
+        values: 1x14 0x10
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1x4 stale
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 1x14 stale
+      - series: evenkeel_raft_ready{job="evenkeel",node="n3"}
+        values: 1x14 stale
+    promql_expr_test:
+      - expr: &firing count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelNodeDown",severity="warning"}', value: 1 }
+      - expr: *firing
+        eval_time: 17m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelNodeDown",severity="warning"}', value: 3 }
+          - { labels: '{alertname="EvenkeelClusterDown",severity="critical"}', value: 1 }
+
+  - name: a node that answers without a quorum, but not an election
+    interval: 1m
+    input_series:
+      - series: up{job="evenkeel",instance="n1:7401"}
+        values: 1x20
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1 0 1 1 0x16
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelClusterDown",severity="critical"}', value: 1 }
+
+  - name: one target vanishes, and then the others
+    interval: 1m
+    input_series:
+      - series: up{job="evenkeel",instance="n1:7401"}
+        values: 1x4 stale
+      - series: up{job="evenkeel",instance="n2:7401"}
+        values: 1x19 stale
+      - series: up{job="evenkeel",instance="n3:7401"}
+        values: 1x19 stale
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 1x19 stale
+      - series: evenkeel_raft_voters{job="evenkeel",node="n2"}
+        values: 3x19 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelMemberNotScraped",severity="warning"}', value: 1 }
+      - expr: *firing
+        eval_time: 27m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelTargetsMissing",severity="critical"}', value: 1 }
+
+  - name: a stale node hides nothing
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 0x70
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 1x70
+      - series: evenkeel_placement_handing_over{job="evenkeel",node="n1"}
+        values: 0x70
+      - series: evenkeel_placement_handing_over{job="evenkeel",node="n2"}
+        values: 1x70
+      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n1"}
+        values: 0x70
+      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n2"}
+        values: 1x70
+      - series: evenkeel_placement_below_min_in_sync{job="evenkeel",node="n1"}
+        values: 0x70
+      - series: evenkeel_placement_below_min_in_sync{job="evenkeel",node="n2"}
+        values: 1x70
+      - series: evenkeel_placement_paused{job="evenkeel",node="n1"}
+        values: 0x70
+      - series: evenkeel_placement_paused{job="evenkeel",node="n2"}
+        values: 1x70
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelHandOverStuck",severity="critical"}', value: 1 }
+          - { labels: '{alertname="EvenkeelUnderReplicated",severity="warning"}', value: 1 }
+          - { labels: '{alertname="EvenkeelBelowMinInSync",severity="critical"}', value: 1 }
+          - { labels: '{alertname="EvenkeelLeftPaused",severity="warning"}', value: 1 }
+
+  - name: a stale node raises only its own alert
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 0x70
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 1x70
+      - series: evenkeel_raft_has_leader{job="evenkeel",node="n1"}
+        values: 1x70
+      - series: evenkeel_placement_handing_over{job="evenkeel",node="n1"}
+        values: 1x70
+      - series: evenkeel_placement_handing_over{job="evenkeel",node="n2"}
+        values: 0x70
+      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n1"}
+        values: 1x70
+      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n2"}
+        values: 0x70
+      - series: evenkeel_placement_below_min_in_sync{job="evenkeel",node="n1"}
+        values: 1x70
+      - series: evenkeel_placement_below_min_in_sync{job="evenkeel",node="n2"}
+        values: 0x70
+      - series: evenkeel_placement_paused{job="evenkeel",node="n1"}
+        values: 1x70
+      - series: evenkeel_placement_paused{job="evenkeel",node="n2"}
+        values: 0x70
+      - series: evenkeel_state_bytes{job="evenkeel",node="n1"}
+        values: 90x70
+      - series: evenkeel_state_max_bytes{job="evenkeel",node="n1"}
+        values: 100x70
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelNodeBehind",severity="warning"}', value: 1 }
+
+  - name: certificates with 30 days, 10 days, one day and no time left, and a node without TLS
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1x20
+      - series: evenkeel_certificate_expiry_timestamp_seconds{job="evenkeel",node="n1"}
+        values: 2592000x20
+      - series: evenkeel_certificate_expiry_timestamp_seconds{job="evenkeel",node="n2"}
+        values: 864000x20
+      - series: evenkeel_certificate_expiry_timestamp_seconds{job="evenkeel",node="n3"}
+        values: 86400x20
+      - series: evenkeel_certificate_expiry_timestamp_seconds{job="evenkeel",node="n4"}
+        values: 60x20
+      - series: evenkeel_certificate_expiry_timestamp_seconds{job="evenkeel",node="n5"}
+        values: 0x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelCertificateExpiresSoon",severity="warning"}', value: 1 }
+          - { labels: '{alertname="EvenkeelCertificateExpiresNow",severity="critical"}', value: 2 }
+
+  # n1 serves a backup at 20 h and restarts at 22 h. n2 serves one at 44 h and is gone at 45 h.
+  - name: backups through different nodes that then restart
+    interval: 5m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1x900
+      - series: evenkeel_backup_last_timestamp_seconds{job="evenkeel",node="n1"}
+        values: 0x239 72000x23 0x636
+      - series: evenkeel_backup_last_timestamp_seconds{job="evenkeel",node="n2"}
+        values: 0x527 158400x11 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 40h
+        exp_samples: []
+      - expr: *firing
+        eval_time: 69h
+        exp_samples: []
+      - expr: *firing
+        eval_time: 72h
+        exp_samples:
+          - { labels: '{alertname="EvenkeelBackupTooOld",severity="warning"}', value: 1 }
+
+  - name: a cluster that has never had a backup
+    interval: 5m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1x360
+      - series: evenkeel_backup_last_timestamp_seconds{job="evenkeel",node="n1"}
+        values: 0x360
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 28h
+        exp_samples:
+          - { labels: '{alertname="EvenkeelBackupTooOld",severity="warning"}', value: 1 }

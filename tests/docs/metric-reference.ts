@@ -27,7 +27,7 @@ interface Rule {
   readonly alert: string;
   readonly for: string;
   readonly labels: { readonly severity: string };
-  readonly annotations: { readonly summary: string; readonly description: string };
+  readonly annotations: Readonly<Record<'summary' | 'description' | 'runbook_url', string>>;
 }
 
 export function alerts(): string {
@@ -36,7 +36,8 @@ export function alerts(): string {
     .flatMap(({ rules }) => rules)
     .map(({ alert, for: after, labels, annotations }) => {
       const summary = annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, '`<$1>`');
-      return [`\`${alert}\``, labels.severity, after, summary, annotations.description];
+      const guide = annotations.runbook_url.replace(/^docs\//, '../');
+      return [`[\`${alert}\`](${guide})`, labels.severity, after, summary, annotations.description];
     });
   return table(['alert', 'severity', 'after', 'meaning', 'what to do'], rows);
 }

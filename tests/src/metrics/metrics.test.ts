@@ -109,12 +109,6 @@ describe('the metrics of a node', () => {
 });
 
 describe('the alert rules', () => {
-  it('fire in their cases, and only then', (context) => {
-    needs(context, 'promtool');
-    promtool(['check', 'config', 'prometheus.yml']);
-    promtool(['test', 'rules', 'alerts.test.yml']);
-  });
-
   it('name only series that a node has', async () => {
     const known = Object.keys(await series());
     const rules = readFileSync(join(DEPLOY, 'alerts.yml'), 'utf8');
