@@ -8,6 +8,8 @@ import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } fro
 export interface ControlNode {
   readonly nodeId: string;
   readonly clusterId: string;
+  /** Set if the state is that of this cluster file. There is no Raft group then, and nothing can be written. */
+  readonly file?: string;
   /** This node's applied state. It may be behind the leader's. */
   readonly state: StateView;
   readonly feed: ChangeFeed;

@@ -33,6 +33,10 @@ export class Group {
     return this.#options.ports.map(({ client }) => `127.0.0.1:${client}`);
   }
 
+  get consoleUrl(): string {
+    return `${this.#options.secrets === null ? 'http' : 'https'}://${this.endpoints[0]}/`;
+  }
+
   get logDirectory(): string {
     return join(this.#options.dataDirectory, 'logs');
   }

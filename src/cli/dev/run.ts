@@ -124,6 +124,7 @@ function settingOf(
   return {
     banner: [
       `evenkeel dev: ${counted(ports.length, 'node')}, ${counted(brokers.length, 'broker')}, logs in ${group.logDirectory}`,
+      `console ${group.consoleUrl}`,
       `endpoints ${group.endpoints.join(',')}`,
     ],
     warnings: wantsUsualPorts && !isUsual ? [`USUAL PORTS TAKEN: this is ${first}`] : [],

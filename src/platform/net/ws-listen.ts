@@ -89,7 +89,7 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
     // Without HTTP a page can only upgrade, and then its browser sends an origin.
     const mayBePage = http !== undefined || request.headers.origin !== undefined;
     let refusal = isProbe ? undefined : (parts.clients.get(request.socket)?.restriction ?? undefined);
-    if (isFromForeignPage(request)) refusal ??= FOREIGN_PAGE;
+    if (isFromForeignPage(request, names)) refusal ??= FOREIGN_PAGE;
     if (mayBePage && !isForKnownHost(request, names)) refusal ??= UNKNOWN_HOST;
     if (refusal !== undefined) options.onRefused?.({ ...refusal, host: request.socket.remoteAddress ?? '' });
     return refusal;

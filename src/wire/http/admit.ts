@@ -6,6 +6,7 @@ import { keepPace } from './respond.ts';
 
 /** The paths that run no method, and the role that each needs. `null`: open to everybody. */
 export const PATH_ROLES: ReadonlyMap<string, 'view' | null> = new Map([
+  ['/', null],
   ['/livez', null],
   ['/readyz', null],
   ['/metrics', 'view'],

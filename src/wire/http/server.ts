@@ -4,6 +4,7 @@ import type { Authorization } from '../../access/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { admitted, isOpenPath, PATH_ROLES } from './admit.ts';
+import { ConsoleFiles, isConsolePath } from './console.ts';
 import { livenessChecks, readinessChecks, sendChecks, type NodeHealth } from './health.ts';
 import {
   dropUnlessRead,
@@ -39,12 +40,13 @@ export interface HttpServerOptions {
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** Returns the HTTP handler of one node: health, metrics, version, JSON-RPC by POST, and `/v1`. It never throws. */
+/** Returns the HTTP handler of one node: console, health, metrics, version, JSON-RPC by POST, and `/v1`. It never throws. */
 export function createHttpHandler(options: HttpServerOptions): Handler {
+  const consoleFiles = new ConsoleFiles();
   return (request, response) => {
     closeWithConnection(request, response);
     dropUnlessRead(response, options.clock);
-    serve(request, response, options).catch((error: unknown) => {
+    serve(request, response, options, consoleFiles).catch((error: unknown) => {
       if (error instanceof EvenkeelError) {
         // The rest of the body is not read, so the connection cannot be reused.
         if (!request.complete) response.setHeader('connection', 'close');
@@ -62,11 +64,16 @@ async function serve(
   request: IncomingMessage,
   response: ServerResponse,
   options: HttpServerOptions,
+  consoleFiles: ConsoleFiles,
 ): Promise<void> {
   const { caller, clock } = options;
   const { guard } = caller;
   const url = parseTarget(request.url ?? '/');
   const { pathname: path, searchParams: query } = url;
+  if (isConsolePath(path)) {
+    if (takes(request, response, caller, 'GET')) await consoleFiles.serve(request, response, path);
+    return;
+  }
   if (isOpenPath(path, guard)) return servePage(request, response, url, options);
   return admitted(request, response, { guard, path }, async (authorization) => {
     if (path.startsWith('/v1/')) {

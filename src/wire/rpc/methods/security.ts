@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { compareStrings } from '../../../../placement/model/index.ts';
 import { ANONYMOUS, isRole } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite } from '../method.ts';
 
@@ -103,4 +104,26 @@ const revoke = defineWrite({
   },
 });
 
-export const SECURITY_METHODS = [create, list, revoke];
+const whoami = defineRead({
+  role: 'view',
+  name: 'security.whoami',
+  summary: 'Returns who the caller is, what it may do, and who answers',
+  params: {},
+  answer: {
+    principal: z.string().nullable().describe('the name of the caller; `null` without credentials'),
+    role: z.enum(OPERATOR_ROLES).describe('its role; `admin` if the node asks for no credentials'),
+    nodeId: z.string().describe('the id of this node'),
+    clusterId: z.string().describe('the id of the cluster'),
+    file: z.string().nullable().describe('the cluster file that `evenkeel console` shows; `null` on a node'),
+  },
+  http: { verb: 'GET', path: '/security/whoami' },
+  handler: ({ node, principal, authorization }) => ({
+    principal,
+    role: authorization.principal?.role ?? 'admin',
+    nodeId: node.nodeId,
+    clusterId: node.clusterId,
+    file: node.file ?? null,
+  }),
+});
+
+export const SECURITY_METHODS = [create, list, revoke, whoami];

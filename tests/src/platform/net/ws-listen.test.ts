@@ -197,6 +197,39 @@ test.each([
   },
 );
 
+test.each([
+  ['/', 'GET', 'document', 200],
+  ['/?from=alert', 'GET', 'document', 200],
+  ['/', 'GET', 'iframe', 403],
+  ['/', 'POST', 'document', 403],
+  ['/v1/export', 'GET', 'document', 403],
+])('a link on another site to %s (%s, in a %s) gets status %i', async (path, method, dest, expected) => {
+  const headers = { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate', 'sec-fetch-dest': dest };
+  expect(await (await listen()).status(path, { method, headers })).toBe(expected);
+});
+
+test.each([
+  [true, 'http://localhost:9000', 'localhost:9000', null],
+  [true, 'https://ops.example', 'ops.example', null],
+  [true, 'https://ops.example', 'OPS.example:443', null],
+  [true, 'https://ops.example:8443', '127.0.0.1:7401', 'ops.example:8443'],
+  [true, 'https://ops.example', '127.0.0.1:7401', 'ops.example, inner.example'],
+  [false, 'https://ops.example', '127.0.0.1:7401', null],
+  [false, 'https://ops.example:8443', 'ops.example', null],
+  [false, 'http://ops.example', 'ops.example:443', null],
+  [false, 'https://other.example', '127.0.0.1:7401', 'ops.example'],
+  [false, 'https://other.example', '127.0.0.1:7401', 'other.example'],
+  [false, 'file://', '127.0.0.1:7401', ''],
+])(
+  'opens (%s) a WebSocket for %s with Host %s and X-Forwarded-Host %s',
+  async (opens, origin, host, outer) => {
+    const { dial } = await listen({ hosts: ['ops.example'] });
+    const dialed = dial(null, { origin, host, ...(outer !== null && { 'x-forwarded-host': outer }) });
+    if (opens) (await dialed).terminate();
+    else await expect(dialed).rejects.toThrow('403');
+  },
+);
+
 test('a request with more than 16 KiB of headers gets status 431', async () => {
   expect(await (await listen()).status('/', { headers: { long: 'x'.repeat(16 * 1024) } })).toBe(431);
 });

@@ -86,6 +86,7 @@ describe('/v1', () => {
     ['GET', '/v1/brokers/b1?id=b2', 400, 'invalid_argument'],
     ['DELETE', '/v1/placement/pause', 405, 'unknown_method'],
     ['PUT', '/rpc', 405, 'unknown_method'],
+    ['POST', '/', 405, 'unknown_method'],
     ['POST', '/livez', 405, 'unknown_method'],
     ['POST', '/metrics', 405, 'unknown_method'],
     ['GET', '/elsewhere', 404, 'not_found'],

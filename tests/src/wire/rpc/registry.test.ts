@@ -153,6 +153,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'security.token.create': { name: 'ci', role: 'operate' },
   'security.token.list': {},
   'security.token.revoke': { name: 'ci' },
+  'security.whoami': {},
   'history.list': { limit: 5 },
   'audit.tail': { limit: 5 },
   export: {},

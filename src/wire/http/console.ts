@@ -1,0 +1,99 @@
+import { readdir, readFile } from 'node:fs/promises';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { extname } from 'node:path';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { EvenkeelError } from '../../errors.ts';
+import { sendJson } from './respond.ts';
+
+/** Where the build puts the console. Sources and built files are at different depths. */
+const BUILT = new URL(
+  import.meta.url.endsWith('.ts') ? '../../../dist/console/' : '../../../console/',
+  import.meta.url,
+);
+
+const TYPES: Readonly<Record<string, string>> = {
+  '.css': 'text/css; charset=utf-8',
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.png': 'image/png',
+  '.svg': 'image/svg+xml',
+  '.woff2': 'font/woff2',
+};
+
+/** What a client gets at `/` if it does not ask for HTML. */
+const INDEX = {
+  name: 'evenkeel',
+  message: 'open this address in a browser for the console; programs use these paths',
+  paths: ['/v1/openapi.json', '/rpc', '/metrics', '/livez', '/readyz', '/version'],
+};
+
+interface StaticFile {
+  readonly type: string;
+  readonly plain: Buffer;
+  readonly gzipped: Buffer;
+}
+
+/** Whether a path belongs to the console. Its files are the same for every cluster, so they need no credentials. */
+export function isConsolePath(path: string): boolean {
+  return path === '/' || path.startsWith('/assets/');
+}
+
+/** Serves the console's files. They are read together at the first request, so a path never reaches the disk. */
+export class ConsoleFiles {
+  readonly #directory: URL;
+  #files: Promise<ReadonlyMap<string, StaticFile>> | null = null;
+
+  constructor(directory: URL = BUILT) {
+    this.#directory = directory;
+  }
+
+  /** @throws EvenkeelError `not_found` for an unknown file, or if the console is not built */
+  async serve(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
+    const isPage = path === '/';
+    response.setHeader('vary', isPage ? 'accept, accept-encoding' : 'accept-encoding');
+    if (isPage && !accepts(request.headers.accept, 'text/html')) return sendJson(response, 200, INDEX);
+    const file = (await this.#read()).get(path);
+    if (file === undefined) throw new EvenkeelError('not_found', `the path ${path} does not exist`);
+    const isGzipped = accepts(request.headers['accept-encoding'], 'gzip');
+    const body = isGzipped ? file.gzipped : file.plain;
+    response.writeHead(200, {
+      'content-type': file.type,
+      'content-length': body.length,
+      // The name of an asset has a hash of its content.
+      'cache-control': isPage ? 'no-cache' : 'public, max-age=31536000, immutable',
+      ...(isGzipped && { 'content-encoding': 'gzip' }),
+    });
+    response.end(body);
+  }
+
+  #read(): Promise<ReadonlyMap<string, StaticFile>> {
+    return (this.#files ??= readFiles(this.#directory).catch((error: NodeJS.ErrnoException) => {
+      this.#files = null;
+      if (error.code !== 'ENOENT') throw error;
+      throw new EvenkeelError('not_found', 'the console is not built: run npm run build');
+    }));
+  }
+}
+
+/** Returns the files by their paths in a request. */
+async function readFiles(directory: URL): Promise<ReadonlyMap<string, StaticFile>> {
+  const files = new Map([['/', await readStatic(new URL('index.html', directory))]]);
+  for (const name of await readdir(new URL('assets/', directory)))
+    files.set(`/assets/${name}`, await readStatic(new URL(`assets/${name}`, directory)));
+  return files;
+}
+
+async function readStatic(file: URL): Promise<StaticFile> {
+  const plain = await readFile(file);
+  const type = TYPES[extname(file.pathname)] ?? 'application/octet-stream';
+  return { type, plain, gzipped: await promisify(gzip)(plain) };
+}
+
+/** Whether a header such as `Accept` names this value, with a weight above 0. */
+function accepts(header: string | undefined, wanted: string): boolean {
+  return (header ?? '').split(',').some((entry) => {
+    const [value, ...parameters] = entry.split(';').map((part) => part.trim().toLowerCase());
+    return value === wanted && !parameters.some((parameter) => /^q=0(\.0*)?$/.test(parameter));
+  });
+}
