@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { parse } from 'yaml';
 import { LOOP_DELAY, METRICS, type Described } from '../../src/metrics/index.ts';
 import { readPage, table } from './pages.ts';
@@ -36,7 +37,7 @@ export function alerts(): string {
     .flatMap(({ rules }) => rules)
     .map(({ alert, for: after, labels, annotations }) => {
       const summary = annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, '`<$1>`');
-      const guide = annotations.runbook_url.replace(/^docs\//, '../');
+      const guide = posix.relative('docs/reference', annotations.runbook_url);
       return [`[\`${alert}\`](${guide})`, labels.severity, after, summary, annotations.description];
     });
   return table(['alert', 'severity', 'after', 'meaning', 'what to do'], rows);
