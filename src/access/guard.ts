@@ -35,6 +35,8 @@ export interface GuardOptions {
   readonly adminVerifier?: string;
   readonly verifyJwt?: JwtVerifier;
   readonly auditSink?: AuditSink;
+  /** Stands for a caller that needs no login. By default such a caller may do everything. */
+  readonly anonymous?: Principal;
 }
 
 /** Decides who a caller is, for all surfaces of one node, and ends connections whose credentials lapse. */
@@ -93,10 +95,11 @@ export class Guard {
     return mode === 'require' || (mode === 'accept' && (token ?? certified) !== null);
   }
 
-  /** Returns an authorization for everything, for a caller that needs no login. */
+  /** Returns the authorization of a caller that needs no login. */
   waive({ address }: Credentials): Authorization {
     this.count('logins', ANONYMOUS.name);
-    return grantedAuthorization(this.#host, { principal: ANONYMOUS, address, quota: noQuota(), close() {} });
+    const { anonymous: principal = ANONYMOUS } = this.#options;
+    return grantedAuthorization(this.#host, { principal, address, quota: noQuota(), close() {} });
   }
 
   /**

@@ -3,7 +3,7 @@ export type { Credentials } from './credentials.ts';
 export { Guard } from './guard.ts';
 export { OPEN_ACCESS, type AccessConfig } from './options.ts';
 export type { Authorization } from './authorization.ts';
-export { ANONYMOUS, isRole, type Need } from './principal.ts';
+export { ANONYMOUS, type Principal, isRole, type Need } from './principal.ts';
 export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';
 export { BYTES_PER_REQUEST } from './throttle.ts';
 export { mintToken } from './token.ts';

@@ -128,6 +128,11 @@ export const NOUNS: readonly Noun[] = [
     load: async () => (await import('./commands/placement/offline.ts')).defineSimulate,
   },
   {
+    name: 'console',
+    summary: 'show a cluster file in a browser, without a cluster',
+    load: async () => (await import('./commands/console/command.ts')).defineConsole,
+  },
+  {
     name: 'kafka',
     summary: "plan reassignments for Apache Kafka from the output of Kafka's tools",
     load: async () => (await import('./commands/kafka/command.ts')).defineKafka,

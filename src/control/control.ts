@@ -72,17 +72,17 @@ export class Control {
   }
 
   #follow(): void {
-    const { node, planner } = this.#options;
+    const { node, planner, isDryRun = false } = this.#options;
     const { established, term } = node.leadership();
     if (established && this.#leaderTerm?.term === term) return;
     this.#end();
     if (!established) return;
     planner.start();
     this.#leaderTerm = new LeaderTerm(this.#options, term, this.#stats);
-    this.#upkeep = new BrokerUpkeep(this.#leaderTerm, this.#options);
+    if (!isDryRun) this.#upkeep = new BrokerUpkeep(this.#leaderTerm, this.#options);
     this.#leaderTerm.start();
-    this.#upkeep.start();
-    this.#leaderTerm.passes.start();
+    this.#upkeep?.start();
+    this.#leaderTerm.passes.start({ isDryRun });
   }
 
   #end(): void {

@@ -10,6 +10,8 @@ export interface ControlOptions {
   readonly timings: BrokerTimings;
   readonly planner: PlannerHost;
   readonly log: ControlLog;
+  /** Plans and answers questions, but starts no move and declares no broker down. */
+  readonly isDryRun?: boolean;
 }
 
 /** The methods of a logger that this folder calls. */

@@ -74,6 +74,7 @@ export function newPassStats(): PassStats {
  */
 export class Passes {
   readonly #options: PassesOptions;
+  #isDryRun = false;
   #closed = false;
   #running = false;
   #changed = true;
@@ -144,7 +145,9 @@ export class Passes {
     throw new EvenkeelError('no_leader', 'this node has just lost its leadership; retry');
   }
 
-  start(): void {
+  /** In a dry run, passes plan but write nothing. */
+  start({ isDryRun = false } = {}): void {
+    this.#isDryRun = isDryRun;
     this.#arm(0);
   }
 
@@ -249,7 +252,7 @@ export class Passes {
     if (this.#closed) return { planned, accepted: 0 };
     const header = summary.decided?.header;
     this.#note({ plan: summary, revision, layout: header ?? layout });
-    if (planned === 0 && header === undefined) return { planned, accepted: 0 };
+    if (this.#isDryRun || (planned === 0 && header === undefined)) return { planned, accepted: 0 };
     const { accepted, refused } = await this.#write(open);
     this.#changed = true;
     if (header !== undefined && header.id !== layout?.id) {

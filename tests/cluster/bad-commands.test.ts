@@ -196,6 +196,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['simulate --live --max-passes none', 2, /whole number/],
   ['simulate --live --events missing.json', 3, /no such file: missing\.json/],
   ['simulate --live --events events.json', 3, /event 1 \(move\).*\(invalid_argument\)/],
+  ['console -f missing.json', 3, /no such file: missing\.json/],
+  ['console -f good.json --port 65536', 2, /must be at most 65535/],
   ['plan -f missing.json', 3, /no such file: missing\.json/],
   ['plan', 2, /required option '-f, --file <path>' not specified/],
   ['import -f broken.json', 3, /broken\.json is not JSON.*\(invalid_argument\)/],
@@ -263,7 +265,7 @@ describe('an invalid command', () => {
     '%s',
     async (_, line, code, says) => {
       const alone =
-        /^(plan|completion|dev|doctor|backup verify|restore|recover|kafka|broker run|broker check|broker undrop|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
+        /^(plan|completion|console|dev|doctor|backup verify|restore|recover|kafka|broker run|broker check|broker undrop|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
           line,
         );
       const args = [...line.split(' '), ...(alone ? [] : ['--endpoints', cluster.endpoints])];

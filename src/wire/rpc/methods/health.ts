@@ -47,32 +47,37 @@ const health = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
-    const [members, disks, certificates, history, versions, concerns] = await Promise.all([
-      askMembers(context),
-      askDisks(context),
-      certificateChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
-      historyChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
-      versionChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
-      askConcerns(context),
-    ]);
-    const { node } = context;
-    const noQuorum = whyNoQuorum(node, members);
-    const checks = [
-      leaderCheck(node, noQuorum),
-      membersCheck(members, noQuorum === null),
-      applicantsCheck(node, members, noQuorum === null),
-      disksCheck(disks, members),
-      hashesCheck(members),
-      sizeCheck(node),
-      ...certificates,
-      ...history,
-      ...versions,
-      ...tokenChecks(node.state, context.clock.wallNow()),
-      ...(unknownChecks(node, noQuorum === null) ?? (await stateChecks(context, concerns))),
-    ];
+    const isFile = context.node.file !== undefined;
+    const checks = await (isFile ? stateChecks(context, await askConcerns(context)) : clusterChecks(context));
     return { healthy: checks.every(({ ok }) => ok), checks: checks.map(withGuide) };
   },
 });
+
+async function clusterChecks(context: RpcContext): Promise<HealthCheck[]> {
+  const [members, disks, certificates, history, versions, concerns] = await Promise.all([
+    askMembers(context),
+    askDisks(context),
+    certificateChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
+    historyChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
+    versionChecks(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs())),
+    askConcerns(context),
+  ]);
+  const { node } = context;
+  const noQuorum = whyNoQuorum(node, members);
+  return [
+    leaderCheck(node, noQuorum),
+    membersCheck(members, noQuorum === null),
+    applicantsCheck(node, members, noQuorum === null),
+    disksCheck(disks, members),
+    hashesCheck(members),
+    sizeCheck(node),
+    ...certificates,
+    ...history,
+    ...versions,
+    ...tokenChecks(node.state, context.clock.wallNow()),
+    ...(unknownChecks(node, noQuorum === null) ?? (await stateChecks(context, concerns))),
+  ];
+}
 
 /** Judges shards and brokers by this node's state, which must be current. */
 async function stateChecks(
