@@ -5,7 +5,12 @@ import { exactDuration, parseDurationMs } from './platform/text/durations.ts';
 import { isLoopback, parseAddress } from './platform/net/address.ts';
 import { parseBytes } from './platform/text/byte-sizes.ts';
 import { idProblem, quote } from './command/index.ts';
-import { DEFAULT_BROKER_TIMINGS, checkTimings, type BrokerTimings } from './control/index.ts';
+import {
+  DEFAULT_BROKER_TIMINGS,
+  DEFAULT_LOAD_WINDOW_MS,
+  checkTimings,
+  type BrokerTimings,
+} from './control/index.ts';
 import { EvenkeelError } from './errors.ts';
 import { MAX_GROUP_MEMBERS } from './node/index.ts';
 import { LOG_LEVELS, type LogLevel } from './platform/logging/levels.ts';
@@ -132,6 +137,12 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
     'extra wait before its shards get new leaders',
     DEFAULT_BROKER_TIMINGS.marginMs,
   ),
+  option(
+    'load-window-ms',
+    'duration',
+    'a burst of load that is shorter than this moves nothing',
+    DEFAULT_LOAD_WINDOW_MS,
+  ),
 ];
 
 function option(
@@ -216,6 +227,7 @@ const serveSchema = z.object({
   leaseMs: milliseconds,
   expiryMs: milliseconds,
   marginMs: milliseconds,
+  loadWindowMs: milliseconds,
   ...accessFlags.shape,
 });
 
@@ -237,7 +249,7 @@ export function readServeConfig(
     throw invalid(`${at?.flag} (${at?.environment}): ${issue?.message}`);
   }
   const { nodeId, members, peerListen, insecure, raftHeartbeatMs, electionTimeoutMs, ...rest } = parsed.data;
-  const { heartbeatMs, leaseMs, expiryMs, marginMs, diskReserve } = rest;
+  const { heartbeatMs, leaseMs, expiryMs, marginMs, loadWindowMs, diskReserve } = rest;
   const { clusterId, listen, dataDir, initialClusterState, logLevel } = rest;
   const own = members.get(nodeId);
   if (own === undefined) throw invalid(`--members does not name this node, ${quote(nodeId)}`);
@@ -256,7 +268,7 @@ export function readServeConfig(
     diskReserveBytes: diskReserve,
     holdClusterVersion: rest.holdClusterVersion,
     raft: { heartbeatMs: raftHeartbeatMs, electionTimeoutMs },
-    broker: { heartbeatMs, leaseMs, expiryMs, marginMs },
+    broker: { heartbeatMs, leaseMs, expiryMs, marginMs, loadWindowMs },
     access: accessConfigOf(rest, rest.tlsDir !== ''),
     maxStateBytes: rest.maxStateBytes,
   };

@@ -21,6 +21,7 @@ import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
 import { resumeShards, takeInventory } from './restore/inventory.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
+import { setMeasures } from './measures.ts';
 import type { Outcome, Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
 import { setPolicy, cancelMoves, setPause, raiseVersion } from './settings.ts';
@@ -169,6 +170,7 @@ function rowsOf(state: ClusterState, command: Command): number {
       return command.rows.length;
     case 'report':
     case 'confirm':
+    case 'setMeasures':
       return command.shards.length;
     case 'layout':
       if (command.last === null) return 1;
@@ -303,6 +305,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* report(state, command);
     case 'confirm':
       return yield* confirm(state, command);
+    case 'setMeasures':
+      return yield* setMeasures(state, command);
     case 'setPolicy':
       return setPolicy(state, command);
     case 'abandonShard':

@@ -10,6 +10,7 @@ import {
   type CopyReportMessage,
   type HistoryPosition,
   type Inventory,
+  type LoadReportMessage,
   type ShardReportMessage,
 } from '../protocol/index.ts';
 import { EvenkeelError } from '../errors.ts';
@@ -173,14 +174,17 @@ export class BrokerClient {
   }
 
   /** Reports how many records this broker has of shards that no copy in sync serves, so that an operator can choose one. */
-  async reportCopies(copies: readonly CopyReportMessage[]): Promise<void> {
-    const incarnation = this.#incarnation;
-    for (let at = 0; at < copies.length; at += SHARDS_PER_REQUEST)
-      await this.#request('report', {
-        incarnation,
-        shards: [],
-        copies: copies.slice(at, at + SHARDS_PER_REQUEST),
-      });
+  reportCopies(copies: readonly CopyReportMessage[]): Promise<void> {
+    return this.#reportList('copies', copies);
+  }
+
+  /**
+   * Reports the traffic and size of shards that this broker leads. Call it every `loadReportMs` of the heartbeats.
+   *
+   * @throws {EvenkeelError} `invalid_argument` for a value out of range.
+   */
+  reportLoads(loads: readonly LoadReportMessage[]): Promise<void> {
+    return this.#reportList('loads', loads);
   }
 
   /**
@@ -207,6 +211,14 @@ export class BrokerClient {
     const leaseEnded = await shutdown.endLease(this.#lease, send(type, last));
     const { gaveUp } = shutdown;
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };
+  }
+
+  async #reportList(field: 'copies' | 'loads', items: readonly object[]): Promise<void> {
+    const incarnation = this.#incarnation;
+    for (let at = 0; at < items.length; at += SHARDS_PER_REQUEST) {
+      const part = items.slice(at, at + SHARDS_PER_REQUEST);
+      await this.#request('report', { incarnation, shards: [], [field]: part });
+    }
   }
 
   async #inParts(

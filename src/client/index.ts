@@ -35,6 +35,7 @@ export type {
   HistoryPosition,
   Inventory,
   InventoryResource,
+  LoadReportMessage,
   Registration,
   ShardReportMessage,
   ShardResult,

@@ -2,6 +2,8 @@ import {
   assignmentFields,
   DISK_HEALTHS,
   layoutFields,
+  measureFields,
+  MEASURES_SINCE,
   newResourceFields,
   modeChangeFields,
   overrideFields,
@@ -84,6 +86,11 @@ const reportedFields = {
   inSync: { type: 'list', of: broker, nullable: true },
   drained: flag,
 } as const satisfies FieldTable;
+
+const measuredFields = { shard, ...measureFields } as const satisfies FieldTable;
+
+/** The new load or size of a shard, or both. */
+export interface MeasuredRow extends RowOf<typeof measuredFields> {}
 
 /** Some settings of a resource. Labels are merged with those that it has. */
 export const resourcePatchFields = patchOf({ ...resourceSettings, labels: { type: 'mapPatch' } });
@@ -211,6 +218,11 @@ export const COMMANDS = {
     incarnation: counter,
     shards: { type: 'list', of: { type: 'record', of: { shard, generation: counter } } },
   },
+  /** One part of the loads and sizes that the Raft leader has smoothed. The `last` asks for a layout if it has a load. */
+  setMeasures: since(MEASURES_SINCE, {
+    shards: { type: 'list', of: { type: 'record', of: measuredFields } },
+    last: flag,
+  }),
   setPolicy: { expectedRevision, patch: { type: 'record', of: patchOf(policyFields) } },
   /** An operator gives up the log of a durable shard, by name. */
   abandonShard: { shard, expectedGeneration: { ...counter, nullable: true } },

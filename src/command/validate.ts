@@ -3,6 +3,7 @@ import {
   brokerFields,
   brokerSettings,
   decidedFields,
+  measureFields,
   MAX_COUNTER,
   modeChangeFields,
   MODES,
@@ -63,6 +64,11 @@ export function commandProblem(command: Command): Problem | null {
     case 'report':
     case 'confirm':
       return tooMany(`shards of a ${command.type}`, command.shards.length, limits.MAX_REPORT_SHARDS);
+    case 'setMeasures':
+      return (
+        tooMany('measured shards', command.shards.length, limits.MAX_MEASURED_SHARDS) ??
+        firstProblem(command.shards, (row) => fieldLimitProblem(`${row.shard}:`, measureFields, row))
+      );
     case 'setPause':
       return pauseProblem(command);
     case 'setPolicy':

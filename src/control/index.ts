@@ -4,5 +4,10 @@ export type { LastPlan, PassStats } from './passes.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
 export { InlinePlanner, type OpenPlan, type PlannerHost } from './planner/host.ts';
 export type { PlanInput } from './planner/messages.ts';
-export { checkTimings, DEFAULT_BROKER_TIMINGS, type BrokerTimings } from './brokers/timings.ts';
+export {
+  checkTimings,
+  DEFAULT_BROKER_TIMINGS,
+  DEFAULT_LOAD_WINDOW_MS,
+  type BrokerTimings,
+} from './brokers/timings.ts';
 export { WorkerPlanner, type WorkerPlannerOptions } from './planner/worker-planner.ts';

@@ -7,6 +7,7 @@ import { Confirmations } from './brokers/confirmations.ts';
 import { InactiveShards } from './brokers/inactive-shards.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
 import { Failover } from './failover.ts';
+import { LoadRecorder } from './load/recorder.ts';
 import type { ControlOptions } from './options.ts';
 import { Passes, type PassesOptions, type PassStats } from './passes.ts';
 import { affectsPlan } from './planner/affects-plan.ts';
@@ -38,6 +39,7 @@ export class LeaderTerm {
   readonly term: number;
   readonly liveness: Liveness;
   readonly reports: ReportBook;
+  readonly loads: LoadRecorder;
   readonly rounds: QuorumRounds;
   readonly passes: Passes;
   readonly failover: Failover;
@@ -87,6 +89,11 @@ export class LeaderTerm {
     };
     this.passes = new Passes(writing);
     this.failover = new Failover(writing);
+    this.loads = new LoadRecorder({
+      ...options,
+      propose: (command) => this.propose(command),
+      onWritten: () => this.passes.wake(),
+    });
   }
 
   get isOver(): boolean {
@@ -118,6 +125,7 @@ export class LeaderTerm {
     this.#unsubscribe();
     this.passes.close();
     this.failover.close();
+    this.loads.close();
   }
 
   /** Two clusters with one id do not get their first broker in the same millisecond, so wall time tells them apart. */
@@ -278,6 +286,7 @@ export class LeaderTerm {
       this.moving.delete(change.shard);
       this.inactive.forget(change.shard);
       this.reports.forget(change.shard, change.renamedTo);
+      this.loads.forget(change.shard, change.renamedTo);
       this.confirmations.forget(change.shard);
     } else if (change.kind === 'brokerRemoved') {
       this.liveness.forget(change.id);

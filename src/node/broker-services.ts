@@ -1,5 +1,11 @@
 import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/model/index.ts';
-import type { CopyReportMessage, HistoryPosition, Inventory, ShardResult } from '../protocol/index.ts';
+import type {
+  CopyReportMessage,
+  HistoryPosition,
+  Inventory,
+  LoadReportMessage,
+  ShardResult,
+} from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
 export interface SessionRef {
@@ -68,6 +74,7 @@ export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;
   readonly leaseMs: number;
   readonly term: number;
+  readonly loadReportMs?: number;
 }
 
 export interface ShardReportParams extends OffsetReport {
@@ -81,6 +88,7 @@ export interface ReportParams extends SessionParams {
   readonly disk?: DiskHealth;
   readonly shards: readonly ShardReportParams[];
   readonly copies?: readonly CopyReportMessage[];
+  readonly loads?: readonly LoadReportMessage[];
 }
 
 export interface ConfirmParams extends SessionParams {

@@ -39,7 +39,7 @@ export interface WatchedBroker extends Broker {
  * An assignment as watchers see it: the fields of the cluster file, and the creation of the resource it
  * belongs to.
  */
-export interface WatchedAssignment extends Assignment {
+export interface WatchedAssignment extends Omit<Assignment, 'load' | 'sizeBytes'> {
   /** The id of the shard, which no rename changes. Store its records under it, and use it in reports. */
   readonly shard: string;
   /** What clients and operators call the shard, if a rename has made that differ from its id. */
@@ -125,6 +125,15 @@ export interface CopyReportMessage {
   readonly setAside?: true;
 }
 
+/** The traffic and size of a shard, in a `report` of its leader. */
+export interface LoadReportMessage {
+  readonly shard: string;
+  /** The mean rate since the last report, in one unit for the whole cluster: 0 to 10^12. */
+  readonly load?: number;
+  /** The size of the leader's copy: a whole number from 0 to 10^15. */
+  readonly sizeBytes?: number;
+}
+
 /** What a broker knows of one creation of a resource. The counts are the least that its shards show. */
 export interface InventoryResource {
   /** The key in the ids of its shards, such as `stream:orders`. */
@@ -170,7 +179,13 @@ export interface BrokerAnswers {
   readonly lastStart: { readonly starts: number };
   /** `keep`: the copies that come too late to be compared. The broker sets them aside, and never deletes them. */
   readonly inventory: { readonly keep: readonly string[] };
-  readonly heartbeat: { readonly lifecycle: Lifecycle; readonly leaseMs: number; readonly term: number };
+  readonly heartbeat: {
+    readonly lifecycle: Lifecycle;
+    readonly leaseMs: number;
+    readonly term: number;
+    /** How often to report loads and sizes, ms. Absent: this cluster takes none. */
+    readonly loadReportMs?: number;
+  };
   readonly watch: { readonly watchId: number; readonly revision: number };
   readonly unwatch: Readonly<Record<string, never>>;
   readonly report: { readonly results: readonly { readonly shard: string; readonly result: ShardResult }[] };

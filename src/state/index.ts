@@ -22,6 +22,7 @@ export { ShardMap, type ShardRows } from './tables/shard-map.ts';
 export { inShardOrder } from './tables/shard-order.ts';
 export { snapshotParts } from './snapshot/parts.ts';
 export { IMPORT_EXPIRY_MS, MAX_STAGED_IMPORTS, type ImportPart } from './tables/staged-imports.ts';
+export { isOnlyMeasured } from './measured.ts';
 export { storeOf } from './store-of.ts';
 export { tokenFields, type TokenRow } from './tables/tokens.ts';
 export * from './types.ts';

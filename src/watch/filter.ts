@@ -1,4 +1,4 @@
-import type { AssignmentRow, Change } from '../state/index.ts';
+import { isOnlyMeasured, type AssignmentRow, type Change } from '../state/index.ts';
 
 /** Which rows a watch wants. An empty filter selects all assignments. */
 export interface WatchFilter {
@@ -30,6 +30,8 @@ export function filterChanges(changes: readonly Change[], filter: WatchFilter): 
   return changes.filter((change): change is WatchedRowChange => {
     switch (change.kind) {
       case 'assignment':
+        // Brokers and routers get no loads and sizes.
+        if (isOnlyMeasured(change)) return false;
         return (
           matchesFilter(change.assignment, filter) ||
           (change.previous !== null && matchesFilter(change.previous, filter))

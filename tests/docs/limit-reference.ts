@@ -1,10 +1,12 @@
 import { MAX_STOPS } from '../../placement/model/layout/stop.ts';
+import { MAX_LOAD, MAX_SIZE_BYTES } from '../../placement/model/shard/measures.ts';
 import { PROPOSAL_WINDOW, QUOTAS, REGISTRATIONS } from '../../src/access/quota.ts';
 import { REQUEST_BURST } from '../../src/access/throttle.ts';
 import { MAX_EVENTS_PER_ENTRY, MAX_NAMED, MAX_TEXT_CHARS } from '../../src/apply/history/record.ts';
 import {
   MAX_BROKERS,
   MAX_LABELS_BYTES,
+  MAX_MEASURED_SHARDS,
   MAX_MODE_REASON_BYTES,
   MAX_RESOURCES,
   MAX_RESOURCE_CHANGES,
@@ -13,6 +15,7 @@ import {
   MAX_STATE_BYTES,
   MAX_TOKENS,
 } from '../../src/command/limits.ts';
+import { ENTRY_PAUSE_MS } from '../../src/control/load/recorder.ts';
 import { MAX_GROUP_MEMBERS } from '../../src/node/members/membership.ts';
 import { MAX_ITEMS } from '../../src/platform/encoding/lengths.ts';
 import { MAX_MSGPACK_NESTING } from '../../src/platform/encoding/msgpack-decoder.ts';
@@ -113,6 +116,9 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
     ['a frame to a node', size(MAX_BROKER_REQUEST_BYTES), 'close code 1009'],
     ['a frame from a node', size(MAX_BROKER_PUSH_BYTES), 'never sent'],
     ['items of a list or map, such as the shards of a report', MAX_ITEMS, '`limit_exceeded`'],
+    ['`load` of a shard', MAX_LOAD, '`invalid_argument`'],
+    ['`sizeBytes` of a shard', MAX_SIZE_BYTES, '`invalid_argument`'],
+    ['loads and sizes written a second', (MAX_MEASURED_SHARDS * 1_000) / ENTRY_PAUSE_MS, 'the others wait'],
     ['nesting in MessagePack', MAX_MSGPACK_NESTING, 'close code 4002'],
     ['nesting in JSON, here and in admin calls', MAX_DEPTH, 'the message is refused'],
     ['unanswered requests of a connection', MAX_REQUESTS_IN_FLIGHT, '`overloaded`'],

@@ -22,7 +22,7 @@ test('readServeConfig takes flags first, then defaults', () => {
     initialClusterState: 'existing',
     logLevel: 'info',
     raft: { heartbeatMs: 100, electionTimeoutMs: 1_000 },
-    broker: { heartbeatMs: 1_000, leaseMs: 4_000, expiryMs: 6_000, marginMs: 500 },
+    broker: { heartbeatMs: 1_000, leaseMs: 4_000, expiryMs: 6_000, marginMs: 500, loadWindowMs: 60_000 },
   });
   expect([...config.members.keys()]).toEqual(['n1', 'n2', 'n3']);
 });

@@ -56,6 +56,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   ],
   // These only prepare or follow something that is recorded.
   confirm: null,
+  setMeasures: null,
   importPart: null,
   abortImport: null,
   openSession: null,

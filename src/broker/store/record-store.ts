@@ -14,8 +14,6 @@ import { SEAL, StoreSeal } from './seal.ts';
 import { deleteRecords, StoredLog } from './stored-log.ts';
 
 const METAS_PER_READ = 1_000;
-/** How many records the check at start reads at a time: one record has up to 8 MiB, but most are far smaller. */
-const CHECKED_PER_READ = 64;
 /** The most operations in one synced write. */
 const MAX_BATCH_OPERATIONS = 4_096;
 
@@ -87,8 +85,7 @@ export class RecordStore {
       opened.#dropped.set(meta.id, meta);
     for (const meta of metas.filter((each) => !isDropped(each))) {
       const found = opened.#adopt(meta);
-      for (let at = 0; at < meta.end; at += CHECKED_PER_READ)
-        await found.log.read(at, Math.min(CHECKED_PER_READ, meta.end - at));
+      await found.log.check();
       opened.#found.push(found);
     }
     return opened;
@@ -170,7 +167,7 @@ export class RecordStore {
     await this.#store.close();
   }
 
-  #adopt(meta: ShardMeta): Required<FoundLog> {
+  #adopt(meta: ShardMeta): Required<FoundLog> & { readonly log: StoredLog } {
     this.#lastId = Math.max(this.#lastId, meta.id);
     const log = new StoredLog(
       {

@@ -17,6 +17,8 @@ import {
 } from './record-codec.ts';
 
 const DELETES_PER_WRITE = 1_000;
+/** How many records the check at start reads at a time: one record has up to 8 MiB, but most are far smaller. */
+const CHECKED_PER_READ = 64;
 
 /** What a shard's log uses of the store. */
 interface Access {
@@ -32,10 +34,26 @@ export class StoredLog implements LogStorage {
   readonly #store: Access;
   #meta: ShardMeta;
   #truncations = 0;
+  /** The records that this process has checked or appended. */
+  readonly #seen = { records: 0, bytes: 0 };
 
   constructor(store: Access, meta: ShardMeta) {
     this.#store = store;
     this.#meta = meta;
+  }
+
+  /** The bytes of the payloads. After a truncation or a restore it is an estimate, from the mean of the records seen. */
+  get sizeBytes(): number | undefined {
+    const { records, bytes } = this.#seen;
+    if (this.#meta.end === 0) return 0;
+    return records === 0 ? undefined : (bytes / records) * this.#meta.end;
+  }
+
+  /** Reads every record once. Throws as `read` does. */
+  async check(): Promise<void> {
+    const { end } = this.#meta;
+    for (let at = 0; at < end; at += CHECKED_PER_READ)
+      this.#count(await this.read(at, Math.min(CHECKED_PER_READ, end - at)));
   }
 
   async append(records: readonly StoredRecord[]): Promise<void> {
@@ -49,6 +67,7 @@ export class StoredLog implements LogStorage {
     operations.push({ type: 'put', key: metaKey(id), value: encodeMeta(meta) });
     await this.#store.write(operations);
     this.#meta = meta;
+    this.#count(records);
   }
 
   /** @throws `corrupt`, and ends the store, if a record is damaged or missing. */
@@ -85,6 +104,11 @@ export class StoredLog implements LogStorage {
   async drop(keep: boolean): Promise<void> {
     this.#truncations++;
     this.#meta = await this.#store.setAside(this.#meta, keep);
+  }
+
+  #count(records: readonly StoredRecord[]): void {
+    this.#seen.records += records.length;
+    for (const { payload } of records) this.#seen.bytes += payload.length;
   }
 
   /**

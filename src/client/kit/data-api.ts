@@ -35,6 +35,8 @@ export interface DataHost {
   serve(shard: string): LedShard;
   /** Whether the records that it has taken may still be acknowledged: it is served, or drains under the lease. */
   mayAcknowledge(led: LedShard): boolean;
+  /** Counts the bytes of records that a client has appended or read. */
+  addLoad(led: LedShard, bytes: number): void;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -150,6 +152,10 @@ export async function append(
       `the lease on ${shard} ended during the append; ask its leader whether it has the records`,
     );
   }
+  host.addLoad(
+    led,
+    payloads.reduce((sum, { length }) => sum + length, 0),
+  );
   return { offset, epoch: led.recordEpoch };
 }
 
@@ -168,6 +174,10 @@ export async function read(host: DataHost, shard: string, { from, limit }: Field
   if (host.serve(shard) !== led) {
     throw new EvenkeelError('unavailable', `the leader of ${shard} changed during the read; retry`);
   }
+  host.addLoad(
+    led,
+    records.reduce((sum, { payload }) => sum + payload.length, 0),
+  );
   return { records: records.map(({ epoch, payload }, i) => ({ offset: start + i, epoch, payload })), end };
 }
 

@@ -7,6 +7,7 @@ import type { Listener, Net, Route } from '../../platform/net/net.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Registration } from '../../protocol/index.ts';
 import { BrokerClient } from '../broker-client.ts';
+import { LoadReporter } from '../load-reporter.ts';
 import type { CloseOptions } from '../shutdown.ts';
 import type { TokenSource } from '../token-source.ts';
 import { Confirmer } from './confirmer.ts';
@@ -169,6 +170,7 @@ export class ReplicatedBroker {
   async #stop(parts: Parts): Promise<void> {
     parts.client.stop();
     parts.keeper.close();
+    parts.loads.close();
     for (const source of [...this.#sources]) source.close(CLOSE.draining, 'the broker stops');
     await parts.listener.close();
     await parts.store.close();
@@ -293,10 +295,11 @@ export class ReplicatedBroker {
           keeper.update(update);
           this.#checkStore();
         },
-        onHeartbeat: ({ term }) => {
+        onHeartbeat: ({ term, loadReportMs }) => {
           reporter.beat(term !== this.#term);
           copyReporter.beat(term !== this.#term);
           confirmer.beat();
+          loads.beat(loadReportMs);
           this.#term = term;
           this.#reportDisk(client);
           this.#tidy(store, catalog);
@@ -336,7 +339,21 @@ export class ReplicatedBroker {
     const reporter = new Reporter(client, clock, keeper.led);
     const copyReporter = new CopyReporter(client, store.records);
     const confirmer = new Confirmer(client, clock, keeper.led);
-    return { store, listener, client, keeper };
+    const loads = this.#loadReporter(client, keeper);
+    return { store, listener, client, keeper, loads };
+  }
+
+  #loadReporter(client: BrokerClient, keeper: ShardKeeper): LoadReporter {
+    return new LoadReporter({
+      clock: this.#options.clock,
+      served: () =>
+        [...keeper.led]
+          .filter(([shard]) => this.#mayServe(shard))
+          .map(([shard, led]) => ({ shard, leadership: led, sizeBytes: led.log.sizeBytes })),
+      send: (loads) => client.reportLoads(loads),
+      onRefused: ({ code, message }) =>
+        this.#options.log.warn({ code }, `loads are not reported: ${message}`),
+    });
   }
 
   /** Runs with each heartbeat, so nothing is deleted while the cluster refuses this broker. */
@@ -411,6 +428,7 @@ export class ReplicatedBroker {
     serve: (shard) => this.#serve(shard),
     mayAcknowledge: (led) =>
       this.#parts?.keeper.led.get(led.log.shard) === led && this.mayAcknowledge(led.log.shard),
+    addLoad: (led, bytes) => this.#parts?.loads.add(led, bytes),
   };
 
   #idOf(name: string): string {
@@ -471,4 +489,5 @@ interface Parts {
   readonly listener: Listener;
   readonly client: BrokerClient;
   readonly keeper: ShardKeeper;
+  readonly loads: LoadReporter;
 }

@@ -6,6 +6,7 @@ import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
 import { BrokerClient } from '../broker-client.ts';
 import { connectingOf, type Connecting } from '../connection-options.ts';
+import { LoadReporter } from '../load-reporter.ts';
 import { checkedResources, type OwnedShard, type WorkerOptions, type WorkerResource } from './options.ts';
 import { createResource } from './resources.ts';
 import { Shards, type Standing } from './shards.ts';
@@ -25,6 +26,9 @@ export class WorkerSession<Name extends string> {
   readonly #connecting: Connecting;
   readonly #client: BrokerClient;
   readonly #shards: Shards<Name>;
+  readonly #loads: LoadReporter;
+  /** A worker that measures nothing must not report that its shards are idle. */
+  #measuresLoad = false;
   /** Settles `join`; `null` afterwards. */
   #joining: { resolve(): void; reject(error: unknown): void } | null = null;
   /** Rows before this revision belong to an earlier registration. */
@@ -51,7 +55,10 @@ export class WorkerSession<Name extends string> {
           this.#update([]);
         },
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
-        onHeartbeat: ({ leaseMs }) => this.#renewed(leaseMs),
+        onHeartbeat: ({ leaseMs, loadReportMs }) => {
+          this.#renewed(leaseMs);
+          if (this.#measuresLoad) this.#loads.beat(loadReportMs);
+        },
         onRefused: (error) => this.#refused(error),
         onRetry: (error) => {
           if (this.#trouble?.retriable !== false) this.#trouble = error;
@@ -67,6 +74,12 @@ export class WorkerSession<Name extends string> {
       handOverMs: options.handOverMs ?? DEFAULT_HAND_OVER_MS,
       onShard: options.onShard ?? (() => {}),
       onError: (error) => this.#report(error),
+    });
+    this.#loads = new LoadReporter({
+      clock: this.#connecting.clock,
+      served: () => this.#shards.measured(),
+      send: (loads) => this.#client.reportLoads(loads),
+      onRefused: (error) => this.#report(error),
     });
   }
 
@@ -93,6 +106,19 @@ export class WorkerSession<Name extends string> {
     const owned = this.#shards.owned(resource, key);
     // Timers run late after a pause of the process, so only the clock can tell.
     return owned !== null && this.#client.hasLease() ? owned : null;
+  }
+
+  addLoad(resource: Name, key: string, amount: number): void {
+    if (!Number.isFinite(amount) || amount < 0) {
+      const given = typeof amount === 'number' ? amount : typeof amount;
+      throw new EvenkeelError(
+        'invalid_argument',
+        `addLoad: the amount must be a finite number, 0 or more, not ${given}`,
+      );
+    }
+    const owned = this.#shards.owned(resource, key);
+    this.#measuresLoad = true;
+    if (owned !== null) this.#loads.add(owned, amount);
   }
 
   shards(): OwnedShard<Name>[] {
@@ -124,6 +150,7 @@ export class WorkerSession<Name extends string> {
     this.#clearLeaseTimer();
     this.#client.stop();
     this.#shards.close();
+    this.#loads.close();
   }
 
   #standing(): Standing {

@@ -3,6 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerClient } from '../broker-client.ts';
 import { shardOf } from '../keys.ts';
+import type { MeasuredShard } from '../load-reporter.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import { Outbox } from './outbox.ts';
 import { ShardRunner, type RunnerHost } from './shard-runner.ts';
@@ -88,6 +89,10 @@ export class Shards<Name extends string> {
 
   list(): OwnedShard<Name>[] {
     return [...this.#runners.values()].flatMap(({ owned }) => owned ?? []);
+  }
+
+  measured(): MeasuredShard[] {
+    return [...this.#runners].flatMap(([shard, { owned }]) => (owned ? { shard, leadership: owned } : []));
   }
 
   /** Acts on the rows of these shards, or on all rows. A new standing concerns all. */

@@ -11,6 +11,14 @@ export interface Worker<Name extends string = string> {
    * workers at once. The answer holds for this moment: ask again after an `await`, or fence the write with `epoch`.
    */
   owns(resource: Name, key: string): OwnedShard<Name> | null;
+  /**
+   * Counts work for the shard of a key, so that the cluster can level workers by load. It does no I/O, and ignores a key
+   * that this worker does not own. From the first call on, the worker reports each of its shards' work a second.
+   *
+   * @param amount 0 or more, in a unit that all workers share; 1 by default.
+   * @throws {EvenkeelError} `invalid_argument`
+   */
+  addLoad(resource: Name, key: string, amount?: number): void;
   /** Returns all shards that this worker owns now. */
   shards(): OwnedShard<Name>[];
   /**
@@ -45,6 +53,7 @@ export async function joinCluster<Name extends string>(options: WorkerOptions<Na
   return {
     id: options.id,
     owns: (resource, key) => session.owns(resource, key),
+    addLoad: (resource, key, amount = 1) => session.addLoad(resource, key, amount),
     shards: () => session.shards(),
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });

@@ -12,8 +12,8 @@ const SHARD_RESULTS: readonly ShardResult[] = ['accepted', 'stale', 'not_leader'
 const SHARDS_PER_ENTRY = 500;
 
 /**
- * Takes a broker's report about the shards that it leads. Offsets stay in memory. A change of `inSync` or `drained`
- * goes through the log, and its result is known once the entry is applied.
+ * Takes a broker's report about the shards that it leads. Offsets and loads stay in memory. A change of `inSync` or
+ * `drained` goes through the log, and its result is known once the entry is applied.
  *
  * @returns a result for each shard, in the order of the params
  */
@@ -26,6 +26,7 @@ export async function report(
   const { broker, incarnation, disk = known } = params;
   if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
   if (disk !== known) await leaderTerm.propose({ type: 'setCondition', broker, incarnation, disk });
+  if (params.loads !== undefined) leaderTerm.loads.note(broker, params.loads);
   const { copies = [] } = params;
   if (isAhead(state, params.shards) || isAhead(state, copies)) await leaderTerm.readBarrier();
   for (const copy of copies) {

@@ -182,7 +182,13 @@ export async function heartbeat(
   if (!leaderTerm.liveness.mayLease(broker)) {
     throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
   }
-  return { lifecycle: row.lifecycle, leaseMs: timings.leaseMs, term: leaderTerm.term };
+  const { reportMs } = leaderTerm.loads;
+  return {
+    lifecycle: row.lifecycle,
+    leaseMs: timings.leaseMs,
+    term: leaderTerm.term,
+    ...(reportMs !== undefined && { loadReportMs: reportMs }),
+  };
 }
 
 /** Takes a step of a controlled shutdown. A repeated step writes nothing. */

@@ -10,6 +10,8 @@ export interface BrokerTimings {
    * Added to `expiryMs`. A broker also ends its lease if its wall and monotonic clocks drift apart by more than this.
    */
   readonly marginMs: number;
+  /** A change of a shard's load or size must last this long before it is written. A minute by default. */
+  readonly loadWindowMs?: number;
 }
 
 export const DEFAULT_BROKER_TIMINGS: BrokerTimings = {
@@ -18,6 +20,9 @@ export const DEFAULT_BROKER_TIMINGS: BrokerTimings = {
   expiryMs: 6_000,
   marginMs: 500,
 };
+
+export const DEFAULT_LOAD_WINDOW_MS = 60_000;
+const MIN_LOAD_WINDOW_MS = 1_000;
 
 /** How much faster or slower the clock of one machine may run than another's, as a fraction. */
 export const MAX_CLOCK_DRIFT = 0.01;
@@ -29,7 +34,7 @@ export const MAX_CLOCK_DRIFT = 0.01;
  * @throws Error that says which option to change
  */
 export function checkTimings(timings: BrokerTimings): void {
-  const { heartbeatMs, leaseMs, expiryMs, marginMs } = timings;
+  const { heartbeatMs, leaseMs, expiryMs, marginMs, loadWindowMs = DEFAULT_LOAD_WINDOW_MS } = timings;
   for (const [name, value] of Object.entries({ heartbeatMs, leaseMs, expiryMs, marginMs })) {
     if (!Number.isFinite(value) || value <= 0) throw new Error(`${name} must be above 0, not ${value}`);
   }
@@ -39,6 +44,8 @@ export function checkTimings(timings: BrokerTimings): void {
         'lower leaseMs or raise expiryMs',
     );
   }
+  if (!Number.isFinite(loadWindowMs) || loadWindowMs < MIN_LOAD_WINDOW_MS)
+    throw new Error(`loadWindowMs must be at least ${MIN_LOAD_WINDOW_MS}, not ${loadWindowMs}`);
   if (heartbeatMs * 2 > leaseMs) {
     throw new Error(
       `heartbeatMs ${heartbeatMs} must be at most half of leaseMs ${leaseMs}, or one lost heartbeat ends a lease`,

@@ -1,9 +1,12 @@
 import {
   DISK_HEALTHS,
+  MAX_LOAD,
+  MAX_SIZE_BYTES,
   registrationFields,
   type BrokerRegistration,
   type DiskHealth,
 } from '../../../placement/model/index.ts';
+import { quote } from '../../command/index.ts';
 import type { InventoryParams, ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { checkLengths } from '../../platform/encoding/lengths.ts';
@@ -12,6 +15,7 @@ import {
   type CopyReportMessage,
   type HistoryPosition,
   type InventoryResource,
+  type LoadReportMessage,
 } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
@@ -45,6 +49,7 @@ export type BrokerRequest =
       readonly shards: readonly ShardReportParams[];
       readonly disk?: DiskHealth;
       readonly copies?: readonly CopyReportMessage[];
+      readonly loads?: readonly LoadReportMessage[];
     }
   | {
       readonly type: 'confirm';
@@ -112,12 +117,14 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
     case 'report': {
       const disk = optional(f, 'disk', () => oneOf(f, 'disk', DISK_HEALTHS));
       const copies = optional(f, 'copies', shards);
+      const loads = optional(f, 'loads', shards);
       return {
         type,
         incarnation: integer(f, 'incarnation'),
         shards: shards(f).map(readShardReport),
         ...(disk && { disk }),
         ...(copies && { copies: copies.map(readCopy) }),
+        ...(loads && { loads: loads.map(readLoad) }),
       };
     }
     case 'confirm':
@@ -197,6 +204,21 @@ function readCopy(f: Fields): CopyReportMessage {
     ...(lastEpoch !== null && { lastEpoch }),
     ...(optional(f, 'setAside', boolean) === true && { setAside: true }),
   };
+}
+
+function readLoad(f: Fields): LoadReportMessage {
+  const { load = null, sizeBytes = null } = f;
+  const report: { shard: string; load?: number; sizeBytes?: number } = { shard: string(f, 'shard') };
+  if (isUpTo(load, MAX_LOAD)) report.load = load;
+  else if (load !== null) throw invalid(`the load of ${quote(report.shard)}`, 'a number from 0 to 10^12');
+  if (isUpTo(sizeBytes, MAX_SIZE_BYTES) && Number.isInteger(sizeBytes)) report.sizeBytes = sizeBytes;
+  else if (sizeBytes !== null)
+    throw invalid(`the sizeBytes of ${quote(report.shard)}`, 'an integer from 0 to 10^15');
+  return report;
+}
+
+function isUpTo(value: unknown, max: number): value is number {
+  return typeof value === 'number' && value >= 0 && value <= max;
 }
 
 function readResources({ resources = null }: Fields): { resources?: readonly string[] } {

@@ -33,8 +33,9 @@ export function watchedResource(row: Resource): WatchedResource {
 export function watchedAssignment(row: AssignmentRow, state: StateView): WatchedAssignment {
   const shard = shardIdOf(row);
   const resource = resourceWithId(state, splitShard(shard).resource);
+  const { load: _load, sizeBytes: _sizeBytes, ...fields } = assignmentRow(row);
   return {
-    ...assignmentRow(row),
+    ...fields,
     ...(shard !== row.shard && { shard, name: row.shard }),
     resourceRevision: resource?.createdRevision ?? null,
     ...(resource?.minInSync !== undefined && { minInSync: resource.minInSync }),

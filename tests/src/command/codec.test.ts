@@ -125,6 +125,7 @@ const COMMANDS: readonly Command[] = [
     type: 'resumeShards',
     shards: [{ shard: 'stream:s/1', expectedGeneration: 9, replicas: ['b1'], inSync: ['b1'], records: 3 }],
   },
+  { type: 'setMeasures', shards: [{ shard: 'stream:s/1', load: 2.5, sizeBytes: 4_096 }], last: true },
   {
     type: 'importPart',
     importId: 'i',

@@ -36,6 +36,11 @@ export class ShardLog {
     return this.#end;
   }
 
+  get sizeBytes(): number | undefined {
+    const { sizeBytes } = this.#storage;
+    return sizeBytes === undefined ? undefined : Math.round(sizeBytes);
+  }
+
   /** Epoch of the record before `offset`; 0 if there is none. */
   epochBefore(offset: number): number {
     return epochBefore(this.#epochs, offset);

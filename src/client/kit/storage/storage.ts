@@ -29,6 +29,8 @@ export interface LogStorage {
   read(from: number, count: number): Awaitable<readonly StoredRecord[]>;
   /** Removes the records from offset `end` on. */
   truncate(end: number): Awaitable<unknown>;
+  /** About how many bytes the records take, if that is known. With it, the cluster prefers to copy small shards. */
+  readonly sizeBytes?: number | undefined;
   /** Makes every change so far survive a power cut. Leave it out only if each change does that by itself. */
   sync?(): Awaitable<unknown>;
   /**

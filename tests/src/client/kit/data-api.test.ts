@@ -53,7 +53,10 @@ describe('the data API of a broker', () => {
       if (served === null) throw new EvenkeelError('unavailable', 'not served here', { leader: 'b2' });
       return served;
     };
-    serveData({ idOf: (name) => name, serve, mayAcknowledge: (one) => one === served }, connection);
+    serveData(
+      { idOf: (name) => name, serve, addLoad: () => {}, mayAcknowledge: (one) => one === served },
+      connection,
+    );
     ask = (type, fields) => connection.onMessage?.(JSON.stringify({ id: 1, type, shard: SHARD, ...fields }));
   });
 
@@ -138,7 +141,10 @@ describe('the data API of a broker', () => {
 
   it.each(['{', 'null', '{"type":"read"}', '{"id":1.5}'])('closes with 4002 after the frame %s', (frame) => {
     const connection = new ScriptedConnection();
-    serveData({ idOf: (name) => name, serve: () => led(3), mayAcknowledge: () => true }, connection);
+    serveData(
+      { idOf: (name) => name, serve: () => led(3), addLoad: () => {}, mayAcknowledge: () => true },
+      connection,
+    );
     connection.onMessage(frame);
     expect(connection.closedWith).toBe(4002);
   });
