@@ -29,8 +29,11 @@ export function handleAppend(core: CoreState, message: Of<'append'>): void {
   }
   const lastNew = message.prevIndex + message.entries.length;
   core.matchedIndex = Math.max(core.matchedIndex, lastNew, rest === null ? log.commitIndex : 0);
-  log.commitTo(Math.min(message.commit, lastNew));
-  core.ackOwed = true;
+  const commit = Math.min(message.commit, lastNew);
+  // The leader waits for no reply to an append that only brings the commit index. If it was a probe too, it comes again.
+  const isOnlyCommit = message.entries.length === 0 && lastNew <= core.ackedIndex && commit > log.commitIndex;
+  log.commitTo(commit);
+  if (!isOnlyCommit || core.lostThrough > 0) core.ackOwed = true;
 }
 
 /**

@@ -29,6 +29,19 @@ describe('a follower that gets entries', () => {
     expect(b.hear('a', append([0, 0], [1]))).toEqual(['a appendReply term=1 has=3']);
   });
 
+  test('does not reply to an append that only brings the commit index, unless it comes again', () => {
+    const b = OneCore.follower();
+    b.hear('a', append([0, 0], [1, 1]));
+    expect(b.hear('a', append([2, 1], [], 2))).toEqual([]);
+    expect(b.core.log.commitIndex).toBe(2);
+    expect(b.hear('a', append([2, 1], [], 2))).toEqual(['a appendReply term=1 has=2']);
+  });
+
+  test('replies to such an append if this leader has not had its acknowledgement', () => {
+    const b = OneCore.follower({ disk: diskOf([1, 1]) });
+    expect(b.hear('a', append([2, 1], [], 2))).toEqual(['a appendReply term=1 has=2']);
+  });
+
   test('answers an append of committed entries with its commit index', () => {
     const b = OneCore.follower({ disk: diskOf([1, 1, 1, 1], 1, 3) });
     expect(b.hear('a', append([0, 0], [1]))).toEqual(['a appendReply term=1 has=3']);
