@@ -113,7 +113,9 @@ export class LogStorage implements RaftStorage {
   async #write(batch: StorageWrite, tail: LogTail): Promise<void> {
     const { mark } = this.#options;
     this.#check(batch, tail);
-    await this.#lowerMark(batch, tail);
+    const lowered = this.#loweredMark(batch, tail);
+    // Synced, because a mark ahead of the store looks like lost data. Other writes start in this turn, before it applies.
+    if (lowered !== null) await mark.set(lowered);
     const operations = this.#snapshots.replace(batch.snapshot, batch.pinned);
     if (batch.snapshot !== null) this.#takeSnapshot(batch.snapshot, tail, operations);
     this.#append(batch.entries, tail, operations);
@@ -143,8 +145,8 @@ export class LogStorage implements RaftStorage {
     }
   }
 
-  /** Lowers the mark before entries are removed. Synced, because a mark ahead of the store looks like lost data. */
-  async #lowerMark(batch: StorageWrite, tail: LogTail): Promise<void> {
+  /** Returns the mark without the entries that the batch removes; `null` if it covers none of them. */
+  #loweredMark(batch: StorageWrite, tail: LogTail): MarkValue | null {
     const { snapshot, entries } = batch;
     let keep = tail.lastIndex;
     const first = entries[0]?.index;
@@ -152,9 +154,9 @@ export class LogStorage implements RaftStorage {
     if (snapshot !== null && !keepsRest(tail, snapshot)) keep = tail.base;
     keep = Math.max(keep, tail.base);
     const { mark } = this.#options;
-    if (keep >= mark.value.lastIndex) return;
+    if (keep >= mark.value.lastIndex) return null;
     const { term, crc } = keep === tail.base ? { term: 0, crc: 0 } : tail.at(keep);
-    await mark.set({ ...mark.value, lastIndex: keep, lastTerm: term, lastCrc: crc });
+    return { ...mark.value, lastIndex: keep, lastTerm: term, lastCrc: crc };
   }
 
   /**
