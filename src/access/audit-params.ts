@@ -17,8 +17,8 @@ export function auditedRequest(method: string, params: unknown): string {
   const shown: string[] = [];
   let requestId = 'null';
   let left = MAX_PARAMS_CHARS;
-  for (const [key, value] of typeof params === 'object' && params !== null ? fieldsOf(params, 1) : []) {
-    let json = JSON.stringify(value);
+  for (const [key, whole] of typeof params === 'object' && params !== null ? fieldsOf(params, 1) : []) {
+    let json = whole;
     if (json.length > Math.min(left, MAX_PARAM_CHARS)) json = '"[too long]"';
     else left -= json.length;
     if (key === 'requestId') requestId = json.startsWith('"') ? json : 'null';
@@ -28,23 +28,35 @@ export function auditedRequest(method: string, params: unknown): string {
   return withoutSecrets(`"method":${name},"params":{${shown.join(',')}},"requestId":${requestId}`);
 }
 
-function pruned(value: unknown, depth: number): unknown {
-  if (typeof value === 'string') return value.length > MAX_PARAM_CHARS ? '[too long]' : value;
-  if (typeof value === 'number' || typeof value === 'boolean') return value;
-  if (typeof value !== 'object' || value === null) return null;
-  if (depth >= MAX_DEPTH || value instanceof Uint8Array) return '[omitted]';
-  if (!Array.isArray(value)) return Object.fromEntries(fieldsOf(value, depth + 1));
-  return value.length > MAX_KEYS ? `[${value.length} items]` : value.map((item) => pruned(item, depth + 1));
+/** Returns the JSON of a value, without what is too long or too deep. */
+function pruned(value: unknown, depth: number): string {
+  if (typeof value === 'string')
+    return value.length > MAX_PARAM_CHARS ? '"[too long]"' : JSON.stringify(value);
+  if (typeof value === 'number' || typeof value === 'boolean') return JSON.stringify(value);
+  if (typeof value !== 'object' || value === null) return 'null';
+  if (depth >= MAX_DEPTH || value instanceof Uint8Array) return '"[omitted]"';
+  if (Array.isArray(value)) {
+    if (value.length > MAX_KEYS) return `"[${value.length} items]"`;
+    return `[${value.map((item) => pruned(item, depth + 1)).join(',')}]`;
+  }
+  const pairs: string[] = [];
+  for (const [key, json] of fieldsOf(value, depth + 1)) pairs.push(`${JSON.stringify(key)}:${json}`);
+  return `{${pairs.join(',')}}`;
 }
 
-/** @param depth of the fields' values */
-function fieldsOf(from: object, depth: number): Map<string, unknown> {
+/**
+ * Returns the JSON of each field.
+ * @param depth of the fields' values
+ */
+function fieldsOf(from: object, depth: number): Map<string, string> {
   const keys = Object.keys(from);
-  const fields = new Map<string, unknown>();
+  const fields = new Map<string, string>();
   for (const key of keys.slice(0, MAX_KEYS)) {
-    const value = SECRET_KEY.test(key) ? '[redacted]' : pruned((from as Record<string, unknown>)[key], depth);
-    fields.set(key.slice(0, MAX_KEY_CHARS), value);
+    const json = SECRET_KEY.test(key)
+      ? '"[redacted]"'
+      : pruned((from as Record<string, unknown>)[key], depth);
+    fields.set(key.slice(0, MAX_KEY_CHARS), json);
   }
-  if (keys.length > MAX_KEYS) fields.set('[more]', keys.length - MAX_KEYS);
+  if (keys.length > MAX_KEYS) fields.set('[more]', String(keys.length - MAX_KEYS));
   return fields;
 }

@@ -5,10 +5,12 @@ import { auditedRequest } from './audit-params.ts';
 /** The lines that a node keeps in memory for `audit.tail`. */
 export const AUDIT_TAIL_LINES = 1_000;
 const STRANGER_TAIL_LINES = 100;
+/** Far less than the smallest audit file, which rotates between two writes. */
+const MAX_LINES_PER_WRITE = 32;
 
-/** Takes the lines of the audit log. `write` may throw. */
+/** Takes the lines of the audit log. `write` gets whole lines, and may throw. */
 export interface AuditSink {
-  write(line: string): void;
+  write(lines: string): void;
   close(): void;
 }
 
@@ -51,6 +53,7 @@ export class AuditLog {
   readonly #recent: KeptLine[] = [];
   /** Apart, so that they push out no line of a principal. */
   readonly #ofStrangers: KeptLine[] = [];
+  #unwritten: string[] = [];
   #sequence = 0;
   #isFailing = false;
 
@@ -69,7 +72,11 @@ export class AuditLog {
     const recent = principal === null ? this.#ofStrangers : this.#recent;
     if (recent.push({ sequence, line }) > (principal === null ? STRANGER_TAIL_LINES : AUDIT_TAIL_LINES))
       recent.shift();
-    this.#write(line);
+    if (this.#options.sink === null) return;
+    const waiting = this.#unwritten.push(line);
+    // Calls that were applied together end together, and share a write. It runs before the first of them is answered.
+    if (result !== 'ok' || waiting >= MAX_LINES_PER_WRITE) this.#write();
+    else if (waiting === 1) queueMicrotask(() => this.#write());
   }
 
   /** Returns the newest `limit` lines with a sequence number above `after`, the oldest first. */
@@ -82,17 +89,20 @@ export class AuditLog {
   }
 
   /** A full disk under the audit log must not stop failovers, so the node continues. */
-  #write(line: string): void {
+  #write(): void {
     const { sink, logger } = this.#options;
+    const lines = this.#unwritten;
+    if (lines.length === 0) return;
+    this.#unwritten = [];
     try {
-      sink?.write(`${line}\n`);
+      sink?.write(`${lines.join('\n')}\n`);
       if (this.#isFailing) logger.warn({ lost: this.lost }, 'the audit log is written again');
       this.#isFailing = false;
     } catch (error) {
       if (!this.#isFailing)
         logger.error({ error: String(error) }, 'the audit log cannot be written: lines are lost');
       this.#isFailing = true;
-      this.lost += 1;
+      this.lost += lines.length;
     }
   }
 }

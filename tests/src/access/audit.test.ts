@@ -31,7 +31,7 @@ it('audited parameters are bounded, and padding does not hide the target of a ca
   expect(JSON.stringify(auditedParams(wide)).length).toBeLessThan(5_000);
 });
 
-it('an audit log that cannot be written says so once, counts its losses and keeps its tail', () => {
+it('an audit log that cannot be written says so once, counts its losses and keeps its tail', async () => {
   const logged: string[] = [];
   const write = (): never => {
     throw new Error('ENOSPC');
@@ -44,8 +44,29 @@ it('an audit log that cannot be written says so once, counts its losses and keep
   });
   for (let revision = 0; revision <= AUDIT_TAIL_LINES; revision++)
     audit.record({ principal: 'p', address: 'a', method: 'm', result: 'ok', revision });
+  await Promise.resolve();
   expect([audit.lost, logged]).toEqual([AUDIT_TAIL_LINES + 1, [expect.stringContaining('ENOSPC')]]);
   expect(audit.tail({ after: 0, limit: 5_000 })[0]).toContain('"revision":1}');
+});
+
+it('calls that end together share one write, which comes before their callers continue', async () => {
+  const writes: string[] = [];
+  const audit = new AuditLog({
+    nodeId: 'n1',
+    clock: createSystemClock(),
+    logger: loggerInto([]),
+    sink: { write: (lines) => void writes.push(lines), close() {} },
+  });
+  const applied = Promise.resolve();
+  const call = async (revision: number) => {
+    await applied;
+    audit.record({ principal: 'p', address: 'a', method: 'm', result: 'ok', revision });
+  };
+  const seen = await Promise.all([1, 2, 3].map((revision) => call(revision).then(() => writes.length)));
+  expect(seen).toEqual([1, 1, 1]);
+  expect(writes[0]?.match(/"revision":\d}\n/g)).toHaveLength(3);
+  audit.record({ principal: 'p', address: 'a', method: 'm', result: 'permission_denied', revision: 3 });
+  expect(writes).toHaveLength(2);
 });
 
 it('neither a name that looks like a secret nor a flood of strangers hides who did what', () => {
