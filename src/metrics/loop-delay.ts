@@ -1,23 +1,52 @@
-import { monitorEventLoopDelay, type Histogram } from 'node:perf_hooks';
+import { createHistogram, performance, type Histogram } from 'node:perf_hooks';
 
 /** The period of the timer whose delay is measured. */
 export const LOOP_RESOLUTION_MS = 10;
+/** The period while the process is idle. Waking it a hundred times a second would cost more than all its work. */
+const IDLE_RESOLUTION_MS = 100;
+/** The process is idle if its event loop has worked for less than this share of the last `LOOK_BACK_MS`. */
+const IDLE_UTILIZATION = 0.1;
+const LOOK_BACK_MS = 500;
 /** At least as long as the usual scrape intervals, so that every scraper sees every stall. */
 const WINDOW_MS = 60_000;
+const NS_PER_MS = 1e6;
 
 /**
- * Measures the time between the runs of a timer, until the process ends. Two histograms record it, and are emptied in
- * turn by the clock, never by a reader.
+ * Measures the delay of a timer, until the process ends. Two histograms record it, in ns and with `LOOP_RESOLUTION_MS`
+ * added. They are emptied in turn by the clock, never by a reader.
  * @returns a function that gives the older one, which covers the last one to two minutes
  */
 export function watchLoopDelay(): () => Histogram {
-  let older = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
-  let newer = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
-  older.enable();
-  newer.enable();
+  let older = createHistogram();
+  let newer = createHistogram();
+  sampleDelays((lateMs) => {
+    const ns = Math.round((LOOP_RESOLUTION_MS + lateMs) * NS_PER_MS);
+    older.record(ns);
+    newer.record(ns);
+  });
   setInterval(() => {
     older.reset();
     [older, newer] = [newer, older];
   }, WINDOW_MS).unref();
   return () => older;
+}
+
+function sampleDelays(onDelay: (lateMs: number) => void): void {
+  let periodMs = LOOP_RESOLUTION_MS;
+  let armedAtMs = performance.now();
+  let lookedAtMs = armedAtMs;
+  let used = performance.eventLoopUtilization();
+  const sample = (): void => {
+    const nowMs = performance.now();
+    onDelay(Math.max(0, nowMs - armedAtMs - periodMs));
+    if (nowMs - lookedAtMs >= LOOK_BACK_MS) {
+      const isIdle = performance.eventLoopUtilization(used).utilization < IDLE_UTILIZATION;
+      periodMs = isIdle ? IDLE_RESOLUTION_MS : LOOP_RESOLUTION_MS;
+      used = performance.eventLoopUtilization();
+      lookedAtMs = nowMs;
+    }
+    armedAtMs = nowMs;
+    setTimeout(sample, periodMs).unref();
+  };
+  setTimeout(sample, periodMs).unref();
 }

@@ -32,7 +32,7 @@ export interface ProcessMetrics {
 }
 
 /**
- * Call this once per process, even if the process runs several nodes: its timers (every 10 ms) and its
+ * Call this once per process, even if the process runs several nodes: its timers and its
  * observer of garbage collection run until the process ends.
  */
 export function createProcessMetrics(node: string): ProcessMetrics {

@@ -23,7 +23,8 @@ export function createSystemClock(): Clock {
     now: () => performance.now(),
     wallNow: () => Date.now(),
     setTimeout(callback, delayMs) {
-      return new SystemTimer(setTimeout(callback, Math.min(delayMs, MAX_DELAY_MS)));
+      // Node rounds down, and an owner that is woken too early needs a second timer.
+      return new SystemTimer(setTimeout(callback, Math.min(Math.ceil(delayMs), MAX_DELAY_MS)));
     },
     clearTimeout(timer) {
       if (timer instanceof SystemTimer) clearTimeout(timer.timeout);
