@@ -9,8 +9,10 @@ import {
   encodeSnapshot,
   liveView,
   snapshotParts,
+  type ChangeSet,
   type ChangeSink,
   type CommandResult,
+  type HistoryRow,
   type StateView,
 } from '../state/index.ts';
 import { applyCarriedEntry, isCarriedEntry } from '../upgrade/3a7cf9e/entry.ts';
@@ -147,9 +149,14 @@ export class Machine implements StateMachine {
         : ofAnotherTerm(state, inTerm);
     const history = result.ok ? yield* record(state, envelope, result.value) : [];
     const changes = state.end();
-    if (changes !== null) this.#sink.push(history.length === 0 ? changes : { ...changes, history });
+    if (changes !== null) this.#sink.push(withHistory(changes, history));
     return result;
   }
+}
+
+/** Not `{ ...set, history }`: in Node 20 that gives every set a hidden class of its own. */
+function withHistory(set: ChangeSet, history: readonly HistoryRow[]): ChangeSet {
+  return history.length === 0 ? set : { revision: set.revision, changes: set.changes, history };
 }
 
 /** Returns how many rows a command may touch. Before a long one, the view of the readers is frozen. */

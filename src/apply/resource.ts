@@ -1,4 +1,11 @@
-import { resourceKey, resourceRow, shardKey, splitShard, withFreeId } from '../../placement/model/index.ts';
+import {
+  resourceFields,
+  resourceKey,
+  shardKey,
+  splitShard,
+  withFreeId,
+  type Resource,
+} from '../../placement/model/index.ts';
 import {
   countChanges,
   firstOf,
@@ -15,6 +22,8 @@ import { bytesOf, type ClusterState, type ResourceRow } from '../state/index.ts'
 import { growthProblem } from './growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
+
+const RESOURCE_KEYS = Object.keys(resourceFields) as (keyof Resource)[];
 
 /** Creates, alters and deletes resources. All checks come before the first write, so it writes all or nothing. */
 export function* changeResources(state: ClusterState, command: ResourceCommand): Sliced<Outcome> {
@@ -38,8 +47,23 @@ export function* changeResources(state: ClusterState, command: ResourceCommand):
 
 function growthOf({ before, after }: ResourceChange): number {
   if (after === null) return 0;
-  const longer = bytesOf(after) - (before === null ? 0 : bytesOf(resourceRow(before)));
+  const longer = before === null ? bytesOf(after) : bytesAdded(before, after);
   return Math.max(0, longer) + (after.shards - (before?.shards ?? 0)) * SHARD_BYTES;
+}
+
+/** Measures only the fields that differ. */
+function bytesAdded(before: Resource, after: Resource): number {
+  let bytes = 0;
+  for (const key of RESOURCE_KEYS) {
+    const was = before[key];
+    const is = after[key];
+    if (was !== is) bytes += fieldBytes(key, is) - fieldBytes(key, was);
+  }
+  return bytes;
+}
+
+function fieldBytes(key: string, value: unknown): number {
+  return value === undefined ? 0 : bytesOf(key) + bytesOf(value);
 }
 
 function* write(state: ClusterState, { action, before, after }: ResourceChange): Sliced<void> {

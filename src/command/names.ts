@@ -58,6 +58,11 @@ export function parseResource(text: string): { kind: ResourceKind; name: string 
   return { kind: match?.[1] === 'cache' ? 'cache' : 'stream', name };
 }
 
+/** Whether the text is printable ASCII, as most is. Then it has no `textProblem`, and nobody need word one. */
+export function isPlainText(text: string): boolean {
+  return /^[ -~]*$/.test(text);
+}
+
 /**
  * Checks free text that tables and logs show.
  * @returns what is wrong, or null

@@ -213,7 +213,7 @@ export function changeChecker(
   brokers: ReadonlyMap<string, Broker>,
 ): (change: ResourceChange) => Refusal | null {
   // Many resources have the same rules, and each check reads every broker.
-  const accepted = new Set([NO_RULES]);
+  let accepted: Set<string> | undefined;
   return (change) => {
     const key = keyOfChange(change);
     if (change.action === 'delete') return protectionRefusal(change.before);
@@ -228,11 +228,12 @@ export function changeChecker(
     const ofWorkers = workerResourceProblem(before, after);
     if (problem === null && ofWorkers !== null) return invalid(ofWorkers);
     const rules = rulesText(after);
-    if (problem !== null || accepted.has(rules) || rules === rulesText(before ?? {})) return problem;
+    if (problem !== null || rules === NO_RULES) return problem;
+    if (accepted?.has(rules) === true || rules === rulesText(before ?? {})) return null;
     // Its workers cannot register before it exists.
     const idle = isForWorkers(after) ? null : idleRulesProblem(after, [...brokers.values()]);
     if (idle !== null) return invalid(`${key}: ${idle}`);
-    accepted.add(rules);
+    (accepted ??= new Set()).add(rules);
     return null;
   };
 }

@@ -21,7 +21,15 @@ import {
 } from '../../placement/model/index.ts';
 import { fieldLimitProblem, reasonProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
-import { idProblem, parseResource, parseShard, quote, resourceNameProblem, textProblem } from './names.ts';
+import {
+  idProblem,
+  isPlainText,
+  parseResource,
+  parseShard,
+  quote,
+  resourceNameProblem,
+  textProblem,
+} from './names.ts';
 import { rulesProblem } from './placement-rules.ts';
 import { invalid, over, type Problem } from './problem.ts';
 import { MAX_INVENTORY_ITEMS } from './restore.ts';
@@ -173,9 +181,13 @@ export function assignmentCountersProblem(assignment: Assignment): Problem | nul
 
 export function labelsProblem(what: string, labels: Readonly<Record<string, string>>): Problem | null {
   let mostBytes = 2;
-  for (const [key, value] of Object.entries(labels)) {
+  for (const key of Object.keys(labels)) {
+    const value = labels[key] as string;
     if (key === '__proto__') return invalid(`${what}: a label cannot be named "__proto__"`);
-    const bad = textProblem(`${what}: label`, key) ?? textProblem(`${what}: label ${quote(key)} with`, value);
+    const bad =
+      isPlainText(key) && isPlainText(value)
+        ? null
+        : (textProblem(`${what}: label`, key) ?? textProblem(`${what}: label ${quote(key)} with`, value));
     if (bad !== null) return invalid(bad);
     // Without control characters, a UTF-16 unit takes at most three bytes in JSON. Six are quotes and signs.
     mostBytes += 3 * (key.length + value.length) + 6;

@@ -50,7 +50,8 @@ export function sortedMap<From, To>(
   map: Readonly<Record<string, From>>,
   to: (value: From) => To,
 ): Record<string, To> {
-  return mapOf(Object.keys(map).sort(), (key) => to(map[key] as From));
+  const keys = Object.keys(map);
+  return mapOf(keys.length < 2 ? keys : keys.sort(), (key) => to(map[key] as From));
 }
 
 /** Returns a map with these keys. It does what `Object.fromEntries` does, several times faster. */

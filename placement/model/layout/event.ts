@@ -131,18 +131,16 @@ function departureEvent(before: Broker, after: Broker): Cause['event'] | null {
   return before.shutdown === after.shutdown ? null : 'broker_changed';
 }
 
+const PLACED_BY = ['shards', 'replicationFactor', 'zonePolicy', 'constraints', 'leaderZones'] as const;
+
 /** The event in a change of a resource. Labels do not count. */
 export function resourceEvent(before: Resource | undefined, after: Resource): Cause | null {
   const resource = resourceKey(after);
   if (before === undefined) return { event: 'resource_created', resource };
   if (before.name !== after.name) return { event: 'resource_renamed', resource };
-  const counts = differs(resourceRow(before), resourceRow(after), [
-    'shards',
-    'replicationFactor',
-    'zonePolicy',
-    'constraints',
-    'leaderZones',
-  ]);
+  // Equal constraints may differ in the order of their keys.
+  const counts =
+    differs(before, after, PLACED_BY) && differs(resourceRow(before), resourceRow(after), PLACED_BY);
   return counts ? { event: 'resource_changed', resource } : null;
 }
 

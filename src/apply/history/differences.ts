@@ -29,12 +29,10 @@ function changeOf(field: Field, was: unknown, is: unknown): [from: string, to: s
 }
 
 function changedKeys(was: Values, is: Values): string {
-  const added = Object.keys(is).filter((key) => !Object.hasOwn(was, key));
-  const others = Object.keys(was).filter((key) => was[key] !== is[key]);
-  const keys = [
-    ...added.map((key) => `+${key}`),
-    ...others.map((key) => (Object.hasOwn(is, key) ? key : `-${key}`)),
-  ];
+  const keys: string[] = [];
+  for (const key of Object.keys(is)) if (!Object.hasOwn(was, key)) keys.push(`+${key}`);
+  for (const key of Object.keys(was))
+    if (was[key] !== is[key]) keys.push(Object.hasOwn(is, key) ? key : `-${key}`);
   return keys.sort(compareStrings).join(' ');
 }
 

@@ -14,6 +14,9 @@ export const MAX_NAMED = 100;
 /** A longer `detail`, `because` or `by` is cut. */
 export const MAX_TEXT_CHARS = 400;
 
+/** Events stay in memory for long, so they share their empty lists. */
+const NONE: readonly never[] = [];
+
 interface Group {
   readonly fact: Fact;
   readonly resource: string | null;
@@ -41,9 +44,9 @@ export function* record(
     wallMs,
     event: fact.event,
     by: by === undefined ? null : cut(by, MAX_TEXT_CHARS),
-    brokers: fact.brokers?.slice(0, MAX_NAMED) ?? [],
+    brokers: fact.brokers?.slice(0, MAX_NAMED) ?? NONE,
     resource,
-    shards,
+    shards: shards.length === 0 ? NONE : shards,
     detail: stored(fact.detail),
     because: stored(fact.because),
   }));
@@ -57,16 +60,18 @@ export function noteGroup(state: ClusterState): Outcome {
   return done({});
 }
 
-export function stored(phrase: Phrase | undefined): string[] {
+export function stored(phrase: Phrase | undefined): readonly string[] {
+  if (phrase === undefined) return NONE;
   const texts: string[] = [];
   let left = MAX_TEXT_CHARS;
-  for (const value of phrase ?? []) {
+  for (const value of phrase) {
     if (left <= 0) break;
     const text = String(value);
     texts.push(cut(text, left));
     left -= text.length + 1;
   }
-  return texts;
+  // The copy has no spare capacity.
+  return texts.slice();
 }
 
 function* factsOf<T extends Command['type']>(
@@ -80,14 +85,14 @@ function* factsOf<T extends Command['type']>(
 
 function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {
   const groups: Group[] = [];
-  const open = new Map<string, Group>();
+  let open: Map<string, Group> | undefined;
   let seen = 0;
   let omitted = 0;
   for (const fact of facts) {
     if (++seen % FINDS_PER_WRITE === 0) yield;
     const shard = fact.shard === undefined ? null : splitShard(fact.shard);
     const key = shard && `${shard.resource} ${fact.event} ${fact.detail?.join()} ${fact.because?.join()}`;
-    let group = key === null ? undefined : open.get(key);
+    let group = key === null ? undefined : open?.get(key);
     if (group === undefined || group.shards.length === MAX_NAMED) {
       if (groups.length === MAX_EVENTS_PER_ENTRY) {
         omitted++;
@@ -95,7 +100,7 @@ function* grouped(facts: Iterable<Fact>): Sliced<Group[]> {
       }
       group = { fact, resource: shard?.resource ?? fact.resource ?? null, shards: [] };
       groups.push(group);
-      if (key !== null) open.set(key, group);
+      if (key !== null) (open ??= new Map()).set(key, group);
     }
     if (shard !== null) group.shards.push(shard.number);
   }

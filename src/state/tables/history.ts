@@ -1,6 +1,6 @@
 import { inOrder } from '../../../placement/model/index.ts';
 import { Queue } from '../../platform/queue.ts';
-import { hashRow, type RowHash, type StateHash } from '../hash/hash.ts';
+import { rowHasherOf, type RowHash, type StateHash } from '../hash/hash.ts';
 import { historyFields, MAJOR_EVENTS, type HistoryRow } from './history-row.ts';
 
 const MIB = 1024 * 1024;
@@ -12,6 +12,7 @@ export const EARLIER = { rows: 2_000, bytes: MIB };
 const MAJOR: ReadonlySet<string> = new Set(MAJOR_EVENTS);
 
 export const canonicalHistory = inOrder(historyFields);
+const hashEvent = rowHasherOf('history', historyFields);
 
 /** The history as readers see it. */
 export type HistoryView = Pick<History, 'list' | 'lastId' | 'size' | 'bytes' | 'lastUpTo'>;
@@ -96,7 +97,7 @@ export class History {
   add(row: HistoryRow): void {
     if (row.id <= this.lastId)
       throw new Error(`event ${row.id} (${row.event}) cannot follow event ${this.lastId} of the history`);
-    const hash = hashRow('history', canonicalHistory(row));
+    const hash = hashEvent(row);
     this.#hash.add(hash);
     const kept = { row, hash };
     if (MAJOR.has(row.event)) this.#major.push(kept);

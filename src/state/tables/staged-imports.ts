@@ -80,6 +80,7 @@ export class StagedImports {
 
   /** Drops the imports that got no part for `IMPORT_EXPIRY_MS`. */
   expire(nowMs: number): void {
+    if (this.#imports.size === 0) return;
     for (const { importId, lastPartAtMs } of this.list()) {
       if (nowMs - lastPartAtMs >= IMPORT_EXPIRY_MS) this.drop(importId);
     }
