@@ -66,8 +66,8 @@ export class Proposer {
     const { nodeId, clock } = this.#node;
     const endMs = clock.now() + options.deadlineMs;
     checkCommand(command);
-    let data = this.#encode(command, options);
     const requirement = requirementOf(command);
+    let data = this.#encode(command, requirement, options);
     if (requirement.version > FIRST_CLUSTER_VERSION)
       await this.#checkVersion(requirement, options.deadlineMs);
     /** Why the outcome is unknown: an earlier attempt may still take effect. */
@@ -99,7 +99,7 @@ export class Proposer {
       backoff ??= new Backoff(BACKOFF);
       const delayMs = backoff.next();
       await this.#leadershipAfter(tried, leaderId === null ? leftMs : Math.min(delayMs, leftMs));
-      data = this.#encode(command, options);
+      data = this.#encode(command, requirement, options);
     }
   }
 
@@ -142,9 +142,9 @@ export class Proposer {
   }
 
   /** Encodes the entry with this member's cluster time. */
-  #encode(command: Command, options: ProposeOptions): Uint8Array {
+  #encode(command: Command, requirement: Requirement, options: ProposeOptions): Uint8Array {
     const data = encodeCommand({
-      version: command.type === 'raiseVersion' ? command.to : requirementOf(command).version,
+      version: command.type === 'raiseVersion' ? command.to : requirement.version,
       timeMs: this.#timeMs(),
       wallMs: this.#wallMs(),
       request: options.request ?? null,
@@ -183,7 +183,7 @@ export class Proposer {
     try {
       const { result } = await this.#raft.propose(entry, beganAtMs + deadlineMs);
       activity.emit('committed', clock.now() - beganAtMs);
-      return readResult(result, 'result');
+      return result as CommandResult;
     } catch (error) {
       throw fromRaft(error);
     }

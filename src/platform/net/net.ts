@@ -134,6 +134,11 @@ export interface Connection {
    * connection.
    */
   send(data: string | Uint8Array, more?: boolean): void;
+  /**
+   * Holds what is sent back until the end of this turn, and then writes it at once. Without this call, the first message
+   * of a turn leaves alone. Simulated connections do not have it.
+   */
+  gather?(): void;
   close(code: number, reason: string): void;
   /** Drops the connection at once, without a close message. */
   terminate(): void;

@@ -72,7 +72,17 @@ export class WebSocketConnection implements Connection {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     // A `close` event follows a failed send.
     this.#socket.send(data, { binary: typeof data !== 'string', fin: !more });
-    this.#gather();
+    this.gather();
+  }
+
+  gather(): void {
+    if (this.#gathering) return;
+    this.#gathering = true;
+    this.#stream.cork();
+    process.nextTick(() => {
+      this.#gathering = false;
+      this.#stream.uncork();
+    });
   }
 
   close(code: number, reason: string): void {
@@ -107,20 +117,6 @@ export class WebSocketConnection implements Connection {
       this.#endPace?.();
       this.#endPace = undefined;
     };
-  }
-
-  /**
-   * Sends the first message of a turn at once and all others in one write: one applied entry may cause
-   * hundreds of replies.
-   */
-  #gather(): void {
-    if (this.#gathering) return;
-    this.#gathering = true;
-    this.#stream.cork();
-    process.nextTick(() => {
-      this.#gathering = false;
-      this.#stream.uncork();
-    });
   }
 
   #emit(event: () => void): void {

@@ -261,6 +261,7 @@ class PeerSession {
   }
 
   #send(frame: Uint8Array): void {
+    this.#connection.gather?.();
     if (this.#connection.bufferedBytes > MAX_UNREAD_ANSWER_BYTES) this.#connection.terminate();
     else this.#connection.send(frame);
   }

@@ -150,6 +150,7 @@ export class PeerLink {
         const text = `${peer} is not reading its connection: ${connection.bufferedBytes} bytes wait; retry`;
         throw new EvenkeelError('overloaded', text);
       }
+      connection.gather?.();
       connection.send(encodePeerFrame(frame));
     });
   }

@@ -86,21 +86,10 @@ export class CallContext implements RpcContext {
     };
   }
 
-  async propose(command: Command): Promise<Proposed> {
-    const { authorization, by, request } = this;
-    const leave =
-      authorization.quota.proposals === null ? null : await this.#enter(authorization.quota.proposals);
-    try {
-      const lapse = authorization.refusal();
-      if (lapse !== null) throw lapse;
-      const deadlineMs = this.remainingMs();
-      return await this.node.propose(
-        command,
-        request === null ? { deadlineMs, by } : { deadlineMs, by, request },
-      );
-    } finally {
-      leave?.();
-    }
+  propose(command: Command): Promise<Proposed> {
+    const { proposals } = this.authorization.quota;
+    if (proposals === null) return this.#proposeNow(command);
+    return this.#enter(proposals).then((leave) => this.#proposeNow(command).finally(leave));
   }
 
   askLeader<K extends keyof LeaderServices>(service: K, params: ParamsOf<K>): Promise<AnswerOf<K>> {
@@ -111,6 +100,14 @@ export class CallContext implements RpcContext {
   end(): void {
     this.#hasEnded = true;
     this.#permit?.leave();
+  }
+
+  #proposeNow(command: Command): Promise<Proposed> {
+    const { by, request } = this;
+    const lapse = this.authorization.refusal();
+    if (lapse !== null) return Promise.reject(lapse);
+    const deadlineMs = this.remainingMs();
+    return this.node.propose(command, request === null ? { deadlineMs, by } : { deadlineMs, by, request });
   }
 
   #enter(gate: Gate): Promise<() => void> {

@@ -28,18 +28,25 @@ const NO_ID: Id = 'null';
  *
  * @returns the text to send, or `null` if there is none (only notifications).
  */
-export async function answerJsonRpc(text: string, caller: Caller, client: Client): Promise<Reply | null> {
+export function answerJsonRpc(text: string, caller: Caller, client: Client): Promise<Reply | null> {
   let message: unknown;
   try {
     message = parseStrictJson(text, 'the message', REQUEST_JSON);
   } catch (error) {
     const what = error instanceof Error ? error.message : String(error);
-    return new Answering(caller, client, null).fault(NO_ID, PARSE_ERROR, what);
+    return Promise.resolve(new Answering(caller, client, null).fault(NO_ID, PARSE_ERROR, what));
   }
-  if (!Array.isArray(message)) {
-    const written = mayBeRounded(message) ? writtenIds(text, false).get(0) : undefined;
-    return await new Answering(caller, client, null).one(message, written);
-  }
+  if (Array.isArray(message)) return answerBatch(text, message, caller, client);
+  const written = mayBeRounded(message) ? writtenIds(text, false).get(0) : undefined;
+  return new Answering(caller, client, null).one(message, written);
+}
+
+async function answerBatch(
+  text: string,
+  message: readonly unknown[],
+  caller: Caller,
+  client: Client,
+): Promise<Reply | null> {
   const answering = new Answering(caller, client, MAX_BATCH_BYTES);
   if (message.length === 0) return answering.fault(NO_ID, INVALID_REQUEST, 'the batch is empty');
   if (message.length > MAX_BATCH) {

@@ -23,8 +23,8 @@ const MAX_SHORT_PARAMS_NODES = 32;
 
 /** Where a `watch` sends its notifications: the WebSocket of its request. */
 export interface Subscriber {
-  /** Sends one JSON-RPC notification. */
-  notify(method: string, params: Readonly<Record<string, unknown>>): void;
+  /** Sends one JSON-RPC notification. `params` is JSON text. */
+  notify(method: string, params: string): void;
   /** Bytes that were sent and that the operating system has not taken yet. */
   bufferedBytes(): number;
   /** Returns the number of the next watch on this connection. Throws `unavailable` if it has closed. */

@@ -30,16 +30,26 @@ export type ResourceChangeItem = z.output<typeof changeItem>;
 export const changes = z.array(changeItem).optional().describe('only in a dry run; sorted by resource');
 
 /** Proposes the command, or for a dry run returns what it would change. A command for many resources counts them. */
-export async function writeResources(
+export function writeResources(
   context: RpcContext,
   command: ResourceCommand,
   asked: DryRunParams,
 ): Promise<MethodResult> {
-  const isOfMany = 'unchangedSince' in command;
-  if (!isDryRun(asked)) {
-    const { revision, value } = await context.propose(command);
-    return { revision, ...(isOfMany && (value as object)) };
-  }
+  if (isDryRun(asked)) return dryRun(context, command, asked);
+  return context
+    .propose(command)
+    .then(({ revision, value }) => (isOfMany(command) ? { revision, ...(value as object) } : { revision }));
+}
+
+function isOfMany(command: ResourceCommand): boolean {
+  return 'unchangedSince' in command;
+}
+
+async function dryRun(
+  context: RpcContext,
+  command: ResourceCommand,
+  asked: DryRunParams,
+): Promise<MethodResult> {
   await context.authorization.readBarrier(context.remainingMs());
   await context.admitLarge();
   const { revision, brokers, resources } = context.node.state;
@@ -57,7 +67,7 @@ export async function writeResources(
     .filter(({ before, after }) => after === null || resourceEvent(before ?? undefined, after) !== null)
     .map(({ resource, after }) => ({ resource, after: after && { ...after, labels: {} } }));
   const preview = placing.length > 0 && (await previewIfAsked(context, asked, { changes: placing }));
-  return { revision, ...(isOfMany && countChanges(found)), changes: items, ...preview };
+  return { revision, ...(isOfMany(command) && countChanges(found)), changes: items, ...preview };
 }
 
 /** Returns the settings among the parameters of a call. Throws `invalid_argument` if there is none. */

@@ -4,7 +4,7 @@ import { MAX_RPC_MESSAGE_BYTES, RPC_SUBPROTOCOL } from '../../protocol/index.ts'
 import { GuardedConnection } from '../guarded-connection.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Client } from './limits/call-slots.ts';
-import { textOf, type AnswerMemory } from './limits/answer-memory.ts';
+import type { AnswerMemory } from './limits/answer-memory.ts';
 import { Outbox } from './limits/outbox.ts';
 import type { Caller } from './call.ts';
 import { answerJsonRpc } from './json.ts';
@@ -57,7 +57,10 @@ export class RpcSockets {
         client ??= { authorization, subscriber, onOverload: () => guarded.hold(OVERLOAD_HOLD_MS) };
         try {
           const reply = await answerJsonRpc(data, this.#caller, client);
-          if (reply !== null) outbox.send(reply);
+          if (reply === null) return;
+          // A client that got one response of a batch early would send its next request alone, and split the next batch.
+          connection.gather?.();
+          outbox.send(reply);
         } catch (error) {
           this.#caller.fault(error, '/rpc');
           guarded.close(CLOSE.internal, 'internal error: look for it in the log of this node');
@@ -72,7 +75,10 @@ function subscriberOf(outbox: Outbox, answers: AnswerMemory, isOpen: () => boole
   let watches = 0;
   return {
     watches: new Map(),
-    notify: (method, params) => outbox.send(answers.keep(textOf({ jsonrpc: '2.0', method, params }))),
+    notify(method, params) {
+      const text = `{"jsonrpc":"2.0","method":"${method}","params":${params}}`;
+      outbox.send(answers.keep({ pieces: [text], bytes: Buffer.byteLength(text) }));
+    },
     // A watcher of a full node waits like one that has not read: it is sent a snapshot later.
     bufferedBytes: () => (answers.isFull ? Infinity : outbox.waitingBytes),
     nextWatchId: () => {

@@ -91,8 +91,12 @@ export function textOf(value: unknown): JsonText {
 export function wrapped(before: string, reply: Reply, after: string): Reply {
   const bytes = Buffer.byteLength(before) + reply.bytes + Buffer.byteLength(after);
   const pieces =
-    bytes <= MAX_JOINED_BYTES ? [before + reply.pieces.join('') + after] : [before, ...reply.pieces, after];
+    bytes <= MAX_JOINED_BYTES ? [before + wholeOf(reply) + after] : [before, ...reply.pieces, after];
   return { pieces, bytes, release: reply.release };
+}
+
+function wholeOf({ pieces }: JsonText): string {
+  return pieces.length === 1 ? (pieces[0] as string) : pieces.join('');
 }
 
 /** Joins several answers into one text. */

@@ -9,6 +9,7 @@ import {
   type AssignmentRow,
   type Change,
   type ChangeSet,
+  type StateView,
 } from '../../../state/index.ts';
 import { Replay } from '../../../watch/index.ts';
 import { checkWatchStart } from '../../watch-start.ts';
@@ -190,14 +191,10 @@ class Watch implements OpenWatch {
       this.#startOver();
       return;
     }
-    const { revision, changes, history = [] } = set;
+    const { revision, changes } = set;
     const next = from + ROWS_PER_NOTIFICATION;
-    const more = next < changes.length ? { more: true } : {};
-    const part = changes.slice(from, next).map(changeFields);
-    if (this.#wantsHistory && next >= changes.length)
-      part.push(...history.map((row) => ({ kind: 'history', history: worded(row) })));
-    if (part.length > 0)
-      this.#notify('watch.changes', Object.assign(this.#at(revision), { changes: part }, more));
+    const text = partText(this.#node.state, set, from, this.#wantsHistory);
+    if (text !== null) this.#notifyText('watch.changes', text);
     if (next < changes.length) {
       this.#clock.defer(() => this.#pushPart(set, next));
       return;
@@ -275,8 +272,32 @@ class Watch implements OpenWatch {
   }
 
   #notify(method: string, params: Readonly<Record<string, unknown>>): void {
-    this.#subscriber.notify(method, { watchId: this.#watchId, ...params });
+    this.#notifyText(method, JSON.stringify(params));
   }
+
+  /** @param params a JSON object, which gets `watchId` as its first key */
+  #notifyText(method: string, params: string): void {
+    const rest = params === '{}' ? '}' : `,${params.slice(1)}`;
+    this.#subscriber.notify(method, `{"watchId":${this.#watchId}${rest}`);
+  }
+}
+
+/** The watchers get a part in the same turn, so it is written once for all of them. */
+let lastPart: { set: ChangeSet; from: number; withHistory: boolean; text: string | null } | null = null;
+
+/** Returns the parameters of one `watch.changes` as JSON, or `null` if it would have no change. */
+function partText(state: StateView, set: ChangeSet, from: number, withHistory: boolean): string | null {
+  if (lastPart?.set === set && lastPart.from === from && lastPart.withHistory === withHistory)
+    return lastPart.text;
+  const next = from + ROWS_PER_NOTIFICATION;
+  const isLast = next >= set.changes.length;
+  const changes = set.changes.slice(from, next).map(changeFields);
+  if (withHistory && isLast)
+    for (const row of set.history ?? []) changes.push({ kind: 'history', history: worded(row) });
+  const params = Object.assign(positionAt(state, set.revision), { changes }, isLast ? {} : { more: true });
+  if (lastPart === null) queueMicrotask(() => (lastPart = null));
+  lastPart = { set, from, withHistory, text: changes.length === 0 ? null : JSON.stringify(params) };
+  return lastPart.text;
 }
 
 /** Returns a change for watchers. Rows have the cluster file's fields. */

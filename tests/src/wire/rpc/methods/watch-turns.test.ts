@@ -117,7 +117,7 @@ describe('a revision with many changes', () => {
     const notified: Pushed[] = [];
     const subscriber = {
       watches: new Map<number, () => void>(),
-      notify: (_method: string, params: object) => void notified.push(params),
+      notify: (_method: string, params: string) => void notified.push(JSON.parse(params)),
       bufferedBytes: () => 0,
       nextWatchId: () => 1,
     };
@@ -145,7 +145,7 @@ describe('a revision with many changes', () => {
     const notified: Pushed[] = [];
     const subscriber = {
       watches: new Map<number, () => void>(),
-      notify: (_method: string, params: object) => void notified.push(params),
+      notify: (_method: string, params: string) => void notified.push(JSON.parse(params)),
       bufferedBytes: () => 0,
       nextWatchId: () => 1,
     };
@@ -246,7 +246,7 @@ describe.each(['admin', 'broker'])('a backlog of short revisions at a %s watch',
         const host = { gate: new Semaphore(1), node, clock, push, unreadBytes: () => 0, tooSlow() {} };
         new BrokerWatch(host, 1, null).start(0);
       } else {
-        const notify = (_method: string, params: object): void => push(params);
+        const notify = (_method: string, params: string): void => push(JSON.parse(params));
         const subscriber = { watches: new Map(), notify, bufferedBytes: () => 0, nextWatchId: () => 1 };
         const context = { node, clock, subscriber, authorization: { quota: noQuota() } } as never;
         await WATCH_METHODS[0]?.handle(

@@ -29,7 +29,7 @@ beforeEach(() => {
   let watches = 0;
   subscriber = {
     watches: new Map(),
-    notify: (method, params) => (got.push({ method, ...params }), onNotify()),
+    notify: (method, params) => (got.push({ method, ...JSON.parse(params) }), onNotify()),
     bufferedBytes: () => unread,
     nextWatchId: () => ++watches,
   };
