@@ -10,5 +10,6 @@ export { SHARD_PROBLEMS, shardProblem, unservedReason, type ShardProblem } from 
 export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { countRules, type RulesRow } from './rules.ts';
 export { worded } from './history-text.ts';
+export { rankShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';
 export { findZoneBreaches, type ZoneBreach } from './zones.ts';

@@ -1,5 +1,6 @@
 // Computes what each broker should have: a floor and a ceiling, for each resource and in total.
 // Example: weights 1, 1 and 2 share 10 leaderships as 2.5, 2.5 and 5: 2 or 3 for the first two, and 5 for the third.
+import type { Policy, Resource } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
@@ -37,15 +38,21 @@ interface Kind {
 }
 
 /** The shards of a resource that take part, and their leaderships and copies that stay on closed brokers. */
-interface Counted {
+export interface Counted {
   shards: number;
   leaders: number;
   copies: number;
 }
 
+/** What shares depend on, besides the counts of each resource. */
+interface Sharing extends Pick<LayoutInput, 'brokers' | 'pools' | 'pins' | 'factor'> {
+  readonly shards: { readonly resources: readonly Resource[] };
+  readonly snapshot: { readonly policy: Policy };
+}
+
 /** Computes the targets. Shares depend on no position that may move, so a move never changes them. */
 export function targetsOf(cluster: LayoutInput): Targets {
-  const { brokers, shards, copies, snapshot, pools } = cluster;
+  const { brokers, shards, copies, pools } = cluster;
   const counted = pools.map((): Counted => ({ shards: 0, leaders: 0, copies: 0 }));
   const idle = brokers.counts();
   const active = brokers.counts();
@@ -61,6 +68,21 @@ export function targetsOf(cluster: LayoutInput): Targets {
     counted[r]!.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
   });
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
+  return {
+    ...sharesFor(cluster, counted, cap),
+    mayDouble,
+    cap,
+    hardCap: cap.map((most, b) => Math.max(most, active[b]!)),
+  };
+}
+
+/** Computes the part of the targets that follows from counts alone. `cap` is by broker. */
+export function sharesFor(
+  cluster: Sharing,
+  counted: readonly Counted[],
+  cap: Int32Array,
+): Pick<Targets, 'leaders' | 'copies' | 'zones'> {
+  const { brokers, shards, snapshot, pools } = cluster;
   const kindOf = memoized((pool: BrokerTable, policy: ZoneRule['policy'], factor: number): Kind => {
     const rule = zoneRule(pool, policy, factor);
     return { pool, rule, shards: 0, parts: copyParts(pool, rule) };
@@ -76,14 +98,7 @@ export function targetsOf(cluster: LayoutInput): Targets {
   for (const target of [leaders, copied])
     for (const { ceiling } of [...target.shares, target.totals]) ceiling[brokers.nowhere] = NO_CAP;
   const limitsOf = memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts));
-  return {
-    leaders,
-    copies: copied,
-    zones: kinds.map((kind) => limitsOf(kind)),
-    mayDouble,
-    cap,
-    hardCap: cap.map((most, b) => Math.max(most, active[b]!)),
-  };
+  return { leaders, copies: copied, zones: kinds.map((kind) => limitsOf(kind)) };
 }
 
 /** The shares of a resource's `count` leaderships, of which cordoned brokers have `held`. */
@@ -106,7 +121,7 @@ function usualLeaders(pool: BrokerTable, count: number): Shares {
   return pool.sharesAmong(leading, count);
 }
 
-function leaderTarget({ brokers, pools, pins }: LayoutInput, counted: readonly Counted[]): RoleShares {
+function leaderTarget({ brokers, pools, pins }: Sharing, counted: readonly Counted[]): RoleShares {
   // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
   const squared = pins.length > 0 ? { rankPenalty: brokers.counts() } : {};
   const sharesOf = memoized((pool: BrokerTable, count: number, held: number): Shares => ({
@@ -127,7 +142,7 @@ function leaderTarget({ brokers, pools, pins }: LayoutInput, counted: readonly C
 }
 
 function copyTarget(
-  { brokers, snapshot }: LayoutInput,
+  { brokers, snapshot }: Sharing,
   counted: readonly Counted[],
   kinds: readonly Kind[],
   totals: Float64Array,

@@ -95,6 +95,7 @@ describe('work in slices', () => {
     ['broker.show', { id: 'b1' }],
     ['move.list', {}],
     ['placement.levels', {}],
+    ['placement.shares', {}],
     ['placement.replication', {}],
   ])('returns the revision its data belong to: %s', async (name, params) => {
     const h = new Harness();
@@ -120,6 +121,7 @@ describe('work in slices', () => {
     ['broker.list', {}],
     ['move.list', {}],
     ['placement.levels', {}],
+    ['placement.shares', {}],
     ['placement.replication', {}],
     ['resource.list', {}],
     ['shard.list', {}],

@@ -18,6 +18,7 @@ import {
 import { dryRunParams, isDryRun, previewIfAsked, previewSchema } from '../preview.ts';
 import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
+import { SHARE_METHODS } from './shares.ts';
 import { STOP_METHODS } from './stop.ts';
 
 const counts = z.record(z.string(), counterSchema);
@@ -262,6 +263,7 @@ const changePolicy = defineWrite({
 
 export const PLACEMENT_METHODS = [
   levels,
+  ...SHARE_METHODS,
   replication,
   plan,
   ...LAYOUT_METHODS,

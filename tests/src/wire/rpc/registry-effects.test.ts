@@ -84,7 +84,7 @@ const DRY_RUNS: [string, object][] = [
   ['resource.create', { name: 's', shards: 1, dryRun: true }],
 ];
 const LARGE_READS =
-  'shard.list move.list broker.list history.list export placement.levels placement.replication placement.plan';
+  'shard.list move.list broker.list history.list export placement.levels placement.shares placement.replication placement.plan';
 
 it.each([...DRY_RUNS, ...LARGE_READS.split(' ').map((method): [string, object] => [method, {}])])(
   '%s with %j takes a place among the calls on the whole state, and so is refused in a full batch',

@@ -142,6 +142,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'move.cancel': { shard: 'orders/0' },
   'placement.levels': {},
   'placement.replication': {},
+  'placement.shares': {},
   'placement.plan': {},
   'placement.status': {},
   'placement.rebalance': {},

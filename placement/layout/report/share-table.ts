@@ -1,0 +1,119 @@
+import { resourceKey, type Assignment, type Broker, type PlacementSnapshot } from '../../model/index.ts';
+import { BrokerTable, RANK } from '../input/brokers.ts';
+import { NO_CAP, outside, type Shares } from '../input/shares.ts';
+import { sharesFor, type Counted, type RoleShares } from '../rules/targets.ts';
+
+export const SHARE_ROLES = ['leaders', 'copies'] as const;
+export type ShareRole = (typeof SHARE_ROLES)[number];
+
+/** What each broker has and should have, of one resource or in total. The lists are in the order of the brokers' ids. */
+export interface ShareRow {
+  readonly counts: number[];
+  readonly floors: number[];
+  /** `null`: the broker keeps whatever it has. */
+  readonly ceilings: (number | null)[];
+  /** The sum of how far each serving broker is below its floor or above its ceiling. */
+  readonly distance: number;
+}
+
+type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy'>;
+
+/** Counts leaderships and copies by resource and broker, and sets them against the shares that a layout aims at. */
+export class ShareTable {
+  readonly #rows: Rows;
+  readonly #brokers: BrokerTable;
+  readonly #numbers: ReadonlyMap<string, number>;
+  /** A row for each resource, then one with the totals. */
+  readonly #counts: Record<ShareRole, Int32Array>;
+  #shares: Record<ShareRole, RoleShares> | undefined;
+
+  constructor(rows: Rows) {
+    this.#rows = rows;
+    this.#brokers = new BrokerTable(rows.brokers);
+    this.#numbers = new Map(rows.resources.map((resource, r) => [resourceKey(resource), r]));
+    const size = (rows.resources.length + 1) * rows.brokers.length;
+    this.#counts = { leaders: new Int32Array(size), copies: new Int32Array(size) };
+  }
+
+  /** Sorted by id. */
+  get brokers(): readonly Broker[] {
+    return this.#brokers.rows;
+  }
+
+  /** The keys of the resources. */
+  get resources(): string[] {
+    return [...this.#numbers.keys()];
+  }
+
+  /** Counts one shard. All must be counted before the first row is read. */
+  add({ shard, leader, replicas }: Assignment): void {
+    const width = this.brokers.length;
+    const own = this.#numberOf(shard.slice(0, shard.lastIndexOf('/'))) * width;
+    const totals = this.#numberOf(null) * width;
+    const count = (counts: Int32Array, id: string): void => {
+      const b = this.#brokers.indexOf(id);
+      counts[own + b]!++;
+      counts[totals + b]!++;
+    };
+    count(this.#counts.leaders, leader);
+    for (const id of replicas) count(this.#counts.copies, id);
+  }
+
+  /** @param resource The key of a resource, or `null` for the totals. */
+  row(role: ShareRole, resource: string | null): ShareRow {
+    const r = this.#numberOf(resource);
+    const { floor, ceiling } = this.#sharesOf(role, r);
+    return {
+      counts: [...this.#countsOf(role, r)],
+      floors: this.brokers.map((_, b) => floor[b]!),
+      ceilings: this.brokers.map((_, b) => (ceiling[b] === NO_CAP ? null : ceiling[b]!)),
+      distance: this.distance(role, resource),
+    };
+  }
+
+  /** The `distance` of a row, without building the row. */
+  distance(role: ShareRole, resource: string | null): number {
+    const r = this.#numberOf(resource);
+    const shares = this.#sharesOf(role, r);
+    const { serving } = this.#brokers;
+    return this.#countsOf(role, r).reduce((sum, n, b) => sum + serving[b]! * outside(shares, b, n), 0);
+  }
+
+  #numberOf(resource: string | null): number {
+    const r = resource === null ? this.#numbers.size : this.#numbers.get(resource);
+    if (r === undefined) throw new Error(`no resource has the key ${resource}`);
+    return r;
+  }
+
+  #countsOf(role: ShareRole, r: number): Int32Array {
+    const width = this.brokers.length;
+    return this.#counts[role].subarray(r * width, (r + 1) * width);
+  }
+
+  #sharesOf(role: ShareRole, r: number): Shares {
+    const { shares, totals } = (this.#shares ??= this.#computeShares())[role];
+    return shares[r] ?? totals;
+  }
+
+  #computeShares(): Record<ShareRole, RoleShares> {
+    const { resources, policy } = this.#rows;
+    const brokers = this.#brokers;
+    const pools = resources.map((resource) => brokers.poolOf(resource, policy));
+    const counted = pools.map(({ closed, rank, serving }, r): Counted => {
+      const led = this.#countsOf('leaders', r);
+      const copies = this.#countsOf('copies', r);
+      return {
+        // Shards whose leader is gone count towards no share until they have a new one.
+        shards: led.reduce((sum, n, b) => sum + n * serving[b]!, 0),
+        leaders: closed.reduce((sum, b) => sum + (rank[b] === RANK.cordoned ? led[b]! : 0), 0),
+        copies: closed.reduce((sum, b) => sum + copies[b]!, 0),
+      };
+    });
+    const factor = (r: number): number => Math.min(resources[r]!.replicationFactor, pools[r]!.liveList.length);
+    return sharesFor(
+      { brokers, pools, pins: [], factor, shards: { resources }, snapshot: { policy } },
+      counted,
+      brokers.cap,
+    );
+  }
+}

@@ -1,0 +1,37 @@
+import { ShareTable, type ShareRole } from '../../placement/layout/index.ts';
+import { compareStrings } from '../../placement/model/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { inSlices, mapInSlices } from '../platform/slices.ts';
+import type { StateView } from '../state/index.ts';
+import { perRevisionInSlices } from './per-revision.ts';
+
+interface RankedShares {
+  readonly table: ShareTable;
+  /** The resources, the furthest from level first. */
+  readonly ranking: readonly { readonly resource: string; readonly distance: number }[];
+}
+
+const countShares = perRevisionInSlices(async (state, clock): Promise<ShareTable> => {
+  const table = new ShareTable({
+    brokers: [...state.brokers.values()],
+    resources: [...state.resources.values()],
+    policy: state.policy,
+  });
+  await inSlices(state.assignments.list(), clock, (row) => table.add(row));
+  return table;
+});
+
+function ranked(role: ShareRole): (state: StateView, clock: Clock) => Promise<RankedShares> {
+  return perRevisionInSlices(async (state, clock) => {
+    const table = await countShares(state, clock);
+    const ranking = await mapInSlices(table.resources, clock, (resource) => ({
+      resource,
+      distance: table.distance(role, resource),
+    }));
+    ranking.sort((a, b) => b.distance - a.distance || compareStrings(a.resource, b.resource));
+    return { table, ranking };
+  });
+}
+
+/** Sets what each broker has of each resource against its floor and ceiling. */
+export const rankShares = { leaders: ranked('leaders'), copies: ranked('copies') };

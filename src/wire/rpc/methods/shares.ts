@@ -1,0 +1,63 @@
+import * as z from 'zod';
+import { SHARE_ROLES } from '../../../../placement/layout/index.ts';
+import { rankShares } from '../../../views/index.ts';
+import { defineRead } from '../method.ts';
+import { counterSchema } from '../schemas/common.ts';
+
+const MAX_PAGE_ROWS = 200;
+const MAX_SEARCH_CHARS = 512;
+
+const shareRow = z.object({
+  counts: z.array(counterSchema).describe('what each broker has, in the order of `brokers`'),
+  floors: z.array(counterSchema).describe('the least that each should have'),
+  ceilings: z
+    .array(counterSchema.nullable())
+    .describe('the most that each should have; `null` if it keeps whatever it has'),
+  distance: counterSchema.describe('the sum of how far each serving broker is outside the two; 0 is level'),
+});
+
+const shares = defineRead({
+  role: 'view',
+  name: 'placement.shares',
+  summary: 'Returns what each broker has of each resource against its floor and ceiling, the worst resource first',
+  params: {
+    by: z.enum(SHARE_ROLES).default('leaders').describe('what is counted'),
+    search: z
+      .string()
+      .max(MAX_SEARCH_CHARS)
+      .default('')
+      .describe('only resources whose key contains this text, in any letter case'),
+    offset: counterSchema.default(0).describe('leave out this many rows'),
+    limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
+  },
+  answer: {
+    brokers: z.array(z.string()).describe('the ids of all brokers, sorted'),
+    total: shareRow.describe('all resources together'),
+    items: z
+      .array(z.object({ resource: z.string().describe('its key, as in `stream:orders`'), ...shareRow.shape }))
+      .describe('sorted by `distance`, the largest first'),
+    matches: counterSchema.describe('how many resources the search finds'),
+    outOfLevel: counterSchema.describe('how many of them have a `distance`'),
+  },
+  http: { verb: 'GET', path: '/placement/shares' },
+  async handler({ node: { state }, clock, admitLarge }, { by, search, offset, limit }) {
+    await admitLarge();
+    const { revision } = state;
+    const { table, ranking } = await rankShares[by](state, clock);
+    const text = search.toLowerCase();
+    const found = ranking.filter(({ resource }) => resource.toLowerCase().includes(text));
+    return {
+      revision,
+      brokers: table.brokers.map(({ id }) => id),
+      total: table.row(by, null),
+      items: found.slice(offset, offset + limit).map(({ resource }) => ({
+        resource,
+        ...table.row(by, resource),
+      })),
+      matches: found.length,
+      outOfLevel: found.filter(({ distance }) => distance > 0).length,
+    };
+  },
+});
+
+export const SHARE_METHODS = [shares];
