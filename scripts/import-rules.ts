@@ -86,6 +86,7 @@ const LIGHT = [
   'src/upgrade/3a7cf9e/entry.ts',
   'src/upgrade/3a7cf9e/peer.ts',
   'src/views/broker-modes.ts',
+  'src/views/causes.ts',
   'src/views/duration.ts',
 ];
 

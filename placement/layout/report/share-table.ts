@@ -109,7 +109,8 @@ export class ShareTable {
         copies: closed.reduce((sum, b) => sum + copies[b]!, 0),
       };
     });
-    const factor = (r: number): number => Math.min(resources[r]!.replicationFactor, pools[r]!.liveList.length);
+    const factor = (r: number): number =>
+      Math.min(resources[r]!.replicationFactor, pools[r]!.liveList.length);
     return sharesFor(
       { brokers, pools, pins: [], factor, shards: { resources }, snapshot: { policy } },
       counted,

@@ -1,12 +1,13 @@
 import { stopText } from '../../../../placement/model/layout/stop.ts';
 import type { AdminResult } from '../../../client/index.ts';
+import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
-import { causesText, laterLines, layoutText } from './plan-text.ts';
+import { laterLines, layoutText } from './plan-text.ts';
 import { barText } from '../../framework/output/progress.ts';
 import { withWait } from '../../framework/wait/wait.ts';
 import { progressText, waitIfAsked } from '../../framework/wait/placed.ts';

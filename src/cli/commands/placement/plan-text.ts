@@ -1,5 +1,4 @@
 import type {
-  Cause,
   DueRow,
   Findings,
   LayoutHeader,
@@ -8,6 +7,7 @@ import type {
   Step,
 } from '../../../../placement/model/index.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
+import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
 import type { MoveTotals } from '../../../views/index.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
@@ -39,17 +39,6 @@ const STEP_COLUMNS: readonly Column<Step>[] = [
   ...WHAT,
   ...WHY,
 ];
-
-/** Returns `broker joined: b4, b5; policy changed`. */
-export function causesText(because: readonly Cause[]): string {
-  const kinds = [...new Set(because.map(({ event }) => event))].map((kind) => {
-    const subjects = because.flatMap(({ event, broker, resource, shard }) =>
-      event === kind ? (broker ?? resource ?? shard ?? []) : [],
-    );
-    return kind.replaceAll('_', ' ') + (subjects.length === 0 ? '' : `: ${subjects.join(', ')}`);
-  });
-  return kinds.join('; ');
-}
 
 /** Returns one line with the layout's id, its cause and its size. */
 export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {

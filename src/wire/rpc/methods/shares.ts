@@ -19,7 +19,8 @@ const shareRow = z.object({
 const shares = defineRead({
   role: 'view',
   name: 'placement.shares',
-  summary: 'Returns what each broker has of each resource against its floor and ceiling, the worst resource first',
+  summary:
+    'Returns what each broker has of each resource against its floor and ceiling, the worst resource first',
   params: {
     by: z.enum(SHARE_ROLES).default('leaders').describe('what is counted'),
     search: z

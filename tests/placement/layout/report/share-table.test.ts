@@ -7,7 +7,10 @@ import { parseClusterFile, parseEvents } from '../../../../src/cluster-file/inde
 const example = parseClusterFile(readFileSync('examples/lopsided.json', 'utf8'));
 
 function tableAfter(...events: object[]): ShareTable {
-  const { phases } = simulate(example, { events: parseEvents(JSON.stringify(events), 'events'), maxPasses: 999 });
+  const { phases } = simulate(example, {
+    events: parseEvents(JSON.stringify(events), 'events'),
+    maxPasses: 999,
+  });
   const { cluster } = phases.at(-1)!;
   const table = new ShareTable(cluster);
   for (const row of cluster.assignments) table.add(row);
@@ -25,7 +28,10 @@ it.each([
   ['a zone of two brokers', [{ override: { id: 'b1', zone: 'z' } }, { join: { id: 'b4', zone: 'z' } }]],
 ])('finds nothing out of level once the planner has answered %s', (_name, events) => {
   const table = tableAfter(...events);
-  const rows = [null, ...table.resources].flatMap((key) => [table.row('leaders', key), table.row('copies', key)]);
+  const rows = [null, ...table.resources].flatMap((key) => [
+    table.row('leaders', key),
+    table.row('copies', key),
+  ]);
   expect(rows.filter(({ distance }) => distance > 0)).toEqual([]);
 });
 

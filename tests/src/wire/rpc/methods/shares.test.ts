@@ -43,6 +43,10 @@ describe('placement.shares', () => {
   });
 
   it('works without brokers and resources', async () => {
-    expect(await shares({}, new HandState())).toMatchObject({ brokers: [], items: [], total: { distance: 0 } });
+    expect(await shares({}, new HandState())).toMatchObject({
+      brokers: [],
+      items: [],
+      total: { distance: 0 },
+    });
   });
 });

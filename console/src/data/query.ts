@@ -1,0 +1,65 @@
+import { useEffect, useState } from 'preact/hooks';
+import type { AdminMethod, AdminResult } from '../../../src/client/index.ts';
+import { asCallError, type CallError, type Params } from './rpc.ts';
+import { call, changes } from './session.ts';
+import { pause } from './store.ts';
+
+/** A read is repeated after each change, but not sooner than this, nor than `REST_FACTOR` times what it took. */
+const MIN_REST_MS = 250;
+const REST_FACTOR = 4;
+const MAX_REST_MS = 15_000;
+/** Ages and times left change without a revision. */
+const REPEAT_MS = 3_000;
+
+/** The last answer of a read. With an `error`, it is older than the last attempt. */
+export interface Query<T> {
+  readonly data?: T;
+  readonly error?: CallError;
+}
+
+type Answered<M extends AdminMethod> = Query<AdminResult<M>> & {
+  /** The params that `data` answers. They lag behind while other params are being read. */
+  readonly params?: Params<M>;
+};
+
+/**
+ * Reads this node's own state, and again whenever it changes. Whether that state is current is the session's to say.
+ * A hidden tab reads nothing.
+ */
+export function useQuery<M extends AdminMethod>(method: M, params: Params<M>): Answered<M> {
+  const [query, setQuery] = useState<Answered<M>>({});
+  useEffect(() => {
+    const controller = new AbortController();
+    follow(method, params, setQuery, controller.signal).catch(reportError);
+    return () => controller.abort();
+  }, [method, JSON.stringify(params)]);
+  return query;
+}
+
+async function follow<M extends AdminMethod>(
+  method: M,
+  params: Params<M>,
+  update: (next: (last: Answered<M>) => Answered<M>) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let isFirst = true; !signal.aborted; isFirst = false) {
+    const seen = changes.value;
+    const start = performance.now();
+    if (isFirst || !document.hidden) {
+      try {
+        const data = await call(method, Object.assign({ consistency: 'local' }, params));
+        if (!signal.aborted) update(() => ({ data, params }));
+      } catch (error) {
+        if (!signal.aborted) update((last) => ({ ...last, error: asCallError(error) }));
+      }
+    }
+    await pause(Math.min(MAX_REST_MS, Math.max(MIN_REST_MS, REST_FACTOR * (performance.now() - start))));
+    if (changes.value === seen) await pause(REPEAT_MS, changes);
+  }
+}
+
+/** Joins two reads into one that has data once both have. */
+export function both<A, B>(a: Query<A>, b: Query<B>): Query<[A, B]> {
+  const error = a.error ?? b.error;
+  return { ...(a.data && b.data && { data: [a.data, b.data] }), ...(error && { error }) };
+}

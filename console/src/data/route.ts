@@ -1,0 +1,41 @@
+import { Store } from './store.ts';
+
+/** A view and its settings, as in `#/levels?by=copies`. */
+export interface Route {
+  readonly page: string;
+  /** What follows the page in the path, such as a shard. */
+  readonly subject: string;
+  readonly query: URLSearchParams;
+}
+
+type Settings = Readonly<Record<string, string | readonly string[] | null | undefined>>;
+
+function readRoute(): Route {
+  const [, page = '', subject = '', query] = /^#\/([^/?]*)\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
+  return { page, subject, query: new URLSearchParams(query) };
+}
+
+export const route = new Store(readRoute());
+addEventListener('hashchange', () => route.set(readRoute()));
+
+/** Returns the address of a view. Empty settings are left out. */
+export function href(path: string, settings: Settings = {}): string {
+  const pairs = Object.entries(settings).flatMap(([name, values]) =>
+    [values ?? []].flat().flatMap((value) => (value === '' ? [] : [[name, value]])),
+  );
+  const query = new URLSearchParams(pairs).toString().replaceAll('%3A', ':');
+  return `#/${path}${query === '' ? '' : `?${query}`}`;
+}
+
+/** Returns the address of the present view with some settings changed. */
+export function hrefWith(changed: Settings): string {
+  const { page, query } = route.value;
+  const kept = Object.fromEntries([...query.keys()].map((name) => [name, query.getAll(name)]));
+  return href(page, { ...kept, ...changed });
+}
+
+/** Changes settings without a new entry in the browser's history, as typing in a search field should. */
+export function replaceSettings(changed: Settings): void {
+  history.replaceState(null, '', hrefWith(changed));
+  route.set(readRoute());
+}

@@ -1,0 +1,106 @@
+// The one connection of the page: who is signed in, whether the node is there, and whether its state is current.
+import type { AdminMethod, AdminResult } from '../../../src/client/index.ts';
+import { asCallError, disconnected, Rpc, type Params } from './rpc.ts';
+import { pause, Store } from './store.ts';
+
+const RECONNECT_MS = 1_000;
+const PROBE_EVERY_MS = 2_000;
+const PROBE_DEADLINE_MS = 3_000;
+/** A subprotocol may contain no others, and no token or JWT does. */
+const TOKEN_CHARACTERS = /^[\w.~+-]+$/;
+
+export type Identity = AdminResult<'security.whoami'>;
+
+export interface Session {
+  /** `null` until a node has let the page in. */
+  readonly identity: Identity | null;
+  /** `behind`: the node answers, but no quorum confirms its state. */
+  readonly link: 'connecting' | 'live' | 'behind' | 'lost' | 'needs-token';
+  /** Why the last token was refused. */
+  readonly refusal: string | null;
+  /** The last time at which the data was known to be current; `null` while it is. */
+  readonly staleSinceMs: number | null;
+}
+
+export const session = new Store<Session>({
+  identity: null,
+  link: 'connecting',
+  refusal: null,
+  staleSinceMs: null,
+});
+/** Counts the reasons to read again: changes of the state, and new connections. */
+export const changes = new Store(0);
+
+let rpc: Rpc | null = null;
+let confirmedAtMs = Date.now();
+
+export function call<M extends AdminMethod>(method: M, params: Params<M>): Promise<AdminResult<M>> {
+  return rpc?.call(method, params) ?? Promise.reject(disconnected());
+}
+
+/** Whether to offer the actions of an operator. The node checks each call itself. */
+export function mayOperate({ identity }: Session): boolean {
+  return identity !== null && identity.role !== 'view';
+}
+
+/** Stays connected until the node refuses the token. The token is only ever in this call's memory. */
+export function connect(token: string | null): void {
+  if (token !== null && !TOKEN_CHARACTERS.test(token)) {
+    refuse('a token has only letters, digits and . _ ~ + -, so paste it without quotes or other words');
+    return;
+  }
+  session.set({ ...session.value, link: 'connecting', refusal: null });
+  stayConnected(token).catch(reportError);
+}
+
+async function stayConnected(token: string | null): Promise<void> {
+  for (;;) {
+    try {
+      rpc = await Rpc.open(token);
+      await follow(rpc);
+    } catch (thrown) {
+      const { code, message } = asCallError(thrown);
+      if (code === 'unauthenticated' || code === 'permission_denied')
+        return refuse(token === null ? null : message);
+    } finally {
+      rpc?.close();
+      rpc = null;
+    }
+    setLink('lost');
+    await pause(RECONNECT_MS);
+  }
+}
+
+async function follow(connection: Rpc): Promise<void> {
+  const identity = await connection.call('security.whoami', { consistency: 'local' });
+  const noteChange = (): void => changes.set(changes.value + 1);
+  connection.onNotification = (method) => method !== 'watch.progress' && noteChange();
+  await connection.call('watch', { consistency: 'local', history: true });
+  session.set({ ...session.value, identity });
+  noteChange();
+  for (;;) {
+    setLink((await isCurrent(connection)) ? 'live' : 'behind');
+    await Promise.race([pause(PROBE_EVERY_MS), connection.closed]);
+  }
+}
+
+/** A linearizable read succeeds only if a quorum confirms that the node has every change. */
+async function isCurrent(connection: Rpc): Promise<boolean> {
+  try {
+    await connection.call('placement.policy.get', { deadlineMs: PROBE_DEADLINE_MS });
+    return true;
+  } catch (error) {
+    if (['disconnected', 'unauthenticated'].includes(asCallError(error).code)) throw error;
+    return false;
+  }
+}
+
+function setLink(link: 'live' | 'behind' | 'lost'): void {
+  if (link === 'live') confirmedAtMs = Date.now();
+  if (link === session.value.link) return;
+  session.set({ ...session.value, link, staleSinceMs: link === 'live' ? null : confirmedAtMs });
+}
+
+function refuse(refusal: string | null): void {
+  session.set({ identity: null, link: 'needs-token', refusal, staleSinceMs: null });
+}

@@ -1,0 +1,115 @@
+import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
+import type { Broker } from '../../../placement/model/index.ts';
+import { href } from '../data/route.ts';
+import { compareNames, numberText, shortName } from '../ui/text.ts';
+
+/** A broker in a heat map. */
+export interface Column {
+  readonly id: string;
+  readonly zone: string | null;
+  /** Its place in the lists of a row. */
+  readonly index: number;
+  /** Why it has no usual share, if so. */
+  readonly mode: string | null;
+  readonly isGone: boolean;
+}
+
+export interface Cell {
+  readonly text: string;
+  /** The classes that give it its colour and its arrow. */
+  readonly look: string;
+  readonly description: string;
+  readonly href?: string | undefined;
+}
+
+export interface HeatRow {
+  readonly name: string;
+  readonly href?: string | undefined;
+  /** The figure by which rows are sorted. */
+  readonly summary: string;
+  readonly cell: (column: Column) => Cell;
+}
+
+/** Returns everything that sets a broker apart from a live one, the gravest first. */
+export function modesOf(broker: Broker): string[] {
+  return [
+    broker.evicted && 'evicted',
+    broker.lifecycle !== 'live' && broker.lifecycle,
+    broker.shutdown,
+    broker.maintenance && 'maintenance',
+    broker.cordon && 'cordoned',
+    broker.damping && 'damped',
+  ].filter((mode) => typeof mode === 'string');
+}
+
+export function isGone({ lifecycle }: Broker): boolean {
+  return lifecycle === 'down' || lifecycle === 'left';
+}
+
+/** Groups brokers by zone. `ids` is the order of the lists in each row. */
+export function columnsOf(ids: readonly string[], brokers: readonly Broker[]): Column[] {
+  const rows = new Map(brokers.map((broker) => [broker.id, broker]));
+  return ids
+    .map((id, index): Column => {
+      const row = rows.get(id);
+      if (row === undefined) return { id, index, zone: null, mode: null, isGone: false };
+      return { id, index, zone: row.zone, mode: modesOf(row)[0] ?? null, isGone: isGone(row) };
+    })
+    .sort((a, b) => compareNames(a.zone ?? '', b.zone ?? '') || compareNames(a.id, b.id));
+}
+
+/** Returns `4`, `4–5`, or `any` for a broker that keeps what it has. */
+export function shareText({ floors, ceilings }: ShareRow, index: number): string {
+  const floor = floors[index] ?? 0;
+  const ceiling = ceilings[index] ?? null;
+  if (ceiling === null) return 'any';
+  return floor === ceiling ? numberText(floor) : `${numberText(floor)}–${numberText(ceiling)}`;
+}
+
+/** Returns how far a count is above its ceiling, or below its floor as a negative number. */
+export function offsetOf({ counts, floors, ceilings }: ShareRow, index: number): number {
+  const count = counts[index] ?? 0;
+  return Math.min(0, count - (floors[index] ?? 0)) + Math.max(0, count - (ceilings[index] ?? Infinity));
+}
+
+/** Colours deepen at a quarter and at three quarters of the share. */
+export function lookOf(offset: number, share: number): string {
+  const part = Math.abs(offset) / Math.max(1, share);
+  return `${offset > 0 ? 'over' : 'under'} depth-${1 + Number(part >= 0.25) + Number(part >= 0.75)}`;
+}
+
+function countCell(row: ShareRow, role: ShareRole, { id, index, isGone }: Column): Cell {
+  const count = row.counts[index] ?? 0;
+  const text = numberText(count);
+  const has = `${id} ${role === 'leaders' ? 'leads' : 'has'} ${text}`;
+  if (isGone) return { text, look: 'gone', description: `${has}, and is gone` };
+  const offset = offsetOf(row, index);
+  const description = `${has}, its share is ${shareText(row, index)}`;
+  if (offset === 0) return { text, look: count === 0 ? 'zero' : 'level', description };
+  return {
+    text,
+    look: lookOf(offset, count - offset),
+    description: `${description}: ${numberText(Math.abs(offset))} too ${offset > 0 ? 'many' : 'few'}`,
+  };
+}
+
+interface RowOptions {
+  readonly role: ShareRole;
+  /** `null` for the totals. */
+  readonly resource: string | null;
+  /** Whether each cell leads to its shards. A row of the future has none. */
+  readonly isLinked: boolean;
+}
+
+export function countRow(row: ShareRow, { role, resource, isLinked }: RowOptions): HeatRow {
+  const filter = role === 'leaders' ? 'leader' : 'broker';
+  return {
+    name: resource === null ? `All ${role}` : shortName(resource),
+    href: isLinked ? href('shards', { resource }) : undefined,
+    summary: row.distance === 0 ? '–' : numberText(row.distance),
+    cell: (column) => ({
+      ...countCell(row, role, column),
+      href: isLinked ? href('shards', { resource, [filter]: column.id }) : undefined,
+    }),
+  };
+}

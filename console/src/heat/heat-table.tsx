@@ -1,0 +1,170 @@
+import type { JSX } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { Cell, Column, HeatRow } from './cells.ts';
+
+/** The style sheet takes the height of a row from here, because scrolling computes with it. */
+export const ROW_PX = 28;
+/** Longer ids stand upright when there are many brokers. */
+const MAX_FLAT_ID_CHARS = 6;
+const FEW_BROKERS = 8;
+
+interface Props {
+  readonly label: string;
+  readonly columns: readonly Column[];
+  readonly summaryName: string;
+  readonly totals: readonly HeatRow[];
+  readonly rows: readonly HeatRow[];
+  /** For a part of a long table: how many rows come before `rows`, and how many there are in all. */
+  readonly window?: { readonly first: number; readonly count: number };
+  readonly onScroll?: (topPx: number) => void;
+}
+
+/** Resources by brokers. It is one stop for the Tab key; the arrow keys move between its cells. */
+export function HeatTable({
+  label,
+  columns,
+  summaryName,
+  totals,
+  rows,
+  window,
+  onScroll,
+}: Props): JSX.Element {
+  const { first, count } = window ?? { first: 0, count: rows.length };
+  const isFew = columns.length <= FEW_BROKERS;
+  const isUpright = !isFew && columns.some(({ id }) => id.length > MAX_FLAT_ID_CHARS);
+  return (
+    <div
+      class={`heat scroll ${window ? 'tall' : ''} ${isFew ? 'few' : ''}`}
+      role="group"
+      aria-label={label}
+      tabIndex={0}
+      style={{ '--row': `${ROW_PX}px`, '--columns': columns.length }}
+      onScroll={({ currentTarget }) => onScroll?.(currentTarget.scrollTop)}
+      onKeyDown={moveFocus}
+    >
+      <table aria-label={label}>
+        <colgroup>
+          <col class="name" />
+          <col class="summary" />
+          <col span={Math.max(1, columns.length)} />
+        </colgroup>
+        <thead>
+          {columns.some(({ zone }) => zone !== null) && <Zones columns={columns} />}
+          <tr>
+            <th scope="col" class="name">
+              Stream
+            </th>
+            <th scope="col" class="summary">
+              {summaryName}
+            </th>
+            {columns.map(({ id, mode }) => (
+              <th key={id} scope="col" title={mode === null ? id : `${id}: ${mode}`}>
+                <span class={isUpright ? 'upright' : ''}>{id}</span>
+                {mode !== null && <small>{mode}</small>}
+              </th>
+            ))}
+          </tr>
+          {totals.map((row) => (
+            <Row key={row.name} row={row} columns={columns} />
+          ))}
+        </thead>
+        <tbody>
+          <Gap rows={first} />
+          {rows.map((row) => (
+            <Row key={row.name} row={row} columns={columns} />
+          ))}
+          <Gap rows={count - first - rows.length} />
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Zones({ columns }: Pick<Props, 'columns'>): JSX.Element {
+  const sizes = new Map<string | null, number>();
+  for (const { zone } of columns) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
+  return (
+    <tr class="zones">
+      <td class="name" />
+      <td />
+      {[...sizes].map(([zone, size]) => (
+        <th key={zone} scope="colgroup" colSpan={size} title={zone ?? undefined}>
+          <span>{zone === null ? 'no zone' : `zone ${zone}`}</span>
+        </th>
+      ))}
+    </tr>
+  );
+}
+
+function Row({ row, columns }: { readonly row: HeatRow; readonly columns: readonly Column[] }): JSX.Element {
+  // A row that stays in view while the table scrolls is not rendered again.
+  return useMemo(
+    () => (
+      <tr class="cells">
+        <th scope="row" class="name">
+          <Content text={row.name} description={row.name} href={row.href} />
+        </th>
+        <td class="summary">{row.summary}</td>
+        {columns.map((column) => {
+          const { look, ...content } = row.cell(column);
+          return (
+            <td key={column.id} class={look}>
+              <Content {...content} />
+            </td>
+          );
+        })}
+      </tr>
+    ),
+    [row, columns],
+  );
+}
+
+function Content({ text, description, href }: Omit<Cell, 'look'>): JSX.Element {
+  if (href === undefined) return <span title={description}>{text}</span>;
+  return (
+    <a href={href} tabIndex={-1} title={description}>
+      {text}
+    </a>
+  );
+}
+
+function Gap({ rows }: { readonly rows: number }): JSX.Element | null {
+  return rows > 0 ? <tr aria-hidden="true" style={{ height: `${rows * ROW_PX}px` }} /> : null;
+}
+
+const STEPS: Readonly<Record<string, readonly [rows: number, cells: number]>> = {
+  ArrowUp: [-1, 0],
+  ArrowDown: [1, 0],
+  ArrowLeft: [0, -1],
+  ArrowRight: [0, 1],
+};
+
+function moveFocus(event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void {
+  const step = STEPS[event.key];
+  if (step === undefined || event.altKey) return;
+  const links = [...event.currentTarget.querySelectorAll('tr.cells')].map((row) => [
+    ...row.querySelectorAll<HTMLElement>('a[href]'),
+  ]);
+  const focused = event.target as HTMLElement;
+  const r = links.findIndex((row) => row.includes(focused));
+  const next = r < 0 ? links[0]?.[0] : links[r + step[0]]?.[(links[r]?.indexOf(focused) ?? 0) + step[1]];
+  if (next === undefined) return;
+  event.preventDefault();
+  next.focus({ preventScroll: true });
+  next.scrollIntoView({ block: 'nearest', inline: 'nearest' });
+}
+
+export function Legend({ texts }: { readonly texts: Readonly<Record<string, string>> }): JSX.Element {
+  return (
+    <ul class="legend">
+      {Object.entries(texts).map(([look, text]) => (
+        <li key={look}>
+          <span class={`swatch depth-2 ${look}`} />
+          {text}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export const COUNT_LEGEND = { under: 'below its floor', level: 'at its share', over: 'above its ceiling' };

@@ -1,0 +1,111 @@
+import { compareNames, shortName, timeText, words } from '../ui/text.ts';
+import type { HistoryEvent } from './event-list.tsx';
+
+/** Pauses up to about this long are drawn to scale, and longer ones by their logarithm. */
+const TO_SCALE_MS = 200;
+/** The least distance between two times on the axis, as a part of its width. */
+const TICK_DISTANCE = 0.11;
+
+/** The end of a move, by the event that tells it. */
+const OUTCOMES: Readonly<Record<string, Journey['outcome']>> = {
+  move_finished: 'finished',
+  move_abandoned: 'failed',
+  move_cancelled: 'failed',
+  leader_promoted: 'promoted',
+};
+/** These come by the hundred, and the lines show what matters of them. */
+const UNMARKED = new Set(['in_sync', 'out_of_sync', 'copy_dropped', 'shards_placed', 'omitted']);
+
+/** A move from its start to its end. Positions are parts of the width, from 0 to 1. */
+export interface Journey {
+  readonly from: string;
+  readonly to: string;
+  readonly start: number;
+  readonly end: number;
+  readonly outcome: 'finished' | 'failed' | 'promoted' | 'open';
+  readonly text: string;
+}
+
+export interface TimeLine {
+  readonly brokers: readonly string[];
+  readonly journeys: readonly Journey[];
+  /** An event of one broker, or with `null` of the cluster. */
+  readonly marks: readonly { readonly broker: string | null; readonly at: number; readonly text: string }[];
+  readonly terms: readonly { readonly start: number; readonly end: number; readonly text: string }[];
+  readonly ticks: readonly { readonly at: number; readonly text: string }[];
+}
+
+/** Lays events out in time. They come oldest first. */
+export function timeLineOf(events: readonly HistoryEvent[]): TimeLine {
+  const positions = positionsOf(events);
+  const placed = events.map((event, i) => ({ event, at: positions[i]! }));
+  const elections = placed.filter(({ event }) => event.event === 'leader_elected');
+  const isMark = ({ event }: HistoryEvent): boolean =>
+    !(event in OUTCOMES || UNMARKED.has(event) || event === 'move_started' || event === 'leader_elected');
+  const ticks: { at: number; text: string }[] = [];
+  for (const { event, at } of placed) {
+    const text = timeText(event.wallMs);
+    const last = ticks.at(-1);
+    if (last === undefined || (at - last.at >= TICK_DISTANCE && text !== last.text)) ticks.push({ at, text });
+  }
+  return {
+    brokers: [...new Set(events.flatMap(({ brokers }) => brokers))].sort(compareNames),
+    journeys: journeysOf(placed),
+    marks: placed
+      .filter(({ event }) => isMark(event))
+      .map(({ event, at }) => ({ broker: event.brokers[0] ?? null, at, text: textOf(event) })),
+    terms: elections.map(({ event, at }, i) => ({
+      start: at,
+      end: elections[i + 1]?.at ?? 1,
+      text: event.detail,
+    })),
+    ticks,
+  };
+}
+
+/** A cluster is quiet for hours and then busy for seconds, so an axis to scale would show only one line. */
+function positionsOf(events: readonly HistoryEvent[]): number[] {
+  let sum = 0;
+  const sums = events.map(({ wallMs }, i) => {
+    const pauseMs = Math.max(0, wallMs - (events[i - 1]?.wallMs ?? wallMs));
+    return (sum += Math.log1p(pauseMs / TO_SCALE_MS));
+  });
+  return sums.map((upTo) => (sum === 0 ? 0 : upTo / sum));
+}
+
+function journeysOf(placed: readonly { readonly event: HistoryEvent; readonly at: number }[]): Journey[] {
+  const open = new Map<string, Journey>();
+  const ended: Journey[] = [];
+  for (const { event, at } of placed) {
+    const outcome = OUTCOMES[event.event];
+    if (outcome === undefined && event.event !== 'move_started') continue;
+    // The brokers of a step are its source, if it has one, and then its destination.
+    const [from = '', to = from] = event.brokers;
+    for (const number of event.shards) {
+      const shard = `${event.resource}/${number}`;
+      const text = textOf({ ...event, shards: [number] });
+      if (outcome === undefined) open.set(shard, { from, to, start: at, end: 1, outcome: 'open', text });
+      else {
+        const begun = open.get(shard);
+        open.delete(shard);
+        if (begun !== undefined && outcome === 'promoted')
+          ended.push({ ...begun, end: at, outcome: 'failed' });
+        ended.push({
+          ...((outcome !== 'promoted' && begun) || { from, to, start: at }),
+          end: at,
+          outcome,
+          text,
+        });
+      }
+    }
+  }
+  return [...ended, ...open.values()];
+}
+
+function textOf({ wallMs, event, resource, shards, brokers, detail }: HistoryEvent): string {
+  const subject =
+    resource === null
+      ? brokers.join(', ')
+      : shortName(resource) + (shards.length === 1 ? `/${shards[0]}` : '');
+  return [timeText(wallMs), words(event), subject, detail].filter(Boolean).join(' · ');
+}

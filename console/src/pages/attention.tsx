@@ -1,0 +1,85 @@
+import type { JSX } from 'preact';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { useQuery } from '../data/query.ts';
+import { href } from '../data/route.ts';
+import { Badge, Card, Command, Loaded, Sentence } from '../ui/parts.tsx';
+import { counted } from '../ui/text.ts';
+
+type Check = AdminResult<'cluster.health'>['checks'][number];
+
+/** The command that shows more, for a finding that names none itself. */
+const COMMANDS: readonly (readonly [line: string, checks: readonly string[]])[] = [
+  ['evenkeel cluster status', ['leader', 'members', 'directories', 'disks', 'hashes', 'stateSize']],
+  ['evenkeel shard list --unhealthy', ['leaders', 'copies', 'appends']],
+  ['evenkeel broker list', ['brokers', 'evicted', 'unresponsive', 'storage', 'modes', 'settings']],
+  ['evenkeel move list', ['moves']],
+  ['evenkeel placement status', ['paused', 'stops', 'placement']],
+  ['evenkeel placement plan', ['constraints', 'zones']],
+];
+const GUIDE = /docs\/guides\/([\w-]+)\.md/;
+
+/** The failed checks of `cluster health`, each with its command and its guide. */
+export function Attention(): JSX.Element {
+  const query = useQuery('cluster.health', {});
+  const checks = query.data?.checks ?? [];
+  const failed = checks.filter(({ ok, unknown }) => !ok && unknown !== true);
+  const unknown = checks.filter((check) => check.unknown);
+  const passed = checks.filter(({ ok }) => ok);
+  return (
+    <Card title="Needs attention">
+      <Loaded query={query}>
+        {({ healthy }) => (
+          <>
+            <ul class="findings">
+              {[...failed, ...unknown].map((check) => (
+                <Finding key={check.name} check={check} />
+              ))}
+            </ul>
+            <details class="passed">
+              <summary>
+                {healthy && <Badge tone="good">Nothing</Badge>}{' '}
+                {counted(passed.length, 'check passes', 'checks pass')}
+              </summary>
+              <dl class="facts">
+                {passed.map(({ name, detail }) => (
+                  <div key={name}>
+                    <dt>{name}</dt>
+                    <dd>
+                      <Sentence text={detail} />
+                    </dd>
+                  </div>
+                ))}
+              </dl>
+            </details>
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Finding({ check: { name, detail, unknown } }: { readonly check: Check }): JSX.Element {
+  const guide = GUIDE.exec(detail)?.[1] ?? 'troubleshooting';
+  const line = commandOf(name, detail);
+  return (
+    <li>
+      <Badge tone={unknown ? 'plain' : 'warn'}>{name}</Badge>
+      <p>
+        <Sentence text={detail.replace(/ \(docs\/guides\/[\w-]+\.md\)$/, '')} />
+      </p>
+      <div class="row">
+        <Command line={line} />
+        <a href={href(`guide/${guide}`)} aria-label={`Guide for ${name}`}>
+          Guide
+        </a>
+      </div>
+    </li>
+  );
+}
+
+function commandOf(name: string, detail: string): string {
+  // These two checks quote what operators have typed, which must never become a line to copy.
+  const mayQuote = name === 'modes' || name === 'stops';
+  const named = mayQuote ? undefined : /`(evenkeel [\w ./:=-]+)`/.exec(detail)?.[1];
+  return named ?? COMMANDS.find(([, checks]) => checks.includes(name))?.[0] ?? 'evenkeel cluster health';
+}

@@ -1,0 +1,169 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Broker } from '../../../placement/model/index.ts';
+import { useQuery } from '../data/query.ts';
+import { call } from '../data/session.ts';
+import { Confirm, type Action } from '../ui/confirm.tsx';
+import { atOnce } from '../what-if/changes.ts';
+import { Simulated } from '../what-if/simulated.tsx';
+
+const HOUR_MS = 3_600_000;
+/** As `--for` takes them. */
+const DURATIONS = {
+  '15m': HOUR_MS / 4,
+  '1h': HOUR_MS,
+  '4h': 4 * HOUR_MS,
+  '1d': 24 * HOUR_MS,
+  '7d': 168 * HOUR_MS,
+};
+type Duration = keyof typeof DURATIONS;
+
+/** How long a mode lasts and why, as params and as flags. */
+interface Terms {
+  readonly params: { readonly forMs: number; readonly reason?: string };
+  readonly flags: readonly string[];
+}
+
+interface Definition {
+  /** Only a mode that ends by itself has one. */
+  readonly usualDuration?: Duration;
+  readonly action: (id: string, terms: Terms) => Action;
+  /** The same as an event of `simulate`. */
+  readonly event: (id: string, forMs: number) => object;
+}
+
+const VERBS = {
+  Drain: {
+    action: (id) => ({
+      title: `Drain ${id}`,
+      effect: 'Every leadership and copy moves off it, and it gets nothing new, even after it restarts.',
+      command: ['broker', 'drain', id],
+      run: () => call('broker.drain', { id }),
+      done: `${id} is draining.`,
+    }),
+    event: (id) => ({ drain: id }),
+  },
+  Undrain: {
+    action: (id) => ({
+      title: `Undrain ${id}`,
+      effect: 'It gets its share of shards again.',
+      command: ['broker', 'undrain', id],
+      run: () => call('broker.undrain', { id }),
+      done: `The drain of ${id} has ended.`,
+    }),
+    event: (id) => ({ undrain: id }),
+  },
+  Maintenance: {
+    usualDuration: '1h',
+    action: (id, { params, flags }) => ({
+      title: `Begin maintenance of ${id}`,
+      effect: 'It hands its leaderships over and keeps its copies, even while it is down.',
+      command: ['broker', 'maintenance', id, 'on', ...flags],
+      run: () => call('broker.maintenance', { id, ...params }),
+      done: `${id} is in maintenance.`,
+    }),
+    event: (id, forMs) => ({ maintenance: { id, forMs } }),
+  },
+  'End maintenance': {
+    action: (id) => ({
+      title: `End maintenance of ${id}`,
+      effect: 'It gets its leaderships back.',
+      command: ['broker', 'maintenance', id, 'off'],
+      run: () => call('broker.endMaintenance', { id }),
+      done: `The maintenance of ${id} has ended.`,
+    }),
+    event: (id) => ({ endMaintenance: id }),
+  },
+  Cordon: {
+    usualDuration: '7d',
+    action: (id, { params, flags }) => ({
+      title: `Cordon ${id}`,
+      effect: 'It keeps what it has, and gets nothing new.',
+      command: ['broker', 'cordon', id, ...flags],
+      run: () => call('broker.cordon', { id, ...params }),
+      done: `${id} is cordoned.`,
+    }),
+    event: (id, forMs) => ({ cordon: { id, forMs } }),
+  },
+  Uncordon: {
+    action: (id) => ({
+      title: `Uncordon ${id}`,
+      effect: 'It gets new shards again.',
+      command: ['broker', 'uncordon', id],
+      run: () => call('broker.uncordon', { id }),
+      done: `The cordon of ${id} has ended.`,
+    }),
+    event: (id) => ({ uncordon: id }),
+  },
+} satisfies Record<string, Definition>;
+
+export type BrokerVerb = keyof typeof VERBS;
+
+export function verbsFor({ drain, maintenance, cordon }: Broker): BrokerVerb[] {
+  return [
+    drain ? 'Undrain' : 'Drain',
+    maintenance ? 'End maintenance' : 'Maintenance',
+    cordon ? 'Uncordon' : 'Cordon',
+  ];
+}
+
+interface Props {
+  readonly id: string;
+  readonly verb: BrokerVerb;
+  readonly onClose: () => void;
+}
+
+/** Confirms an action on a broker, with a preview of the moves that follow. */
+export function BrokerDialog({ id, verb, onClose }: Props): JSX.Element {
+  const { usualDuration, action, event }: Definition = VERBS[verb];
+  const [duration, setDuration] = useState(usualDuration ?? '1h');
+  const [reason, setReason] = useState('');
+  const forMs = DURATIONS[duration];
+  const terms: Terms = {
+    params: { forMs, ...(reason !== '' && { reason }) },
+    flags: ['--for', duration, ...(reason === '' ? [] : ['--reason', reason])],
+  };
+  return (
+    <Confirm action={action(id, terms)} onClose={onClose}>
+      {usualDuration && (
+        <div class="row fields">
+          <div>
+            <label for="duration">Ends after</label>
+            <select
+              id="duration"
+              value={duration}
+              onChange={({ currentTarget }) => setDuration(currentTarget.value as Duration)}
+            >
+              {Object.keys(DURATIONS).map((text) => (
+                <option key={text}>{text}</option>
+              ))}
+            </select>
+          </div>
+          <div class="grow">
+            <label for="reason">Reason, for other operators</label>
+            <input
+              id="reason"
+              value={reason}
+              onInput={({ currentTarget }) => setReason(currentTarget.value)}
+            />
+          </div>
+        </div>
+      )}
+      {verb === 'Maintenance' && <Obstacles id={id} />}
+      <Simulated events={atOnce([event(id, forMs)])} />
+    </Confirm>
+  );
+}
+
+function Obstacles({ id }: { readonly id: string }): JSX.Element {
+  const { data } = useQuery('broker.canStop', { id });
+  return (
+    <>
+      {data?.obstacles.map(({ detail }) => (
+        <p key={detail} class="notice warn">
+          Do not stop {id} yet: {detail}
+        </p>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,36 @@
+import { Marked } from 'marked';
+import { href } from '../data/route.ts';
+import { CallError } from '../data/rpc.ts';
+
+const SOURCES = import.meta.glob<string>('../../../docs/guides/*.md', { query: '?raw', import: 'default' });
+
+export interface RenderedGuide {
+  readonly title: string;
+  /** Made from the package's own files, never from a cluster's data. */
+  readonly html: string;
+}
+
+export async function renderGuide(name: string): Promise<RenderedGuide> {
+  const text = await SOURCES[`../../../docs/guides/${name}.md`]?.();
+  if (text === undefined) throw new CallError('not_found', 'no guide has this name');
+  const [heading = '', ...lines] = text.split('\n');
+  const marked = new Marked({
+    renderer: {
+      heading({ depth, tokens, text: title }) {
+        const anchor = title
+          .toLowerCase()
+          .replaceAll(/[^\w -]/g, '')
+          .replaceAll(' ', '-');
+        return `<h${depth} id="guide-${anchor}">${this.parser.parseInline(tokens)}</h${depth}>`;
+      },
+      // Only other guides are here to link to.
+      link({ href: target, tokens }) {
+        const [link, guide = name, section] = /^(?:([\w-]+)\.md)?(?:#([\w-]+))?$/.exec(target) ?? [];
+        const words = this.parser.parseInline(tokens);
+        return link === undefined ? words : `<a href="${href(`guide/${guide}`, { section })}">${words}</a>`;
+      },
+      image: () => '',
+    },
+  });
+  return { title: heading.replace('# ', ''), html: await marked.parse(lines.join('\n')) };
+}

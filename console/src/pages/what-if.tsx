@@ -1,0 +1,107 @@
+import type { JSX } from 'preact';
+import type { Broker, Policy } from '../../../placement/model/index.ts';
+import { both, useQuery } from '../data/query.ts';
+import { hrefWith, type Route } from '../data/route.ts';
+import { session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
+import { Card, Command, Empty, Loaded, Page } from '../ui/parts.tsx';
+import { commandLine } from '../ui/text.ts';
+import { ChangeForm } from '../what-if/change-form.tsx';
+import { atOnce, readChanges } from '../what-if/changes.ts';
+import { Simulated } from '../what-if/simulated.tsx';
+
+const EVENTS_FILE = 'events.json';
+
+export function WhatIf({ query }: Route): JSX.Element {
+  const cluster = both(useQuery('broker.list', {}), useQuery('placement.policy.get', {}));
+  return (
+    <Page
+      title="What if"
+      lead="Try a change on a copy of the cluster. The planner runs in your browser, and nothing is written."
+    >
+      <Loaded query={cluster}>
+        {([{ items }, { policy }]) => (
+          <Trial sources={query.getAll('change')} brokers={items} policy={policy} />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+interface Props {
+  readonly sources: readonly string[];
+  readonly brokers: readonly Broker[];
+  readonly policy: Policy;
+}
+
+function Trial({ sources, brokers, policy }: Props): JSX.Element {
+  const changes = readChanges(sources, brokers);
+  const tried = changes.flatMap(({ events }) => events);
+  const waitsForOperator = policy.paused || policy.approval !== 'none';
+  const events = atOnce([
+    ...(waitsForOperator ? [{ setPolicy: { paused: false, approval: 'none' } }] : []),
+    ...tried,
+  ]);
+  return (
+    <>
+      <Card title="Changes" aside={tried.length > 0 && <Save events={events} />}>
+        <ChangeForm
+          brokers={brokers}
+          onAdd={(source) => location.assign(hrefWith({ change: [...sources, source] }))}
+        />
+        {changes.length > 0 && (
+          <footer class="row apart">
+            <ul class="row" aria-label="Chosen changes">
+              {changes.map(({ source, text, events: own }, i) => (
+                <li key={`${i} ${source}`} class="chip">
+                  {own.length === 0 ? `${text} (has no effect)` : text}
+                  <a href={hrefWith({ change: sources.toSpliced(i, 1) })} aria-label={`Remove: ${text}`}>
+                    ×
+                  </a>
+                </li>
+              ))}
+            </ul>
+            <span class="muted">
+              All happen at once
+              {waitsForOperator && ', and no move waits for approval or the end of the pause'}.
+            </span>
+          </footer>
+        )}
+      </Card>
+      {tried.length > 0 ? (
+        <Simulated events={events} />
+      ) : (
+        <Empty title="Choose a change above">
+          What does a new broker take over? Does every shard outlive a zone?
+        </Empty>
+      )}
+    </>
+  );
+}
+
+function Save({ events }: { readonly events: readonly object[] }): JSX.Element {
+  const file = useStore(session).identity?.file ?? null;
+  const save = (): void => {
+    const text = `[\n${events.map((event) => `  ${JSON.stringify(event)}`).join(',\n')}\n]\n`;
+    const link = document.createElement('a');
+    link.href = URL.createObjectURL(new Blob([text], { type: 'application/json' }));
+    link.download = EVENTS_FILE;
+    link.click();
+    URL.revokeObjectURL(link.href);
+  };
+  return (
+    <div class="row">
+      <Command
+        line={commandLine([
+          'simulate',
+          ...(file === null ? ['--live'] : ['-f', file]),
+          '--events',
+          EVENTS_FILE,
+        ])}
+      />
+      <button type="button" onClick={save}>
+        Save events
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,69 @@
+import type { JSX } from 'preact';
+import type { Findings } from '../../../placement/model/index.ts';
+import { Badge, Card, Sentence, ShardLink, type Tone } from '../ui/parts.tsx';
+import { Table } from '../ui/table.tsx';
+import { numberText, shortName, words } from '../ui/text.ts';
+
+interface Line {
+  readonly kind: string;
+  readonly tone: Tone;
+  readonly subject: JSX.Element | string;
+  readonly detail: string;
+}
+
+const SHARD_FINDINGS = [
+  { name: 'unplaceable', kind: 'cannot be served', tone: 'bad' },
+  { name: 'unspread', kind: 'too few zones', tone: 'warn' },
+  { name: 'waiting', kind: 'waits', tone: 'plain' },
+] as const;
+
+/** What a layout cannot have and what that costs, then the shards that wait: one line for each cause. */
+export function FindingsCard({ findings }: { readonly findings: Findings }): JSX.Element | null {
+  const lines = [...conflictLines(findings), ...shardLines(findings)];
+  if (lines.length === 0) return null;
+  return (
+    <Card title="Conflicts and waits">
+      <Table
+        label="List of conflicts and waits"
+        rows={lines}
+        pageRows={10}
+        columns={[
+          { name: 'Kind', cell: ({ kind, tone }) => <Badge tone={tone}>{kind}</Badge> },
+          { name: 'Concerns', cell: ({ subject }) => subject },
+          { name: 'Cause and price', kind: 'text', cell: ({ detail }) => <Sentence text={detail} /> },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function conflictLines({ conflicts }: Findings): Line[] {
+  return conflicts.map((row) => ({
+    kind: 'zone' in row ? 'uneven zones' : words(row.rule),
+    tone: 'warn',
+    subject: 'zone' in row ? `zone ${row.zone}` : shortName(row.resource ?? row.broker ?? ''),
+    detail: row.detail,
+  }));
+}
+
+function shardLines(findings: Findings): Line[] {
+  return SHARD_FINDINGS.flatMap(({ name, kind, tone }) => {
+    const groups = new Map<string, { readonly shard: string; more: number }>();
+    for (const { shard, detail } of findings[name]) {
+      const group = groups.get(detail);
+      if (group === undefined) groups.set(detail, { shard, more: 0 });
+      else group.more++;
+    }
+    return [...groups].map(([detail, { shard, more }]) => ({
+      kind,
+      tone,
+      detail,
+      subject: (
+        <>
+          <ShardLink shard={shard} />
+          {more > 0 && ` and ${numberText(more)} more`}
+        </>
+      ),
+    }));
+  });
+}

@@ -1,0 +1,100 @@
+import type { JSX } from 'preact';
+import type { PlannedMove } from '../../../placement/model/index.ts';
+import { WAITS } from '../../../placement/model/layout/plan.ts';
+import { Badge, Sentence, ShardLink } from '../ui/parts.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { counted, numberText, words } from '../ui/text.ts';
+
+/** A move of a plan, or of a simulation, which has neither `state` nor `why`. */
+export type Move = Omit<PlannedMove, 'state' | 'why'> & Partial<Pick<PlannedMove, 'state' | 'why'>>;
+
+const REASONS: Readonly<Record<string, string>> = {
+  new: 'a shard has no place yet',
+  failover: 'the leader is gone',
+  drain: 'a broker is being emptied',
+  restore: 'a shard lacks a copy',
+  surplus: 'a shard has a copy too many',
+  balance: 'a broker leads more than its share',
+  zone: 'copies are spread over too few zones',
+  level: 'a broker has more copies than its share',
+  load: 'a broker has more load than its share',
+  operator: 'an operator asked for it',
+  constraint: 'a broker does not meet the constraints',
+  shutdown: 'a broker is stopping',
+};
+
+/** Returns `13 moves, the proven minimum`. `minimum` counts leaderships. */
+export function headline(moves: readonly Move[], minimum: number | null): string {
+  if (moves.length === 0) return 'Nothing moves';
+  const leaders = moves.filter(({ role }) => role === 'leader').length;
+  const proof = leaders === minimum ? ', the proven minimum' : '';
+  if (leaders === moves.length) return counted(leaders, 'move') + proof;
+  const others = counted(moves.length - leaders, 'move of a copy', 'moves of copies');
+  return leaders === 0 ? others : `${counted(leaders, 'leader move')}${proof}${proof && ','} and ${others}`;
+}
+
+/** Says how much data the moves copy. */
+export function costText(moves: readonly Move[]): string {
+  const copies = moves.filter((move) => move.copies).length;
+  if (moves.length === 0) return '';
+  return copies === 0 ? 'No data is copied.' : `${counted(copies, 'copy is', 'copies are')} made.`;
+}
+
+export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): JSX.Element {
+  const reasons = [...new Set(moves.map(({ reason }) => reason))];
+  const column = (name: string, isCounted: (move: Move) => boolean): Column<string> => ({
+    name,
+    kind: 'number',
+    cell: (reason) => numberText(moves.filter((move) => move.reason === reason && isCounted(move)).length),
+  });
+  return (
+    <Table
+      label="Totals by reason"
+      rows={reasons}
+      columns={[
+        { name: 'Reason', cell: (reason) => <strong>{reason}</strong> },
+        { name: 'Meaning', kind: 'text', cell: (reason) => <span class="muted">{REASONS[reason]}</span> },
+        column('Leader moves', ({ role }) => role === 'leader'),
+        column('Copies made', ({ copies }) => copies),
+        column('Copies dropped', ({ drops }) => drops !== null),
+      ]}
+    />
+  );
+}
+
+const COLUMNS: readonly Column<Move>[] = [
+  { name: 'Shard', cell: ({ shard }) => <ShardLink shard={shard} /> },
+  { name: 'Moves', cell: ({ role }) => (role === 'leader' ? 'leadership' : 'copy') },
+  { name: 'From', cell: ({ from, drops }) => from ?? drops ?? '–' },
+  { name: 'To', cell: ({ to }) => to ?? '–' },
+  { name: 'Data', cell: ({ copies }) => (copies ? 'copied' : '–') },
+  { name: 'Reason', cell: ({ reason }) => reason },
+];
+
+const PLANNED_COLUMNS: readonly Column<Move>[] = [
+  ...COLUMNS,
+  { name: 'State', cell: ({ state }) => state && <State state={state} /> },
+  {
+    name: 'Why',
+    kind: 'text',
+    cell: ({ why }) => (
+      <span class="muted">
+        <Sentence text={why?.detail ?? ''} />
+      </span>
+    ),
+  },
+];
+
+export function MoveList({ moves }: { readonly moves: readonly Move[] }): JSX.Element {
+  const columns = moves[0]?.state === undefined ? COLUMNS : PLANNED_COLUMNS;
+  return <Table label="List of moves" rows={moves} columns={columns} pageRows={25} />;
+}
+
+function State({ state }: Pick<PlannedMove, 'state'>): JSX.Element {
+  if (state === 'in_flight' || state === 'starts') return <Badge tone="info">{words(state)}</Badge>;
+  return (
+    <span title={WAITS[state]}>
+      {state === 'slot' ? <Badge tone="plain">queued</Badge> : <Badge tone="warn">{words(state)}</Badge>}
+    </span>
+  );
+}

@@ -1,0 +1,84 @@
+import type { JSX } from 'preact';
+import { stopText } from '../../../placement/model/layout/stop.ts';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { causesText } from '../../../src/views/causes.ts';
+import { durationText } from '../../../src/views/duration.ts';
+import { Badge, Empty, Sentence } from '../ui/parts.tsx';
+import { counted, numberText } from '../ui/text.ts';
+
+type Status = AdminResult<'placement.status'>;
+
+/** The layout under way: its cause, how far it is, and what it waits for. */
+export function Progress({ status }: { readonly status: Status }): JSX.Element {
+  const { layout, leaderMoves, copies } = status;
+  if (layout === null)
+    return <Empty title="No layout yet">The first one follows once there are brokers and streams.</Empty>;
+  return (
+    <div class="body stack">
+      <p class="row">
+        <Phase status={status} />
+        <span>
+          <strong>Layout {layout.id}</strong>
+          {layout.because.length > 0 && <span class="muted"> answers {causesText(layout.because)}</span>}
+        </span>
+      </p>
+      {leaderMoves.total > 0 && <Bar label="Leader moves" {...leaderMoves} />}
+      {copies.total > 0 && <Bar label="Copies" {...copies} />}
+      <ul class="notes">
+        {notesOf(status).map((note) => (
+          <li key={note}>
+            <Sentence text={note} />
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function Phase({
+  status: { paused, level, layout, waiting, movesInFlight },
+}: {
+  readonly status: Status;
+}): JSX.Element {
+  if (paused) return <Badge tone="warn">Paused</Badge>;
+  if (waiting.some(({ reason }) => reason === 'awaits_approval'))
+    return <Badge tone="warn">Awaits approval</Badge>;
+  if (movesInFlight > 0) return <Badge tone="info">Moving</Badge>;
+  if (layout?.discarded === true) return <Badge tone="plain">Discarded</Badge>;
+  return level ? <Badge tone="good">Finished</Badge> : <Badge tone="plain">Waiting</Badge>;
+}
+
+function Bar({ label, done, total }: Status['copies'] & { readonly label: string }): JSX.Element {
+  return (
+    <label class="bar">
+      <span>{label}</span>
+      <progress value={done} max={total} />
+      <span class="number">
+        {numberText(done)} of {numberText(total)}
+      </span>
+    </label>
+  );
+}
+
+function notesOf({
+  level,
+  pending,
+  movesInFlight,
+  timeLeftMs,
+  waiting,
+  stops = [],
+  later,
+}: Status): string[] {
+  const timeLeft =
+    timeLeftMs === null ? 'the time left is not known yet' : `about ${durationText(timeLeftMs)} to go`;
+  return [
+    ...(level && waiting.length === 0 ? ['Every shard is where the layout wants it.'] : []),
+    ...(movesInFlight > 0 ? [`${counted(movesInFlight, 'move')} in flight, ${timeLeft}.`] : []),
+    ...(pending
+      ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
+      : []),
+    ...waiting.map(({ count, detail }) => `${numberText(count)} waiting: ${detail}`),
+    ...stops.map((stop) => stopText(stop)),
+    ...later.map(({ inMs, detail }) => `In ${durationText(inMs)}: ${detail}`),
+  ];
+}

@@ -1,0 +1,47 @@
+import type { JSX } from 'preact';
+import { connect, session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
+import icon from '../icon.svg';
+import { Command } from '../ui/parts.tsx';
+
+/** What the page shows until a node has let it in. */
+export function Entrance(): JSX.Element {
+  const { link, refusal } = useStore(session);
+  const signIn = (event: Event & { readonly currentTarget: HTMLFormElement }): void => {
+    event.preventDefault();
+    connect((new FormData(event.currentTarget).get('token') as string).trim().replace(/^Bearer +/i, ''));
+  };
+  return (
+    <main class="entrance stack">
+      <h1 class="brand">
+        <img src={icon} alt="" width={28} height={28} />
+        evenkeel
+      </h1>
+      {link === 'needs-token' ? (
+        <form class="stack" onSubmit={signIn}>
+          <p>This cluster is secured. The token stays in this page's memory until you close or reload it.</p>
+          {refusal !== null && (
+            <p class="notice bad" role="alert">
+              The token was refused: {refusal}
+            </p>
+          )}
+          <div>
+            <label for="token">Token</label>
+            <input id="token" name="token" type="password" autocomplete="off" required autofocus />
+          </div>
+          <button type="submit" class="primary">
+            Sign in
+          </button>
+          <p class="muted">An administrator makes one with:</p>
+          <Command line="evenkeel security token create NAME --role view" />
+        </form>
+      ) : (
+        <p class="muted" role="status">
+          {link === 'lost'
+            ? 'The node does not answer. The console keeps trying; a proxy in between must pass WebSockets.'
+            : 'Connecting…'}
+        </p>
+      )}
+    </main>
+  );
+}

@@ -1,0 +1,192 @@
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { Query } from '../data/query.ts';
+import { href } from '../data/route.ts';
+import { session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
+import { shortName, timeText } from './text.ts';
+
+const COPIED_MS = 1_500;
+
+export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
+
+interface Titled {
+  readonly title: string;
+  /** Goes opposite the title. */
+  readonly aside?: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+export function Page({
+  title,
+  lead,
+  aside,
+  children,
+}: Titled & { readonly lead: ComponentChildren }): JSX.Element {
+  const { staleSinceMs } = useStore(session);
+  useEffect(() => {
+    document.title = `${title} · evenkeel`;
+  }, [title]);
+  return (
+    <div class="page" data-stale={staleSinceMs !== null}>
+      <header class="page-head">
+        <div>
+          <div class="row">
+            <h1>{title}</h1>
+            {staleSinceMs !== null && <Badge tone="warn">Stale since {timeText(staleSinceMs)}</Badge>}
+          </div>
+          <p class="muted">{lead}</p>
+        </div>
+        <div class="row">{aside}</div>
+      </header>
+      {children}
+    </div>
+  );
+}
+
+export function Card({ title, aside, children }: Titled): JSX.Element {
+  return (
+    <section class="card" aria-label={title}>
+      <header>
+        <h2>{title}</h2>
+        {aside}
+      </header>
+      {children}
+    </section>
+  );
+}
+
+/** Each tone has a shape of its own, besides its colour. */
+export function Badge({
+  tone,
+  children,
+}: {
+  readonly tone: Tone;
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  return <span class={`badge ${tone}`}>{children}</span>;
+}
+
+export function Empty({ title, children }: Omit<Titled, 'aside'>): JSX.Element {
+  return (
+    <div class="empty">
+      <strong>{title}</strong>
+      {children}
+    </div>
+  );
+}
+
+export function Loading({ text = 'Loading…' }: { readonly text?: string }): JSX.Element {
+  return (
+    <p class="empty loading" role="status">
+      {text}
+    </p>
+  );
+}
+
+const ADVICE: Readonly<Record<string, string>> = {
+  not_found: 'Check the name in the address.',
+  invalid_argument: 'Check the address.',
+  permission_denied: 'Sign in with a token that has the role view.',
+  no_leader: 'Only the Raft leader knows this. It appears as soon as there is one.',
+};
+
+/** Shows the answer of a read, or that it is loading, or why it failed. An answer that is out of date says so. */
+export function Loaded<T>({
+  query: { data, error },
+  children,
+}: {
+  readonly query: Query<T>;
+  readonly children: (data: T) => ComponentChildren;
+}): JSX.Element {
+  if (data === undefined && error === undefined) return <Loading />;
+  // The banner and the mark beside the title tell of a lost connection.
+  const shown = data !== undefined && error?.code === 'disconnected' ? undefined : error;
+  return (
+    <>
+      {shown && (
+        <p class="notice warn" role="status">
+          {data === undefined ? 'Cannot read this' : 'This is out of date'}: {shown.message}.{' '}
+          {ADVICE[shown.code] ?? 'The console keeps trying.'}
+        </p>
+      )}
+      {data !== undefined && children(data)}
+    </>
+  );
+}
+
+export function Command({ line }: { readonly line: string }): JSX.Element {
+  const [isCopied, setCopied] = useState(false);
+  const copy = (): void => {
+    navigator.clipboard.writeText(line).then(() => {
+      setCopied(true);
+      setTimeout(() => setCopied(false), COPIED_MS);
+    }, reportError);
+  };
+  return (
+    <span class="command">
+      <code>{line}</code>
+      {isSecureContext && (
+        <button type="button" aria-label={`Copy ${line}`} onClick={copy}>
+          {isCopied ? 'Copied' : 'Copy'}
+        </button>
+      )}
+    </span>
+  );
+}
+
+/** Shows a sentence of a node, with the parts between backticks as code. */
+export function Sentence({ text }: { readonly text: string }): JSX.Element {
+  return <>{text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;
+}
+
+export function ShardLink({ shard }: { readonly shard: string }): JSX.Element {
+  return <a href={href(`shard/${shard}`)}>{shortName(shard)}</a>;
+}
+
+export function Figure(props: {
+  readonly label: string;
+  readonly value: string;
+  readonly children?: ComponentChildren;
+}): JSX.Element {
+  return (
+    <div class="figure">
+      <dt>{props.label}</dt>
+      <dd class="value">{props.value}</dd>
+      <dd class="muted">{props.children}</dd>
+    </div>
+  );
+}
+
+/** A row of links of which one is chosen. */
+export function Choice(props: {
+  readonly label: string;
+  readonly options: readonly { readonly text: string; readonly href: string; readonly isChosen: boolean }[];
+}): JSX.Element {
+  return (
+    <div class="choice" role="group" aria-label={props.label}>
+      {props.options.map(({ text, href, isChosen }) => (
+        <a key={text} href={href} aria-current={isChosen}>
+          {text}
+        </a>
+      ))}
+    </div>
+  );
+}
+
+export function Search(props: {
+  readonly label: string;
+  readonly value: string;
+  readonly onSearch: (text: string) => void;
+}): JSX.Element {
+  return (
+    <input
+      type="search"
+      aria-label={props.label}
+      placeholder={props.label}
+      maxLength={512}
+      value={props.value}
+      onInput={({ currentTarget }) => props.onSearch(currentTarget.value)}
+    />
+  );
+}

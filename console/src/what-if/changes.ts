@@ -1,0 +1,141 @@
+import type { Broker, Policy } from '../../../placement/model/index.ts';
+import { isGone } from '../heat/cells.ts';
+import { counted } from '../ui/text.ts';
+
+const MAX_ADDED = 500;
+
+export type Field =
+  | { readonly label: string; readonly type: 'broker' | 'zone' | 'anyZone' }
+  | { readonly label: string; readonly type: 'choice'; readonly choices: readonly string[] }
+  | {
+      readonly label: string;
+      readonly type: 'number';
+      readonly min: number;
+      readonly max: number;
+      readonly usual: number;
+    };
+
+interface Scene {
+  readonly brokers: readonly Broker[];
+  /** Returns an id that no broker has. */
+  readonly newId: () => string;
+}
+
+interface Kind {
+  readonly title: string;
+  readonly fields: readonly Field[];
+  readonly text: (...values: string[]) => string;
+  readonly events: (scene: Scene, ...values: string[]) => object[];
+}
+
+const BROKER: Field = { label: 'Broker', type: 'broker' };
+const ZONE: Field = { label: 'Zone', type: 'zone' };
+
+function servingIn({ brokers }: Scene, zone: string | undefined): string[] {
+  return brokers.filter((broker) => broker.zone === zone && !isGone(broker)).map(({ id }) => id);
+}
+
+function tolerance(title: string, key: keyof Policy): Kind {
+  return {
+    title: `Set the ${title}`,
+    fields: [{ label: 'Percent', type: 'number', min: 0, max: 100, usual: 10 }],
+    text: (percent) => `Set the ${title} to ${percent} %`,
+    events: (_scene, percent) => [{ setPolicy: { [key]: Number(percent) } }],
+  };
+}
+
+/** The changes that can be tried. In an address, a change is its key and its values, joined by colons. */
+export const KINDS: ReadonlyMap<string, Kind> = new Map(
+  Object.entries<Kind>({
+    add: {
+      title: 'Add brokers',
+      fields: [
+        { label: 'How many', type: 'number', min: 1, max: MAX_ADDED, usual: 1 },
+        { label: 'Zone, old or new', type: 'anyZone' },
+      ],
+      text: (count, zone) => `Add ${counted(Number(count), 'broker')}${zone ? ` in zone ${zone}` : ''}`,
+      events: ({ newId }, count, zone) =>
+        Array.from({ length: Math.min(MAX_ADDED, Number(count)) }, () => ({
+          join: { id: newId(), ...(zone && { zone }) },
+        })),
+    },
+    drain: {
+      title: 'Drain a broker',
+      fields: [BROKER],
+      text: (id) => `Drain ${id}`,
+      events: (_scene, id) => [{ drain: id }],
+    },
+    lose: {
+      title: 'Lose a broker',
+      fields: [BROKER],
+      text: (id) => `Lose ${id}`,
+      events: (_scene, id) => [{ down: id }],
+    },
+    'drain-zone': {
+      title: 'Drain a zone',
+      fields: [ZONE],
+      text: (zone) => `Drain zone ${zone}`,
+      events: (scene, zone) => servingIn(scene, zone).map((id) => ({ drain: id })),
+    },
+    'lose-zone': {
+      title: 'Lose a zone',
+      fields: [ZONE],
+      text: (zone) => `Lose zone ${zone}`,
+      events: (scene, zone) => servingIn(scene, zone).map((id) => ({ down: id })),
+    },
+    weight: {
+      title: 'Change a weight',
+      fields: [BROKER, { label: 'Weight', type: 'number', min: 1, max: 1_000, usual: 2 }],
+      text: (id, weight) => `Give ${id} the weight ${weight}`,
+      events: (_scene, id, weight) => [{ override: { id, weight: Number(weight) } }],
+    },
+    cap: {
+      title: 'Cap a broker',
+      fields: [BROKER, { label: 'Most copies', type: 'number', min: 0, max: 1_000_000, usual: 10 }],
+      text: (id, most) => `Cap ${id} at ${most} copies`,
+      events: (_scene, id, most) => [{ override: { id, maxShards: Number(most) } }],
+    },
+    'zone-policy': {
+      title: 'Set the zone policy',
+      fields: [{ label: 'Policy', type: 'choice', choices: ['broker', 'zone', 'majority'] }],
+      text: (policy) => `Set the zone policy to ${policy}`,
+      events: (_scene, zonePolicy) => [{ setPolicy: { zonePolicy } }],
+    },
+    'leader-zone': {
+      title: 'Keep leaders in a zone',
+      fields: [ZONE],
+      text: (zone) => `Keep leaders in zone ${zone}`,
+      events: (_scene, zone) => [{ setPolicy: { leaderZones: [zone] } }],
+    },
+    'copy-tolerance': tolerance('copy tolerance', 'copyTolerance'),
+    'load-tolerance': tolerance('load tolerance', 'loadTolerance'),
+  }),
+);
+
+export interface Change {
+  /** As it stands in the address. */
+  readonly source: string;
+  readonly text: string;
+  /** None if the change is unknown, or names a zone without serving brokers. */
+  readonly events: readonly object[];
+}
+
+export function readChanges(sources: readonly string[], brokers: readonly Broker[]): Change[] {
+  const ids = new Set(brokers.map(({ id }) => id));
+  let added = 0;
+  const newId = (): string => (ids.has(`new${++added}`) ? newId() : `new${added}`);
+  return sources.map((source) => {
+    const [key = '', ...values] = source.split(':');
+    const kind = KINDS.get(key);
+    return {
+      source,
+      text: kind?.text(...values) ?? source,
+      events: kind?.events({ brokers, newId }, ...values) ?? [],
+    };
+  });
+}
+
+/** Makes events happen together and at once, without waiting for the cluster to come to rest. */
+export function atOnce(events: readonly object[]): object[] {
+  return events.map((event) => ({ ...event, afterPasses: 0 }));
+}

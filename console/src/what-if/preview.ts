@@ -1,0 +1,91 @@
+import { ShareTable } from '../../../placement/layout/index.ts';
+import type { ClusterFile, Findings } from '../../../placement/model/index.ts';
+import {
+  DEFAULT_MAX_PASSES,
+  simulate,
+  type Phase,
+  type WhatIfStep,
+} from '../../../placement/what-if/index.ts';
+import { parseEvents } from '../../../src/cluster-file/index.ts';
+import type { Side, Sides } from '../plan/comparison.tsx';
+import type { Move } from '../plan/moves.tsx';
+
+export interface Question {
+  readonly cluster: ClusterFile;
+  /** As in an events file. */
+  readonly events: readonly object[];
+  readonly streams: number;
+}
+
+/** What `evenkeel simulate` finds for the same cluster and events, added up over its phases. */
+export interface Preview {
+  readonly sides: Sides;
+  readonly findings: Findings;
+  /** Promotions and dropped copies too. */
+  readonly moves: readonly Move[];
+  readonly leaderMoves: number;
+  readonly copyMoves: number;
+  readonly promotions: number;
+  readonly minimumLeaderMoves: number | null;
+  /** How long the cluster waits for timers, such as the one before a restore. Moves take no time here. */
+  readonly waitMs: number;
+  readonly settled: boolean;
+}
+
+export function preview({ cluster, events, streams }: Question): Preview {
+  const { phases, settled } = simulate(cluster, {
+    events: parseEvents(JSON.stringify(events), 'the changes'),
+    maxPasses: DEFAULT_MAX_PASSES,
+  });
+  const last = phases.at(-1)!;
+  const { waiting, unplaceable, unspread, conflicts } = last;
+  const finished = phases.flatMap(({ moves }) => moves);
+  const steps = phases.flatMap((phase) => phase.steps);
+  const moves = phases.flatMap(movesOf);
+  const leaderMoves = finished.filter(({ role }) => role === 'leader').length;
+  return {
+    sides: sidesOf(cluster, last.cluster, moves, streams),
+    findings: { waiting, unplaceable, unspread, conflicts },
+    moves,
+    leaderMoves,
+    copyMoves: finished.length - leaderMoves,
+    promotions: steps.filter(({ step }) => step === 'promote').length,
+    minimumLeaderMoves: last.minimumLeaderMoves,
+    waitMs: last.virtualMs,
+    settled,
+  };
+}
+
+/** The step that finishes a move does not say whether the move copied data, so that comes from `moves`. */
+function movesOf({ steps, moves }: Phase): Move[] {
+  const finished = moves.values();
+  return steps.flatMap(({ step, pass: _pass, ...move }: WhatIfStep) => {
+    if (step === 'promote' || step === 'drop') return [move];
+    if (step !== 'cutOver' && step !== 'seat') return [];
+    return [{ ...move, copies: finished.next().value?.copied ?? false }];
+  });
+}
+
+function sidesOf(before: ClusterFile, after: ClusterFile, moves: readonly Move[], streams: number): Sides {
+  const counts = new Map<string, number>();
+  for (const { shard } of moves) {
+    const resource = shard.slice(0, shard.lastIndexOf('/'));
+    counts.set(resource, (counts.get(resource) ?? 0) + 1);
+  }
+  const shown = [...counts]
+    .sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1))
+    .slice(0, streams)
+    .map(([resource]) => resource);
+  return { before: sideOf(before, shown), after: sideOf(after, shown), more: counts.size - shown.length };
+}
+
+function sideOf(cluster: ClusterFile, resources: readonly string[]): Side {
+  const table = new ShareTable(cluster);
+  for (const row of cluster.assignments) table.add(row);
+  return {
+    brokers: table.brokers,
+    leaders: table.row('leaders', null),
+    copies: table.row('copies', null),
+    streams: resources.map((resource) => ({ resource, ...table.row('leaders', resource) })),
+  };
+}

@@ -1,0 +1,100 @@
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { durationText } from '../../../src/views/duration.ts';
+import { asCallError } from '../data/rpc.ts';
+import { call } from '../data/session.ts';
+import { COMPARED_STREAMS, Comparison } from '../plan/comparison.tsx';
+import { FindingsCard } from '../plan/findings.tsx';
+import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
+import { Card, Figure, Loading } from '../ui/parts.tsx';
+import { numberText, timeText } from '../ui/text.ts';
+import type { Preview, Question } from './preview.ts';
+import type { Answer } from './worker.ts';
+
+/** Simulates events on the cluster as it is now, and shows the plan. It does not follow later changes by itself. */
+export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
+  const [askedAtMs, setAskedAtMs] = useState(Date.now);
+  const [answer, setAnswer] = useState<Answer | null>(null);
+  useEffect(() => {
+    const controller = new AbortController();
+    setAnswer(null);
+    ask(events, controller.signal)
+      .catch((error: unknown): Answer => ({ refusal: asCallError(error).message }))
+      .then((found) => controller.signal.aborted || setAnswer(found), reportError);
+    return () => controller.abort();
+  }, [JSON.stringify(events), askedAtMs]);
+
+  if (answer === null) return <Loading text="Planning…" />;
+  const again = (
+    <button type="button" onClick={() => setAskedAtMs(Date.now())}>
+      Plan again
+    </button>
+  );
+  if ('preview' in answer) return <Result preview={answer.preview} again={again} />;
+  return (
+    <p class="notice bad row apart" role="alert">
+      This cannot be planned: {answer.refusal} {again}
+    </p>
+  );
+}
+
+async function ask(events: Question['events'], signal: AbortSignal): Promise<Answer> {
+  const { cluster } = await call('export', { consistency: 'local' });
+  signal.throwIfAborted();
+  const worker = new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' });
+  signal.addEventListener('abort', () => worker.terminate());
+  worker.postMessage({ cluster, events, streams: COMPARED_STREAMS } satisfies Question, {});
+  return new Promise<Answer>((resolve, reject) => {
+    worker.addEventListener('message', ({ data }: MessageEvent<Answer>) => resolve(data));
+    worker.addEventListener('error', () => reject(new Error('the planner did not start; reload the page')));
+  }).finally(() => worker.terminate());
+}
+
+function Result({ preview, again }: { readonly preview: Preview; readonly again: JSX.Element }): JSX.Element {
+  const [plannedAtMs] = useState(Date.now);
+  const { moves, promotions, findings } = preview;
+  return (
+    <>
+      {!preview.settled && (
+        <p class="notice warn">The cluster had not come to rest when the simulation ended.</p>
+      )}
+      <dl class="figures">
+        <Figure label="Promotions" value={numberText(promotions)}>
+          of followers, for lost leaders
+        </Figure>
+        <Figure label="Leader moves" value={numberText(preview.leaderMoves)}>
+          {preview.leaderMoves === preview.minimumLeaderMoves ? 'the proven minimum' : 'orderly hand-overs'}
+        </Figure>
+        <Figure label="Copy moves" value={numberText(preview.copyMoves)}>
+          {promotions > 0 && preview.copyMoves > 0
+            ? `within ${durationText(preview.waitMs)} of waiting`
+            : 'of followers'}
+        </Figure>
+        <Figure label="Shards not served" value={numberText(findings.unplaceable.length)}>
+          at the end
+        </Figure>
+      </dl>
+      <Card
+        title={headline(moves, null)}
+        aside={
+          <span class="row muted">
+            {costText(moves)} As of {timeText(plannedAtMs)}. {again}
+          </span>
+        }
+      >
+        <Comparison {...preview.sides} />
+      </Card>
+      <FindingsCard findings={findings} />
+      {moves.length > 0 && (
+        <>
+          <Card title="Moves by reason">
+            <MovesByReason moves={moves} />
+          </Card>
+          <Card title="Every move">
+            <MoveList moves={moves} />
+          </Card>
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,12 @@
+import type { Cause } from '../../placement/model/index.ts';
+
+/** Returns `broker joined: b4, b5; policy changed`. */
+export function causesText(because: readonly Cause[]): string {
+  const kinds = [...new Set(because.map(({ event }) => event))].map((kind) => {
+    const subjects = because.flatMap(({ event, broker, resource, shard }) =>
+      event === kind ? (broker ?? resource ?? shard ?? []) : [],
+    );
+    return kind.replaceAll('_', ' ') + (subjects.length === 0 ? '' : `: ${subjects.join(', ')}`);
+  });
+  return kinds.join('; ');
+}
