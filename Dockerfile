@@ -1,29 +1,43 @@
 # syntax=docker/dockerfile:1
-ARG BASE=node:20.20.2-bookworm-slim@sha256:2cf067cfed83d5ea958367df9f966191a942351a2df77d6f0193e162b5febfc0
+# Where no engine runs, scripts/replay-image.ts carries out these steps.
+ARG BASE=node:24.16.0-bookworm-slim@sha256:2c87ef9bd3c6a3bd4b472b4bec2ce9d16354b0c574f736c476489d09f560a203
 
 FROM ${BASE} AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
-RUN npm ci --ignore-scripts
-COPY tsconfig.json tsconfig.build.json ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY LICENSE tsconfig.json ./
+COPY examples/lopsided.json examples/
 COPY scripts scripts
 COPY raft raft
 COPY placement placement
 COPY src src
 COPY console console
-RUN npm run build && npm prune --omit=dev
+# The steps of `npm run build` that make the program. The image does not need the library.
+RUN node scripts/bundle.mjs && node_modules/.bin/vite build console && node scripts/sbom.mjs
+# The bundle contains its packages, apart from these: native code with its loaders, and yaml, which loads on demand.
+RUN mkdir -p /image/bin \
+  && cp -r --parents LICENSE package.json dist examples \
+    node_modules/classic-level/LICENSE node_modules/classic-level/package.json \
+    node_modules/classic-level/binding.js node_modules/classic-level/prebuilds node_modules/node-gyp-build \
+    node_modules/msgpackr-extract node_modules/@msgpackr-extract \
+    node_modules/node-gyp-build-optional-packages node_modules/detect-libc \
+    node_modules/yaml /image \
+  && ln -s ../dist/src/main.js /image/bin/evenkeel \
+  && chmod -R a+rX /image
 
 FROM ${BASE}
-ENV NODE_ENV=production
+LABEL org.opencontainers.image.title=evenkeel org.opencontainers.image.licenses=Apache-2.0
+ENV NODE_ENV=production PATH=/opt/evenkeel/bin:${PATH}
+# A share of the container's memory limit. The rest is for buffers, LevelDB and Node itself.
+ENV NODE_OPTIONS=--max-old-space-size-percentage=75
+COPY --from=build /image /opt/evenkeel
 WORKDIR /opt/evenkeel
-COPY --from=build /build/package.json ./
-COPY --from=build /build/node_modules node_modules
-COPY --from=build /build/dist dist
-COPY examples examples
-# Data and keys belong to the user that the process runs as; a volume mounted here takes that over. The process
-# writes nowhere else, so the root file system can be read-only.
-RUN install -d -o node -g node -m 700 /var/lib/evenkeel /etc/evenkeel
-USER node
+# Data and keys belong to the user that the process runs as; a volume mounted here takes that over. A node writes
+# nowhere else, so the root file system can be read-only.
+RUN install -d -o 1000 -g 1000 -m 700 /var/lib/evenkeel /etc/evenkeel
+# A number, so that Kubernetes can verify `runAsNonRoot`.
+USER 1000:1000
 VOLUME /var/lib/evenkeel
 EXPOSE 7401 7501
 # Alive, not ready: a node without a quorum must not be restarted for it.

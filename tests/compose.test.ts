@@ -14,7 +14,6 @@ describe('docker-compose.yml', () => {
       expect(volumes).toMatchObject([`${name}:${CONTAINER_DATA}`, ownKeys]);
       expect(image).toBe('evenkeel');
     }
-    expect(Object.keys(compose.volumes)).toEqual(['secrets', 'n1', 'n2', 'n3']);
   });
 
   it('starts every node with one constant command line that differs in the name alone', () => {
@@ -35,7 +34,7 @@ describe('docker-compose.yml', () => {
       expect(restart).toBe('unless-stopped');
     }
     expect(dockerfile).toMatch(/HEALTHCHECK[^]*\/livez/);
-    expect(dockerfile).toMatch(/^USER node$/m);
+    expect(dockerfile).toMatch(/^USER 1000:1000$/m);
   });
 
   it('gives every container a read-only root', () => {

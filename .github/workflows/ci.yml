@@ -56,3 +56,45 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm run docs
+
+  image:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    env:
+      COMPOSE_PROFILES: brokers,monitoring
+    steps:
+      - uses: actions/checkout@v4
+      - run: docker compose up --detach --wait
+      - name: The cluster becomes healthy
+        run: timeout 120 sh -c 'until docker compose run --rm -T cli cluster health; do sleep 2; done'
+      - name: The console is served
+        run: |
+          docker compose cp init:/etc/evenkeel/ca.crt .
+          curl -fsS --cacert ca.crt -H 'accept: text/html' https://localhost:7401/ | grep '<script'
+      - name: Grafana has the dashboard, and sees three nodes through Prometheus
+        timeout-minutes: 3
+        run: |
+          get() { curl -fsS "http://127.0.0.1:3000/api/$1"; }
+          until get dashboards/uid/evenkeel | grep -q '"panels"'; do sleep 2; done
+          until get 'datasources/proxy/uid/prometheus/api/v1/query?query=sum(up)' | grep -q '"3"'; do sleep 2; done
+      - name: The heap follows the memory limit
+        run: docker run --rm --memory 1g --entrypoint node evenkeel -e 'assert(v8.getHeapStatistics().heap_size_limit < 2 ** 30)'
+      - if: failure()
+        run: docker compose logs
+
+  deploy:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends prometheus
+      - run: >-
+          conda create --yes --prefix /tmp/tools --override-channels --channel conda-forge
+          actionlint docker-compose etcd kubernetes-client kubernetes-helm kubernetes-server
+      - run: npm ci
+      # The stand-ins for containers need root.
+      - run: sudo env "PATH=/tmp/tools/bin:$PATH" npm run check:deploy

@@ -13,11 +13,14 @@ const INSTALL = {
   'docker-compose': condaForge('docker-compose'),
   etcd: condaForge('etcd'),
   helm: condaForge('kubernetes-helm'),
+  ip: debian('iproute2'),
   'kube-apiserver': condaForge('kubernetes-server'),
   kubectl: condaForge('kubernetes-client'),
+  nsenter: debian('util-linux'),
   prometheus: debian('prometheus'),
   promtool: debian('prometheus'),
   'systemd-analyze': debian('systemd'),
+  unshare: debian('util-linux'),
 };
 
 export type Tool = keyof typeof INSTALL;

@@ -8,6 +8,7 @@ export const CONTAINER_DATA = '/var/lib/evenkeel';
 const CONTAINER_SECRETS = '/etc/evenkeel';
 
 export interface ComposeService {
+  readonly profiles?: readonly string[];
   readonly read_only: boolean;
   readonly image: string;
   readonly command: readonly string[];
@@ -22,14 +23,15 @@ export interface ComposeFile {
   readonly init: ComposeService;
   /** The nodes. */
   readonly services: Readonly<Record<string, ComposeService>>;
-  readonly volumes: Readonly<Record<string, unknown>>;
 }
 
+/** Returns the services that run without a profile. */
 export function readCompose(): ComposeFile {
   const file = parse(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8'), { merge: true }) as ComposeFile;
-  const { init, ...services } = file.services;
+  const always = Object.entries(file.services).filter(([, { profiles }]) => profiles === undefined);
+  const { init, ...services } = Object.fromEntries(always);
   if (init === undefined) throw new Error('no service init');
-  return { ...file, init, services };
+  return { init, services };
 }
 
 /** The ports and directory on this machine that replace those of a container. */
