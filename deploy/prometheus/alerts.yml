@@ -192,7 +192,7 @@ groups:
         annotations:
           summary: 'The state fills more than 80 % of its limit'
           description: 'Delete resources, shorten labels or abort imports.'
-          runbook_url: docs/reference/limits.md#the-cluster
+          runbook_url: docs/guides/deploy.md#choose-a-size
 
       - alert: EvenkeelCertificateExpiresSoon
         expr: 2 * 86400 <= evenkeel_certificate_expiry_timestamp_seconds - time() < 14 * 86400
