@@ -27,7 +27,10 @@ export interface ComposeFile {
 
 /** Returns the services that run without a profile. */
 export function readCompose(): ComposeFile {
-  const file = parse(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8'), { merge: true }) as ComposeFile;
+  const file = parse(readFileSync(join(ROOT, 'docker-compose.yml'), 'utf8'), {
+    merge: true,
+    maxAliasCount: 1_000,
+  }) as ComposeFile;
   const always = Object.entries(file.services).filter(([, { profiles }]) => profiles === undefined);
   const { init, ...services } = Object.fromEntries(always);
   if (init === undefined) throw new Error('no service init');
