@@ -12,6 +12,7 @@ import type * as watchModule from '../../src/wire/broker/watch.ts';
 import type { Command } from '../../src/command/index.ts';
 import { Activity, type ControlNode } from '../../src/node/index.ts';
 import type * as feederModule from '../../src/control/planner/state-feeder.ts';
+import { packAssignments } from '../../src/control/planner/packed.ts';
 import type * as figuresModule from '../../src/metrics/index.ts';
 import type * as jsonModule from '../../src/platform/encoding/json-in-slices.ts';
 import { Semaphore } from '../../src/platform/semaphore.ts';
@@ -212,7 +213,7 @@ function feeding(log: Log): Begin {
     feeder.start(() => undefined);
     return () => {
       const part = feeder.next();
-      if (part !== null) port1.postMessage({ type: 'part', part });
+      if (part !== null) port1.postMessage({ ...part, assignments: packAssignments(part.assignments) });
       else port1.close();
       return part !== null;
     };

@@ -3,7 +3,7 @@ export { isNearEnough } from './fence.ts';
 export { advanceMove } from './moves.ts';
 export * from './operator.ts';
 export { byRule, Pass } from './pass.ts';
-export { mayLead, place, promote, vacancies } from './promote.ts';
+export { mayLead, place, placeStep, promote, vacancies } from './promote.ts';
 export { MoveQueue, type QueuedMove } from './queue.ts';
 export { obstacleTo, startMoves } from './start.ts';
 export { handOverForShutdown } from './shutdown.ts';

@@ -108,8 +108,23 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
 /** Gives a new shard its first row, on `replicas` (the leader first). It is empty, so all copies are in sync. */
 export function place(pass: Pass, target: AimRow, replicas: readonly string[], why: Why): void {
   const { shard, reason } = target;
-  const leader = replicas[0] ?? target.leader;
-  const step: Step = {
+  const requires = replicas.map((id) => pass.needs(id));
+  const step = placeStep(shard, replicas, requires, why);
+  if (reason === 'new') return pass.add(step);
+  const aimed = { ...step, aim: { leader: target.leader, replicas: target.replicas, reason } };
+  pass.add(aimed);
+  pass.written.set(shard, writeStep(undefined, aimed, { maxGeneration: 0 }));
+}
+
+/** Returns the step that gives a new shard these copies. The first leads. */
+export function placeStep(
+  shard: string,
+  replicas: readonly string[],
+  requires: Step['requires'],
+  why: Why,
+): Step {
+  const leader = replicas[0] as string;
+  return {
     step: 'place',
     shard,
     role: 'leader',
@@ -119,13 +134,9 @@ export function place(pass: Pass, target: AimRow, replicas: readonly string[], w
     reason: 'new',
     copies: false,
     expect: 0,
-    requires: replicas.map((id) => pass.needs(id)),
+    requires,
     opensEpoch: true,
     next: { leader, replicas, inSync: replicas, state: 'assigning', failedMoves: 0, move: null },
     why,
   };
-  if (reason === 'new') return pass.add(step);
-  const aimed = { ...step, aim: { leader: target.leader, replicas: target.replicas, reason } };
-  pass.add(aimed);
-  pass.written.set(shard, writeStep(undefined, aimed, { maxGeneration: 0 }));
 }

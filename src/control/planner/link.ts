@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import type { FromPlanner, PlannerCall, PlannerCalls, StatePart, ToPlanner } from './messages.ts';
+import { packAssignments } from './packed.ts';
 
 interface Asked {
   readonly resolve: (answer: never) => void;
@@ -43,7 +44,7 @@ export class PlannerLink {
   }
 
   feed(part: StatePart): void {
-    this.#post({ type: 'part', part });
+    this.#post({ type: 'part', part: { ...part, assignments: packAssignments(part.assignments) } });
   }
 
   ask<K extends keyof PlannerCalls>(

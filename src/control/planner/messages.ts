@@ -47,6 +47,9 @@ export interface StatePart {
   };
 }
 
+/** A part on its way to the thread, with `packAssignments`. */
+export type PackedPart = Omit<StatePart, 'assignments'> & { readonly assignments: string };
+
 /** The planner's input besides the rows. */
 export interface PlannerFacts {
   readonly input: PlanInput;
@@ -61,10 +64,10 @@ export interface PlannerCalls {
   plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
   fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
-  /** Takes the next rows of a list. `left` is how many remain after them. */
+  /** Takes the next rows of a list. `left` is how many remain after them. Steps come as `PackedSteps`. */
   rows: {
     params: { readonly plan: number; readonly list: keyof PlanLists };
-    answer: { readonly rows: readonly unknown[]; readonly left: number };
+    answer: { readonly rows: unknown; readonly left: number };
   };
 }
 
@@ -75,7 +78,7 @@ export type PlannerCall = {
 export type ToPlanner =
   /** Empties the copy of the state. */
   | { readonly type: 'reset' }
-  | { readonly type: 'part'; readonly part: StatePart }
+  | { readonly type: 'part'; readonly part: PackedPart }
   | { readonly type: 'call'; readonly id: number; readonly call: PlannerCall };
 
 export type FromPlanner =

@@ -1,4 +1,3 @@
-import { assignmentRow } from '../../../placement/model/index.ts';
 import { type AssignmentRow, type Change, type StateView, ShardMap } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import { affectsPlan } from './affects-plan.ts';
@@ -76,7 +75,7 @@ export class StateFeeder {
     const send = (shard: string): void => {
       const row = state.assignments.get(shard);
       if (row === undefined) rows.goneAssignments.push(shard);
-      else rows.assignments.push(assignmentRow(row));
+      else rows.assignments.push(row);
     };
     this.#assignments.take(rows.freeRows()).forEach(send);
     while (this.#rest !== null && rows.freeRows() > 0) {

@@ -11,6 +11,7 @@ import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.
 import { questionOf, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { PlannerLink } from './link.ts';
 import type { PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
+import { unpackSteps, type PackedSteps } from './packed.ts';
 import { spawnPlanner } from './thread.ts';
 import { StateFeeder } from './state-feeder.ts';
 
@@ -213,7 +214,7 @@ export class WorkerPlanner implements PlannerHost {
         // The `await` above reports the error, if the caller reads on.
         next.catch(() => {});
       }
-      yield rows as unknown as PlanLists[K];
+      yield (list === 'steps' ? unpackSteps(rows as PackedSteps) : rows) as PlanLists[K];
       if (left === 0) return;
     }
   }

@@ -1,19 +1,20 @@
 import { parentPort } from 'node:worker_threads';
 import { Cluster } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
-import { resourceKey, type Assignment, type PlacementSnapshot } from '../../../placement/model/index.ts';
+import { resourceKey, type PlacementSnapshot, type Step } from '../../../placement/model/index.ts';
 import { answerQuestion } from './questions.ts';
 import {
   COUNTS_PER_MESSAGE,
   STEPS_PER_MESSAGE,
   type FromPlanner,
+  type PackedPart,
   type PlanLists,
   type PlannerCall,
   type PlannerCalls,
   type PlannerFacts,
-  type StatePart,
   type ToPlanner,
 } from './messages.ts';
+import { packSteps, unpackAssignments } from './packed.ts';
 import { summaryOf } from './plan-summary.ts';
 import { collectGarbage } from './collect-garbage.ts';
 
@@ -60,27 +61,21 @@ class PlannerThread {
     }
   }
 
-  #write({ brokers, resources, assignments, gone }: StatePart): void {
+  #write({ brokers, resources, assignments, gone }: PackedPart): void {
     const cluster = this.#cluster;
     for (const row of brokers) cluster.setBroker(row.id, row);
     for (const row of resources) cluster.setResource(resourceKey(row), row);
-    for (const row of assignments) cluster.setAssignment(row.shard, this.#compact(row));
+    for (const row of unpackAssignments(assignments, this.#share)) cluster.setAssignment(row.shard, row);
     for (const id of gone.brokers) cluster.setBroker(id, undefined);
     for (const key of gone.resources) cluster.setResource(key, undefined);
     for (const shard of gone.assignments) cluster.setAssignment(shard, undefined);
   }
 
-  /** Returns an equal row that needs less memory: it shares broker ids, and both lists of copies if all are in sync. */
-  #compact(row: Assignment): Assignment {
-    const share = (id: string): string => {
-      const known = this.#ids.get(id);
-      if (known === undefined) this.#ids.set(id, id);
-      return known ?? id;
-    };
-    const replicas = row.replicas.map(share);
-    const same = row.inSync.length === replicas.length && row.inSync.every((id, i) => id === row.replicas[i]);
-    return { ...row, leader: share(row.leader), replicas, inSync: same ? replicas : row.inSync.map(share) };
-  }
+  readonly #share = (id: string): string => {
+    const known = this.#ids.get(id);
+    if (known === undefined) this.#ids.set(id, id);
+    return known ?? id;
+  };
 
   #answer(id: number, call: PlannerCall): FromPlanner {
     try {
@@ -146,7 +141,7 @@ class PlannerThread {
     if (open === undefined) throw new Error('a newer plan has replaced this one');
     const { rows, rowsPerMessage } = open;
     const slice = rows.splice(Math.max(0, rows.length - rowsPerMessage)).reverse();
-    return { rows: slice, left: rows.length };
+    return { rows: list === 'steps' ? packSteps(slice as Step[]) : slice, left: rows.length };
   }
 }
 

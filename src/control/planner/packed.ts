@@ -1,0 +1,103 @@
+// There may be a million assignments and steps. Between threads they travel as short lists in JSON, which is several times
+// faster than a structured clone of the objects.
+import {
+  assignmentFields,
+  type Assignment,
+  type AssignmentState,
+  type Step,
+  type Why,
+} from '../../../placement/model/index.ts';
+import { placeStep } from '../../../placement/walk/index.ts';
+
+type PackedAssignment = readonly [
+  shard: string,
+  leader: string,
+  replicas: string[],
+  /** `null` if it is the same list as `replicas`. */
+  inSync: string[] | null,
+  generation: number,
+  epoch: number,
+  state: AssignmentState,
+  failedMoves: number,
+  /** The other fields that have a value. */
+  rest: Partial<Assignment> | null,
+];
+
+const LISTED = ['shard', 'leader', 'replicas', 'inSync', 'generation', 'epoch', 'state', 'failedMoves'];
+const OTHERS = Object.keys(assignmentFields).filter((key) => !LISTED.includes(key)) as (keyof Assignment)[];
+
+/** Packs the fields of `Assignment`, and no other properties of the rows. */
+export function packAssignments(rows: readonly Assignment[]): string {
+  const packed = rows.map((row) => {
+    const { shard, leader, replicas, inSync, generation, epoch, state, failedMoves } = row;
+    const ownList = inSync === replicas ? null : inSync;
+    return [shard, leader, replicas, ownList, generation, epoch, state, failedMoves, restOf(row)];
+  });
+  return JSON.stringify(packed);
+}
+
+function restOf(row: Assignment): Partial<Assignment> | null {
+  let rest: Record<string, unknown> | null = null;
+  for (const key of OTHERS) {
+    const value = row[key];
+    if (value !== undefined && value !== null) (rest ??= {})[key] = value;
+  }
+  return rest;
+}
+
+/** @param share returns one string for all equal broker ids, to save memory */
+export function unpackAssignments(text: string, share: (id: string) => string): Assignment[] {
+  return (JSON.parse(text) as PackedAssignment[]).map((packed) => {
+    const [shard, leader, copies, inSync, generation, epoch, state, failedMoves, rest] = packed;
+    const replicas = copies.map(share);
+    const row = {
+      shard,
+      leader: share(leader),
+      replicas,
+      inSync: inSync?.map(share) ?? replicas,
+      generation,
+      epoch,
+      state,
+      failedMoves,
+      move: null,
+    };
+    return rest === null ? row : Object.assign(row, rest);
+  });
+}
+
+type Need = Step['requires'][number];
+type Placed = readonly [shard: string, replicas: readonly string[]];
+
+/** Steps that place new shards for the same reason. */
+interface Placements {
+  readonly why: Why;
+  readonly needs: ReadonlyMap<string, Need>;
+  /** A list of `Placed`. */
+  readonly placed: string;
+}
+
+export type PackedSteps = Placements | readonly Step[];
+
+/** Packs steps of one pass, which requires the same of a broker for every new shard. */
+export function packSteps(steps: readonly Step[]): PackedSteps {
+  const why = steps[0]?.why;
+  const isPlain = (step: Step): boolean =>
+    step.step === 'place' && step.aim === undefined && step.why === why;
+  if (why === undefined || !steps.every(isPlain)) return steps;
+  const needs = new Map<string, Need>();
+  for (const { requires } of steps) for (const need of requires) needs.set(need.broker, need);
+  return {
+    why,
+    needs,
+    placed: JSON.stringify(steps.map(({ shard, next }): Placed => [shard, next.replicas])),
+  };
+}
+
+export function unpackSteps(packed: PackedSteps): readonly Step[] {
+  if (!('placed' in packed)) return packed;
+  const { why, needs, placed } = packed;
+  return (JSON.parse(placed) as Placed[]).map(([shard, replicas]) => {
+    const requires = replicas.map((id) => needs.get(id) as Need);
+    return placeStep(shard, replicas, requires, why);
+  });
+}
