@@ -131,7 +131,9 @@ export class LayoutInput {
 
   /** Returns an input that differs in the given fields, and shares the others. */
   with(changes: Partial<LayoutInput>): LayoutInput {
-    return Object.assign(Object.create(LayoutInput.prototype) as LayoutInput, this, changes);
+    // Assigning this many fields to an empty object would make it a slow dictionary in V8.
+    const copy = Object.create(LayoutInput.prototype, Object.getOwnPropertyDescriptors(this)) as LayoutInput;
+    return Object.assign(copy, changes);
   }
 
   /** Returns an input with its own `state`, `copies`, `successors` and `free`, for the caller to fill in. */
