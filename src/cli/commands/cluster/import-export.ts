@@ -15,6 +15,7 @@ import { durationText } from '../../../views/duration.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
+const PARTS_IN_FLIGHT = 3;
 /** A file with more rows has each on one line. Fully indented, it could be too long for `import` to read. */
 const MOST_INDENTED_ROWS = 10_000;
 const ROWS_PER_WRITE = 1_000;
@@ -183,16 +184,15 @@ export async function importCluster(
   }: TimeLimit & { readonly overwrite: boolean; readonly discardRecords?: boolean },
 ): Promise<Readonly<Record<string, unknown>>> {
   const { importId, maxPartBytes } = await client.call('import.begin');
-  const parts = splitParts(cluster, maxPartBytes);
   const { policy, stops, recovers, timeMs = null } = cluster;
   try {
-    for (const [part, rows] of parts.entries()) {
-      await client.call('import.part', { deadlineMs, importId, part, ...rows });
-    }
+    const parts = await stage(splitParts(cluster, maxPartBytes), (part, rows) =>
+      client.call('import.part', { deadlineMs, importId, part, ...rows }),
+    );
     return await client.call('import.commit', {
       deadlineMs,
       importId,
-      parts: parts.length,
+      parts,
       timeMs,
       policy,
       stops,
@@ -212,24 +212,40 @@ interface Part {
   readonly assignments: Assignment[];
 }
 
-function splitParts(cluster: ClusterFile, maxPartBytes: number): Part[] {
-  const parts: Part[] = [];
-  let bytes = Infinity;
-  /** Returns the last part, or a new one if the row does not fit. */
-  const partFor = (row: object): Part => {
-    const rowBytes = Buffer.byteLength(JSON.stringify(row)) + 1;
-    const last = parts.at(-1);
-    if (last !== undefined && bytes + rowBytes <= maxPartBytes - PART_OVERHEAD_BYTES) {
-      bytes += rowBytes;
-      return last;
-    }
-    const part = { brokers: [], resources: [], assignments: [] };
-    parts.push(part);
-    bytes = rowBytes;
-    return part;
+/**
+ * Sends a few parts at a time, so that this process and all nodes work at once. After a failure it waits for those under
+ * way, since a part that came after the abort would begin the import again.
+ *
+ * @returns the number of parts
+ */
+async function stage(
+  parts: Generator<Part>,
+  send: (part: number, rows: Part) => Promise<unknown>,
+): Promise<number> {
+  let count = 0;
+  // A sender that fails closes the generator, which ends the others.
+  const sender = async (): Promise<void> => {
+    for (const rows of parts) await send(count++, rows);
   };
-  for (const row of cluster.brokers) partFor(row).brokers.push(row);
-  for (const row of cluster.resources) partFor(row).resources.push(row);
-  for (const row of cluster.assignments) partFor(row).assignments.push(row);
-  return parts;
+  const outcomes = await Promise.allSettled(Array.from({ length: PARTS_IN_FLIGHT }, sender));
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  return count;
+}
+
+function* splitParts(cluster: ClusterFile, maxPartBytes: number): Generator<Part> {
+  let part: Part = { brokers: [], resources: [], assignments: [] };
+  let bytes = 0;
+  for (const list of ['brokers', 'resources', 'assignments'] as const) {
+    for (const row of cluster[list]) {
+      const rowBytes = Buffer.byteLength(JSON.stringify(row)) + 1;
+      if (bytes > 0 && bytes + rowBytes > maxPartBytes - PART_OVERHEAD_BYTES) {
+        yield part;
+        part = { brokers: [], resources: [], assignments: [] };
+        bytes = 0;
+      }
+      (part[list] as (typeof row)[]).push(row);
+      bytes += rowBytes;
+    }
+  }
+  if (bytes > 0) yield part;
 }
