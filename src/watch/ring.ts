@@ -16,8 +16,8 @@ interface Subscriber {
 /** Keeps the recent changes. Apply adds them, and every watch on this node reads them. */
 export class ChangeRing implements ChangeFeed, ChangeSink {
   readonly #limits: RingLimits;
-  /** Oldest first. The ring begins at `#start`, so that dropping a set is O(1). */
-  #sets: ChangeSet[] = [];
+  /** Oldest first. The ring begins at `#start`, so that dropping a set is O(1). The places before it are empty. */
+  #sets: (ChangeSet | undefined)[] = [];
   #start = 0;
   #rows = 0;
   #floor = 0;
@@ -73,7 +73,7 @@ export class ChangeRing implements ChangeFeed, ChangeSink {
       },
       onLost,
     };
-    const backlog = this.#sets.slice(this.#firstAfter(afterRevision));
+    const backlog = this.#sets.slice(this.#firstAfter(afterRevision)) as ChangeSet[];
     this.#subscribers.add(subscriber);
     for (const set of backlog) {
       if (!this.#subscribers.has(subscriber)) break;
@@ -91,7 +91,7 @@ export class ChangeRing implements ChangeFeed, ChangeSink {
       if (oldest === undefined) break;
       this.#rows -= oldest.changes.length;
       this.#floor = oldest.revision;
-      this.#start++;
+      this.#sets[this.#start++] = undefined;
     }
     // Cutting off the dropped half costs amortized O(1) per push.
     if (this.#start * 2 > this.#sets.length) {
