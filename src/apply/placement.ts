@@ -23,6 +23,9 @@ import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
 
+/** The later steps of a move keep the decision that started it. */
+const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat', 'drop', 'abandon'];
+
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
 export function* placement(state: ClusterState, command: CommandOf<'placement'>): Sliced<Outcome> {
   const { cancels } = command;
@@ -31,8 +34,10 @@ export function* placement(state: ClusterState, command: CommandOf<'placement'>)
   const tooMany = stops && tooManyStops(stops);
   if (tooMany !== null) return refuse('limit_exceeded', tooMany);
   const results: RowResult[] = [];
+  let decision: Decision | undefined;
   for (const row of command.rows) {
-    const written = writeRow(state, row);
+    decision = decisionOf(state, row, decision);
+    const written = writeRow(state, row, decision);
     if (written.result !== 'accepted' && row.rule !== BY_HAND) state.noteEvent({ event: 'row_refused' });
     results.push(written);
     yield;
@@ -41,7 +46,7 @@ export function* placement(state: ClusterState, command: CommandOf<'placement'>)
   return done(results);
 }
 
-function writeRow(state: ClusterState, row: PlacementRow): RowResult {
+function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): RowResult {
   const { shard } = row;
   if (parseShard(shard) === null) return { shard, result: 'invalid_argument', detail: notAShard(shard) };
   const resource = resourceOf(state, shard);
@@ -75,7 +80,7 @@ function writeRow(state: ClusterState, row: PlacementRow): RowResult {
     drained: current !== undefined && current.drained && keepsDrained(current, next),
     stagedIncarnation: stagedIncarnation(state, current, next),
     served: servedAfter(current, next),
-    decision: decisionOf(state, current, row),
+    decision: LATER_STEPS.includes(row.step) ? (current?.decision ?? null) : decision,
   };
   // V8 is several times slower at spreading a row and adding to it.
   state.putAssignment(Object.assign({}, next, stored));
@@ -97,18 +102,11 @@ function servedAfter(current: AssignmentRow | undefined, next: Assignment): Serv
   return next.leader === current.leader ? current.served : servedBefore(current);
 }
 
-/** Returns the decision to store. The later steps of a move keep the decision that started it. */
-function decisionOf(
-  state: ClusterState,
-  current: AssignmentRow | undefined,
-  row: PlacementRow,
-): Decision | null {
-  if (['fence', 'cutOver', 'seat', 'drop', 'abandon'].includes(row.step)) return current?.decision ?? null;
-  return {
-    step: row.step,
-    reason: row.reason,
-    rule: row.rule,
-    detail: cut(row.detail, MAX_DETAIL_CHARS),
-    revision: state.appliedIndex,
-  };
+/** Returns the decision of a row. If that of the row before is equal, as for new shards, they share it. */
+function decisionOf(state: ClusterState, row: PlacementRow, before: Decision | undefined): Decision {
+  const { step, reason, rule } = row;
+  const detail = cut(row.detail, MAX_DETAIL_CHARS);
+  if (before?.step === step && before.reason === reason && before.rule === rule && before.detail === detail)
+    return before;
+  return { step, reason, rule, detail, revision: state.appliedIndex };
 }

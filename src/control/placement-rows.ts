@@ -16,12 +16,25 @@ export type LayoutCommand = CommandOf<'layout'>;
 export function rowOf(step: Step, state: StateView): PlacementRow | null {
   const resource = state.resources.get(splitShard(step.shard).resource);
   if (resource === undefined) return null;
-  const { why, ...decided } = step;
-  return Object.assign(decided, {
+  // The fields are named, because V8 is several times slower at leaving one out of a copy.
+  const row = {
+    step: step.step,
+    shard: step.shard,
+    role: step.role,
+    from: step.from,
+    to: step.to,
+    drops: step.drops,
+    reason: step.reason,
+    copies: step.copies,
+    expect: step.expect,
+    requires: step.requires,
+    opensEpoch: step.opensEpoch,
+    next: step.next,
     resourceRevision: resource.createdRevision,
-    rule: why.rule,
-    detail: why.detail,
-  });
+    rule: step.why.rule,
+    detail: step.why.detail,
+  } satisfies Required<Omit<PlacementRow, 'aim'>>;
+  return step.aim === undefined ? row : { ...row, aim: step.aim };
 }
 
 /**

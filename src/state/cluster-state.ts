@@ -15,18 +15,13 @@ import { hashRow, StateHash, type RowHash } from './hash/hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
 import { layoutEventOf } from './layout-events.ts';
 import { History } from './tables/history.ts';
-import {
-  canonicalBroker,
-  canonicalHeader,
-  canonicalResource,
-  canonicalValue,
-  hashAssignment,
-} from './hash/rows.ts';
+import { canonicalHeader, hashAssignment, hashBroker, hashResource, valueHasherOf } from './hash/rows.ts';
 import { PreviousRows } from './view/previous-rows.ts';
 import { ResourceIds } from './tables/resource-ids.ts';
 import { Sessions } from './tables/sessions.ts';
 import { ShardMap, type ShardRows } from './tables/shard-map.ts';
 import { StagedImports } from './tables/staged-imports.ts';
+import { storedAssignment } from './tables/stored-assignment.ts';
 import { ShardTable, Table } from './tables/table.ts';
 import type { TokenRow } from './tables/tokens.ts';
 import type {
@@ -61,18 +56,18 @@ interface FrozenState {
  */
 export class ClusterState implements StateView {
   readonly #hash = new StateHash();
-  readonly #brokers = new Table<string, BrokerRow>(this.#hash, 'broker', canonicalBroker);
-  readonly #resources = new Table<string, ResourceRow>(this.#hash, 'resource', canonicalResource);
+  readonly #brokers = new Table<string, BrokerRow>(this.#hash, hashBroker);
+  readonly #resources = new Table<string, ResourceRow>(this.#hash, hashResource);
   readonly #assignments = new ShardTable<AssignmentRow>(this.#hash, hashAssignment);
   readonly #ids = new ResourceIds();
   readonly sessions = new Sessions(this.#hash);
   readonly history = new History(this.#hash);
   readonly imports = new StagedImports(this.#hash);
-  readonly tokenTable = new Table<string, TokenRow>(this.#hash, 'token', canonicalValue);
+  readonly tokenTable = new Table<string, TokenRow>(this.#hash, valueHasherOf('token'));
   /** The limit on `bytes` that the command being applied carries, if it has one. */
   maxBytes: number | undefined;
   /** The parts of a layout whose last part has not come, by number. Readers do not see them. */
-  readonly layoutParts = new Table<number, LayoutPart>(this.#hash, 'layoutPart', canonicalValue);
+  readonly layoutParts = new Table<number, LayoutPart>(this.#hash, valueHasherOf('layoutPart'));
   /** The rows with an aim. */
   readonly aimed = new ShardMap<AssignmentRow>();
   readonly slots = new MoveSlots();
@@ -273,7 +268,7 @@ export class ClusterState implements StateView {
 
   /** @param replaces its row under the old key, if this is a rename */
   putAssignment(assignment: Omit<AssignmentRow, 'revision'>, replaces?: AssignmentRow): void {
-    const row: { -readonly [K in keyof AssignmentRow]: AssignmentRow[K] } = this.#withRevision(assignment);
+    const row = storedAssignment(assignment, this.appliedIndex);
     const id = this.keysById.size > 0 ? this.resources.get(splitShard(row.shard).resource)?.id : undefined;
     if (id !== undefined) row.resourceId = id;
     if (replaces !== undefined) this.deleteAssignment(replaces.shard, row.shard);

@@ -162,6 +162,19 @@ export const layoutPartFields = {
 
 export interface LayoutPart extends RowOf<typeof layoutPartFields> {}
 
+/** A part of an import that is not committed yet, as it is stored. */
+export const stagedPartFields = {
+  importId: { type: 'text' },
+  part: { type: 'counter' },
+  firstIndex: { type: 'counter', meaning: "log index of its import's first part" },
+  stagedAtMs: { type: 'counter', meaning: 'cluster time at which it was staged' },
+  brokers: { type: 'list', of: { type: 'record', of: importedBrokerFields } },
+  resources: { type: 'list', of: { type: 'record', of: importedResourceFields } },
+  assignments: { type: 'list', of: { type: 'record', of: assignmentFields } },
+} as const satisfies FieldTable;
+
+export interface StagedPart extends RowOf<typeof stagedPartFields> {}
+
 /** An import that is not committed yet, as readers see it. */
 export interface StagedImport {
   readonly importId: string;

@@ -1,5 +1,11 @@
-import { orderingOf, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
-import { RowEncoder, type Plain } from './row-encoder.ts';
+import {
+  sortedMap,
+  type Field,
+  type FieldTable,
+  type RowOf,
+  type Shape,
+} from '../../../placement/model/index.ts';
+import { RowEncoder, spellingOf, type Plain, type Spelling } from './row-encoder.ts';
 
 export type { Plain };
 
@@ -44,16 +50,12 @@ export function hashRow(table: string, row: Plain): RowHash {
 
 /** Returns a function that gives the `hashRow` of a row's canonical form, without making that form. */
 export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
-  const writers = writersOf(fields);
+  const name = spellingOf(table);
+  const write = recordWriterOf(fields);
   return (row) => {
     words.clear();
-    words.text(table);
-    words.openMap();
-    for (const { key, write } of writers) {
-      const value = (row as Readonly<Record<string, unknown>>)[key];
-      if (value !== undefined) write(value);
-    }
-    words.closeMap();
+    words.spelled(name);
+    write(row);
     return hashOfWords();
   };
 }
@@ -72,7 +74,7 @@ export function blockHasherOf(
   table: string,
   fields: FieldTable,
 ): (columns: ReadonlyMap<string, PackedColumn>, rows: number) => RowHash {
-  const writers = writersOf(fields);
+  const writers = fieldWritersOf(fields);
   return (columns, rows) => {
     const block = new BlockHash(rows);
     const all = { values: [null], picks: new Array<number>(rows).fill(1) };
@@ -80,25 +82,60 @@ export function blockHasherOf(
       words.text(table);
       words.openMap();
     });
-    for (const { key, write } of writers) {
-      const column = columns.get(key);
-      if (column !== undefined) block.mix(column, write);
+    for (const writer of writers) {
+      const column = columns.get(writer.key);
+      if (column !== undefined) block.mix(column, (value) => writeField(writer, value));
     }
     block.mix(all, () => words.closeMap());
     return block.sum();
   };
 }
 
-/** For each field, a function that adds its key and a value in canonical form to `words`. */
-function writersOf(fields: FieldTable): { key: string; write: (value: unknown) => void }[] {
+/** Adds the canonical form of a value to `words`. */
+type Write = (value: unknown) => void;
+
+interface FieldWriter {
+  readonly key: string;
+  readonly spelling: Spelling;
+  /** `null` if the value has only one order. */
+  readonly write: Write | null;
+}
+
+function fieldWritersOf(fields: FieldTable): FieldWriter[] {
   return Object.entries<Field>(fields).map(([key, field]) => {
-    const order = orderingOf(field);
-    const write = (value: unknown): void => {
-      words.text(key);
-      words.value((order === undefined || value === null ? value : order(value as never)) as Plain);
-    };
-    return { key, write };
+    return { key, spelling: spellingOf(key), write: writerOf(field) };
   });
+}
+
+function writeField({ spelling, write }: FieldWriter, value: unknown): void {
+  words.spelled(spelling);
+  if (write === null || value === null) words.value(value as Plain);
+  else write(value);
+}
+
+function recordWriterOf(fields: FieldTable): Write {
+  const writers = fieldWritersOf(fields);
+  return (row) => {
+    words.openMap();
+    for (const writer of writers) {
+      const value = (row as Readonly<Record<string, unknown>>)[writer.key];
+      if (value !== undefined) writeField(writer, value);
+    }
+    words.closeMap();
+  };
+}
+
+function writerOf(shape: Shape): Write | null {
+  if (shape.type === 'record') return recordWriterOf(shape.of);
+  if (shape.type === 'map')
+    return (map) => words.value(sortedMap(map as Readonly<Record<string, string>>, (text) => text));
+  const write = shape.type === 'list' ? writerOf(shape.of) : null;
+  if (write === null) return null;
+  return (list) => {
+    const items = list as readonly unknown[];
+    words.openList(items.length);
+    for (const item of items) write(item);
+  };
 }
 
 /** Shared by all hashes, each of which is made at once. */

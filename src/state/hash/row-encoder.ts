@@ -6,6 +6,20 @@ const MAP_HEADER_BYTES = 3;
 const MAX_UTF8_BYTES = 3;
 /** A mask for two UTF-16 units. The result is 0 if both are ASCII. */
 const NOT_ASCII = 0xff80ff80 | 0;
+/** Up to this length, reading a text costs less than a call of native code. */
+const SHORT_TEXT = 24;
+
+/** The words of a text, for one that is added to many rows. */
+export interface Spelling {
+  readonly words: readonly number[];
+  readonly bytes: number;
+}
+
+export function spellingOf(text: string): Spelling {
+  const encoder = new RowEncoder();
+  encoder.text(text);
+  return { words: [...encoder.list.subarray(0, encoder.length)], bytes: encoder.bytes };
+}
 
 /** Spells plain values as 32-bit words for the state's hash. Different values have different words. */
 export class RowEncoder {
@@ -26,8 +40,7 @@ export class RowEncoder {
     else if (typeof value === 'number') this.#number(value);
     else if (typeof value === 'string') this.text(value);
     else if (isList(value)) {
-      this.#word(6, listHeaderBytes(value.length));
-      this.#word(value.length);
+      this.openList(value.length);
       for (const item of value) this.value(item);
     } else {
       this.openMap();
@@ -37,6 +50,11 @@ export class RowEncoder {
       }
       this.closeMap();
     }
+  }
+
+  openList(length: number): void {
+    this.#word(6, listHeaderBytes(length));
+    this.#word(length);
   }
 
   openMap(): void {
@@ -49,18 +67,27 @@ export class RowEncoder {
 
   /** One word takes two UTF-16 units. */
   text(text: string): void {
-    const list = this.#reserve(3 + (text.length >> 1));
+    const { length } = text;
+    const list = this.#reserve(3 + (length >> 1));
     let at = this.length;
     list[at++] = 5;
-    list[at++] = text.length;
+    list[at++] = length;
     let bits = 0;
-    for (let i = 0; i < text.length; i += 2) {
-      const word = text.charCodeAt(i) | (i + 1 < text.length ? text.charCodeAt(i + 1) << 16 : 0);
+    for (let i = 0; i < length; i += 2) {
+      const word = text.charCodeAt(i) | (i + 1 < length ? text.charCodeAt(i + 1) << 16 : 0);
       bits |= word;
       list[at++] = word;
     }
     this.length = at;
-    this.bytes += textBytes(text.length, (bits & NOT_ASCII) === 0);
+    this.bytes += textBytes(length, (bits & NOT_ASCII) === 0);
+  }
+
+  spelled({ words, bytes }: Spelling): void {
+    const list = this.#reserve(words.length);
+    let at = this.length;
+    for (let i = 0; i < words.length; i++) list[at++] = words[i] as number;
+    this.length = at;
+    this.bytes += bytes;
   }
 
   /** Every number of the state is from 0 to 2^53 - 1. A fraction counts to 32 binary places. */
@@ -90,18 +117,28 @@ export class RowEncoder {
 
 /** Returns the `bytes` that `RowEncoder` counts for a value, in any order of its keys. `undefined` counts as `null`. */
 export function bytesOf(value: unknown): number {
-  if (typeof value === 'string') return textBytes(value.length, Buffer.byteLength(value) === value.length);
+  if (typeof value === 'string') return textBytes(value.length, isAscii(value));
   if (typeof value === 'number') return numberBytes(value);
   if (typeof value !== 'object' || value === null) return 1;
-  if (Array.isArray(value))
-    return value.reduce((sum: number, item) => sum + bytesOf(item), listHeaderBytes(value.length));
+  if (Array.isArray(value)) {
+    let bytes = listHeaderBytes(value.length);
+    for (const item of value) bytes += bytesOf(item);
+    return bytes;
+  }
   let bytes = MAP_HEADER_BYTES;
   for (const key in value) bytes += bytesOf(key) + bytesOf((value as Record<string, unknown>)[key]);
   return bytes;
 }
 
-function textBytes(length: number, isAscii: boolean): number {
-  if (!isAscii) return 5 + MAX_UTF8_BYTES * length;
+function isAscii(text: string): boolean {
+  const { length } = text;
+  if (length > SHORT_TEXT) return Buffer.byteLength(text) === length;
+  for (let i = 0; i < length; i++) if (text.charCodeAt(i) > 0x7f) return false;
+  return true;
+}
+
+function textBytes(length: number, hasOnlyAscii: boolean): number {
+  if (!hasOnlyAscii) return 5 + MAX_UTF8_BYTES * length;
   return (length < 32 ? 1 : 5) + length;
 }
 

@@ -5,10 +5,17 @@ import {
   stopRow,
   type FieldTable,
   type RowOf,
+  type Shape,
 } from '../../../placement/model/index.ts';
 import { FIRST_CLUSTER_VERSION } from '../../version.ts';
-import { blockHasherOf, rowHasherOf, type Plain } from './hash.ts';
-import { assignmentRowFields, brokerRowFields, resourceRowFields, type StateView } from '../types.ts';
+import { blockHasherOf, hashRow, rowHasherOf, type Plain, type RowHash } from './hash.ts';
+import {
+  assignmentRowFields,
+  brokerRowFields,
+  resourceRowFields,
+  stagedPartFields,
+  type StateView,
+} from '../types.ts';
 
 /**
  * Returns a function that brings rows into canonical form: fields in table order, maps sorted. Hashes and snapshots
@@ -18,6 +25,10 @@ const canonical = <T extends FieldTable>(table: T): ((row: RowOf<T>) => Plain) =
 
 export const canonicalBroker = canonical(brokerRowFields);
 export const canonicalResource = canonical(resourceRowFields);
+export const canonicalStagedPart = canonical(withSortedKeys(stagedPartFields));
+export const hashBroker = rowHasherOf('broker', brokerRowFields);
+export const hashResource = rowHasherOf('resource', resourceRowFields);
+export const hashStagedPart = rowHasherOf('import', withSortedKeys(stagedPartFields));
 export const hashAssignment = rowHasherOf('assignment', assignmentRowFields);
 export const hashAssignments = blockHasherOf('assignment', assignmentRowFields);
 /** The policy in the form of the cluster file. */
@@ -55,6 +66,20 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
     ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
     ...(clusterVersion > FIRST_CLUSTER_VERSION && { clusterVersion }),
   };
+}
+
+/** Returns the table in the order that `canonicalValue` gives its rows. */
+function withSortedKeys<T extends FieldTable>(table: T): T {
+  const sorted = (shape: Shape): Shape => {
+    if (shape.type === 'record') return { ...shape, of: withSortedKeys(shape.of) };
+    return shape.type === 'list' ? { ...shape, of: sorted(shape.of) } : shape;
+  };
+  return sortedMap(table, sorted) as T;
+}
+
+/** Returns a function that hashes the rows of a table by their `canonicalValue`. */
+export function valueHasherOf(table: string): (row: unknown) => RowHash {
+  return (row) => hashRow(table, canonicalValue(row));
 }
 
 /** Returns a plain value with the keys of its maps sorted, such as an answer kept for retries. */

@@ -94,15 +94,21 @@ export function asString(value: unknown, path: string): string {
   return value;
 }
 
+export function isInteger(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}
+
+export function isNumber(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
+}
+
 export function asInteger(value: unknown, path: string): number {
-  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 0) {
-    throw new Malformed(path, 'must be a whole number from 0 to 2^53 - 1');
-  }
+  if (!isInteger(value)) throw new Malformed(path, 'must be a whole number from 0 to 2^53 - 1');
   return value;
 }
 
 export function asNumber(value: unknown, path: string): number {
-  if (typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER) return value;
+  if (isNumber(value)) return value;
   throw new Malformed(path, 'must be a number from 0 to 2^53 - 1');
 }
 
@@ -137,7 +143,7 @@ export function asMapOf<T>(
   return mapOf(Object.keys(map), (key) => read(map[key], `${path}.${key}`));
 }
 
-function isPlainMap(value: unknown): value is Record<string, unknown> {
+export function isPlainMap(value: unknown): value is Record<string, unknown> {
   return (
     typeof value === 'object' &&
     value !== null &&

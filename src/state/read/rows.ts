@@ -1,10 +1,4 @@
-import {
-  assignmentFields,
-  layoutFields,
-  pendingFields,
-  policyFields,
-  stopFields,
-} from '../../../placement/model/index.ts';
+import { layoutFields, pendingFields, policyFields, stopFields } from '../../../placement/model/index.ts';
 import { columnReaderOf } from '../snapshot/columns.ts';
 import { historyFields } from '../tables/history-row.ts';
 import { readerOf } from './table.ts';
@@ -12,22 +6,17 @@ import { tokenRowFields } from '../tables/tokens.ts';
 import {
   assignmentRowFields,
   brokerRowFields,
-  importedBrokerFields,
-  importedResourceFields,
   originFields,
   layoutPartFields,
   resourceRowFields,
+  stagedPartFields,
 } from '../types.ts';
 
 export const readPolicy = readerOf(policyFields);
 export const readLayout = readerOf(layoutFields);
 export const readLayoutPart = readerOf(layoutPartFields);
 export const readEvent = readerOf(pendingFields);
-
-/** Readers of the rows of an import, which have the fields of the cluster file. */
-export const readBroker = readerOf(importedBrokerFields);
-export const readResource = readerOf(importedResourceFields);
-export const readAssignment = readerOf(assignmentFields);
+export const readStagedPart = readerOf(stagedPartFields);
 
 /** Readers of the rows of the state. */
 export const readBrokerRow = readerOf(brokerRowFields);

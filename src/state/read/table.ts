@@ -10,20 +10,23 @@ import {
   asString,
   Malformed,
 } from './fields.ts';
+import { rowTestOf } from './row-test.ts';
 
 type Read = (value: unknown, path: string) => unknown;
 
 /**
  * Returns a function that reads and checks rows of a field table, for log entries and snapshots. It checks types but
- * not limits, and throws `Malformed` for an unknown key.
+ * not limits, and throws `Malformed` for an unknown key. The row has the table's order, and is the value itself if that has.
  */
 export function readerOf<T extends FieldTable>(table: T): (value: unknown, path: string) => RowOf<T> {
+  const isRow = rowTestOf(table);
   const fields = Object.entries<Field>(table).map(([key, field]) => ({
     key,
     field,
     read: fieldReaderOf(field),
   }));
   return (value, path) => {
+    if (isRow(value)) return value as RowOf<T>;
     const from = asMap(value, path);
     const row: Record<string, unknown> = {};
     let found = 0;

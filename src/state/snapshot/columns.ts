@@ -1,4 +1,4 @@
-import { inOrder, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
+import { orderingOf, type Field, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
 import { asInteger, Fields, Malformed } from '../read/fields.ts';
 import type { PackedColumn, Plain } from '../hash/hash.ts';
 import { fieldReaderOf } from '../read/table.ts';
@@ -12,26 +12,39 @@ const ABSENT = 0;
  * their brokers, so this is several times smaller than the rows, and a reader checks and keeps each value only once.
  */
 export function columnWriterOf<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
-  const keys = Object.keys(table);
-  const canonical = inOrder(table);
-  return (block) => {
-    const rows = block.map(canonical) as PlainRow[];
-    const columns = keys.map((key) => [key, columnOf(rows, key)] as const);
+  const fields = Object.entries<Field>(table).map(([key, field]) => ({ key, order: orderingOf(field) }));
+  return (rows) => {
+    const columns = fields.map(
+      ({ key, order }) => [key, columnOf(rows as readonly PlainRow[], key, order)] as const,
+    );
     return Object.fromEntries(columns.filter(([, { values }]) => values.length > 0));
   };
 }
 
 type PlainRow = Readonly<Record<string, Plain | undefined>>;
 
-function columnOf(rows: readonly PlainRow[], key: string): { values: Plain[]; picks: number[] } {
+function columnOf(
+  rows: readonly PlainRow[],
+  key: string,
+  order: ReturnType<typeof orderingOf>,
+): { values: Plain[]; picks: number[] } {
   const values: Plain[] = [];
   const places = new Map<unknown, number>();
-  const picks = rows.map(({ [key]: value }) => {
-    if (value === undefined) return ABSENT;
+  const pickOf = (given: Plain | undefined): number => {
+    if (given === undefined) return ABSENT;
+    const value = order === undefined || given === null ? given : (order(given as never) as Plain);
     const identity = typeof value === 'object' && value !== null ? JSON.stringify(value) : value;
     let place = places.get(identity);
     if (place === undefined) places.set(identity, (place = values.push(value)));
     return place;
+  };
+  let last: Plain | undefined;
+  let pick = ABSENT;
+  // In most columns, a row has the very value of the row before.
+  const picks = rows.map(({ [key]: value }) => {
+    if (value !== last) pick = pickOf(value);
+    last = value;
+    return pick;
   });
   return { values, picks };
 }

@@ -6,7 +6,13 @@ import { columnWriterOf } from './columns.ts';
 import type { Plain } from '../hash/hash.ts';
 import { canonicalHistory } from '../tables/history.ts';
 import type { HistoryRow } from '../tables/history-row.ts';
-import { canonicalBroker, canonicalHeader, canonicalResource, canonicalValue } from '../hash/rows.ts';
+import {
+  canonicalBroker,
+  canonicalHeader,
+  canonicalResource,
+  canonicalStagedPart,
+  canonicalValue,
+} from '../hash/rows.ts';
 import { inShardOrder } from '../tables/shard-order.ts';
 import { assignmentRowFields, type AssignmentRow, type LayoutPart } from '../types.ts';
 
@@ -78,7 +84,7 @@ function* encode(rows: Captured): Generator<Uint8Array, void> {
   yield* list('answers', answers, canonicalValue);
   imports.sort((x, y) => x.firstIndex - y.firstIndex || x.part - y.part);
   // Each has about a thousand rows.
-  yield* list('imports', imports, canonicalValue, 1);
+  yield* list('imports', imports, canonicalStagedPart, 1);
   tokens.sort((x, y) => compareStrings(x.id, y.id));
   if (keys > SNAPSHOT_KEYS) yield* list('tokens', tokens, canonicalValue);
   if (history.length > 0) yield* list('history', history, canonicalHistory);

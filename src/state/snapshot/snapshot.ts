@@ -4,10 +4,8 @@ import { ClusterState } from '../cluster-state.ts';
 import { asInteger, Fields } from '../read/fields.ts';
 import type { Header } from '../header.ts';
 import {
-  readAssignment,
   readAssignmentBlock,
   readAssignmentRow,
-  readBroker,
   readBrokerRow,
   readEvent,
   readHistoryRow,
@@ -15,8 +13,8 @@ import {
   readLayoutPart,
   readOrigin,
   readPolicy,
-  readResource,
   readResourceRow,
+  readStagedPart,
   readStop,
   readTokenRow,
 } from '../read/rows.ts';
@@ -25,7 +23,6 @@ import { hashAssignment, hashAssignments } from '../hash/rows.ts';
 import { atOnce, SequenceReader, type Steps } from './sequence-reader.ts';
 import type { AnswerRow, SessionRow } from '../tables/sessions.ts';
 import { SNAPSHOT_KEYS, SNAPSHOT_VERSION, snapshotParts } from './parts.ts';
-import type { StagedPart } from '../tables/staged-imports.ts';
 import type { LayoutPart } from '../types.ts';
 
 /** Rows that one step of `decodeInSteps` loads: about 4 ms. */
@@ -86,7 +83,7 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   yield* list(reader, 'sessions', (item, at) => state.sessions.load(readSession(item, at)));
   yield* list(reader, 'answers', (item, at) => state.sessions.loadAnswer(readAnswer(item, at)));
   // Each has about a thousand rows.
-  yield* list(reader, 'imports', (item, at) => state.imports.load(readPart(item, at)), 1);
+  yield* list(reader, 'imports', (item, at) => state.imports.load(readStagedPart(item, at)), 1);
   if (hasTokens) {
     yield* list(reader, 'tokens', (item, at) => {
       const row = readTokenRow(item, at);
@@ -180,19 +177,4 @@ function readAnswer(value: unknown, path: string): AnswerRow {
   };
   f.end();
   return row;
-}
-
-function readPart(value: unknown, path: string): StagedPart {
-  const f = new Fields(value, path);
-  const part = {
-    importId: f.string('importId'),
-    part: f.integer('part'),
-    firstIndex: f.integer('firstIndex'),
-    stagedAtMs: f.integer('stagedAtMs'),
-    brokers: f.list('brokers', readBroker),
-    resources: f.list('resources', readResource),
-    assignments: f.list('assignments', readAssignment),
-  };
-  f.end();
-  return part;
 }

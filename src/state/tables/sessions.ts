@@ -1,5 +1,5 @@
 import type { StateHash } from '../hash/hash.ts';
-import { canonicalValue } from '../hash/rows.ts';
+import { valueHasherOf } from '../hash/rows.ts';
 import { SessionShares } from './session-shares.ts';
 import { Table } from './table.ts';
 import type { CommandResult } from '../types.ts';
@@ -44,8 +44,8 @@ export class Sessions {
   readonly #shares = new SessionShares();
 
   constructor(hash: StateHash) {
-    this.#sessions = new Table<number, SessionRow>(hash, 'session', canonicalValue);
-    this.#answers = new Table<string, AnswerRow>(hash, 'answer', canonicalValue);
+    this.#sessions = new Table<number, SessionRow>(hash, valueHasherOf('session'));
+    this.#answers = new Table<string, AnswerRow>(hash, valueHasherOf('answer'));
   }
 
   get rows(): ReadonlyMap<number, SessionRow> {

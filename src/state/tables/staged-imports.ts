@@ -1,8 +1,7 @@
-import type { Assignment } from '../../../placement/model/index.ts';
 import type { StateHash } from '../hash/hash.ts';
-import { canonicalValue } from '../hash/rows.ts';
+import { hashStagedPart } from '../hash/rows.ts';
 import { Table } from './table.ts';
-import type { ImportedBroker, ImportedResource, StagedImport } from '../types.ts';
+import type { StagedImport, StagedPart } from '../types.ts';
 
 /** The most imports at the same time. One more drops the oldest. */
 export const MAX_STAGED_IMPORTS = 4;
@@ -10,20 +9,7 @@ export const MAX_STAGED_IMPORTS = 4;
 /** An import is dropped when it gets no part for this long, in cluster time. */
 export const IMPORT_EXPIRY_MS = 60 * 60 * 1_000;
 
-export interface ImportPart {
-  readonly importId: string;
-  readonly part: number;
-  readonly brokers: readonly ImportedBroker[];
-  readonly resources: readonly ImportedResource[];
-  readonly assignments: readonly Assignment[];
-}
-
-/** A part, with the log index of its import's first part. */
-export interface StagedPart extends ImportPart {
-  readonly firstIndex: number;
-  /** Cluster time at which it was staged. */
-  readonly stagedAtMs: number;
-}
+export type ImportPart = Omit<StagedPart, 'firstIndex' | 'stagedAtMs'>;
 
 interface Import {
   readonly firstIndex: number;
@@ -39,7 +25,7 @@ export class StagedImports {
   readonly #imports = new Map<string, Import>();
 
   constructor(hash: StateHash) {
-    this.#parts = new Table<string, StagedPart>(hash, 'import', canonicalValue);
+    this.#parts = new Table<string, StagedPart>(hash, hashStagedPart);
   }
 
   get parts(): ReadonlyMap<string, StagedPart> {

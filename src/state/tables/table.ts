@@ -1,4 +1,4 @@
-import { hashRow, type Plain, type RowHash, type StateHash } from '../hash/hash.ts';
+import type { RowHash, StateHash } from '../hash/hash.ts';
 import { PreviousRows, PreviousShards, type FrozenRows } from '../view/previous-rows.ts';
 import { ShardMap, type ShardRows } from './shard-map.ts';
 
@@ -82,9 +82,9 @@ abstract class HashedRows<Key, Row> {
 export class Table<Key, Row> extends HashedRows<Key, Row> {
   readonly #map: Map<Key, Row>;
 
-  constructor(hash: StateHash, name: string, canonical: (row: Row) => Plain) {
+  constructor(hash: StateHash, hashOf: (row: Row) => RowHash) {
     const rows = new Map<Key, Row>();
-    super({ rows, hashes: new Map() }, hash, (row) => hashRow(name, canonical(row)));
+    super({ rows, hashes: new Map() }, hash, hashOf);
     this.#map = rows;
   }
 

@@ -20,6 +20,18 @@ describe('readerOf', () => {
     expect(read({ ...ROW, on: true }, 'row')).toEqual({ ...ROW, on: true });
   });
 
+  it("returns the keys in the table's order, whatever order they have", () => {
+    const { id, ...rest } = ROW;
+    expect(Object.keys(read({ ...rest, id }, 'row'))).toEqual(Object.keys(ROW));
+  });
+
+  it('refuses a row that lacks any one of its required fields', () => {
+    for (const key of Object.keys(ROW)) {
+      const rest = Object.fromEntries(Object.entries(ROW).filter(([other]) => other !== key));
+      expect(() => read(rest, 'row')).toThrow(`row.${key}: is missing`);
+    }
+  });
+
   it('does not check limits', () => {
     expect(read({ ...ROW, cap: 1_000 }, 'row').cap).toBe(1_000);
   });

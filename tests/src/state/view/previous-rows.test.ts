@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { StateHash } from '../../../../src/state/hash/hash.ts';
+import { hashRow, StateHash } from '../../../../src/state/hash/hash.ts';
 import { Table } from '../../../../src/state/tables/table.ts';
 
 const write = fc.tuple(fc.integer({ min: 0, max: 9 }), fc.option(fc.integer({ min: 0, max: 99 })));
@@ -8,9 +8,9 @@ const write = fc.tuple(fc.integer({ min: 0, max: 9 }), fc.option(fc.integer({ mi
 test('a frozen view of a table does not change with later writes', () => {
   fc.assert(
     fc.property(fc.array(write), fc.array(write), (earlier, later) => {
-      const table = new Table<number, { readonly value: number }>(new StateHash(), 'row', (row) => ({
-        ...row,
-      }));
+      const table = new Table<number, { readonly value: number }>(new StateHash(), (row) =>
+        hashRow('row', row),
+      );
       const apply = ([key, value]: [number, number | null]): void => {
         if (value === null) table.delete(key);
         else table.put(key, { value });
