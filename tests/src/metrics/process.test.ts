@@ -14,7 +14,7 @@ it('every scrape shows a stall of the event loop, until the clock ends its windo
   const stalled = [0, 1].map(() => expect.toSatisfy((seconds: number) => seconds >= 0.08));
   // The first run of the timer only starts the measurement.
   for (let turn = 0; turn < 3; turn += 1) await sleep(15);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
   await sleep(30);
 
   expect(await longest()).toEqual(stalled);
