@@ -4,6 +4,7 @@ import {
   resourceId,
   shardKey,
   splitShard,
+  withMeasures,
   withoutCondition,
   type Assignment,
   type Broker,
@@ -47,13 +48,17 @@ export function recoverCluster(
   const found = newestCopies(reports);
   checkCovered(file, found);
   const gone = new Set(lost);
-  const rows = new Map(file.assignments.map((row) => [row.shard, withoutLost(row, gone)]));
+  const rows = new Map(file.assignments.map((row) => [row.shard, withMeasures(withoutLost(row, gone), row)]));
   const resources = file.resources.map((resource) => {
     const stored = found.get(resourceId(resource));
     if (stored === undefined) return resource;
     for (const [number, copies] of stored.shards) {
       const shard = shardKey(resource, number);
-      rows.set(shard, { shard, ...rowOf(copies, resource.replicationFactor, rows.get(shard)?.leader) });
+      const known = rows.get(shard);
+      rows.set(
+        shard,
+        withMeasures({ shard, ...rowOf(copies, resource.replicationFactor, known?.leader) }, known),
+      );
     }
     return { ...resource, createdRevision: stored.createdRevision };
   });

@@ -1,4 +1,10 @@
-import { shardKey, splitShard, withoutCondition, type Assignment } from '../../../placement/model/index.ts';
+import {
+  shardKey,
+  splitShard,
+  withMeasures,
+  withoutCondition,
+  type Assignment,
+} from '../../../placement/model/index.ts';
 import { FOUND, MAX_KEPT_COUNTER, RESTORED } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { ClusterState, type AssignmentRow, type BrokerRow, type ResourceRow } from '../../state/index.ts';
@@ -87,7 +93,7 @@ function expected(row: BrokerRow, floor: number, hasCopyInSync: boolean): Broker
 }
 
 function reopened(state: ClusterState, row: AssignmentRow): Omit<AssignmentRow, 'revision'> {
-  const waiting = waitingRow(state, { ...row, generation: state.maxGeneration }, RESTORED);
+  const waiting = withMeasures(waitingRow(state, { ...row, generation: state.maxGeneration }, RESTORED), row);
   const resource = state.resources.get(splitShard(row.shard).resource);
   return resource?.durable === false ? { ...waiting, inSync: row.inSync, decision: null } : waiting;
 }

@@ -24,6 +24,9 @@ function imported(h: Harness, file: ClusterFile, importId: string): CommandResul
   return importOf(rows, { importId, policy, stops, timeMs, overwrite: true }).map((command) => h.do(command));
 }
 
+const measuresOf = ({ assignments }: ClusterFile) =>
+  assignments.map(({ shard, load, sizeBytes }) => [shard, load, sizeBytes]);
+
 function expectReadable(h: Harness): void {
   expect(decodeSnapshot(h.machine.snapshot()).stateHash).toBe(h.state.stateHash);
 }
@@ -61,7 +64,7 @@ describe('after random commands the state', () => {
         for (const target of [new Harness(), h]) {
           for (const result of imported(target, file, '999999')) expect(result).toMatchObject({ ok: true });
           expectReadable(target);
-          expect(exported(target).assignments).toHaveLength(file.assignments.length);
+          expect(measuresOf(exported(target))).toEqual(measuresOf(file));
         }
       }),
       { numRuns: scaled(150) },

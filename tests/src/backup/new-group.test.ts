@@ -47,6 +47,16 @@ function adopt(w: RestoredWorld, shard: string, from: string) {
 }
 
 describe('a restored cluster', () => {
+  it('keeps the loads and sizes of its backup', async () => {
+    const w = await RestoredWorld.start(['b1']);
+    await w.create('old', 1);
+    const measured = { shard: OLD, load: 2.5, sizeBytes: 4_096 };
+    await w.write({ type: 'setMeasures', shards: [measured], last: true });
+    await w.restore(await w.backup());
+    await w.calm();
+    expect(w.state.assignments.get(OLD)).toMatchObject({ ...measured, state: 'active' });
+  });
+
   it.each(['run', 'restart'])('gets moves, growth and new streams from brokers that %s', async (how) => {
     const w = await RestoredWorld.start(['b1', 'b2', 'b3']);
     await w.create('old', 4, 2);

@@ -25,6 +25,14 @@ describe('a recovery', () => {
     expect(assignments).toMatchObject([{ shard: 'stream:new/0', leader: inSync[0], inSync, epoch }]);
   });
 
+  it('keeps the load and size of a shard', () => {
+    const measures = { load: 2.5, sizeBytes: 4_096 };
+    const assignments = file.assignments.map((row) => ({ ...row, ...measures }));
+    expect(recoverCluster({ ...file, assignments }, [report('b2')], ['b1']).assignments).toMatchObject([
+      measures,
+    ]);
+  });
+
   it('names the stores, the lineage and the creation, and adds brokers that the file lacks', () => {
     expect(recoverCluster(file, [report('b2', {}, null), report('b3')], ['b1'])).toMatchObject({
       recovers: 5,
