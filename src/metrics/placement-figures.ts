@@ -9,7 +9,9 @@ import {
   countSpreads,
   perRevisionInSlices,
   sumReplication,
+  sumShardLoad,
   type Load,
+  type LoadFigures,
   type RulesRow,
 } from '../views/index.ts';
 
@@ -27,6 +29,7 @@ export interface PlacementFigures {
   readonly rules: readonly RulesRow[];
   readonly protectedResources: number;
   readonly loads: ReadonlyMap<string, Load>;
+  readonly load: LoadFigures;
   readonly moves: readonly MoveCount[];
 }
 
@@ -63,6 +66,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     rules: await countRules(state, clock),
     protectedResources: [...state.resources.values()].filter((row) => row.protected === true).length,
     loads: await countLoads(state, clock),
+    load: await sumShardLoad(state, clock),
     moves: [...moves.values()],
   };
 }

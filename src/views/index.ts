@@ -9,6 +9,7 @@ export { perRevisionInSlices } from './per-revision.ts';
 export { SHARD_PROBLEMS, shardProblem, unservedReason, type ShardProblem } from './unserved.ts';
 export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { countRules, type RulesRow } from './rules.ts';
+export { sumShardLoad, type LoadedShard, type LoadFigures } from './shard-load.ts';
 export { worded } from './history-text.ts';
 export { rankShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';

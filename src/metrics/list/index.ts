@@ -4,6 +4,7 @@ import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS, LISTENER_METRICS } from './clients.ts';
 import { HISTORY_METRICS } from './history.ts';
+import { LOAD_METRICS } from './load.ts';
 import { MOVE_METRICS } from './moves.ts';
 import { PLACEMENT_METRICS } from './placement.ts';
 import { PLANNER_METRICS } from './planner.ts';
@@ -19,6 +20,7 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   'Ports and TLS': LISTENER_METRICS,
   Brokers: BROKER_METRICS,
   Placement: PLACEMENT_METRICS,
+  'Load and size': LOAD_METRICS,
   Moves: MOVE_METRICS,
   Planner: PLANNER_METRICS,
   History: HISTORY_METRICS,

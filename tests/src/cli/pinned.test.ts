@@ -59,12 +59,13 @@ function expectPinned(path: string, text: string): void {
   expect(text, 'UPDATE=1 writes the file').toBe(readFileSync(path, 'utf8'));
 }
 
-async function happen(world: CliWorld, [event, what = '']: readonly string[]): Promise<void> {
+async function happen(world: CliWorld, [event, what = '', bytes]: readonly string[]): Promise<void> {
   if (event === 'sleep') await world.advance(parseDuration(what));
   else if (event === 'kill') world.killHost(what);
   else if (event === 'wipe') world.disks.delete(what);
   else if (event === 'broker') world.startBroker(what);
   else if (event === 'late-broker') world.after(1_000, () => world.startBroker(what));
+  else if (event === 'traffic') world.keepAppending(what, Number(bytes));
   else if (event === 'node') world.begin(what, { initialClusterState: 'existing' }, ['n1', what]);
   else throw new Error(`no event named ${event}`);
 }

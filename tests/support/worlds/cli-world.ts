@@ -46,6 +46,7 @@ const FILES = {
 /** The CLI against a whole node and three reference brokers, in virtual time. A new copy takes some seconds. */
 export class CliWorld extends ServerWorld {
   readonly #brokers = new Map<string, SimProcess>();
+  readonly #started: ReferenceBroker[] = [];
 
   static async start(): Promise<CliWorld> {
     const world = new CliWorld();
@@ -68,6 +69,14 @@ export class CliWorld extends ServerWorld {
       disk: this.disk(id).diskOf(process),
     });
     broker.start().catch((error: unknown) => this.world.fail(error as Error));
+    this.#started.push(broker);
+  }
+
+  /** Appends a record of this size to the shard every second from now on. */
+  keepAppending(shard: string, bytes: number): void {
+    // Only its leader takes the record.
+    for (const broker of this.#started) broker.append(shard, [new Uint8Array(bytes)]).catch(() => {});
+    this.after(1_000, () => this.keepAppending(shard, bytes));
   }
 
   /** kill -9 of a broker or node. */

@@ -1,3 +1,4 @@
+import { Option } from 'commander';
 import type { LeftOut, Levels, Spreads } from '../../../../placement/model/index.ts';
 import type { ReplicationRow } from '../../../views/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -5,6 +6,7 @@ import { counted, pairsText, resourceText, table, type Column } from '../../fram
 import { viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { addLayout } from './layout.ts';
+import { loadText } from './load-text.ts';
 import { planText } from './plan-text.ts';
 import { addPolicy } from './policy.ts';
 import { withPause } from './paused.ts';
@@ -14,12 +16,15 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
   viewCommand(
     noun
       .command('levels')
-      .description('show leaderships per broker, for each resource and in total')
-      .example('placement levels --watch'),
+      .description('show leaderships or load per broker, for each resource and in total')
+      .addOption(new Option('--by <measure>', 'what to compare (count)').choices(['count', 'load']))
+      .example('placement levels --watch', 'placement levels --by load'),
     environment,
-    async ({ client }) => {
-      const levels = await client.call('placement.levels');
-      return withPause(client, { data: levels, text: () => levelsText(levels) });
+    async ({ client }, { by }: { by?: 'count' | 'load' }) => {
+      // A node of an earlier release does not know the parameter.
+      const levels = await client.call('placement.levels', by === 'load' ? { by } : {});
+      const text = (): string => (levels.load === undefined ? levelsText(levels) : loadText(levels.load));
+      return withPause(client, { data: levels, text });
     },
   );
   addReplication(noun, environment);

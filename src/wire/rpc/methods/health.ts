@@ -2,12 +2,13 @@ import * as z from 'zod';
 import type { Concerns, ControlNode, DiskStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
-import { countRules, durationText, findZoneBreaches } from '../../../views/index.ts';
+import { countRules, durationText, findZoneBreaches, sumShardLoad } from '../../../views/index.ts';
 import { askMembers, MEMBER_TIMEOUT_MS, type MemberRow } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
 import { withGuide } from '../health/guides.ts';
 import { historyChecks } from '../health/history.ts';
+import { loadChecks } from '../health/load.ts';
 import { rulesChecks, zoneChecks } from '../health/rules.ts';
 import { tokenChecks } from '../health/tokens.ts';
 import { versionChecks } from '../health/versions.ts';
@@ -88,6 +89,7 @@ async function stateChecks(
     ...(await shardChecks(state, clock, concerns)),
     ...zoneChecks(await findZoneBreaches(state, clock)),
     ...rulesChecks(await countRules(state, clock)),
+    ...loadChecks(await sumShardLoad(state, clock)),
   ];
 }
 

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { OBJECTIVE_PARTS, objectivePartsOf, type Policy } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { countLevels, countReplication, countRules, MoveCount } from '../../../views/index.ts';
+import { countLevels, countReplication, countRules, MoveCount, sumShardLoad } from '../../../views/index.ts';
 import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas/common.ts';
 import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
@@ -15,6 +15,7 @@ import {
   unspreadRowSchema,
   waitingRowSchema,
 } from '../schemas/plan.ts';
+import { loadSchema } from '../schemas/load.ts';
 import { dryRunParams, isDryRun, previewIfAsked, previewSchema } from '../preview.ts';
 import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
@@ -70,13 +71,20 @@ const levels = defineRead({
   name: 'placement.levels',
   summary:
     'Returns the leaderships and copies of each broker, per resource and in total, and how far apart brokers are',
-  params: {},
-  answer: levelsAnswer,
+  params: { by: z.enum(['count', 'load']).default('count').describe('`load` adds the field `load`') },
+  answer: {
+    ...levelsAnswer,
+    load: loadSchema.optional().describe('the smoothed load of brokers and shards'),
+  },
   http: { verb: 'GET', path: '/placement/levels' },
-  async handler({ node: { state }, clock, admitLarge }) {
+  async handler({ node: { state }, clock, admitLarge }, { by }) {
     await admitLarge();
     const { revision } = state;
-    return { revision, ...(await countLevels(state, clock)) };
+    const [counts, load] = await Promise.all([
+      countLevels(state, clock),
+      by === 'load' ? sumShardLoad(state, clock) : null,
+    ]);
+    return { revision, ...counts, ...(load && { load }) };
   },
 });
 
