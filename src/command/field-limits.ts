@@ -1,4 +1,5 @@
 import { MAX_COUNTER, type Field, type FieldTable, type Shape } from '../../placement/model/index.ts';
+import { utf8Bytes } from '../platform/text/byte-sizes.ts';
 import { over, type Problem, invalid } from './problem.ts';
 import { MAX_MODE_REASON_BYTES } from './limits.ts';
 import { textProblem } from './names.ts';
@@ -39,7 +40,7 @@ function valueProblem(what: string, key: string, shape: Shape, value: unknown): 
 
 /** Checks the reason that an operator gives for a mode or a pause. */
 export function reasonProblem(what: string, reason = ''): Problem | null {
-  const bytes = Buffer.byteLength(reason);
+  const bytes = utf8Bytes(reason);
   if (bytes > MAX_MODE_REASON_BYTES)
     return over(`${what} bytes of the reason: ${bytes}, at most ${MAX_MODE_REASON_BYTES}`);
   const unprintable = textProblem(`${what} reason`, reason);

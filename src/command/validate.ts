@@ -19,6 +19,7 @@ import {
   type Policy,
   type Resource,
 } from '../../placement/model/index.ts';
+import { utf8Bytes } from '../platform/text/byte-sizes.ts';
 import { fieldLimitProblem, reasonProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
 import {
@@ -193,7 +194,7 @@ export function labelsProblem(what: string, labels: Readonly<Record<string, stri
     mostBytes += 3 * (key.length + value.length) + 6;
   }
   if (mostBytes <= limits.MAX_LABELS_BYTES) return null;
-  const bytes = Buffer.byteLength(JSON.stringify(labels));
+  const bytes = utf8Bytes(JSON.stringify(labels));
   return bytes <= limits.MAX_LABELS_BYTES
     ? null
     : over(`${what}: labels take ${bytes} bytes as JSON, at most ${limits.MAX_LABELS_BYTES} are allowed`);
@@ -231,7 +232,7 @@ function registrationProblem(broker: Extract<Command, { type: 'registerBroker' }
     const bad =
       idProblem(`broker ${id}: address name`, name) ?? textProblem(`broker ${id}: address ${name}`, address);
     if (bad !== null) return invalid(bad);
-    const bytes = Buffer.byteLength(address);
+    const bytes = utf8Bytes(address);
     if (bytes < 1 || bytes > limits.MAX_ADDRESS_BYTES) {
       return over(
         `broker ${id}: address ${name} takes ${bytes} bytes, 1 to ${limits.MAX_ADDRESS_BYTES} are allowed`,
@@ -257,7 +258,7 @@ function storeProblem(broker: {
   if (starts !== null && (starts < 1 || starts > MAX_COUNTER)) {
     return over(`broker ${id}: starts ${starts} must be 1 to ${MAX_COUNTER}`);
   }
-  const bytes = Buffer.byteLength(storeId);
+  const bytes = utf8Bytes(storeId);
   return bytes >= 1 && bytes <= limits.MAX_STORE_ID_BYTES
     ? null
     : over(`broker ${id}: storeId takes ${bytes} bytes, 1 to ${limits.MAX_STORE_ID_BYTES} are allowed`);

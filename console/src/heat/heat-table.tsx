@@ -7,6 +7,8 @@ export const ROW_PX = 28;
 /** Longer ids stand upright when there are many brokers. */
 const MAX_FLAT_ID_CHARS = 6;
 const FEW_BROKERS = 8;
+const DIGIT_PX = 8;
+const ARROWS_PX = 26;
 
 interface Props {
   readonly label: string;
@@ -38,7 +40,11 @@ export function HeatTable({
       role="group"
       aria-label={label}
       tabIndex={0}
-      style={{ '--row': `${ROW_PX}px`, '--columns': columns.length }}
+      style={{
+        '--row': `${ROW_PX}px`,
+        '--columns': columns.length,
+        '--cell': `${cellPx(columns, totals)}px`,
+      }}
       onScroll={({ currentTarget }) => onScroll?.(currentTarget.scrollTop)}
       onKeyDown={moveFocus}
     >
@@ -78,6 +84,12 @@ export function HeatTable({
       </table>
     </div>
   );
+}
+
+/** Returns the least width of a cell: the longest total must fit, with an arrow beside it. */
+function cellPx(columns: readonly Column[], totals: readonly HeatRow[]): number {
+  const lengths = totals.flatMap((row) => columns.map((column) => row.cell(column).text.length));
+  return ARROWS_PX + DIGIT_PX * Math.max(2, ...lengths);
 }
 
 function Zones({ columns }: Pick<Props, 'columns'>): JSX.Element {

@@ -5,6 +5,7 @@ import { href } from '../data/route.ts';
 import { Badge, Card, Command, Loaded, Sentence } from '../ui/parts.tsx';
 import { counted } from '../ui/text.ts';
 
+type Status = AdminResult<'placement.status'>;
 type Check = AdminResult<'cluster.health'>['checks'][number];
 
 /** The command that shows more, for a finding that names none itself. */
@@ -13,16 +14,17 @@ const COMMANDS: readonly (readonly [line: string, checks: readonly string[]])[] 
   ['evenkeel shard list --unhealthy', ['leaders', 'copies', 'appends']],
   ['evenkeel broker list', ['brokers', 'evicted', 'unresponsive', 'storage', 'modes', 'settings']],
   ['evenkeel move list', ['moves']],
+  ['evenkeel placement levels --by load', ['load']],
   ['evenkeel placement status', ['paused', 'stops', 'placement']],
-  ['evenkeel placement plan', ['constraints', 'zones']],
+  ['evenkeel placement plan', ['approval', 'constraints', 'zones']],
 ];
 const GUIDE = /docs\/guides\/([\w-]+)\.md/;
 
-/** The failed checks of `cluster health`, each with its command and its guide. */
-export function Attention(): JSX.Element {
+/** The failed checks of `cluster health`, and a layout that waits for approval, each with its command and its guide. */
+export function Attention({ status }: { readonly status: Status | undefined }): JSX.Element {
   const query = useQuery('cluster.health', {});
   const checks = query.data?.checks ?? [];
-  const failed = checks.filter(({ ok, unknown }) => !ok && unknown !== true);
+  const failed = [...checks.filter(({ ok, unknown }) => !ok && unknown !== true), ...approvalOf(status)];
   const unknown = checks.filter((check) => check.unknown);
   const passed = checks.filter(({ ok }) => ok);
   return (
@@ -37,7 +39,7 @@ export function Attention(): JSX.Element {
             </ul>
             <details class="passed">
               <summary>
-                {healthy && <Badge tone="good">Nothing</Badge>}{' '}
+                {healthy && failed.length === 0 && <Badge tone="good">Nothing</Badge>}{' '}
                 {counted(passed.length, 'check passes', 'checks pass')}
               </summary>
               <dl class="facts">
@@ -56,6 +58,13 @@ export function Attention(): JSX.Element {
       </Loaded>
     </Card>
   );
+}
+
+function approvalOf(status: Status | undefined): Check[] {
+  const count = status?.waiting.find(({ reason }) => reason === 'awaits_approval')?.count;
+  if (!status?.layout || count === undefined) return [];
+  const waits = `${counted(count, 'move')} of layout ${status.layout.id} ${count === 1 ? 'waits' : 'wait'}`;
+  return [{ name: 'approval', ok: false, detail: `${waits} for approval (docs/guides/rebalancing.md)` }];
 }
 
 function Finding({ check: { name, detail, unknown } }: { readonly check: Check }): JSX.Element {

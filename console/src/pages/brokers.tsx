@@ -179,7 +179,11 @@ const LEASE: Column<Broker> = {
     if (connected === null) return 'unknown';
     if (heardAgoMs === null) return 'none';
     const renewed = `renewed ${durationText(heardAgoMs)} ago`;
-    return connected ? renewed : <Badge tone="warn">not connected, {renewed}</Badge>;
+    return connected ? (
+      <span class="lease">{renewed}</span>
+    ) : (
+      <Badge tone="warn">not connected, {renewed}</Badge>
+    );
   },
 };
 

@@ -70,7 +70,7 @@ function Counts({ role, search }: { readonly role: ShareRole; readonly search: s
               key={shares.params?.search}
               label={`Heat map of ${role}`}
               columns={columns}
-              summaryName="Off by"
+              summaryName="To move"
               totals={totals}
               rows={rows?.slice(first - loadedFrom, Math.max(0, end - loadedFrom)) ?? []}
               window={{ first: Math.min(first, matches), count: matches }}

@@ -30,7 +30,7 @@ export function Overview(): JSX.Element {
       {levels.data && (
         <Figures shares={levels.data[0]} brokers={levels.data[1]} moves={status.data?.movesInFlight} />
       )}
-      <Attention />
+      <Attention status={status.data} />
       <Card title="Worst streams" aside={<a href={href('levels')}>All levels</a>}>
         <Loaded query={levels}>{([shares, brokers]) => <Worst shares={shares} brokers={brokers} />}</Loaded>
       </Card>
@@ -86,7 +86,7 @@ function Worst({ shares, brokers }: { readonly shares: Shares; readonly brokers:
       <HeatTable
         label="Leaders of the worst streams"
         columns={columnsOf(shares.brokers, brokers.items)}
-        summaryName="Off by"
+        summaryName="To move"
         totals={[countRow(shares.total, { ...how, resource: null })]}
         rows={shares.items.map((row) => countRow(row, { ...how, resource: row.resource }))}
       />

@@ -63,7 +63,7 @@ function Trial({ sources, brokers, policy }: Props): JSX.Element {
             </ul>
             <span class="muted">
               All happen at once
-              {waitsForOperator && ', and no move waits for approval or the end of the pause'}.
+              {waitsForOperator && ', and no move waits for approval or a pause'}.
             </span>
           </footer>
         )}

@@ -27,7 +27,7 @@ export interface Sides {
 export function Comparison({ before, after, more }: Sides): JSX.Element {
   return (
     <>
-      <div class="comparison">
+      <div class="comparison" style={{ '--brokers': after.brokers.length }}>
         <Half title="Now" side={before} isLinked />
         <Half title="After" side={after} isLinked={false} />
       </div>
@@ -55,7 +55,7 @@ function Half(props: {
       <HeatTable
         label={title}
         columns={columnsOf(ids, side.brokers)}
-        summaryName="Off by"
+        summaryName="To move"
         totals={(['leaders', 'copies'] as const).map((role) =>
           countRow(side[role], { role, resource: null, isLinked }),
         )}

@@ -49,7 +49,9 @@ function conflictLines({ conflicts }: Findings): Line[] {
 function shardLines(findings: Findings): Line[] {
   return SHARD_FINDINGS.flatMap(({ name, kind, tone }) => {
     const groups = new Map<string, { readonly shard: string; more: number }>();
-    for (const { shard, detail } of findings[name]) {
+    for (const { shard, reason, detail } of findings[name]) {
+      // The state of each move says so already.
+      if (reason === 'awaits_approval') continue;
       const group = groups.get(detail);
       if (group === undefined) groups.set(detail, { shard, more: 0 });
       else group.more++;

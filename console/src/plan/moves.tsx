@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import type { PlannedMove } from '../../../placement/model/index.ts';
 import { WAITS } from '../../../placement/model/layout/plan.ts';
-import { Badge, Sentence, ShardLink } from '../ui/parts.tsx';
+import { Badge, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { counted, numberText, words } from '../ui/text.ts';
 
@@ -55,8 +55,8 @@ export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): J
         { name: 'Reason', cell: (reason) => <strong>{reason}</strong> },
         { name: 'Meaning', kind: 'text', cell: (reason) => <span class="muted">{REASONS[reason]}</span> },
         column('Leader moves', ({ role }) => role === 'leader'),
-        column('Copies made', ({ copies }) => copies),
-        column('Copies dropped', ({ drops }) => drops !== null),
+        column('Copies', ({ copies }) => copies),
+        column('Drops', ({ drops }) => drops !== null),
       ]}
     />
   );
@@ -76,11 +76,11 @@ const PLANNED_COLUMNS: readonly Column<Move>[] = [
   { name: 'State', cell: ({ state }) => state && <State state={state} /> },
   {
     name: 'Why',
-    kind: 'text',
+    kind: 'rest',
     cell: ({ why }) => (
-      <span class="muted">
-        <Sentence text={why?.detail ?? ''} />
-      </span>
+      <details class="muted">
+        <summary>{why?.detail}</summary>
+      </details>
     ),
   },
 ];

@@ -19,7 +19,7 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
         <Phase status={status} />
         <span>
           <strong>Layout {layout.id}</strong>
-          {layout.because.length > 0 && <span class="muted"> answers {causesText(layout.because)}</span>}
+          {layout.because.length > 0 && <span class="muted"> · cause: {causesText(layout.because)}</span>}
         </span>
       </p>
       {leaderMoves.total > 0 && <Bar label="Leader moves" {...leaderMoves} />}
@@ -27,7 +27,7 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
       <ul class="notes">
         {notesOf(status).map((note) => (
           <li key={note}>
-            <Sentence text={note} />
+            <Sentence text={note.replace('<layout>', String(layout.id))} />
           </li>
         ))}
       </ul>

@@ -25,7 +25,9 @@ export function sidesOf(plan: Plan, leaders: Shares, copies: Shares, known: read
       ({ id }) => (now && Object.hasOwn(now, id) ? now[id]! : 0) + (change?.get(id) ?? 0),
     );
     const offsets = brokers.map((broker, b) => (isGone(broker) ? 0 : offsetOf({ ...share, counts }, b)));
-    return { ...share, counts, distance: offsets.reduce((sum, offset) => sum + Math.abs(offset), 0) };
+    const beyond = (side: 1 | -1): number =>
+      offsets.reduce((sum, offset) => sum + Math.max(0, side * offset), 0);
+    return { ...share, counts, distance: Math.max(beyond(1), beyond(-1)) };
   };
   const side = (changes: Changes): Side => ({
     brokers,

@@ -97,7 +97,7 @@ function About({ identity }: { readonly identity: Identity }): JSX.Element {
   const facts =
     file === null
       ? { Cluster: clusterId, Node: nodeId, ...(principal !== null && { User: principal, Role: role }) }
-      : { File: file };
+      : { File: file.slice(file.lastIndexOf('/') + 1) };
   return (
     <div class="about">
       <dl>
@@ -110,7 +110,7 @@ function About({ identity }: { readonly identity: Identity }): JSX.Element {
       </dl>
       <div class="row">
         <ThemeButton />
-        {principal !== null && (
+        {file === null && principal !== null && (
           <button type="button" onClick={() => location.reload()}>
             Sign out
           </button>

@@ -62,7 +62,7 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
       <footer>
         <Command line={commandLine(action.command)} />
         <div class="row">
-          <button type="button" autofocus onClick={() => dialog.current?.close()}>
+          <button type="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
           <button type="button" class="primary" disabled={isRunning} onClick={run}>

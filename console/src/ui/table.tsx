@@ -5,8 +5,8 @@ import { numberText } from './text.ts';
 export interface Column<Row> {
   readonly name: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** `number` is aligned to the right, and only `text` wraps. */
-  readonly kind?: 'number' | 'text';
+  /** `number` is aligned to the right, `text` wraps, and `rest` takes the width that is left. */
+  readonly kind?: 'number' | 'text' | 'rest';
 }
 
 interface Props<Row> {

@@ -1,9 +1,4 @@
-// Prepares the worker for the package's reader of events. It must be imported before that reader.
+// The content security policy forbids zod's compiled checks. This must be imported before any schema is.
 import { config } from 'zod';
 
-// The content security policy forbids the compiled checks of zod.
 config({ jitless: true });
-
-// The limits of labels and reasons are in bytes, which the package counts with Node's function.
-const encoder = new TextEncoder();
-Object.assign(globalThis, { Buffer: { byteLength: (text: string): number => encoder.encode(text).length } });

@@ -5,9 +5,9 @@ import { asCallError } from '../data/rpc.ts';
 import { call } from '../data/session.ts';
 import { COMPARED_STREAMS, Comparison } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
-import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
+import { costText, MoveList, MovesByReason } from '../plan/moves.tsx';
 import { Card, Figure, Loading } from '../ui/parts.tsx';
-import { numberText, timeText } from '../ui/text.ts';
+import { counted, numberText, timeText } from '../ui/text.ts';
 import type { Preview, Question } from './preview.ts';
 import type { Answer } from './worker.ts';
 
@@ -53,10 +53,16 @@ async function ask(events: Question['events'], signal: AbortSignal): Promise<Ans
 function Result({ preview, again }: { readonly preview: Preview; readonly again: JSX.Element }): JSX.Element {
   const [plannedAtMs] = useState(Date.now);
   const { moves, promotions, findings } = preview;
+  const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
   return (
     <>
       {!preview.settled && (
         <p class="notice warn">The cluster had not come to rest when the simulation ended.</p>
+      )}
+      {unapproved > 0 && (
+        <p class="notice">
+          The moves of {counted(unapproved, 'more shard')} would wait for approval, and are not shown.
+        </p>
       )}
       <dl class="figures">
         <Figure label="Promotions" value={numberText(promotions)}>
@@ -67,7 +73,7 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         </Figure>
         <Figure label="Copy moves" value={numberText(preview.copyMoves)}>
           {promotions > 0 && preview.copyMoves > 0
-            ? `within ${durationText(preview.waitMs)} of waiting`
+            ? `begin within ${durationText(preview.waitMs)}`
             : 'of followers'}
         </Figure>
         <Figure label="Shards not served" value={numberText(findings.unplaceable.length)}>
@@ -75,7 +81,7 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         </Figure>
       </dl>
       <Card
-        title={headline(moves, null)}
+        title="Now and after"
         aside={
           <span class="row muted">
             {costText(moves)} As of {timeText(plannedAtMs)}. {again}

@@ -1,6 +1,6 @@
 import { resourceKey, type Assignment, type Broker, type PlacementSnapshot } from '../../model/index.ts';
 import { BrokerTable, RANK } from '../input/brokers.ts';
-import { NO_CAP, outside, type Shares } from '../input/shares.ts';
+import { NO_CAP, type Shares } from '../input/shares.ts';
 import { sharesFor, type Counted, type RoleShares } from '../rules/targets.ts';
 
 export const SHARE_ROLES = ['leaders', 'copies'] as const;
@@ -12,7 +12,7 @@ export interface ShareRow {
   readonly floors: number[];
   /** `null`: the broker keeps whatever it has. */
   readonly ceilings: (number | null)[];
-  /** The sum of how far each serving broker is below its floor or above its ceiling. */
+  /** The fewest that must move until every serving broker is between its floor and its ceiling. */
   readonly distance: number;
 }
 
@@ -74,9 +74,15 @@ export class ShareTable {
   /** The `distance` of a row, without building the row. */
   distance(role: ShareRole, resource: string | null): number {
     const r = this.#numberOf(resource);
-    const shares = this.#sharesOf(role, r);
+    const { floor, ceiling } = this.#sharesOf(role, r);
     const { serving } = this.#brokers;
-    return this.#countsOf(role, r).reduce((sum, n, b) => sum + serving[b]! * outside(shares, b, n), 0);
+    let above = 0;
+    let below = 0;
+    this.#countsOf(role, r).forEach((count, b) => {
+      above += serving[b]! * Math.max(0, count - ceiling[b]!);
+      below += serving[b]! * Math.max(0, floor[b]! - count);
+    });
+    return Math.max(above, below);
   }
 
   #numberOf(resource: string | null): number {

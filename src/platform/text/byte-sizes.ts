@@ -21,3 +21,8 @@ export function parseBytes(text: string): number | null {
   const bytes = unit === 1 ? Number(amount) : Math.round(Number(amount) * unit);
   return Number.isSafeInteger(bytes) ? bytes : null;
 }
+
+/** Returns the length of a text in UTF-8. The console's worker runs this too, and a browser has no `Buffer`. */
+export function utf8Bytes(text: string): number {
+  return typeof Buffer === 'undefined' ? new TextEncoder().encode(text).length : Buffer.byteLength(text);
+}

@@ -13,7 +13,7 @@ const shareRow = z.object({
   ceilings: z
     .array(counterSchema.nullable())
     .describe('the most that each should have; `null` if it keeps whatever it has'),
-  distance: counterSchema.describe('the sum of how far each serving broker is outside the two; 0 is level'),
+  distance: counterSchema.describe('the fewest that must move until every serving broker is between the two'),
 });
 
 const shares = defineRead({

@@ -20,9 +20,9 @@ describe('placement.shares', () => {
   it('sets leaderships against floors and ceilings, the worst resource first', async () => {
     expect(await shares({})).toMatchObject({
       brokers: ['b1', 'b2', 'b3'],
-      total: { counts: [1, 1, 5], floors: [2, 2, 2], ceilings: [3, 3, 3], distance: 4 },
+      total: { counts: [1, 1, 5], floors: [2, 2, 2], ceilings: [3, 3, 3], distance: 2 },
       items: [
-        { resource: 'stream:orders', counts: [0, 0, 4], floors: [1, 1, 1], ceilings: [2, 2, 2], distance: 4 },
+        { resource: 'stream:orders', counts: [0, 0, 4], floors: [1, 1, 1], ceilings: [2, 2, 2], distance: 2 },
         { resource: 'stream:audit', counts: [1, 1, 1], distance: 0 },
       ],
       matches: 2,
@@ -32,7 +32,7 @@ describe('placement.shares', () => {
 
   it('counts copies', async () => {
     expect(await shares({ by: 'copies', limit: 1 })).toMatchObject({
-      items: [{ counts: [0, 4, 4], floors: [2, 2, 2], ceilings: [3, 3, 3], distance: 4 }],
+      items: [{ counts: [0, 4, 4], floors: [2, 2, 2], ceilings: [3, 3, 3], distance: 2 }],
     });
   });
 
