@@ -13,6 +13,8 @@ COPY raft raft
 COPY placement placement
 COPY src src
 COPY console console
+# The console shows the guides.
+COPY docs/guides docs/guides
 # The steps of `npm run build` that make the program. The image does not need the library.
 RUN node scripts/bundle.mjs && node_modules/.bin/vite build console && node scripts/sbom.mjs
 # The bundle contains its packages, apart from these: native code with its loaders, and yaml, which loads on demand.

@@ -1,9 +1,24 @@
-import { defineConfig } from 'vite';
+import { readFileSync } from 'node:fs';
+import { defineConfig, type Plugin } from 'vite';
+import bundled from './bundled.json' with { type: 'json' };
+
+/** Vite's own list of licences leaves out fonts, and what only a worker imports. */
+const licences: Plugin = {
+  name: 'licences',
+  generateBundle() {
+    const texts = bundled.map((name) => {
+      const text = readFileSync(new URL(`../node_modules/${name}/LICENSE`, import.meta.url), 'utf8');
+      return `${name}\n\n${text.trim()}\n`;
+    });
+    this.emitFile({ type: 'asset', fileName: 'LICENSES.txt', source: texts.join(`\n${'-'.repeat(80)}\n\n`) });
+  },
+};
 
 export default defineConfig({
   // Relative addresses also work behind a proxy that adds a prefix.
   base: './',
   logLevel: 'warn',
+  plugins: [licences],
   worker: { format: 'es', rolldownOptions: { checks: { bundlerTimings: false } } },
   // Only the reader of YAML needs it, and the what-if worker reads JSON.
   resolve: { alias: { 'node:module': '/src/what-if/no-modules.ts' } },
@@ -15,6 +30,5 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     rolldownOptions: { checks: { bundlerTimings: false } },
     reportCompressedSize: false,
-    license: { fileName: 'LICENSES.md' },
   },
 });

@@ -18,11 +18,11 @@ function component(name, { version, license, integrity, optional }) {
   };
 }
 
-/** Built into the console, so they ship although nobody installs them. */
-const IN_CONSOLE = ['node_modules/preact'];
+/** Built into the console, so they ship even if nobody installs them. */
+const inConsole = JSON.parse(readFileSync(new URL('../console/bundled.json', import.meta.url), 'utf8'));
 
 const shipped = Object.entries(packages)
-  .filter(([path, { dev }]) => !dev || IN_CONSOLE.includes(path))
+  .filter(([path, { dev }]) => !dev || inConsole.includes(path.replace('node_modules/', '')))
   .map(([path, entry]) => component(path.split('node_modules/').at(-1), entry));
 const bill = {
   bomFormat: 'CycloneDX',
