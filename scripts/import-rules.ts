@@ -27,7 +27,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   backup: 'errors platform raft state apply log node upgrade version',
   metrics: 'platform raft state command node access views control placement wire version',
   cli: 'errors backup platform raft placement protocol state watch command apply log node access control views cluster-file kafka wire client broker upgrade version',
-  console: 'errors placement protocol views cluster-file',
+  console: 'errors platform placement protocol views cluster-file',
   sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control client broker config server',
 };
 

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { Cell, Column, HeatRow } from './cells.ts';
 
 /** The style sheet takes the height of a row from here, because scrolling computes with it. */
@@ -32,6 +32,8 @@ export function HeatTable({
   onScroll,
 }: Props): JSX.Element {
   const { first, count } = window ?? { first: 0, count: rows.length };
+  // A new table is at the top, wherever the one before it was scrolled to.
+  useEffect(() => onScroll?.(0), []);
   const isFew = columns.length <= FEW_BROKERS;
   const isUpright = !isFew && columns.some(({ id }) => id.length > MAX_FLAT_ID_CHARS);
   return (

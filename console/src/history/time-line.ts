@@ -1,3 +1,4 @@
+import type { AdminResult } from '../../../src/client/index.ts';
 import { compareNames, shortName, timeText, words } from '../ui/text.ts';
 import type { HistoryEvent } from './event-list.tsx';
 
@@ -35,11 +36,24 @@ export interface TimeLine {
   readonly ticks: readonly { readonly at: number; readonly text: string }[];
 }
 
-/** Lays events out in time. They come oldest first. */
-export function timeLineOf(events: readonly HistoryEvent[]): TimeLine {
+/** All elections that the history has, and the Raft leader of today. */
+type Elections = Pick<AdminResult<'history.list'>, 'items' | 'term' | 'leaderId'>;
+
+/** Lays events out in time. They come oldest first, and a filter may have left the elections out. */
+export function timeLineOf(shown: readonly HistoryEvent[], all: Elections): TimeLine {
+  const firstId = shown[0]?.id ?? 0;
+  const lastId = shown.at(-1)?.id ?? 0;
+  const events = [
+    ...shown.filter(({ event }) => event !== 'leader_elected'),
+    ...all.items.filter(({ id }) => id >= firstId && id <= lastId),
+  ].sort((a, b) => a.id - b.id);
   const positions = positionsOf(events);
   const placed = events.map((event, i) => ({ event, at: positions[i]! }));
   const elections = placed.filter(({ event }) => event.event === 'leader_elected');
+  const starts = [
+    { start: 0, text: termBefore(firstId, all) },
+    ...elections.map(({ event, at }) => ({ start: at, text: event.detail })),
+  ];
   const isMark = ({ event }: HistoryEvent): boolean =>
     !(event in OUTCOMES || UNMARKED.has(event) || event === 'move_started' || event === 'leader_elected');
   const ticks: { at: number; text: string }[] = [];
@@ -54,13 +68,17 @@ export function timeLineOf(events: readonly HistoryEvent[]): TimeLine {
     marks: placed
       .filter(({ event }) => isMark(event))
       .map(({ event, at }) => ({ broker: event.brokers[0] ?? null, at, text: textOf(event) })),
-    terms: elections.map(({ event, at }, i) => ({
-      start: at,
-      end: elections[i + 1]?.at ?? 1,
-      text: event.detail,
-    })),
+    terms: starts
+      .map(({ start, text }, i) => ({ start, end: starts[i + 1]?.start ?? 1, text }))
+      .filter(({ start, end }) => start < end || end === 1),
     ticks,
   };
+}
+
+/** The history does not have the election that formed the cluster. */
+function termBefore(id: number, { items, term, leaderId }: Elections): string {
+  if (items.length === 0 && leaderId !== null) return `node ${leaderId}, in term ${term}`;
+  return items.findLast((election) => election.id < id)?.detail ?? 'an earlier term';
 }
 
 /** A cluster is quiet for hours and then busy for seconds, so an axis to scale would show only one line. */

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useQuery } from '../data/query.ts';
+import { both, useQuery } from '../data/query.ts';
 import { href, hrefWith, type Route } from '../data/route.ts';
 import { EventList } from '../history/event-list.tsx';
 import { Lanes } from '../history/lanes.tsx';
@@ -24,6 +24,7 @@ export function History({ query }: Route): JSX.Element {
     ...(withinMs && { withinMs }),
     limit: PAGE_EVENTS,
   });
+  const elections = useQuery('history.list', { event: 'leader_elected', limit: PAGE_EVENTS });
   const options = [...SPANS.keys(), ''].map((span) => ({
     text: span || 'All',
     href: hrefWith({ within: span, before: null }),
@@ -44,8 +45,8 @@ export function History({ query }: Route): JSX.Element {
       }
       aside={<Choice label="How far back" options={options} />}
     >
-      <Loaded query={history}>
-        {({ items, next, completeFrom }) =>
+      <Loaded query={both(history, elections)}>
+        {([{ items, next, completeFrom }, elected]) =>
           items.length === 0 ? (
             <Empty title="Nothing has happened in this time">
               {within === '' ? 'Moves and events appear here as they happen.' : 'Choose a longer time above.'}
@@ -64,7 +65,7 @@ export function History({ query }: Route): JSX.Element {
                   </div>
                 }
               >
-                <Lanes line={timeLineOf(items)} />
+                <Lanes line={timeLineOf(items, elected)} />
               </Card>
               <Card title={counted(items.length, 'event')}>
                 <EventList events={items} />

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
+import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
 import { isGone } from '../heat/cells.ts';
@@ -7,7 +8,7 @@ import { EventList } from '../history/event-list.tsx';
 import { MoveList } from '../plan/moves.tsx';
 import { Badge, Card, Command, Empty, Figure, Loaded, Page, Sentence } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
-import { commandLine, numberText, shortName } from '../ui/text.ts';
+import { commandLine, compactText, numberText, shortName } from '../ui/text.ts';
 
 type Explained = AdminResult<'shard.explain'>;
 type Assignment = NonNullable<Explained['assignment']>;
@@ -90,6 +91,16 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
         >
           on brokers that are up
         </Figure>
+        {row.load !== undefined && (
+          <Figure label="Load" value={compactText(row.load)}>
+            smoothed
+          </Figure>
+        )}
+        {row.sizeBytes !== undefined && (
+          <Figure label="Size" value={bytesText(row.sizeBytes)}>
+            of one copy
+          </Figure>
+        )}
       </dl>
       <Card title="Copies" aside={<span class="muted">Offsets are as the leader last reported them.</span>}>
         <Table

@@ -1,10 +1,11 @@
 import type { JSX } from 'preact';
 import type { Assignment } from '../../../placement/model/index.ts';
+import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { useQuery } from '../data/query.ts';
 import { href, hrefWith, type Route } from '../data/route.ts';
 import { Badge, Card, Choice, Empty, Loaded, Page, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
-import { counted, shortName } from '../ui/text.ts';
+import { compactText, counted, shortName } from '../ui/text.ts';
 
 const PAGE_ROWS = 100;
 
@@ -15,6 +16,15 @@ const COLUMNS: readonly Column<Assignment>[] = [
   { name: 'State', cell: ({ state }) => (state === 'active' ? state : <Badge tone="warn">{state}</Badge>) },
   { name: 'Move', cell: (row) => moveText(row) },
   { name: 'Epoch', kind: 'number', cell: ({ epoch }) => epoch },
+];
+
+const MEASURES: readonly Column<Assignment>[] = [
+  { name: 'Load', kind: 'number', cell: ({ load }) => (load === undefined ? '–' : compactText(load)) },
+  {
+    name: 'Size',
+    kind: 'number',
+    cell: ({ sizeBytes }) => (sizeBytes === undefined ? '–' : bytesText(sizeBytes)),
+  },
 ];
 
 /** The shards behind a cell of the heat map, or all of them. */
@@ -69,7 +79,11 @@ export function Shards({ query }: Route): JSX.Element {
               <Table
                 label="List of shards"
                 rows={items}
-                columns={problems ? [...COLUMNS, problemColumn(problems)] : COLUMNS}
+                columns={[
+                  ...COLUMNS,
+                  ...(items.some(isMeasured) ? MEASURES : []),
+                  ...(problems ? [problemColumn(problems)] : []),
+                ]}
                 keyOf={({ shard }) => shard}
                 pageRows={PAGE_ROWS}
               />
@@ -79,6 +93,10 @@ export function Shards({ query }: Route): JSX.Element {
       </Loaded>
     </Page>
   );
+}
+
+function isMeasured({ load, sizeBytes }: Assignment): boolean {
+  return load !== undefined || sizeBytes !== undefined;
 }
 
 function problemColumn(problems: Readonly<Record<string, string>>): Column<Assignment> {

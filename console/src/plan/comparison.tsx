@@ -6,7 +6,7 @@ import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { counted } from '../ui/text.ts';
 
 /** The most streams in a comparison. */
-export const COMPARED_STREAMS = 12;
+export const COMPARED_STREAMS = 8;
 
 /** A cluster at one time. The lists of the rows are in the order of `brokers`. */
 export interface Side {

@@ -1,0 +1,67 @@
+import type { JSX } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { ShareRole } from '../../../placement/layout/index.ts';
+import { both, useQuery } from '../data/query.ts';
+import { Card, Loaded } from '../ui/parts.tsx';
+import { counted, numberText } from '../ui/text.ts';
+import { columnsOf, countRow } from './cells.ts';
+import { COUNT_LEGEND, HeatTable, Legend } from './heat-table.tsx';
+import { NoStreams } from './no-streams.tsx';
+import { useRowWindow } from './window.ts';
+
+/** Rows are read in pages that begin at a multiple of `PAGE_STEP`, and reach a screen above and below the view. */
+const PAGE_ROWS = 160;
+const PAGE_STEP = 40;
+
+interface Props {
+  readonly role: ShareRole;
+  readonly search: string;
+}
+
+/** The heat map of leaderships or copies. It reads only the rows near the view. */
+export function CountMap({ role, search }: Props): JSX.Element {
+  const view = useRowWindow();
+  const offset = Math.max(0, Math.floor(view.first / PAGE_STEP) - 1) * PAGE_STEP;
+  const shares = useQuery('placement.shares', { by: role, search, offset, limit: PAGE_ROWS });
+  const brokers = useQuery('broker.list', {});
+  const { data } = shares;
+  const found = columnsOf(data?.brokers ?? [], brokers.data?.items ?? []);
+  const columns = useMemo(() => found, [JSON.stringify(found)]);
+  const how = { role, isLinked: true };
+  const totals = useMemo(() => (data ? [countRow(data.total, { ...how, resource: null })] : []), [data]);
+  const rows = useMemo(
+    () => data?.items.map((row) => countRow(row, { ...how, resource: row.resource })),
+    [data],
+  );
+  const loadedFrom = shares.params?.offset ?? 0;
+  const first = Math.max(loadedFrom, view.first);
+  return (
+    <Card
+      title={data ? summaryOf(data.outOfLevel, data.matches) : 'Streams'}
+      aside={<Legend texts={COUNT_LEGEND} />}
+    >
+      <Loaded query={both(shares, brokers)}>
+        {([{ matches }]) =>
+          matches === 0 ? (
+            <NoStreams search={search} />
+          ) : (
+            <HeatTable
+              label={`Heat map of ${role}`}
+              columns={columns}
+              summaryName="To move"
+              totals={totals}
+              rows={rows?.slice(first - loadedFrom, Math.max(0, view.end - loadedFrom)) ?? []}
+              window={{ first: Math.min(first, matches), count: matches }}
+              onScroll={view.onScroll}
+            />
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}
+
+function summaryOf(outOfLevel: number, streams: number): string {
+  if (outOfLevel === 0) return `${counted(streams, 'stream')}${streams === 0 ? '' : ', all level'}`;
+  return `${numberText(outOfLevel)} of ${counted(streams, 'stream')} out of level`;
+}
