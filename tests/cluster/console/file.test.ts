@@ -1,0 +1,136 @@
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, request, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { clusterFile, skewed } from '../../support/plans/layouts.ts';
+import { Process } from '../../support/processes/cluster.ts';
+import { countsOf, expectAccessible, loaded, PATIENT, useBrowser, visit } from './tab.ts';
+
+const MAX_FIRST_PAGE_BYTES = 150_000;
+const BROKERS = ['b1', 'b2', 'b3', 'b4', 'b5', 'b6'];
+const FILE = JSON.stringify({
+  ...clusterFile(BROKERS, [
+    skewed({ name: 'orders', brokers: BROKERS, leaders: [6, 0, 3, 1, 1, 1], replicationFactor: 3 }),
+    skewed({ name: 'audit', brokers: BROKERS, leaders: [0, 2, 0, 2, 0, 2], replicationFactor: 3 }),
+  ]),
+  brokers: BROKERS.map((id, i) => ({ id, zone: 'abc'[i % 3] })),
+});
+
+const directory = mkdtempSync(join(tmpdir(), 'evenkeel-test-'));
+const path = join(directory, 'cluster.json');
+let server: Process | undefined;
+let url: string;
+
+const open = useBrowser(async () => {
+  writeFileSync(path, FILE);
+  server = new Process(['console', '-f', path]);
+  url = await server.line(/^http:/);
+});
+afterAll(async () => {
+  await server?.kill();
+  rmSync(directory, { recursive: true });
+});
+
+it('the first page is at most 150 KB gzipped, and all of it comes from its own host', async () => {
+  const page = await open(url);
+  await loaded(page, 'Overview');
+  const files = await page.evaluate<{ name: string; encodedBodySize: number }[]>(
+    `['navigation', 'resource'].flatMap((type) => performance.getEntriesByType(type)).map((entry) => entry.toJSON())`,
+  );
+  expect(files.filter(({ name }) => !name.startsWith(url))).toEqual([]);
+  const bytes = files.reduce((sum, { encodedBodySize }) => sum + encodedBodySize, 0);
+  expect(bytes).toBeGreaterThan(10_000);
+  expect(bytes).toBeLessThanOrEqual(MAX_FIRST_PAGE_BYTES);
+});
+
+it('a what-if of a lost zone equals simulate with the events that it saves', async () => {
+  const page = await open(`${url}#/what-if`);
+  await page.getByRole('combobox', { name: 'Change' }).selectOption({ label: 'Lose a zone' });
+  await page.getByRole('combobox', { name: 'Zone' }).selectOption('a');
+  await page.getByRole('button', { name: 'Try it' }).click();
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Save events' }).click(),
+  ]);
+  const events = await download.path();
+  expect(JSON.parse(readFileSync(events, 'utf8'))).toMatchObject([{ down: 'b1' }, { down: 'b4' }]);
+  const simulate = new Process(['simulate', '-f', path, '--events', events, '-o', 'json']);
+  await once(simulate.child, 'close');
+  const { phases } = JSON.parse(simulate.stdout);
+  const { levels } = phases.at(-1);
+  expect(levels.leadersTotal).toMatchObject({ b1: 0, b4: 0 });
+
+  const after = page.getByRole('table', { name: 'After' });
+  await after.waitFor();
+  const byZone = ['b1', 'b4', 'b2', 'b5', 'b3', 'b6'];
+  const rows = {
+    'All leaders': levels.leadersTotal,
+    'All copies': levels.copiesTotal,
+    orders: levels.leaders['stream:orders'],
+    audit: levels.leaders['stream:audit'],
+  };
+  for (const [name, counts] of Object.entries(rows))
+    expect(await countsOf(after, name), name).toEqual(byZone.map((id) => counts[id] ?? 0));
+
+  const more = page.getByRole('button', { name: 'Show more' });
+  while (await more.isVisible()) await more.click();
+  const shown = await page.getByRole('table', { name: 'List of moves' }).getByRole('link').allTextContents();
+  const steps: { step: string; shard: string }[] = phases.flatMap((phase: { steps: [] }) => phase.steps);
+  const ends = steps.filter(({ step }) => ['promote', 'cutOver', 'seat', 'drop'].includes(step));
+  expect(shown).toEqual(ends.map(({ shard }) => shard.replace('stream:', '')));
+  await expectAccessible(page);
+  expect(readFileSync(path, 'utf8')).toBe(FILE);
+});
+
+it.each([
+  { colorScheme: 'light', viewport: { width: 1280, height: 800 } },
+  { colorScheme: 'dark', viewport: { width: 375, height: 700 } },
+] as const)('the views pass axe-core and fit the window: $colorScheme, $viewport.width px', async (look) => {
+  const page = await open(url, look);
+  for (const view of ['Overview', 'Levels', 'Plan', 'Shards']) {
+    await visit(page, view);
+    await expectAccessible(page);
+    expect.soft(await page.evaluate('document.documentElement.scrollWidth'), view).toBe(look.viewport.width);
+  }
+});
+
+it('the arrow keys lead through the heat map to the shards of a cell', async () => {
+  const page = await open(`${url}#/levels`);
+  await page.getByRole('group', { name: 'Heat map of leaders' }).focus();
+  for (const key of ['ArrowDown', 'ArrowDown', 'ArrowRight', 'Enter']) await page.keyboard.press(key);
+  await page.getByText('The shards of orders that b1 leads.').waitFor();
+});
+
+it('a link on another site opens the console behind a proxy that adds a prefix and replaces Host', async () => {
+  const forward = (from: IncomingMessage) =>
+    request(new URL(from.url!.replace('/ops/evenkeel/', '/'), url), {
+      headers: { ...from.headers, host: new URL(url).host, 'x-forwarded-host': from.headers.host },
+    }).end();
+  const proxy = createServer((from, response) => {
+    if (from.url!.startsWith('/ops/evenkeel/'))
+      forward(from).on('response', (answer) =>
+        answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+      );
+    else response.setHeader('content-type', 'text/html').end(`<a href="${outer}">console</a>`);
+  }).on('upgrade', (from, socket) => {
+    if (from.url !== '/ops/evenkeel/rpc') return void socket.destroy();
+    forward(from).on('upgrade', ({ headers }, inner) => {
+      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+      socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
+      for (const end of [socket, inner]) end.on('error', () => end.destroy());
+      socket.pipe(inner).pipe(socket);
+    });
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => proxy.close().closeAllConnections());
+  const { port } = proxy.address() as AddressInfo;
+  const outer = `http://127.0.0.1:${port}/ops/evenkeel/#/what-if?change=drain:b1`;
+
+  const page = await open(`http://localhost:${port}/wiki`);
+  await page.getByRole('link', { name: 'console' }).click();
+  const after = page.getByRole('table', { name: 'After' });
+  await expect.poll(async () => (await countsOf(after, 'All copies'))[0], PATIENT).toBe(0);
+});

@@ -1,0 +1,124 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { Cluster, rpc, until } from '../../support/processes/cluster.ts';
+import { countsOf, expectAccessible, loaded, PATIENT, useBrowser, visit } from './tab.ts';
+
+const EXAMPLE = JSON.parse(
+  readFileSync(join(import.meta.dirname, '../../../examples/lopsided.json'), 'utf8'),
+);
+const MARKUP = '<img src=x onerror=alert(1)><b>bold</b>';
+
+let cluster: Cluster;
+const call = <T>(method: string, params = {}) => rpc<T>(cluster.address(0), method, params);
+const url = (view: string, node = 0) => `http://${cluster.address(node)}/#/${view}`;
+
+async function startBroker(id: string, ...flags: string[]): Promise<void> {
+  const own = ['--id', id, '--cluster-id', cluster.clusterId, '--data-dir', join(cluster.directory, id)];
+  cluster.run(['broker', 'run', ...own, ...flags]);
+  await until(`${id} to register`, async () => {
+    const { items } = await call<{ items: { id: string; connected: boolean }[] }>('broker.list');
+    return items.some((broker) => broker.id === id && broker.connected);
+  });
+}
+
+// The tests share one cluster, and each begins where the last has ended.
+const open = useBrowser(async () => {
+  cluster = await Cluster.start({ flags: ['--expiry-ms', '120000', '--lease-ms', '100000'] });
+  const policy = { settleMs: 0, approval: 'rebalance', maxConcurrentMoves: 100, paused: true };
+  await cluster.import({ ...EXAMPLE, policy });
+  await Promise.all(['b1', 'b2', 'b3'].map((id) => startBroker(id)));
+  await call('placement.resume');
+});
+afterAll(() => cluster?.stop());
+
+it('an approval in one tab levels the example, while another tab shows it live', async () => {
+  const levels = await open(url('levels', 1));
+  await expect.poll(() => countsOf(levels, 'perf-quorum'), PATIENT).toEqual([1, 1, 10]);
+  expect(await countsOf(levels, 'All leaders')).toEqual([21, 21, 19]);
+
+  const plan = await open(url('plan'));
+  await plan.getByRole('heading', { name: '13 moves, the proven minimum' }).waitFor();
+  const after = plan.getByRole('table', { name: 'After' });
+  await expect.poll(() => countsOf(after, 'perf-quorum'), PATIENT).toEqual([4, 4, 4]);
+  await plan.getByRole('button', { name: 'Approve' }).click();
+  const dialog = plan.getByRole('dialog');
+  await dialog.getByText(/^evenkeel placement approve \d+$/).waitFor();
+  await expectAccessible(plan);
+  expect(await call('placement.status')).toMatchObject({ leaderMoves: { done: 0, total: 13 } });
+  await dialog.getByRole('button', { name: /^Approve layout/ }).click();
+
+  await levels.getByRole('heading', { name: '5 streams, all level' }).waitFor();
+  expect(await countsOf(levels, 'perf-quorum')).toEqual([4, 4, 4]);
+  await plan.getByText('13 of 13').waitFor();
+  await levels
+    .getByRole('row', { name: /^perf-quorum / })
+    .getByRole('link', { name: '4' })
+    .first()
+    .click();
+  await levels.getByText('The shards of perf-quorum that b1 leads.').waitFor();
+  await levels.getByRole('heading', { name: '4 shards' }).waitFor();
+});
+
+it('a label and a reason that contain markup stay text', async () => {
+  await startBroker('b4', '--label', `note=${MARKUP}`);
+  await call('broker.cordon', { id: 'b4', reason: MARKUP });
+  const page = await open(url('brokers'));
+  const main = page.getByRole('main');
+  await main.getByText(`note=${MARKUP}`).waitFor();
+  expect(await main.locator('img, b').count()).toBe(0);
+  await visit(page, 'History');
+  await main.getByText(MARKUP).first().waitFor();
+  expect(await main.locator('img, b').count()).toBe(0);
+  await call('broker.uncordon', { id: 'b4' });
+});
+
+it('a drain shows its moves and its command first, and then empties the broker', async () => {
+  const page = await open(url('brokers'));
+  await page.getByRole('button', { name: 'Drain b3' }).click();
+  const dialog = page.getByRole('dialog', { name: 'Drain b3' });
+  await dialog.getByText('evenkeel broker drain b3').waitFor();
+  const after = dialog.getByRole('table', { name: 'After' });
+  await expect.poll(() => countsOf(after, 'All copies'), PATIENT).toEqual([61, 61, 0, 61]);
+  expect(await call('placement.levels')).toMatchObject({ copiesTotal: { b3: 61, b4: 0 } });
+  await dialog.getByRole('button', { name: 'Drain b3', exact: true }).click();
+  await page.getByRole('row', { name: /^b3 / }).getByText('drained').waitFor();
+  await page.getByRole('button', { name: 'Undrain b3' }).waitFor();
+  expect(await call('placement.levels')).toMatchObject({ copiesTotal: { b1: 61, b2: 61, b4: 61 } });
+});
+
+it('every view of a cluster passes axe-core', async () => {
+  const page = await open(url('shard/stream:orders/3'));
+  await loaded(page, 'orders/3');
+  await expectAccessible(page);
+  await call('placement.pause');
+  for (const view of ['Overview', 'Brokers']) {
+    await visit(page, view);
+    await expectAccessible(page);
+  }
+  await page.goto(url('history?shard=stream:orders/3'));
+  await loaded(page, 'History');
+  await expectAccessible(page);
+});
+
+it('a lost node, quorum and connection each get a banner, and the page recovers by itself', async () => {
+  const page = await open(url('levels'));
+  await loaded(page, 'Levels');
+  const banner = page.getByRole('alert');
+  const stale = page.getByText(/^Stale since/);
+  const counts = await countsOf(page, 'orders');
+
+  await cluster.killNode(2);
+  await banner.getByText('Node n3 cannot be reached.').waitFor();
+  await cluster.killNode(1);
+  await banner.getByText('No quorum.').waitFor();
+  await stale.waitFor();
+  await cluster.killNode(0);
+  await banner.getByText('Lost the connection to n1.').waitFor();
+  expect(await countsOf(page, 'orders')).toEqual(counts);
+  await expectAccessible(page);
+
+  await Promise.all([0, 1, 2].map((node) => cluster.startNode(node)));
+  await banner.waitFor({ state: 'detached' });
+  await stale.waitFor({ state: 'detached' });
+});

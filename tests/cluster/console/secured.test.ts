@@ -1,0 +1,74 @@
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { afterAll, expect, it } from 'vitest';
+import { importCluster } from '../../../src/cli/commands/cluster/import-export.ts';
+import type { AdminClient } from '../../../src/client/index.ts';
+import { readClusterFile } from '../../../src/cluster-file/index.ts';
+import { clusterFile, skewed } from '../../support/plans/layouts.ts';
+import { Cluster } from '../../support/processes/cluster.ts';
+import { adminOf, initSecrets, securedEnv } from '../../support/processes/secured-cluster.ts';
+import { expectAccessible, loaded, useBrowser, visit } from './tab.ts';
+
+const ACTIONS = /^(Approve|Discard|Rebalance|Pause|Resume|Drain|Maintenance|Cordon)\b/;
+
+const cluster: Cluster = new Cluster({ nodes: 1, env: (node) => securedEnv(secrets, node) });
+const secrets = join(cluster.directory, 'secrets');
+let admin: AdminClient;
+
+const open = useBrowser(async () => {
+  await Promise.all([initSecrets(secrets), cluster.reservePorts()]);
+  await cluster.startNode(0);
+  admin = adminOf(secrets, [cluster.address(0)]);
+  const brokers = ['b1', 'b2'];
+  const stream = skewed({ name: 'orders', brokers, leaders: [4, 0], replicationFactor: 2 });
+  const file = readClusterFile(clusterFile(brokers, [stream], { paused: true }), 'the test');
+  await importCluster(admin, file, { overwrite: false });
+});
+afterAll(async () => {
+  admin?.close();
+  await cluster.stop();
+});
+
+const openConsole = () => open(`https://${cluster.address(0)}/#/brokers`, { ignoreHTTPSErrors: true });
+
+async function signIn(page: Page, token: string): Promise<void> {
+  await page.getByLabel('Token', { exact: true }).fill(token);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+}
+
+it('a view token sees the cluster but no action, and stays out of addresses and storage', async () => {
+  const { token } = await admin.call('security.token.create', { name: 'ann', role: 'view' });
+  const page = await openConsole();
+  const addresses: string[] = [];
+  page.on('request', (request) => addresses.push(request.url()));
+  page.on('websocket', (socket) => addresses.push(socket.url()));
+  await signIn(page, `${token}0`);
+  await page.getByRole('alert').getByText('The token was refused').waitFor();
+  await expectAccessible(page);
+
+  await signIn(page, token);
+  await page.getByRole('link', { name: 'b2', exact: true }).waitFor();
+  expect(await page.getByRole('button', { name: ACTIONS }).count()).toBe(0);
+  await visit(page, 'Plan');
+  expect(await page.getByRole('button', { name: ACTIONS }).count()).toBe(0);
+
+  expect([...addresses, page.url()].join()).not.toContain(token);
+  expect(await page.context().storageState({ indexedDB: true })).toEqual({ cookies: [], origins: [] });
+  expect(await page.evaluate('sessionStorage.length')).toBe(0);
+});
+
+it('an operate token acts under its name, until it is revoked', async () => {
+  const { token } = await admin.call('security.token.create', { name: 'bob', role: 'operate' });
+  const page = await openConsole();
+  await signIn(page, token);
+  await loaded(page, 'Brokers');
+  await page.getByRole('button', { name: ACTIONS }).and(page.getByLabel('Cordon b2')).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Cordon b2', exact: true }).click();
+  await page.getByText('b2 is cordoned.').waitFor();
+  const { items } = await admin.call('history.list', { broker: 'b2' });
+  expect(items.map(({ by }) => by)).toContain('token:bob');
+
+  await admin.call('security.token.revoke', { name: 'bob' });
+  await page.getByRole('alert').getByText('The token was refused').waitFor();
+  expect(await page.getByRole('table').count()).toBe(0);
+});

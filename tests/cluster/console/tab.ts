@@ -1,0 +1,77 @@
+import axe from 'axe-core';
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
+import { CHROMIUM, launchChromium, NO_CHROMIUM } from '../../support/processes/browser.ts';
+
+/** Only ends a test that has failed. */
+export const PATIENT = { timeout: 60_000 };
+
+/** Chromium logs these while a node is down. */
+const LOST_CONNECTION = /^WebSocket connection to .* failed/;
+
+/** Reports also the violations that a script catches, which the browser does not log. */
+const REPORT_VIOLATIONS = `addEventListener('securitypolicyviolation', (event) =>
+  console.error('CSP violation:', event.violatedDirective, event.blockedURI))`;
+
+/**
+ * Gives the tests of a file a browser, or skips them. A test fails if one of its pages violates the content security
+ * policy, throws, or logs an error.
+ *
+ * @param prepare starts what the tests share, if there is a browser
+ * @returns a function that opens an address in a new tab
+ */
+export function useBrowser(
+  prepare: () => Promise<void>,
+): (url: string, options?: BrowserContextOptions) => Promise<Page> {
+  let browser: Browser | undefined;
+  const problems: string[] = [];
+  beforeAll(async () => {
+    if (CHROMIUM !== undefined) [browser] = await Promise.all([launchChromium(), prepare()]);
+  });
+  beforeEach(({ skip }) => skip(CHROMIUM === undefined, NO_CHROMIUM));
+  afterEach(async () => {
+    for (const context of browser?.contexts() ?? []) await context.close();
+    expect(problems.splice(0)).toEqual([]);
+  });
+  afterAll(() => browser?.close());
+  return async (url, options = {}) => {
+    const context = await browser!.newContext({ reducedMotion: 'reduce', ...options });
+    context.setDefaultTimeout(PATIENT.timeout);
+    await context.addInitScript(REPORT_VIOLATIONS);
+    context.on('weberror', (error) => problems.push(String(error.error())));
+    context.on('console', (message) => {
+      if (message.type() === 'error' && !LOST_CONNECTION.test(message.text())) problems.push(message.text());
+    });
+    const page = await context.newPage();
+    await page.goto(url);
+    return page;
+  };
+}
+
+/** Follows an entry of the navigation, and waits until that view has loaded. */
+export async function visit(page: Page, view: string): Promise<void> {
+  await page.getByRole('navigation').getByRole('link', { name: view }).click();
+  await loaded(page, view);
+}
+
+export async function loaded(page: Page, title: string): Promise<void> {
+  await page.getByRole('heading', { level: 1, name: title }).waitFor();
+  await expect.poll(() => page.getByText(/^(Loading|Planning)…$/).count(), PATIENT).toBe(0);
+}
+
+/** Returns the counts in a stream's row of a heat map. */
+export async function countsOf(within: Page | Locator, stream: string): Promise<number[]> {
+  const row = within.getByRole('row', { name: new RegExp(`^${stream} `) });
+  const [_offBy, ...counts] = await row.getByRole('cell').allTextContents();
+  return counts.map(Number);
+}
+
+/** Checks the page as it is now with axe-core. */
+export async function expectAccessible(page: Page): Promise<void> {
+  if (await page.evaluate(`typeof axe === 'undefined'`)) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate<axe.AxeResults>(`axe.run({ resultTypes: ['violations'] })`);
+  const found = violations.flatMap(({ id, nodes }) =>
+    nodes.slice(0, 3).map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`),
+  );
+  expect.soft(found, page.url()).toEqual([]);
+}
