@@ -4,8 +4,8 @@ import { createHistogram, performance, type Histogram } from 'node:perf_hooks';
 export const LOOP_RESOLUTION_MS = 10;
 /** The period while the process is idle. Waking it a hundred times a second would cost more than all its work. */
 const IDLE_RESOLUTION_MS = 100;
-/** The process is idle if its event loop has worked for less than this share of the last `LOOK_BACK_MS`. */
-const IDLE_UTILIZATION = 0.1;
+/** The process is idle if it has used less than this share of a core in the last `LOOK_BACK_MS`. */
+const IDLE_CPU_SHARE = 0.1;
 const LOOK_BACK_MS = 500;
 /** At least as long as the usual scrape intervals, so that every scraper sees every stall. */
 const WINDOW_MS = 60_000;
@@ -31,18 +31,24 @@ export function watchLoopDelay(): () => Histogram {
   return () => older;
 }
 
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
 function sampleDelays(onDelay: (lateMs: number) => void): void {
   let periodMs = LOOP_RESOLUTION_MS;
   let armedAtMs = performance.now();
   let lookedAtMs = armedAtMs;
-  let used = performance.eventLoopUtilization();
+  let usedMs = cpuMs();
   const sample = (): void => {
     const nowMs = performance.now();
     onDelay(Math.max(0, nowMs - armedAtMs - periodMs));
     if (nowMs - lookedAtMs >= LOOK_BACK_MS) {
-      const isIdle = performance.eventLoopUtilization(used).utilization < IDLE_UTILIZATION;
+      const beforeMs = usedMs;
+      usedMs = cpuMs();
+      const isIdle = usedMs - beforeMs < IDLE_CPU_SHARE * (nowMs - lookedAtMs);
       periodMs = isIdle ? IDLE_RESOLUTION_MS : LOOP_RESOLUTION_MS;
-      used = performance.eventLoopUtilization();
       lookedAtMs = nowMs;
     }
     armedAtMs = nowMs;
