@@ -89,17 +89,17 @@ interface Side {
   readonly open?: Scene['open'];
 }
 
-/** Returns the rounds of each side. */
+/** Returns the rounds of each side, without a first one in which the code for this load is compiled. */
 async function takeTurns(scene: Scene, sides: readonly Side[]): Promise<Figures[][]> {
   const runs: { line: Line; pids: readonly number[]; rounds: Figures[] }[] = [];
   for (const { contender, open = scene.open } of sides)
     runs.push({ line: await open(contender), pids: contender.pids, rounds: [] });
-  for (let round = 0; round < Number(values.rounds); round++) {
+  for (let round = 0; round <= Number(values.rounds); round++) {
     for (const { line, pids, rounds } of runs)
       rounds.push(await figuresOf(line.call, pids, scene.inFlight, Number(values.seconds)));
   }
   for (const { line } of runs) line.close();
-  return runs.map(({ rounds }) => rounds);
+  return runs.map(({ rounds }) => rounds.slice(1));
 }
 
 const row = (...cells: string[]): void => console.log(`| ${cells.join(' | ')} |`);

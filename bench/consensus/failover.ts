@@ -1,25 +1,23 @@
 /**
  * Time from kill -9 (or SIGSTOP) of the Raft leader to the next acknowledged write through another node.
- *   npm run bench -- failover [--rounds 10] [--signal SIGKILL|SIGSTOP]
+ *   npm run bench -- failover [--rounds 10] [--signal SIGKILL,SIGSTOP]
  */
 import { parseArgs } from 'node:util';
 import { Cluster, rpc, until } from '../../tests/support/processes/cluster.ts';
 import { median } from '../support/load.ts';
 
 const { values } = parseArgs({
-  options: { rounds: { type: 'string', default: '10' }, signal: { type: 'string', default: 'SIGKILL' } },
+  options: {
+    rounds: { type: 'string', default: '10' },
+    signal: { type: 'string', default: 'SIGKILL,SIGSTOP' },
+  },
 });
-const signal = values.signal as NodeJS.Signals;
+const signals = values.signal.split(',') as NodeJS.Signals[];
 
 const cluster = await Cluster.start();
-try {
+
+async function measure(signal: NodeJS.Signals): Promise<void> {
   const times: number[] = [];
-  await rpc(cluster.address(0), 'resource.create', {
-    kind: 'cache',
-    name: 'probe',
-    shards: 1,
-    replicationFactor: 1,
-  });
   for (let round = 0; round < Number(values.rounds); round++) {
     const leader = await cluster.leader();
     await cluster.sameHash();
@@ -53,6 +51,11 @@ try {
   }
   const sorted = [...times].sort((a, b) => a - b).map((ms) => Math.round(ms));
   console.log(`${signal}: median ${Math.round(median(times))} ms, all ${sorted.join(' ')}`);
+}
+
+try {
+  await rpc(cluster.address(0), 'resource.create', { kind: 'cache', name: 'probe', shards: 1 });
+  for (const signal of signals) await measure(signal);
 } finally {
   await cluster.stop();
 }
