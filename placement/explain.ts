@@ -19,7 +19,7 @@ import { plan } from './plan.ts';
 /** Why a shard is where it is, where it is going, and what it waits for. */
 export interface Explanation {
   readonly shard: string;
-  /** The present placement, for people: a line about the leader, then one line for each copy. */
+  /** The present placement, for people: a line about the leader, one for each copy, and one about its load if that is known. */
   readonly place: readonly string[];
   /** The moves between the shard's row and its aim. */
   readonly moves: readonly PlannedMove[];

@@ -39,7 +39,8 @@ export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports |
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   const moves = entries.map((entry): PlannedMove => {
     const { row, role, from, to, drops, reason, copied } = entry;
-    const move = { shard: row.shard, role, from, to, drops, reason, copies: copied };
+    const size = copied && row.sizeBytes !== undefined && { sizeBytes: row.sizeBytes };
+    const move = { shard: row.shard, role, from, to, drops, reason, copies: copied, ...size };
     const waitsFor = (): PlannedMove['state'] =>
       preview !== null && preview.queue !== queue ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
     const state = entry.index < 0 ? 'in_flight' : starts(pass, entry) ? 'starts' : waitsFor();

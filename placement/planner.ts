@@ -118,6 +118,7 @@ export class Planner {
       waiting: [...pass.waiting.values()].sort((a, b) => compareShards(a.shard, b.shard)),
       findings: memo.findings,
       left: { ...queue.left },
+      ...(queue.bytesLeft > 0 && { bytesLeft: queue.bytesLeft }),
       hold,
       ...(stops.length > 0 && { stops }),
       pending: events.length === 0 ? null : { because: causesOf(pass), atMs },

@@ -1,4 +1,4 @@
-import { layout, type ComputedLayout } from './layout/index.ts';
+import { layout, limitOf, type ComputedLayout } from './layout/index.ts';
 import {
   afterMove,
   compareStrings,
@@ -58,6 +58,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     const needsMore = queue.left.needed > cluster.queue.left.needed;
     if (
       isAsGood(made, standing) &&
+      (standing.discarded || suitsLoad(made, pass)) &&
       !needsMore &&
       (standing.discarded || !aims.some((aim) => changesHome(cluster.assignments.get(aim.shard)!, aim))) &&
       !countsOnLaggard(cluster.queue) &&
@@ -84,8 +85,14 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
     objective: { before: objectiveList(made.objective.before), after: objectiveList(made.objective.after) },
     ...(made.skipBalancingCopies && { sparesCopies: made.skipBalancingCopies }),
+    ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
+    ...(made.load && { load: { before: rounded(made.load.before), after: rounded(made.load.after) } }),
   };
   return { decided: { header, aims, answers }, queue };
+}
+
+function rounded(ratio: number): number {
+  return Math.round(ratio * 1_000) / 1_000;
 }
 
 function recheckAtMs({ nowMs, policy }: Pass): number {
@@ -120,6 +127,13 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
   const promised = namedObjective(standing.objective.after);
   return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
+}
+
+/** Whether the layout that stands still ends within the tolerance: of the bound, or else of the best that was found. */
+function suitsLoad({ load }: ComputedLayout, { policy }: Pass): boolean {
+  if (load === undefined) return true;
+  const limit = limitOf(policy.loadTolerance ?? 0);
+  return load.standing <= (load.after <= limit ? limit : load.after * limit);
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   type PlacementSnapshot,
 } from '../model/index.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
+import { levelLoad, type LoadRatios } from './load/stage.ts';
 import { aimsOf, firstLeaders, type ShardAim } from './report/aims.ts';
 import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
 import { figuresOf, type LayoutFigures } from './report/figures.ts';
@@ -30,6 +31,8 @@ export interface ComputedLayout extends Findings, LayoutFigures {
   readonly absent: readonly string[];
   readonly reasons: Reasons;
   readonly objective: { readonly before: Objective; readonly after: Objective };
+  /** Absent unless the policy has a `loadTolerance` and some shard has a load. */
+  readonly load?: LoadRatios;
   readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
   /**
    * The cluster time (ms) at which time alone asks for a new layout: a restore is due, a failure stops
@@ -77,20 +80,31 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
   );
   // Nothing else moves for the sake of a tie-break.
   const isWorthIt = returns || compareObjectives(objectiveList(reached), objectiveList(before)) < 0;
-  const { leader, copies } = isWorthIt ? whole : cluster;
-  const after = isWorthIt ? reached : before;
-  const end = { leader, copies, firstLeader: firstLeaders(cluster, { leader, copies }), objective: after };
+  const counted = isWorthIt ? whole : cluster;
+  const load = levelLoad(cluster, targets, counted);
+  const chosen = load?.places ?? counted;
+  const byCount = isWorthIt ? reached : before;
+  const after = chosen === counted ? byCount : objectiveOf(cluster, targets, chosen);
+  const { leader, copies } = chosen;
+  const end = { leader, copies, firstLeader: firstLeaders(cluster, chosen), objective: after };
   return {
-    aims: aimsOf(cluster, targets, end),
+    aims: aimsOf(cluster, targets, end, load?.handedOver),
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
     ...figuresOf(cluster, targets, end),
+    // The proof knows only counts.
+    ...(chosen !== counted && { minimumLeaderMoves: null }),
     objective: { before, after },
+    ...(load && { load: load.ratios }),
     unspread: listUnmet(cluster, targets, end, waits),
     waiting: waits.waiting,
     unplaceable: waits.unplaceable,
-    conflicts: [...conflictsOf(cluster, targets), ...ruleConflictsOf(cluster, targets, end, waits)],
+    conflicts: [
+      ...conflictsOf(cluster, targets),
+      ...ruleConflictsOf(cluster, targets, end, waits),
+      ...(load?.conflicts ?? []),
+    ],
     skipBalancingCopies: cluster.skipBalancingCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };

@@ -1,6 +1,7 @@
 import {
   compareStrings,
   isOptional,
+  MAX_COUNTER,
   routeOf,
   splitShard,
   type Assignment,
@@ -26,15 +27,16 @@ interface Rows {
   readonly resources: ReadonlyMap<string, Resource>;
 }
 
-/** First what leaves, then what is missing or breaks a constraint, then leaders, zones and copies. */
+/** First what leaves, then what is missing or breaks a constraint, then leaders, load, zones and copies. */
 const RANKS: Readonly<Partial<Record<Reason, number>>> = {
   drain: 1,
   restore: 2,
   surplus: 2,
   constraint: 3,
   balance: 4,
-  zone: 5,
-  level: 6,
+  load: 5,
+  zone: 6,
+  level: 7,
 };
 
 function isForTotals({ reason, row }: QueuedMove): boolean {
@@ -63,6 +65,8 @@ export class MoveQueue {
   };
   /** Leaderships and copies include those in flight. `optional` and `needed` count the moves that have not started. */
   readonly left = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };
+  /** Exact, although a sum of sizes may be beyond the safe integers. */
+  #bytes = 0n;
   readonly #rows: Rows;
   readonly #entries = new Map<string, readonly QueuedMove[]>();
 
@@ -74,6 +78,11 @@ export class MoveQueue {
 
   get isEmpty(): boolean {
     return this.#entries.size === 0;
+  }
+
+  /** The sum of the known sizes of `left.copies`. */
+  get bytesLeft(): number {
+    return Math.min(Number(this.#bytes), MAX_COUNTER);
   }
 
   /** The moves that have not started. */
@@ -117,9 +126,10 @@ export class MoveQueue {
     return entries;
   }
 
-  #count({ role, copied, index, reason }: QueuedMove, by: 1 | -1): void {
+  #count({ role, copied, index, reason, row }: QueuedMove, by: 1 | -1): void {
     if (role === 'leader') this.left.leaderMoves += by;
     if (copied) this.left.copies += by;
+    if (copied && row.sizeBytes !== undefined) this.#bytes += BigInt(by * row.sizeBytes);
     if (index >= 0) this.left[isOptional(reason) ? 'optional' : 'needed'] += by;
   }
 

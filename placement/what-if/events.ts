@@ -4,6 +4,7 @@ import {
   confirmed,
   countDown,
   dampingOnReturn,
+  loadEvent,
   modeRefusal,
   overridesOver,
   minInSyncProblem,
@@ -24,6 +25,7 @@ import {
   withCancellation,
   withDrain,
   withFreeId,
+  withMeasures,
   withMode,
   withoutCondition,
   withoutOptional,
@@ -31,6 +33,7 @@ import {
   withPause,
   type Assignment,
   type Broker,
+  type Measures,
   type ModeChange,
   type Override,
   type PauseChange,
@@ -92,7 +95,11 @@ export type WhatIfAction =
   | { readonly type: 'cancel'; readonly shard: string }
   | ({ readonly type: 'cancelAll' } & Scope)
   | ({ readonly type: 'pause' } & PauseChange)
+  | { readonly type: 'measure'; readonly shards: readonly MeasureChange[] }
   | { readonly type: 'inSync'; readonly shard: string; readonly inSync: readonly string[] };
+
+/** New values for a shard. `null` makes one unknown. */
+type MeasureChange = { readonly shard: string } & { readonly [Key in keyof Measures]?: number | null };
 
 /** The cluster cannot take this event in its present state. */
 export class EventRefused extends Error {
@@ -184,6 +191,8 @@ function applyChange(
         : judgeLayout(cluster, action.verb);
     case 'pause':
       return setStops(cluster, action, withPause(cluster.stops, action, cluster.nowMs));
+    case 'measure':
+      return measure(cluster, action.shards);
     case 'inSync':
       for (const row of rowsOf(cluster, action.shard)) setInSync(cluster, row, action.inSync);
   }
@@ -354,6 +363,20 @@ function setInSync(cluster: WhatIfCluster, row: Assignment, named: readonly stri
   const stray = named.find((id) => !row.replicas.includes(id));
   if (stray !== undefined) throw new EventRefused(`${row.shard}: ${stray} has no copy`);
   cluster.report(row, named);
+}
+
+function measure(cluster: WhatIfCluster, changes: readonly MeasureChange[]): void {
+  let hasNewLoad = false;
+  for (const change of changes) {
+    for (const { load: oldLoad = null, sizeBytes: oldSize = null, ...row } of rowsOf(cluster, change.shard)) {
+      const { load = oldLoad, sizeBytes = oldSize } = change;
+      hasNewLoad ||= load !== oldLoad;
+      cluster.put(
+        withMeasures(row, { ...(load !== null && { load }), ...(sizeBytes !== null && { sizeBytes }) }),
+      );
+    }
+  }
+  if (hasNewLoad) cluster.note(loadEvent(cluster.facts.policy));
 }
 
 function brokerOf(cluster: WhatIfCluster, id: string): Broker {

@@ -7,6 +7,7 @@ import {
   type PlacementSnapshot,
 } from '../../model/index.ts';
 import { NONE } from './sets.ts';
+import { sizeClassesOf } from './sizes.ts';
 
 /** The shards of a snapshot, by resource and then by number. Elsewhere a shard or resource is its index here. */
 export class Shards {
@@ -19,6 +20,7 @@ export class Shards {
   /** A shard that was never placed has no row. */
   readonly rows: readonly (Assignment | undefined)[];
   readonly #index: ReadonlyMap<string, number>;
+  #sizeClasses: Uint8Array | undefined;
 
   /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
   constructor({ resources, assignments }: PlacementSnapshot) {
@@ -53,6 +55,11 @@ export class Shards {
   key(s: number): string {
     const r = this.resourceOf[s]!;
     return this.rows[s]?.shard ?? `${this.resourceKeys[r]}/${s - this.first[r]!}`;
+  }
+
+  /** By shard: what a copy of it weighs, below `SIZE_CLASSES`. */
+  get sizeClasses(): Uint8Array {
+    return (this.#sizeClasses ??= sizeClassesOf(this.rows));
   }
 
   resource(s: number): Resource {

@@ -45,8 +45,17 @@ export function firstLeaders(cluster: LayoutInput, { leader, copies }: Places): 
   return first;
 }
 
-/** Lists the shards that are not where the layout wants them. */
-export function aimsOf(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces): ShardAim[] {
+/**
+ * Lists the shards that are not where the layout wants them.
+ *
+ * @param forLoad The shards whose leadership moves only for load.
+ */
+export function aimsOf(
+  cluster: LayoutInput,
+  targets: Targets,
+  outcome: FinalPlaces,
+  forLoad: ReadonlySet<number> = new Set(),
+): ShardAim[] {
   const { brokers, shards, state, copies: today } = cluster;
   const { copies, firstLeader } = outcome;
   const named = (leader: number, set: number[]): string[] => {
@@ -63,14 +72,15 @@ export function aimsOf(cluster: LayoutInput, targets: Targets, outcome: FinalPla
     if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) return;
     const isPlaced = shards.rows[s] !== undefined;
     const replicas = named(leader, copies.of(s));
+    const reason = stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s);
     aims.push({
       shard: shards.key(s),
       promote: isPlaced && state[s] !== LED ? brokers.id(first) : null,
       place: isPlaced ? null : stays ? replicas : named(first, today.of(s)),
       leader: brokers.id(leader),
       replicas,
-      reason: stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s),
-      ...(forTotals.has(s) && { forTotals: true }),
+      reason: reason === 'balance' && forLoad.has(s) ? 'load' : reason,
+      ...(forTotals.has(s) && !forLoad.has(s) && { forTotals: true }),
     });
   });
   return aims;

@@ -4,6 +4,9 @@ import { RANK } from '../input/brokers.ts';
 import { LayoutInput } from '../input/input.ts';
 import { NONE } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
+import type { LoadLevels } from '../load/levels.ts';
+import { tallyOf } from '../load/stage.ts';
+import { carriesText, loadText } from '../load/texts.ts';
 import { targetsOf, type Targets } from '../rules/targets.ts';
 
 /** A reason lists this many other brokers, the nearest rivals first. */
@@ -28,7 +31,7 @@ const RULES = {
   leads_nothing: 'its leader should lead nothing for now (objective leadersPerResource)',
   leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective leadersPerResource)',
   home: 'its leadership comes home to the broker that gave it away for a while',
-  load: 'its leadership moves to level the load of the brokers',
+  load: "it is one of a chain of hand-overs that brings a broker's load nearer to its bound (policy loadTolerance)",
   drain: 'a draining broker gives everything up (objective unmet)',
   restore: 'it lacks a copy (objective unmet)',
   surplus: 'it has more copies than its replication factor (objective unmet)',
@@ -71,6 +74,7 @@ export class Reasons {
   readonly #targets: Targets;
   readonly #totals: Counts;
   readonly #byResource = new Map<number, Counts>();
+  #loads: LoadLevels | null | undefined;
 
   constructor(cluster: LayoutInput, targets: Targets) {
     this.#cluster = cluster;
@@ -85,7 +89,8 @@ export class Reasons {
     if (s === NONE) return PLACED;
     const brokers = this.#cluster.pool(s);
     const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
-    const { counts, shares, totals, text } = this.#standing(s, role);
+    const { counts, shares, totals, text: countsText } = this.#standing(s, role);
+    const text = reason === 'load' ? (b: number) => this.#carries(b) : countsText;
     const ends = [from, to].filter((b) => b !== NONE);
     const isUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
     const uneven =
@@ -106,7 +111,11 @@ export class Reasons {
           ? reason
           : rules[reason];
     const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
-    const pool = reason === 'failover' || to === NONE ? copies.of(s) : this.#cluster.brokers.liveList;
+    const own = reason === 'load' ? [`its load is ${loadText(shards.rows[s]?.load ?? 0)}`] : [];
+    const pool =
+      reason === 'failover' || reason === 'load' || to === NONE
+        ? copies.of(s)
+        : this.#cluster.brokers.liveList;
     const rivals = pool
       .filter((b) => !ends.includes(b))
       .map((b) => ({
@@ -119,13 +128,15 @@ export class Reasons {
     const nearest = rivals.sort((x, y) => rank(x) - rank(y) || x.over - y.over).slice(0, MOST_REJECTED);
     return {
       rule,
-      detail: [RULES[rule], ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join('; '),
+      detail: [RULES[rule], ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join(
+        '; ',
+      ),
       rejected: nearest.map(({ b, bar }) => ({ broker: brokers.id(b), by: bar ?? text(b) })),
       runnerUp: to !== NONE && nearest[0]?.bar === null ? brokers.id(nearest[0].b) : null,
     };
   }
 
-  /** The present placement: a line about the leader, then one for each copy. `null`: there is no such shard. */
+  /** The present placement: a line about the leader, one for each copy, and one about its load. `null`: there is no such shard. */
   place(shard: string): readonly string[] | null {
     const { shards } = this.#cluster;
     const s = shards.indexOf(shard);
@@ -143,7 +154,20 @@ export class Reasons {
       const limit = brokers.rows[b]!.maxShards === null ? '' : ` of ${brokers.cap[b]}`;
       return `${id} (${brokers.standing(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all${id === row.home ? ', and is to get the leadership back' : ''}`;
     });
-    return [`${row.leader} leads and ${service}: it ${this.#standing(s, 'leader').text(leader)}`, ...lines];
+    const load =
+      row.load === undefined
+        ? []
+        : [`its load is ${loadText(row.load)}, and ${row.leader} ${this.#carries(leader)}`];
+    return [
+      `${row.leader} leads and ${service}: it ${this.#standing(s, 'leader').text(leader)}`,
+      ...lines,
+      ...load,
+    ];
+  }
+
+  #carries(b: number): string {
+    if (this.#loads === undefined) this.#loads = tallyOf(this.#cluster, this.#cluster.leader).levels(0);
+    return this.#loads === null ? 'carries no load' : carriesText(this.#loads.brokers[b]!);
   }
 
   /** What rules a broker out, if anything does. */

@@ -7,7 +7,7 @@ import { solve } from '../flow/solve.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { squaredStep, type Shares } from '../input/shares.ts';
 import { memoized, type Targets } from './targets.ts';
-import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
+import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread, type ZoneLimits } from './zones.ts';
 
 /** The terms of a choice of copies. */
@@ -112,6 +112,7 @@ class CopyCosts implements ShardCosts {
   #pool!: BrokerTable;
   #rule!: ZoneLimits;
   #isNew = false;
+  #copy = 0;
   #arriving = NONE;
   #preferred = NONE;
   /** For a copy on the preferred leader, in units of `Minor.preference`. */
@@ -137,6 +138,7 @@ class CopyCosts implements ShardCosts {
     this.#spread.read(this.#positions, s);
     this.#rule = this.#targets.zones[shards.resourceOf[s]!]!;
     this.#isNew = this.#cluster.isNew(s);
+    this.#copy = this.#isNew ? 0 : copyCost(this.#cluster, s, this.#minor);
     this.#arriving = move === undefined ? NONE : brokers.indexOf(move.to);
     this.#preferred = this.#terms.isLoose?.(s) === true ? this.#terms.leader[s]! : NONE;
   }
@@ -154,7 +156,7 @@ class CopyCosts implements ShardCosts {
     const cluster = this.#cluster;
     const s = this.#s;
     if (this.#pool.takes[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
-    const { scored, copy, preference } = this.#minor;
+    const { scored, preference } = this.#minor;
     const bonus = b === this.#preferred ? this.#bonus : b === this.#arriving ? PREFER.arriving : 0;
     if (this.#isNew) return cluster.passesOver(s, b) ? Infinity : -bonus * preference;
     const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
@@ -164,13 +166,12 @@ class CopyCosts implements ShardCosts {
     if (cluster.failures.bars(s, b) || cluster.passesOver(s, b) || this.#terms.closed?.has(b))
       return Infinity;
     if (cluster.failures.shuns(b) && !this.#hasNoChoice()) return Infinity;
-    return cost + copy + cluster.failures.times(s, b) * PREFER.neverFailed * preference;
+    return cost + this.#copy + cluster.failures.times(s, b) * PREFER.neverFailed * preference;
   }
 
   nonReplica(group: number): number {
     if (group === VACANT) return 0;
-    const { copy, preference } = this.#minor;
-    return (this.#isNew ? 0 : copy) - (this.#preferred === NONE ? 0 : this.#bonus * preference);
+    return this.#copy - (this.#preferred === NONE ? 0 : this.#bonus * this.#minor.preference);
   }
 
   shift(from: number, to: number): number {

@@ -3,6 +3,7 @@
 import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
 import { squaredStep } from '../input/shares.ts';
+import { SIZE_CLASSES } from '../input/sizes.ts';
 import type { RoleShares, Targets } from './targets.ts';
 
 /** The upper levels of the objective as costs of the flow. Each outweighs a long path of the ones below. */
@@ -39,6 +40,11 @@ export function minorFor({ brokers }: LayoutInput, positions: number): Minor {
   return positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs
     ? SCORED
     : UNSCORED;
+}
+
+/** The cost of a new copy of the shard. Its size adds less than a quarter, so it chooses among equally many copies. */
+export function copyCost({ shards }: LayoutInput, s: number, { copy }: Minor): number {
+  return shards.resource(s).durable ? copy + (shards.sizeClasses[s]! * copy) / (4 * SIZE_CLASSES) : copy;
 }
 
 /** The higher the score, the lower its cost. */

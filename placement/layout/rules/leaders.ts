@@ -8,7 +8,7 @@ import { levelPromotions } from './promotions.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { squaredStep, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
-import { commonProblem, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
+import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread } from './zones.ts';
 
 /**
@@ -265,7 +265,7 @@ class LeaderCosts implements ShardCosts {
     if (this.#cluster.isNew(this.#s)) return 0;
     const { factor, limit } = this.#targets.zones[this.#cluster.shards.resourceOf[this.#s]!]!;
     const isNeeded = live < factor && inGroup[group]! < limit[group]!;
-    if (!isNeeded) return this.#minor.copy;
+    if (!isNeeded) return copyCost(this.#cluster, this.#s, this.#minor);
     return this.#minor.preference * (inGroup[group] === 0 ? COST.copyInNewZone : COST.copyInUsedZone);
   }
 }

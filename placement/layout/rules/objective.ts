@@ -92,6 +92,14 @@ export function copiesMade(cluster: LayoutInput, { leader, copies }: Places): nu
   return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
 }
 
+/** The third tie-break, of the sizes that are known. */
+export function bytesCopied(cluster: LayoutInput, { copies }: Places): number {
+  return cluster.shards.rows.reduce(
+    (sum, row, s) => sum + (row?.sizeBytes ?? 0) * madeOf(cluster, copies, s),
+    0,
+  );
+}
+
 export function madeOf(cluster: LayoutInput, copies: Sets, s: number): number {
   return cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : copies.beyond(s, cluster.copies);
 }

@@ -16,6 +16,7 @@ import type { Penalty } from './leaders.ts';
 import { onlyWaits, wholeSets } from './whole-sets.ts';
 import { NONE } from '../input/sets.ts';
 import {
+  bytesCopied,
   compareObjectives,
   copiesMade,
   leaderParts,
@@ -186,6 +187,7 @@ class Search {
     const copyParts = [zoneViolations, ...perResource, copyTotals];
     const moved = leadersMoved(this.#cluster, places);
     const middle = hasLevelLeaders(objective) ? [moved, ...copyParts] : [...copyParts, moved];
-    return [...leaderParts(objective), ...middle, copiesMade(this.#cluster, places)];
+    const copied = [copiesMade(this.#cluster, places), bytesCopied(this.#cluster, places)];
+    return [...leaderParts(objective), ...middle, ...copied];
   }
 }

@@ -1,11 +1,13 @@
 import { causeFields, isOutdated, type PendingEvent } from './event.ts';
 import type { Aim, Assignment } from '../shard/assignment.ts';
-import type { FieldTable, RowOf } from '../fields/field.ts';
+import { MAX_COUNTER, type FieldTable, type RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
+import { MEASURES_SINCE } from '../shard/measures.ts';
 
 const count = { type: 'counter', default: 0 } as const;
 const unknown = { type: 'counter', nullable: true, default: null } as const;
 const objective = { type: 'list', of: { type: 'counter' }, min: 7, max: 7 } as const;
+const ratio = { type: 'number', min: 0, max: MAX_COUNTER } as const;
 
 /** What the state keeps about the layout that stands. The rest of it is in the rows, as `aim`. */
 export const layoutFields = {
@@ -53,6 +55,22 @@ export const layoutFields = {
     optional: true,
     meaning:
       "set if it makes no copy to balance leaders, because a broker's leaderships are away for a while or on their way home",
+  },
+  copyBytes: {
+    type: 'counter',
+    optional: true,
+    since: MEASURES_SINCE,
+    meaning: 'the sum of the known sizes of its `copies`, unless that is 0',
+  },
+  load: {
+    type: 'record',
+    of: {
+      before: { ...ratio, meaning: 'when the layout was made' },
+      after: { ...ratio, meaning: 'once every shard has arrived' },
+    },
+    optional: true,
+    since: MEASURES_SINCE,
+    meaning: "under a `loadTolerance`: the busiest broker's load divided by its bound, `before` and `after`",
   },
 } as const satisfies FieldTable;
 

@@ -31,6 +31,8 @@ export interface PlannedMove extends Pick<
   Step,
   'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies' | 'why'
 > {
+  /** The size of the copy that it makes, if that is known. */
+  readonly sizeBytes?: number;
   /** `starts`: the next pass starts it. */
   readonly state: 'in_flight' | 'starts' | WaitReason;
 }
@@ -52,13 +54,21 @@ export interface UnspreadRow extends WaitingRow {
 export type ConflictRow = ZoneConflict | RuleConflict;
 
 /** The rules that can cost balance or copies. The codes are stable. */
-export const CONFLICT_RULES = ['constraints', 'leader_zones', 'max_shards', 'resting'] as const;
+export const CONFLICT_RULES = [
+  'constraints',
+  'leader_zones',
+  'max_shards',
+  'resting',
+  'load',
+  'hot_shard',
+] as const;
 
-/** What a rule of one resource or broker costs. */
+/** What a rule of one resource, broker or shard costs. */
 export interface RuleConflict {
   readonly rule: (typeof CONFLICT_RULES)[number];
   readonly resource?: string;
   readonly broker?: string;
+  readonly shard?: string;
   readonly detail: string;
 }
 
@@ -123,6 +133,8 @@ export interface PassResult {
   readonly findings: Findings;
   /** Leaderships and copies include those in flight. `optional` and `needed` count moves that have not started. */
   readonly left: Readonly<Record<'leaderMoves' | 'copies' | 'optional' | 'needed', number>>;
+  /** The sum of the known sizes of `left.copies`. Absent if it is 0. */
+  readonly bytesLeft?: number;
   readonly hold: Hold | null;
   /** Each pause and cancellation with the moves that wait for it. Absent if there is none. */
   readonly stops?: readonly StoppedMoves[];

@@ -64,11 +64,14 @@ export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Le
   });
   if (leader === aim.leader) return legs;
   const mayStay = isLive(brokers.get(leader)) && whyLeadsNothing(brokers.get(leader)) === null;
-  const reason = mayStay ? (whyLeaves(brokers.get(leader), rules) ?? 'balance') : 'drain';
+  const optional = aim.reason === 'load' ? 'load' : 'balance';
+  const reason = mayStay ? (whyLeaves(brokers.get(leader), rules) ?? optional) : 'drain';
   const handOver: Leg = { role: 'leader', from: leader, to: aim.leader, drops: null, reason, adds: false };
   const copy = legs.find(({ to }) => to === aim.leader);
   // A copy that is needed anyway must not wait for the approval of the hand-over.
   if (copy !== undefined && isOptional(reason) && !isOptional(copy.reason)) return [...legs, handOver];
+  // Load makes no copy of its own.
+  if (copy !== undefined && reason === 'load' && aim.replicas.includes(leader)) return [...legs, handOver];
   // The extra copy of a failed attempt replaces another only at the cut-over.
   const joined = copy ?? legs.find(({ from, to }) => to === null && (from === leader || row.failedMoves > 0));
   const first = { ...handOver, drops: joined?.drops ?? null, adds: copy !== undefined };

@@ -6,6 +6,8 @@ import {
   DEFAULT_POLICY,
   DISK_HEALTHS,
   KINDS,
+  MAX_LOAD,
+  MAX_SIZE_BYTES,
   MOVE_ROLES,
   overridableFields,
   overrideFields,
@@ -24,6 +26,7 @@ import {
   clusterProblem,
   commandProblem,
   idProblem,
+  MAX_SHARDS,
   notAShard,
   parseResource,
   parseShard,
@@ -58,6 +61,12 @@ const modeSchema = z.preprocess(
   z.strictObject({ id, forMs: z.int().optional(), reason: z.string().default('') }),
 );
 const scope = z.strictObject({ broker: id.optional(), resource: z.string().optional() });
+
+const measureSchema = z.strictObject({
+  shard: z.string(),
+  load: z.number().min(0).max(MAX_LOAD).nullable().exactOptional(),
+  sizeBytes: z.int().min(0).max(MAX_SIZE_BYTES).nullable().exactOptional(),
+});
 
 /** The schema of the value of each kind of event. */
 const ACTIONS = {
@@ -97,6 +106,7 @@ const ACTIONS = {
   resume: scope,
   placement: z.enum(['approve', 'discard', 'rebalance']),
   inSync: z.strictObject({ shard: z.string(), inSync: z.array(id) }),
+  measure: z.array(measureSchema).min(1).max(MAX_SHARDS),
 };
 
 type ActionName = keyof typeof ACTIONS | keyof typeof MANY_READERS;
@@ -245,6 +255,14 @@ const READERS: Record<ActionName, Reader> = {
     const { shard, inSync } = checked(ACTIONS.inSync, value, name);
     if (new Set(inSync).size < inSync.length) throw invalid(name, 'a broker is listed twice');
     return { type: 'inSync', shard: shardsIn(shard, name), inSync };
+  },
+  measure: (value, name) => {
+    const rows = Array.isArray(value)
+      ? checked(ACTIONS.measure, value, name)
+      : [checked(measureSchema, value, name)];
+    const empty = rows.find(({ load, sizeBytes }) => load === undefined && sizeBytes === undefined);
+    if (empty !== undefined) throw invalid(name, `give ${quote(empty.shard)} a load, a sizeBytes or both`);
+    return { type: 'measure', shards: rows.map((row) => ({ ...row, shard: shardsIn(row.shard, name) })) };
   },
 };
 

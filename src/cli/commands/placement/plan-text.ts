@@ -7,6 +7,7 @@ import type {
   Step,
 } from '../../../../placement/model/index.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
 import type { MoveTotals } from '../../../views/index.ts';
@@ -28,7 +29,10 @@ const WHY: readonly Column<PlannedMove | Step>[] = [
 
 const MOVE_COLUMNS: readonly Column<PlannedMove>[] = [
   ...WHAT,
-  { name: 'COPIES', cell: ({ copies }) => copies },
+  {
+    name: 'COPIES',
+    cell: ({ copies, sizeBytes }) => (sizeBytes === undefined ? copies : bytesText(sizeBytes)),
+  },
   { name: 'DROPS', cell: ({ drops }) => drops },
   { name: 'STATE', cell: ({ state }) => (state === 'slot' ? 'queued' : state) },
   ...WHY,
@@ -42,12 +46,19 @@ const STEP_COLUMNS: readonly Column<Step>[] = [
 
 /** Returns one line with the layout's id, its cause and its size. */
 export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {
-  const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, discarded } = layout;
+  const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, copyBytes, discarded } = layout;
   const head = because.length === 0 ? name : `${name} (${causesText(because)})`;
-  if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies`;
+  if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies${loadText(layout)}`;
   const leaders = `${counted(leaderMoves, 'leader move')} (minimum ${minimumLeaderMoves ?? 'unknown'})`;
   const bound = copies === 0 ? '' : ` (at least ${copiesLowerBound})`;
-  return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${discarded ? '; discarded' : ''}`;
+  const size = copyBytes === undefined ? '' : `, ${bytesText(copyBytes)}`;
+  return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${size}${loadText(layout)}${discarded ? '; discarded' : ''}`;
+}
+
+function loadText({ load }: LayoutHeader): string {
+  if (load === undefined) return '';
+  const ratios = new Set([load.before.toFixed(2), load.after.toFixed(2)]);
+  return `; highest load ${[...ratios].join(' -> ')} times the bound`;
 }
 
 /** Returns a line for each shard that waits or breaks a rule, and for each zone in conflict. */
@@ -65,7 +76,7 @@ export function findingsLines(findings: Findings): string[] {
       : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
     ...findings.conflicts.map(
       (row) =>
-        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.resource ?? row.broker)}: ${row.detail}`,
+        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.shard ?? row.resource ?? row.broker)}: ${row.detail}`,
     ),
   ];
 }

@@ -24,6 +24,7 @@ export const plannedMoveSchema = stepRowSchema
   .extend({
     drops: idSchema.nullable().describe('the copy that leaves when the move finishes'),
     copies: z.boolean().describe('whether the move copies data'),
+    sizeBytes: counterSchema.exactOptional().describe('the size of that copy, if it is known'),
     state: z
       .enum(['in_flight', 'starts', ...(Object.keys(WAITS) as WaitReason[])])
       .describe('`starts`: with the next pass; the others after it say what the move waits for'),
@@ -70,6 +71,7 @@ const ruleConflictSchema = z.object({
   rule: z.enum(CONFLICT_RULES).describe('the rule that has a price'),
   resource: z.string().exactOptional().describe('the resource that has the rule'),
   broker: z.string().exactOptional().describe('the broker that has the rule'),
+  shard: shardSchema.exactOptional().describe('the shard that is too hot'),
   detail: z.string().describe('what cannot be met and what that costs, for people'),
 });
 

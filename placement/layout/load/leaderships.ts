@@ -1,0 +1,254 @@
+import { IDLE, LED, type LayoutInput } from '../input/input.ts';
+import { NONE, Sets } from '../input/sets.ts';
+import type { Places } from '../rules/objective.ts';
+import type { Targets } from '../rules/targets.ts';
+import type { LoadGroup } from './levels.ts';
+
+/** Loads are scaled to whole numbers with about this sum. Sums of those are exact, in whatever order they are made. */
+const TOTAL_UNITS = 2 ** 50;
+
+/** A count that hand-overs must not take further outside floor and ceiling. */
+export interface Quota {
+  count: number;
+  readonly floor: number;
+  readonly ceiling: number;
+}
+
+/** The leaderships of a broker: all of them, or those of one resource. */
+export interface Led extends Quota {
+  /** Those that may move, the lightest first. */
+  readonly shards: number[];
+}
+
+export function mayGive({ count, floor }: Quota): boolean {
+  return count > floor;
+}
+
+export function mayTake({ count, ceiling }: Quota): boolean {
+  return count < ceiling;
+}
+
+/** The leaders of a layout while the load stage changes them, with the loads and counts that follow. */
+export class Leaderships {
+  readonly cluster: LayoutInput;
+  /** By shard. */
+  readonly leader: Int32Array;
+  readonly load: Float64Array;
+  /** By broker, in the unit of `load`. The bound is 0 if the broker takes no part. */
+  readonly carried: Float64Array;
+  readonly bound: Float64Array;
+  /** By broker. */
+  readonly totals: readonly Led[];
+  /** By broker: its copies. Only the hand-over of a shard without data changes them. */
+  readonly copyTotals: readonly Quota[];
+  /** How many more leaderships move than in the layout by count. */
+  moves = 0;
+  readonly #targets: Targets;
+  readonly #start: Places;
+  /** By shard. */
+  readonly #dataless: Uint8Array;
+  /** By shard: its leader and the copies that may take over. Empty if the leadership may not move. */
+  readonly #holders: Sets;
+  /** By resource, then by broker. They are made when needed. */
+  readonly #cells: Map<number, Led>[] = [];
+  /** By broker: the shards of which it is a holder. */
+  readonly #held: number[][];
+  /** The same by their leaders, the lightest first. They are made when needed. */
+  readonly #offers: Map<number, number[]>[] = [];
+
+  /** @param start The layout by count. */
+  constructor(cluster: LayoutInput, targets: Targets, start: Places, groups: readonly LoadGroup[]) {
+    const { brokers, shards } = cluster;
+    this.cluster = cluster;
+    this.#targets = targets;
+    this.#start = start;
+    this.#dataless = new Uint8Array(shards.count);
+    shards.resources.forEach(({ durable, replicationFactor }, r) => {
+      if (!durable && replicationFactor === 1) this.#dataless.fill(1, shards.first[r], shards.first[r + 1]);
+    });
+    this.leader = start.leader.slice();
+    const total = shards.rows.reduce((sum, row) => sum + (row?.load ?? 0), 0);
+    const scaled = (load: number): number => (load / total) * TOTAL_UNITS;
+    this.load = new Float64Array(shards.count).map((_, s) => Math.round(scaled(shards.rows[s]?.load ?? 0)));
+    this.carried = new Float64Array(brokers.nowhere);
+    this.bound = new Float64Array(brokers.nowhere);
+    for (const { members, bound } of groups)
+      for (const b of members) this.bound[b] = scaled(bound * brokers.weight[b]!);
+    const { floor, ceiling } = targets.leaders.totals;
+    this.totals = brokers.rows.map((_, b) => ({
+      count: 0,
+      floor: floor[b]!,
+      ceiling: ceiling[b]!,
+      shards: [],
+    }));
+    const copies = brokers.counts();
+    this.#holders = new Sets(start.copies.first);
+    this.#held = brokers.rows.map(() => []);
+    this.leader.forEach((b, s) => {
+      if (b === NONE || cluster.state[s] === IDLE) return;
+      start.copies.tally(copies, s, s + 1);
+      this.carried[b]! += this.load[s]!;
+      this.totals[b]!.count += cluster.pool(s).live[b]!;
+      if (!this.#findHolders(s)) return;
+      this.totals[b]!.shards.push(s);
+      if (!this.isDataless(s)) for (const holder of this.#holders.of(s)) this.#held[holder]!.push(s);
+    });
+    for (const { shards: led } of this.totals) led.sort(this.#lighterFirst);
+    this.copyTotals = brokers.rows.map((_, b) => ({
+      count: copies[b]!,
+      floor: targets.copies.totals.floor[b]!,
+      // A cycle of hand-overs needs one free place at each broker.
+      ceiling: Math.min(targets.copies.totals.ceiling[b]!, targets.cap[b]! - 1),
+    }));
+  }
+
+  /** Whether the shard has no data and one copy, which goes wherever its leadership goes. */
+  isDataless(s: number): boolean {
+    return this.#dataless[s] === 1;
+  }
+
+  /** The brokers that may lead a shard whose leadership may move, including its leader. */
+  optionsOf(s: number): number[] {
+    if (!this.isDataless(s)) return this.#holders.of(s);
+    return this.cluster.pool(s).leading.filter((b) => this.mayLead(s, b));
+  }
+
+  mayLead(s: number, b: number): boolean {
+    if (this.#holders.has(s, b)) return true;
+    return this.isDataless(s) && this.hasRoom(b) && this.#isFit(s, b);
+  }
+
+  /** Whether the broker can take a shard of which it has no copy. */
+  hasRoom(b: number): boolean {
+    const { free, failures } = this.cluster;
+    return free[b]! > 0 && !failures.shuns(b) && this.copyTotals[b]!.count < this.#targets.cap[b]!;
+  }
+
+  /** 1 if the shard's leadership must move for this broker to lead it, else 0. */
+  movesTo(s: number, b: number): number {
+    const { leader, successors } = this.cluster;
+    return Number(leader[s] === NONE ? successors.get(s)?.includes(b) !== true : leader[s] !== b);
+  }
+
+  /** The broker's load against its bound, if it had `change` more. */
+  ratio(b: number, change = 0): number {
+    return (this.carried[b]! + change) / this.bound[b]!;
+  }
+
+  /** What the broker leads of the shard's resource. */
+  cell(s: number, b: number): Led {
+    const r = this.cluster.shards.resourceOf[s]!;
+    const cells = (this.#cells[r] ??= this.#cellsOf(r));
+    return cells.get(b) ?? this.#addCell(cells, r, b);
+  }
+
+  /** The shards with data that one broker may hand to another, the lightest first. */
+  offers(from: number, to: number): number[] {
+    if (this.#offers[to] === undefined) {
+      this.#offers[to] = new Map();
+      for (const s of this.#held[to]!) this.offers(this.leader[s]!, to).push(s);
+      for (const shards of this.#offers[to].values()) shards.sort(this.#lighterFirst);
+    }
+    if (!this.#offers[to].has(from)) this.#offers[to].set(from, []);
+    return this.#offers[to].get(from)!;
+  }
+
+  /** The counts of a broker that include the shard while the broker leads it. */
+  quotas(s: number, b: number): Quota[] {
+    const led = [this.cell(s, b), this.totals[b]!];
+    return this.isDataless(s) ? [...led, this.copyTotals[b]!] : led;
+  }
+
+  handOver(s: number, to: number): void {
+    const from = this.leader[s]!;
+    for (const quota of this.quotas(s, from)) quota.count--;
+    for (const quota of this.quotas(s, to)) quota.count++;
+    for (const shards of this.#listsOf(s, from)) shards.splice(this.positionOf(shards, this.load[s]!, s), 1);
+    for (const shards of this.#listsOf(s, to)) shards.splice(this.positionOf(shards, this.load[s]!, s), 0, s);
+    this.carried[from]! -= this.load[s]!;
+    this.carried[to]! += this.load[s]!;
+    this.leader[s] = to;
+    this.moves += this.movesTo(s, to) - this.movesTo(s, from);
+  }
+
+  /** Where a shard with this load belongs in a list that has the lightest first. */
+  positionOf(shards: readonly number[], load: number, s = NONE): number {
+    let low = 0;
+    let high = shards.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const other = shards[middle]!;
+      if ((this.load[other]! - load || other - s) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  places(): Places {
+    const copies = this.#start.copies.clone();
+    this.leader.forEach((b, s) => b !== this.#start.leader[s] && this.isDataless(s) && copies.set(s, [b]));
+    return { leader: this.leader, copies };
+  }
+
+  readonly #lighterFirst = (s: number, t: number): number => this.load[s]! - this.load[t]! || s - t;
+
+  /** The lists that have the shard while this broker leads it. */
+  #listsOf(s: number, b: number): number[][] {
+    const takers = this.isDataless(s) ? [] : this.#holders.of(s).filter((to) => to in this.#offers);
+    return [this.cell(s, b).shards, this.totals[b]!.shards, ...takers.map((to) => this.offers(b, to))];
+  }
+
+  /** Returns whether the leadership may move. A copy that the layout makes anyway is in sync before it leads. */
+  #findHolders(s: number): boolean {
+    const { shards, state, moves, pins, behind, copies: today } = this.cluster;
+    const { copies } = this.#start;
+    const leader = this.leader[s]!;
+    const isHeld = pins[s]?.leader === true || (moves.size > 0 && moves.get(s)?.role === 'leader');
+    const isOpen = shards.rows[s] !== undefined && (state[s] === LED || shards.resource(s).durable);
+    if (isHeld || !isOpen || !this.#hasShare(s, leader)) return false;
+    this.#holders.add(s, leader);
+    if (this.isDataless(s)) return true;
+    for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+      const b = copies.broker[position]!;
+      const present = today.positionOf(s, b);
+      if (b !== leader && this.#isFit(s, b) && (present === NONE || behind[present] === 0))
+        this.#holders.add(s, b);
+    }
+    if (this.#holders.size(s) === 1) this.#holders.set(s, []);
+    return this.#holders.size(s) > 0;
+  }
+
+  #hasShare(s: number, b: number): boolean {
+    const { takes, rank, leading } = this.cluster.pool(s);
+    return takes[b] === 1 && rank[b] === rank[leading[0]!] && this.bound[b]! > 0;
+  }
+
+  #isFit(s: number, b: number): boolean {
+    const { cluster } = this;
+    if (!this.#hasShare(s, b) || cluster.heard[b] === 0 || cluster.failures.bars(s, b)) return false;
+    return b === cluster.leader[s] || cluster.pool(s).mayHandOver(cluster.incumbent(s), b);
+  }
+
+  #cellsOf(r: number): Map<number, Led> {
+    const { first } = this.cluster.shards;
+    const cells = new Map<number, Led>();
+    for (let s = first[r]!; s < first[r + 1]!; s++) {
+      const b = this.leader[s]!;
+      if (b === NONE) continue;
+      const cell = cells.get(b) ?? this.#addCell(cells, r, b);
+      cell.count++;
+      if (this.#holders.size(s) > 0) cell.shards.push(s);
+    }
+    for (const { shards } of cells.values()) shards.sort(this.#lighterFirst);
+    return cells;
+  }
+
+  #addCell(cells: Map<number, Led>, r: number, b: number): Led {
+    const leaders = this.#targets.leaders.shares[r]!;
+    const copies = this.isDataless(this.cluster.shards.first[r]!) ? this.#targets.copies.shares[r]! : leaders;
+    const floor = Math.max(leaders.floor[b]!, copies.floor[b]!);
+    const cell = { count: 0, floor, ceiling: Math.min(leaders.ceiling[b]!, copies.ceiling[b]!), shards: [] };
+    cells.set(b, cell);
+    return cell;
+  }
+}

@@ -1,0 +1,129 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { plan, simulate, type Assignment, type ClusterFile } from '../../../../placement/index.ts';
+import { layout, loadLevels } from '../../../../placement/layout/index.ts';
+import { objectiveList } from '../../../../placement/model/index.ts';
+import { scaled } from '../../../support/scale.ts';
+import { dice, randomCluster } from '../../support/random-cluster.ts';
+import { NO_REPORTS, snapshot } from '../../support/rows.ts';
+import { SEED } from '../../support/seed.ts';
+import { levelCluster } from '../../support/skewed.ts';
+
+const SHAPE = {
+  brokers: 8,
+  resources: 4,
+  shards: 14,
+  weights: true,
+  zones: true,
+  caps: true,
+  troubles: true,
+  outOfSync: true,
+  ephemeral: true,
+  skewed: true,
+  fresh: true,
+};
+
+function withEach(file: ClusterFile, fields: () => Partial<Assignment>): ClusterFile {
+  return { ...file, assignments: file.assignments.map((row) => ({ ...row, ...fields() })) };
+}
+
+function withLoads(file: ClusterFile, seed: number): ClusterFile {
+  const roll = dice(2 * seed);
+  return withEach(file, () => (roll(11) === 0 ? {} : { load: 1_000 / (2 + roll(41)) }));
+}
+
+const withTolerance = (file: ClusterFile): ClusterFile => ({
+  ...file,
+  policy: { ...file.policy, loadTolerance: 5 },
+});
+const clusters = (runs: number) => fc.sample(randomCluster(SHAPE), { seed: SEED, numRuns: scaled(runs) });
+const settled = (file: ClusterFile) => simulate(file, { events: [], maxPasses: 5_000 }).phases[0]!;
+
+describe(`in random clusters (seed ${SEED})`, () => {
+  it('the policy without loads, loads without the policy, and equal sizes change no plan', () => {
+    clusters(30).forEach((file, i) => {
+      const planOf = (rows: ClusterFile) => JSON.stringify(plan(snapshot(rows), NO_REPORTS));
+      expect(planOf(withTolerance(file))).toBe(planOf(file));
+      expect(planOf(withLoads(file, i))).toBe(planOf(file));
+      expect(layout(snapshot(withEach(file, () => ({ sizeBytes: 9 })))).aims).toEqual(
+        layout(snapshot(file)).aims,
+      );
+    });
+  });
+
+  it('the load stage costs no part of the objective and no copy, in any order of the rows', () => {
+    clusters(80).forEach((file, i) => {
+      const rows = snapshot(withTolerance(withLoads(file, i)));
+      const made = layout(rows);
+      const counted = layout(snapshot(file));
+      const parts = objectiveList(counted.objective.after);
+      objectiveList(made.objective.after).forEach((part, at) => expect(part).toBeLessThanOrEqual(parts[at]!));
+      expect(made.copies).toBe(counted.copies);
+      const reversed = layout({
+        ...rows,
+        brokers: rows.brokers.toReversed(),
+        assignments: rows.assignments.toReversed(),
+      });
+      expect([reversed.aims, reversed.load]).toEqual([made.aims, made.load]);
+    });
+  });
+
+  it('the walk arrives, and a second plan is empty', () => {
+    clusters(60).forEach((file, i) => {
+      const { cluster } = settled(file);
+      if (layout(snapshot({ ...cluster, nowMs: 1e9 })).aims.length > 0) return;
+      const end = settled(withTolerance(withLoads(cluster, i)));
+      expect(end.settled).toBe(true);
+      const again = layout(snapshot({ ...end.cluster, nowMs: 1e9 }));
+      expect(
+        again.aims.filter(({ reason }) => reason === 'load' || reason === 'balance'),
+        `cluster ${i}`,
+      ).toEqual([]);
+    });
+  });
+});
+
+/** Every choice of leaders among the copies that is level by count, with its ratio and its hand-overs. */
+function* choices(
+  file: ClusterFile,
+  chosen: readonly Assignment[] = [],
+): Generator<{ ratio: number; moves: number }> {
+  const row = file.assignments[chosen.length];
+  if (row !== undefined) {
+    for (const leader of row.replicas) yield* choices(file, [...chosen, { ...row, leader }]);
+    return;
+  }
+  const isLevel = (rows: readonly Assignment[]) => {
+    const counts = file.brokers.map(({ id }) => rows.filter(({ leader }) => leader === id).length);
+    return Math.max(...counts) - Math.min(...counts) <= 1;
+  };
+  const streams = file.resources.map(({ name }) => chosen.filter(({ shard }) => shard.includes(`:${name}/`)));
+  if (![chosen, ...streams].every(isLevel)) return;
+  const sum = (rows: readonly Assignment[]) => rows.reduce((all, { load = 0 }) => all + load, 0);
+  const bound = Math.max(sum(chosen) / file.brokers.length, ...chosen.map(({ load = 0 }) => load));
+  const loads = file.brokers.map(({ id }) => sum(chosen.filter(({ leader }) => leader === id)));
+  const moves = chosen.filter(({ leader }, s) => leader !== file.assignments[s]!.leader).length;
+  yield { ratio: Math.max(...loads) / bound, moves };
+}
+
+it('a small cluster gets within the tolerance with the fewest hand-overs, or else as near as it can', () => {
+  for (let seed = 0; seed < scaled(120); seed++) {
+    const size = {
+      brokers: 2 + (seed % 3),
+      streams: 1 + (seed % 2),
+      shards: seed % 2 === 0 ? 7 + (seed % 4) : 4,
+    };
+    const file = withLoads(
+      levelCluster(size, { loadTolerance: 5 }, { replicationFactor: size.shards === 7 ? 3 : 2 }),
+      SEED + seed,
+    );
+    const all = [...choices(file)];
+    const within = all.filter(({ ratio }) => ratio <= 1.05);
+    const { cluster, moves } = settled(file);
+    const { ratio } = loadLevels(cluster)!.busiest;
+    expect(ratio).toBeLessThanOrEqual(
+      within.length > 0 ? 1.05 : Math.min(...all.map((each) => each.ratio)) + 0.01,
+    );
+    if (within.length > 0) expect(moves).toHaveLength(Math.min(...within.map((each) => each.moves)));
+  }
+});
