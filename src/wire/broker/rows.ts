@@ -1,6 +1,7 @@
 import {
-  assignmentRow,
+  assignmentFields,
   brokerRow,
+  inOrder,
   resourceKey,
   splitShard,
   type Resource,
@@ -21,6 +22,11 @@ import {
 } from '../../state/index.ts';
 import type { WatchedRowChange } from '../../watch/index.ts';
 
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
+
+const { load: _load, sizeBytes: _sizeBytes, ...watchedFields } = assignmentFields;
+const withoutMeasures = inOrder(watchedFields);
+
 export function watchedBroker(row: BrokerRow): WatchedBroker {
   const { addresses, labels, storeId } = row;
   return { ...brokerRow(row), addresses, labels, storeId };
@@ -33,14 +39,13 @@ export function watchedResource(row: Resource): WatchedResource {
 export function watchedAssignment(row: AssignmentRow, state: StateView): WatchedAssignment {
   const shard = shardIdOf(row);
   const resource = resourceWithId(state, splitShard(shard).resource);
-  const { load: _load, sizeBytes: _sizeBytes, ...fields } = assignmentRow(row);
-  return {
-    ...fields,
-    ...(shard !== row.shard && { shard, name: row.shard }),
-    resourceRevision: resource?.createdRevision ?? null,
-    ...(resource?.minInSync !== undefined && { minInSync: resource.minInSync }),
-    ...(row.state === 'assigning' && row.decision?.rule === ADOPTED && { adopted: true }),
-  };
+  // V8 is several times slower at spreading a row and adding to it.
+  const watched = withoutMeasures(row) as Writable<WatchedAssignment>;
+  if (shard !== row.shard) Object.assign(watched, { shard, name: row.shard });
+  watched.resourceRevision = resource?.createdRevision ?? null;
+  if (resource?.minInSync !== undefined) watched.minInSync = resource.minInSync;
+  if (row.state === 'assigning' && row.decision?.rule === ADOPTED) watched.adopted = true;
+  return watched;
 }
 
 /** Returns a change in the form in which brokers get it. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { ShardReportMessage, WatchedAssignment } from '../../../src/protocol/index.ts';
-import { BrokerClient, type ViewUpdate } from '../../../src/client/index.ts';
+import { AdminClient, BrokerClient, type ViewUpdate } from '../../../src/client/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
 import { createSystemRandom } from '../../../src/platform/random.ts';
@@ -131,18 +131,19 @@ export async function joinBrokers(cluster: Cluster, from: number, to: number): P
 }
 
 export async function createAll(cluster: Cluster, { streams, caches }: Layout): Promise<void> {
-  const address = cluster.address(await cluster.leader());
+  const endpoints = [cluster.address(await cluster.leader())];
+  const client = new AdminClient({ endpoints, timeoutMs: CREATE_BOUND_MS });
   const all = [
-    ...Array.from({ length: streams }, (_, n) => ({ kind: 'stream', name: `s${n}`, shards: 12 })),
-    ...Array.from({ length: caches }, (_, n) => ({ kind: 'cache', name: `c${n}`, shards: 1 })),
+    ...Array.from({ length: streams }, (_, n) => ({ kind: 'stream' as const, name: `s${n}`, shards: 12 })),
+    ...Array.from({ length: caches }, (_, n) => ({ kind: 'cache' as const, name: `c${n}`, shards: 1 })),
   ];
   const next = all.values();
   const worker = async (): Promise<void> => {
     for (const resource of next) {
-      await rpc(address, 'resource.create', { ...resource, replicationFactor: 3 }, CREATE_BOUND_MS);
+      await client.call('resource.create', { ...resource, replicationFactor: 3 });
     }
   };
-  await Promise.all(Array.from({ length: CREATING }, worker));
+  await Promise.all(Array.from({ length: CREATING }, worker)).finally(() => client.close());
 }
 
 /**
