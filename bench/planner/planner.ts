@@ -12,8 +12,6 @@ import { printTables, type Measured } from '../support/planner/table.ts';
 import { measureStops } from '../support/planner/thread.ts';
 import { numbers } from '../support/load.ts';
 
-/** That of the planner's thread. */
-const SEMI_SPACE_MIB = 32;
 const HEAP_MIB = 8_192;
 
 const { values } = parseArgs({
@@ -32,8 +30,7 @@ else if (values.stops !== undefined)
 else {
   let before: Measured | null = null;
   for (const n of numbers(values.layouts)) {
-    const young = [`--max-semi-space-size=${SEMI_SPACE_MIB}`, '--expose-gc'];
-    const passes = await rowsOf([...young, import.meta.filename, '--passes', String(n)]);
+    const passes = await rowsOf(['--expose-gc', import.meta.filename, '--passes', String(n)]);
     const stops = await rowsOf(['--expose-gc', import.meta.filename, '--stops', String(n)]);
     const measured: Measured = { layout: layoutOf(n), rows: [...passes, ...stops] };
     printTables(measured, before);

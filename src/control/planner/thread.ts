@@ -1,16 +1,6 @@
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 
-/**
- * Size of a semi-space of V8's young generation. The thread keeps most of the rows that it gets; with the default of 16 MiB, V8
- * copies them too often.
- */
-const SEMI_SPACE_MIB = 32;
-
-// The young generation is three semi-spaces large.
-const OPTIONS: WorkerOptions = {
-  name: 'planner',
-  resourceLimits: { maxYoungGenerationSizeMb: 3 * SEMI_SPACE_MIB },
-};
+const OPTIONS: WorkerOptions = { name: 'planner' };
 
 /** Starts the planner's thread from `worker.js` in a build, or from `worker.ts` through tsx in the sources. */
 export function spawnPlanner(): Worker {
