@@ -12,7 +12,9 @@ import { textProblem } from './names.ts';
 export function fieldLimitProblem(what: string, table: FieldTable, row: object): Problem | null {
   const values = row as Readonly<Record<string, unknown>>;
   for (const key in table) {
-    const problem = valueProblem(what, key, table[key] as Field, values[key]);
+    const value = values[key];
+    if (typeof value !== 'number' && (typeof value !== 'object' || value === null)) continue;
+    const problem = valueProblem(what, key, table[key] as Field, value);
     if (problem !== null) return problem;
   }
   return null;

@@ -56,23 +56,28 @@ export function malformed(row: DecidedAssignment & Pick<Assignment, 'home'>): st
   if (copies.size !== row.replicas.length) return 'a broker holds two copies';
   if (!copies.has(row.leader)) return `leader ${row.leader} holds no copy`;
   if (row.home !== undefined && !copies.has(row.home)) return `its home ${row.home} holds no copy`;
-  if (new Set(row.inSync).size !== row.inSync.length) return 'a broker is in sync twice';
+  if (hasTwice(row.inSync)) return 'a broker is in sync twice';
   const stray = row.inSync.find((broker) => !copies.has(broker));
   if (stray !== undefined) return `${stray} is in sync but holds no copy`;
   const failures = row.failures ?? [];
   if (failures.length > MAX_FAILURES) {
     return `it has ${failures.length} failures, and at most ${MAX_FAILURES} are kept`;
   }
-  if (new Set(failures.map(({ to }) => to)).size !== failures.length)
-    return 'a destination is listed twice among the failures';
+  if (hasTwice(failures.map(({ to }) => to))) return 'a destination is listed twice among the failures';
   if (row.move === null) return row.state === 'draining' ? 'it is fenced without a move' : null;
   return malformedMove(row, row.move, copies);
 }
 
 /** Returns what is wrong with an aim in itself, or `null`. */
 export function malformedAim({ leader, replicas }: Aim): string | null {
-  if (new Set(replicas).size !== replicas.length) return 'its aim gives a broker two copies';
+  if (hasTwice(replicas)) return 'its aim gives a broker two copies';
   return replicas.includes(leader) ? null : `its aim gives the leader ${leader} no copy`;
+}
+
+function hasTwice(ids: readonly string[]): boolean {
+  // For the usual few, a set costs more than the search.
+  if (ids.length > 8) return new Set(ids).size !== ids.length;
+  return ids.some((id, i) => ids.indexOf(id) !== i);
 }
 
 function malformedMove(
@@ -144,8 +149,8 @@ function unmetRequirement(
   step: DecidedStep,
   { broker }: WriteContext,
 ): WriteRefusal | null {
-  const declared = new Set(step.requires.map((need) => need.broker));
-  const undeclared = newlyNamed(current, step.next).find((id) => !declared.has(id));
+  const isDeclared = (id: string): boolean => step.requires.some((need) => need.broker === id);
+  const undeclared = newlyNamed(current, step.next).find((id) => !isDeclared(id));
   if (undeclared !== undefined) {
     return { code: 'refused', detail: `${step.shard}: newly named ${undeclared} carries no condition` };
   }
