@@ -66,7 +66,7 @@ export class Paths {
       if (node < width) this.#turnOfBroker(node);
       else this.#turnOfCell(node - width);
       if (this.#untried[node]! > 0) this.#enqueue(node);
-      const taker = choose(this.#arrivals);
+      const taker = this.#arrivals.length === 0 ? NONE : choose(this.#arrivals);
       if (taker === NONE) continue;
       for (const queue of [brokers, cells]) for (const reached of queue) this.#reachedIn[reached] = 0;
       this.#moveTo(taker);
@@ -136,22 +136,43 @@ export class Paths {
     const r = network.resourceOf[cell]!;
     const from = network.brokerOf[cell]!;
     const groups = groupsOf[r]!;
-    network.open(r);
-    costs.select(s);
     this.#isFlat = flat[r] === 1;
+    // Most positions of a flat resource have no arc to try, and then its cells are not needed.
+    if (!this.#isFlat) network.open(r);
+    costs.select(s);
+    const startMajor = this.#majorAt(from);
     const startMinor = this.#minorAt(from) - costs.at(from);
     for (let group = 0; group < groups.length; group++) {
-      const major = this.#majorAt(from) + costs.shift(groupOf[from]!, group);
+      const major = startMajor + costs.shift(groupOf[from]!, group);
       const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
       const least = minor + costs.nonReplica(group);
       if (this.#isFlat ? broker.highest.compare(group, major, least) >= 0 : major + least < Infinity) {
-        for (const b of groups[group]!)
-          if (this.#minorAt(b) >= least) this.#tryArc(position, b, major, minor);
+        const members = groups[group]!;
+        for (let i = this.#next(members, 0, least); i < members.length; i = this.#next(members, i + 1, least))
+          this.#tryArc(position, members[i]!, major, minor);
       }
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
-        if (groupOf[known.broker[i]!] === group) this.#tryArc(position, known.broker[i]!, major, minor);
+        const b = known.broker[i]!;
+        if (groupOf[b] === group && isFree(network.problem, s, b)) this.#tryArc(position, b, major, minor);
       }
     }
+  }
+
+  /** The index of the first broker from `from` on whose `#minorAt` is at least `least`, or the length of the list. */
+  #next(brokers: readonly number[], from: number, least: number): number {
+    const { minor } = this.#potentials.broker;
+    let i = from;
+    if (this.#isFlat) {
+      while (i < brokers.length && minor[brokers[i]!]! < least) i++;
+      return i;
+    }
+    const { cell } = this.#network;
+    const ofCell = this.#potentials.cell.minor;
+    for (; i < brokers.length; i++) {
+      const b = brokers[i]!;
+      if ((cell[b] === NONE ? minor[b]! : ofCell[cell[b]!]!) >= least) break;
+    }
+    return i;
   }
 
   /** The potential of a broker's cell of the open resource. This part needs a cell with a position. */
@@ -168,12 +189,13 @@ export class Paths {
   #tryArc(position: number, b: number, major: number, minorBefore: number): void {
     const network = this.#network;
     const { broker } = this.#potentials;
+    const r = network.resourceOf[network.cellOf[position]!]!;
+    network.open(r);
     const cell = network.cell[b]!;
     if (this.isReached(cell === NONE ? b : network.width + cell)) return;
     // A broker that is reached chooses itself which of its cells to try.
     if (this.isReached(b) && this.#mayGive(cell)) return;
-    const onward =
-      major + network.cellStep(network.resourceOf[network.cellOf[position]!]!, b, network.count[b]!);
+    const onward = major + network.cellStep(r, b, network.count[b]!);
     if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
     const minor = minorBefore + network.problem.costs.at(b);
     if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[position]!, b)) return;

@@ -153,13 +153,21 @@ class Balancer {
   #cheapest(costs: CostTable, brokers: readonly number[]): number {
     const { total, problem } = this.#network;
     const sign = costs === this.#take ? 1 : -1;
+    const { major, minor } = costs;
+    const { exact } = problem.totals;
     let best = NONE;
+    let bestMajor = 0;
+    let bestMinor = 0;
     let bestLoad = 0;
     for (const b of brokers) {
-      const order = best === NONE ? -1 : costs.compare(b, costs.major[best]!, costs.minor[best]!);
-      const load = sign * (total[b]! - problem.totals.exact[b]!);
+      const order =
+        best === NONE ? -1 : major[b] === bestMajor ? minor[b]! - bestMinor : major[b]! - bestMajor;
+      if (order > 0) continue;
+      const load = sign * (total[b]! - exact[b]!);
       if (!isLess(order, load, 0, bestLoad)) continue;
       best = b;
+      bestMajor = major[b]!;
+      bestMinor = minor[b]!;
       bestLoad = load;
     }
     return best;
