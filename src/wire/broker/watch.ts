@@ -290,7 +290,7 @@ export class BrokerWatch implements OpenWatch {
   #push(message: BrokerPush): void {
     const { node } = this.#host;
     this.#host.push(
- 'revision' in message ? Object.assign(message, positionAt(node.state, message.revision)) : message,
+      'revision' in message ? Object.assign(message, positionAt(node.state, message.revision)) : message,
     );
   }
 }
