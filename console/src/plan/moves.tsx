@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import type { PlannedMove } from '../../../placement/model/index.ts';
 import { WAITS } from '../../../placement/model/layout/plan.ts';
+import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { Badge, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { counted, numberText, words } from '../ui/text.ts';
@@ -35,9 +36,13 @@ export function headline(moves: readonly Move[], minimum: number | null): string
 
 /** Says how much data the moves copy. */
 export function costText(moves: readonly Move[]): string {
-  const copies = moves.filter((move) => move.copies).length;
   if (moves.length === 0) return '';
-  return copies === 0 ? 'No data is copied.' : `${counted(copies, 'copy is', 'copies are')} made.`;
+  const sizes = moves.filter((move) => move.copies).map(({ sizeBytes }) => sizeBytes);
+  if (sizes.length === 0) return 'No data is copied.';
+  const bytes = sizes.reduce<number>((sum, size) => sum + (size ?? 0), 0);
+  const total =
+    bytes === 0 ? '' : `, ${sizes.includes(undefined) ? 'at least ' : ''}${bytesText(bytes)} in all`;
+  return `${counted(sizes.length, 'copy is', 'copies are')} made${total}.`;
 }
 
 export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): JSX.Element {
@@ -67,7 +72,11 @@ const COLUMNS: readonly Column<Move>[] = [
   { name: 'Moves', cell: ({ role }) => (role === 'leader' ? 'leadership' : 'copy') },
   { name: 'From', cell: ({ from, drops }) => from ?? drops ?? '–' },
   { name: 'To', cell: ({ to }) => to ?? '–' },
-  { name: 'Data', cell: ({ copies }) => (copies ? 'copied' : '–') },
+  {
+    name: 'Data',
+    cell: ({ copies, sizeBytes }) =>
+      !copies ? '–' : sizeBytes === undefined ? 'copied' : bytesText(sizeBytes),
+  },
   { name: 'Reason', cell: ({ reason }) => reason },
 ];
 

@@ -61,6 +61,7 @@ function Bar({ label, done, total }: Status['copies'] & { readonly label: string
 }
 
 function notesOf({
+  layout,
   level,
   pending,
   movesInFlight,
@@ -73,6 +74,11 @@ function notesOf({
     timeLeftMs === null ? 'the time left is not known yet' : `about ${durationText(timeLeftMs)} to go`;
   return [
     ...(level && waiting.length === 0 ? ['Every shard is where the layout wants it.'] : []),
+    ...(layout?.load
+      ? [
+          `It takes the busiest broker from ${layout.load.before.toFixed(2)} to ${layout.load.after.toFixed(2)} times its bound of load.`,
+        ]
+      : []),
     ...(movesInFlight > 0 ? [`${counted(movesInFlight, 'move')} in flight, ${timeLeft}.`] : []),
     ...(pending
       ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]

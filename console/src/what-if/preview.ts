@@ -1,4 +1,4 @@
-import { ShareTable } from '../../../placement/layout/index.ts';
+import { loadLevels, ShareTable } from '../../../placement/layout/index.ts';
 import type { ClusterFile, Findings } from '../../../placement/model/index.ts';
 import {
   DEFAULT_MAX_PASSES,
@@ -27,6 +27,8 @@ export interface Preview {
   readonly copyMoves: number;
   readonly promotions: number;
   readonly minimumLeaderMoves: number | null;
+  /** The load of the busiest broker, divided by its bound. */
+  readonly load: { readonly before: number; readonly after: number } | null;
   /** How long the cluster waits for timers, such as the one before a restore. Moves take no time here. */
   readonly waitMs: number;
   readonly settled: boolean;
@@ -41,7 +43,13 @@ export function preview({ cluster, events, streams }: Question): Preview {
   const { waiting, unplaceable, unspread, conflicts } = last;
   const finished = phases.flatMap(({ moves }) => moves);
   const steps = phases.flatMap((phase) => phase.steps);
-  const moves = phases.flatMap(movesOf);
+  const sizes = new Map(cluster.assignments.map(({ shard, sizeBytes }) => [shard, sizeBytes]));
+  const moves = phases.flatMap(movesOf).map((move): Move => {
+    const sizeBytes = sizes.get(move.shard);
+    return sizeBytes === undefined ? move : { ...move, sizeBytes };
+  });
+  const before = loadLevels(cluster)?.busiest.ratio;
+  const after = loadLevels(last.cluster)?.busiest.ratio;
   const leaderMoves = finished.filter(({ role }) => role === 'leader').length;
   return {
     sides: sidesOf(cluster, last.cluster, moves, streams),
@@ -51,6 +59,7 @@ export function preview({ cluster, events, streams }: Question): Preview {
     copyMoves: finished.length - leaderMoves,
     promotions: steps.filter(({ step }) => step === 'promote').length,
     minimumLeaderMoves: last.minimumLeaderMoves,
+    load: before === undefined || after === undefined ? null : { before, after },
     waitMs: last.virtualMs,
     settled,
   };

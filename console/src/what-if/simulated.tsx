@@ -79,6 +79,11 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         <Figure label="Shards not served" value={numberText(findings.unplaceable.length)}>
           at the end
         </Figure>
+        {preview.load && (
+          <Figure label="Busiest broker" value={preview.load.after.toFixed(2)}>
+            times its bound; now {preview.load.before.toFixed(2)}
+          </Figure>
+        )}
       </dl>
       <Card
         title="Now and after"
