@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Cluster, type Process, rpc, until } from '../support/processes/cluster.ts';
+import { Cluster, freePorts, type Process, rpc, until } from '../support/processes/cluster.ts';
 import { Watcher } from '../support/clients/watcher.ts';
 
 const SEEDED = 20;
@@ -25,6 +25,30 @@ describe('reference brokers under a real quorum', () => {
     return started;
   };
   const rows = () => [...(watcher?.rows.values() ?? [])];
+
+  it('a broker registers its advertised address, takes an empty zone for none, and is ready only with a lease', async () => {
+    cluster = await Cluster.start({ nodes: 1 });
+    const [port] = await freePorts(1);
+    const broker = [
+      '--id=b1',
+      `--cluster-id=${cluster.clusterId}`,
+      `--data-dir=${join(cluster.directory, 'b1')}`,
+    ];
+    const options = ['--advertise=localhost:9000', `--probe-listen=127.0.0.1:${port}`, '--zone='];
+    await cluster.run(['broker', 'run', ...broker, ...options]).line(/^ready /);
+    const probe = async (path: string) => {
+      const response = await fetch(`http://127.0.0.1:${port}${path}`);
+      return `${response.status} ${await response.text()}`;
+    };
+    await until('readiness', async () => (await probe('/readyz')) === '200 ok\n');
+    const { items } = await rpc(cluster.address(0), 'broker.list');
+    expect(items).toMatchObject([{ zone: null, addresses: { copy: 'localhost:9000' } }]);
+    await cluster.nodes[0]?.kill();
+    await until('the end of the lease', async () => (await probe('/readyz')).startsWith('503'));
+    expect(await probe('/readyz')).toBe('503 not ok: the broker has no lease\n');
+    expect(await probe('/livez')).toBe('200 ok\n');
+    expect(await probe('/other')).toMatch(/^404/);
+  });
 
   it('a drained broker ends up empty with each shard copied once, even if it restarts, and no record is lost', async () => {
     cluster = await Cluster.start({ flags: ['--expiry-ms', '60000', '--lease-ms', '50000'] });

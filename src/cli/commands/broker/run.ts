@@ -119,7 +119,8 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     ...connection,
     net,
     controlNet: connection.net,
-    ...settingsOf(options),
+    // A template leaves the zone empty where a machine has none.
+    ...settingsOf({ ...options, zone: options.zone || null }),
     ...(options.label !== undefined && { labels: options.label }),
     copyRate,
     seedRecords,
