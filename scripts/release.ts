@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 
 const UNRELEASED = '## Unreleased';
-const CHANGED = ['package.json', 'package-lock.json', 'src/version.ts', 'CHANGELOG.md'];
+const CHART = 'deploy/helm/evenkeel/Chart.yaml';
+const CHANGED = ['package.json', 'package-lock.json', 'src/version.ts', 'CHANGELOG.md', CHART];
 
 class Refused extends Error {}
 
@@ -60,6 +61,7 @@ function release(version: string): void {
   try {
     npm('version', version, '--no-git-tag-version', '--ignore-scripts');
     edit('src/version.ts', /'\d+\.\d+\.\d+'/, `'${version}'`);
+    edit(CHART, /(?<=^(?:version|appVersion): ).*/gm, version);
     const date = new Date().toISOString().slice(0, 10);
     edit('CHANGELOG.md', UNRELEASED, `${UNRELEASED}\n\n## ${version} (${date})`);
     // Files that no source makes any more would be packed too.

@@ -15,6 +15,8 @@ const INSTALL = {
   helm: condaForge('kubernetes-helm'),
   ip: debian('iproute2'),
   'kube-apiserver': condaForge('kubernetes-server'),
+  'kube-controller-manager': condaForge('kubernetes-server'),
+  'kube-scheduler': condaForge('kubernetes-server'),
   kubectl: condaForge('kubernetes-client'),
   nsenter: debian('util-linux'),
   prometheus: debian('prometheus'),

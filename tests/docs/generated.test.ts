@@ -54,3 +54,12 @@ it.each(SECTIONS)(
     expect(section.exec(readPage(page))?.[0]).toBe(wanted);
   },
 );
+
+// Helm reads only files inside a chart, and npm packs no links.
+it('the Helm chart has the alert rules of deploy/prometheus (npm run generate copies them)', () => {
+  const source = 'deploy/prometheus/alerts.yml';
+  const copy = 'deploy/helm/evenkeel/files/alerts.yml';
+  const wanted = `# Generated from ${source} by \`npm run generate\`.\n${readPage(source)}`;
+  if (process.env['UPDATE'] === '1') writeFileSync(join(ROOT, copy), wanted);
+  expect(readPage(copy)).toBe(wanted);
+});

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '..', '..');
+const CHART = 'deploy/helm/evenkeel/Chart.yaml';
 
 /** A small project with what the script touches. */
 let project: string;
@@ -17,6 +18,8 @@ beforeEach(() => {
   mkdirSync(join(project, 'src'));
   write('src/version.ts', `export const VERSION = '0.1.0';\n`);
   write('CHANGELOG.md', '# Changelog\n\n## Unreleased\n\n- Brokers have names.\n\n## 0.1.0 (2020-01-01)\n');
+  mkdirSync(join(project, CHART, '..'), { recursive: true });
+  write(CHART, 'apiVersion: v2\nversion: 0.1.0\nappVersion: 0.1.0\n');
   write('.gitignore', '*.tgz\n');
   git('init', '--quiet');
   git('config', 'user.name', 'Somebody');
@@ -64,6 +67,9 @@ it('a release sets the version everywhere, dates the changelog, packs, commits a
   for (const path of ['package.json', 'package-lock.json', 'src/version.ts']) {
     expect(readFileSync(join(project, path), 'utf8')).toContain('0.2.0');
   }
+  expect(readFileSync(join(project, CHART), 'utf8')).toBe(
+    'apiVersion: v2\nversion: 0.2.0\nappVersion: 0.2.0\n',
+  );
   expect(readFileSync(join(project, 'CHANGELOG.md'), 'utf8')).toMatch(
     /## Unreleased\n\n## 0\.2\.0 \(\d{4}-\d\d-\d\d\)\n\n- Brokers have names/,
   );

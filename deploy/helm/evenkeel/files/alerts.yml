@@ -1,0 +1,224 @@
+# Generated from deploy/prometheus/alerts.yml by `npm run generate`.
+# The rules expect one scrape job for each cluster. Those that read `up` expect its name to be `evenkeel`.
+# Rules about the replicated state leave out nodes that are not ready, because their copy may be stale.
+# Each `runbook_url` is a path in the package: put the address of your copy of the manual in front of it.
+groups:
+  - name: evenkeel
+    rules:
+      - alert: EvenkeelClusterDown
+        expr: count by (job) (up{job="evenkeel"}) unless on (job) evenkeel_raft_ready == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No node is ready, or none can be scraped'
+          description: 'Run `evenkeel cluster status`. Start nodes until a majority runs, or repair the scrape.'
+          runbook_url: docs/guides/monitor.md#no-node-answers
+
+      - alert: EvenkeelTargetsMissing
+        expr: absent(up{job="evenkeel"}) unless on (job) evenkeel_raft_ready
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus has no target in the job {{ $labels.job }}'
+          description: 'Check the service discovery and the name of the job. No other alert can fire.'
+          runbook_url: docs/guides/monitor.md#no-node-answers
+
+      - alert: EvenkeelNoLeader
+        expr: evenkeel_raft_has_leader == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: 'Node {{ $labels.node }} knows no Raft leader'
+          description: 'Start or reconnect members until a majority runs.'
+          runbook_url: docs/guides/backup.md#the-quorum-is-lost
+
+      - alert: EvenkeelNodeDown
+        expr: up{job="evenkeel"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}'
+          description: 'Start the node, or check the network and the credentials of the scrape.'
+          runbook_url: docs/guides/troubleshooting.md#a-node-does-not-start-or-stops
+
+      - alert: EvenkeelMemberNotScraped
+        expr: >-
+          max by (job) (evenkeel_raft_voters unless on (job, node) evenkeel_raft_ready == 0)
+          > count by (job) (up{job="evenkeel"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The cluster has more voters than Prometheus has targets'
+          description: 'Compare `evenkeel member list` with the targets. Start the missing node, or add it.'
+          runbook_url: docs/guides/monitor.md#no-node-answers
+
+      - alert: EvenkeelNodeBehind
+        expr: evenkeel_raft_ready == 0 and evenkeel_raft_has_leader == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Node {{ $labels.node }} knows the leader but is not ready'
+          description: 'Its `/readyz?verbose` names the check that fails. Look for a slow disk or link.'
+          runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
+
+      - alert: EvenkeelLeaderFlapping
+        expr: max by (job) (increase(evenkeel_raft_leader_changes_total[15m])) > 4
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The Raft leader changed more than four times in 15 minutes'
+          description: 'Look for slow disks, slow links and busy processors.'
+          runbook_url: docs/guides/troubleshooting.md#the-raft-leader-keeps-changing
+
+      - alert: EvenkeelMemberLost
+        expr: max by (job) (evenkeel_raft_lost_members) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A member has lost its data directory'
+          description: 'Run `evenkeel member list`, then `evenkeel member replace`.'
+          runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
+
+      - alert: EvenkeelBrokerDown
+        expr: >-
+          max by (job, broker) (evenkeel_broker_copies > 0
+          and evenkeel_broker_up == 0
+          and on (job, node) evenkeel_raft_ready == 1)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.broker }} is gone and still has copies'
+          description: 'Start it. `evenkeel cluster health` says when its copies are replaced.'
+          runbook_url: docs/guides/brokers.md#a-broker-died
+
+      - alert: EvenkeelShardsUnserved
+        expr: >-
+          max by (job) (evenkeel_placement_leaderless - evenkeel_placement_handing_over > 0
+          and evenkeel_raft_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Some shards have no serving leader'
+          description: 'Run `evenkeel cluster health`, and start the brokers that have their copies.'
+          runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+
+      - alert: EvenkeelHandOverStuck
+        expr: >-
+          max by (job) (evenkeel_placement_handing_over unless on (job, node) evenkeel_raft_ready == 0) > 0
+          unless sum by (job) (increase(evenkeel_placement_moves_total{result="finished"}[5m])) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Some shards wait for their leader to open or release them'
+          description: '`evenkeel cluster health` names the broker. Check its log.'
+          runbook_url: docs/guides/brokers.md#unresponsive-brokers
+
+      - alert: EvenkeelBelowMinInSync
+        expr: max by (job) (evenkeel_placement_below_min_in_sync unless on (job, node) evenkeel_raft_ready == 0) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Some shards refuse appends because too few copies are in sync'
+          description: 'Run `evenkeel shard list --unhealthy`. Start the missing brokers, or lower `minInSync`.'
+          runbook_url: docs/guides/resources.md#keep-a-minimum-of-copies-in-sync
+
+      - alert: EvenkeelUnderReplicated
+        expr: max by (job) (evenkeel_placement_under_replicated unless on (job, node) evenkeel_raft_ready == 0) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Some shards have too few in-sync copies'
+          description: 'Run `evenkeel placement plan` to see what they wait for.'
+          runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+
+      - alert: EvenkeelDrainFailing
+        expr: >-
+          max by (job, broker) (evenkeel_broker_copies > 0
+          and evenkeel_broker_draining == 1
+          unless on (job, node) evenkeel_raft_ready == 0)
+          and on (job) sum by (job) (increase(evenkeel_placement_moves_total{reason="drain",result="abandoned"}[30m])) >= 2
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Moves keep failing while {{ $labels.broker }} drains'
+          description: '`evenkeel cluster health` names the destination. Check its log.'
+          runbook_url: docs/guides/rebalancing.md#when-moves-fail
+
+      - alert: EvenkeelDrainStalled
+        expr: >-
+          max by (job, broker) (evenkeel_broker_copies > 0
+          and evenkeel_broker_draining == 1
+          and changes(evenkeel_broker_copies[15m]) == 0
+          and on (job, node) evenkeel_raft_ready == 1)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'No copy has left the draining broker {{ $labels.broker }} for 15 minutes'
+          description: 'Run `evenkeel placement plan` to see what the drain waits for.'
+          runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+
+      - alert: EvenkeelLeftPaused
+        expr: max by (job) (evenkeel_placement_paused unless on (job, node) evenkeel_raft_ready == 0) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'Placement has been paused for an hour'
+          description: 'Run `evenkeel placement resume`. Lost copies are not replaced until then.'
+          runbook_url: docs/guides/rebalancing.md#pause
+
+      - alert: EvenkeelDiskNearlyFull
+        expr: evenkeel_disk_nearly_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The disk of {{ $labels.node }} has less free space than its reserve'
+          description: 'Free some space or enlarge the disk.'
+          runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
+
+      - alert: EvenkeelDiskSlow
+        expr: histogram_quantile(0.99, rate(evenkeel_disk_sync_seconds_bucket[5m])) > 0.3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Syncs of {{ $labels.node }} take more than 300 ms'
+          description: 'Give the node a faster disk, or one of its own.'
+          runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
+
+      - alert: EvenkeelStateNearlyFull
+        expr: >-
+          max by (job) (evenkeel_state_bytes / evenkeel_state_max_bytes
+          unless on (job, node) evenkeel_raft_ready == 0) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The state fills more than 80 % of its limit'
+          description: 'Delete resources, shorten labels or abort imports.'
+          runbook_url: docs/guides/deploy.md#choose-a-size
+
+      - alert: EvenkeelCertificateExpiresSoon
+        expr: 2 * 86400 <= evenkeel_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate of {{ $labels.node }} expires within 14 days'
+          description: 'Renew it. The node loads the new one without a restart.'
+          runbook_url: docs/guides/secure.md#renew-a-certificate
+
+      - alert: EvenkeelCertificateExpiresNow
+        expr: (evenkeel_certificate_expiry_timestamp_seconds > 0) - time() < 2 * 86400
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The certificate of {{ $labels.node }} expires within two days, or has expired'
+          description: 'Renew it now. Members and clients cannot connect to a node whose certificate has expired.'
+          runbook_url: docs/guides/secure.md#renew-a-certificate
+
+      # Only the node that served a backup knows of it, and only until it restarts. The range remembers it.
+      - alert: EvenkeelBackupTooOld
+        expr: time() - max by (job) (max_over_time(evenkeel_backup_last_timestamp_seconds[26h])) > 26 * 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'No backup has been made for 26 hours'
+          description: 'Run `evenkeel backup cluster.backup`, and check the job that should do it.'
+          runbook_url: docs/guides/backup.md#make-a-backup

@@ -1,0 +1,81 @@
+{{/* The name of the StatefulSet and of the clients' service. All other names begin with it. */}}
+{{- define "evenkeel.name" -}}
+{{ .Release.Name }}{{ if not (contains "evenkeel" .Release.Name) }}-evenkeel{{ end }}
+{{- end }}
+
+{{- define "evenkeel.clusterId" -}}
+{{ .Values.clusterId | default (include "evenkeel.name" .) }}
+{{- end }}
+
+{{- define "evenkeel.adminSecret" -}}
+{{ .Values.admin.existingSecret | default (printf "%s-admin" (include "evenkeel.name" .)) }}
+{{- end }}
+
+{{/* The pods that have keys, with spaces between them. The first always has: clients take the CA from its secret. */}}
+{{- define "evenkeel.pods" -}}
+{{ range $i := until (max 1 .Values.replicas | int) }}{{ if $i }} {{ end }}{{ include "evenkeel.name" $ }}-{{ $i }}{{ end }}
+{{- end }}
+
+{{/* As many pods as the schema allows. The pod template names them all, so that scaling restarts no node. */}}
+{{- define "evenkeel.possiblePods" -}}
+{{ range $i := until 7 }}{{ if $i }} {{ end }}{{ include "evenkeel.name" $ }}-{{ $i }}{{ end }}
+{{- end }}
+
+{{/* A pod's DNS name is its name, a dot and this. */}}
+{{- define "evenkeel.peerDomain" -}}
+{{ include "evenkeel.name" . }}-peers.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{- define "evenkeel.serviceHost" -}}
+{{ include "evenkeel.name" . }}.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{/* The names by which clients reach any node, with spaces between them. localhost is for `kubectl port-forward`. */}}
+{{- define "evenkeel.clientHosts" -}}
+{{- $name := include "evenkeel.name" . }}
+{{- $host := include "evenkeel.serviceHost" . }}
+{{- $own := list $name (printf "%s.%s" $name .Release.Namespace) $host (printf "%s.cluster.local" $host) "localhost" }}
+{{- concat $own .Values.tls.hosts | uniq | join " " }}
+{{- end }}
+
+{{- define "evenkeel.releaseLabels" -}}
+app.kubernetes.io/name: evenkeel
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "evenkeel.labels" -}}
+{{ include "evenkeel.releaseLabels" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{- define "evenkeel.nodeLabels" -}}
+{{ include "evenkeel.releaseLabels" . }}
+app.kubernetes.io/component: node
+{{- end }}
+
+{{/* What the pods of the nodes and of the backups share. */}}
+{{- define "evenkeel.podSettings" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "evenkeel.containerSettings" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
+terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}

@@ -1,0 +1,59 @@
+{{- /* Renders nothing. It stops an installation whose pods could never start. */}}
+{{- $name := include "evenkeel.name" . }}
+{{- $namespace := .Release.Namespace }}
+
+{{- if not .Values.image.repository }}
+  {{- fail "image.repository is missing: build the Dockerfile, push the image, and add --set image.repository=REGISTRY/evenkeel" }}
+{{- end }}
+{{- if gt (len $name) 45 }}
+  {{- fail (printf "the name %s has more than 45 characters: choose a shorter release name" $name) }}
+{{- end }}
+{{- if and .Values.backup.enabled (not .Values.backup.claimName) }}
+  {{- fail "backup.claimName is missing: name the PersistentVolumeClaim that takes the backups" }}
+{{- end }}
+{{- with .Values.monitoring }}
+  {{- if and .serviceMonitor (not .tokenSecret) (not .openMetrics) }}
+    {{- fail "Prometheus may not read /metrics: set monitoring.tokenSecret, or monitoring.openMetrics=true" }}
+  {{- end }}
+{{- end }}
+
+{{- /* Without a cluster, as in `helm template`, even a list comes back empty. */}}
+{{- if lookup "v1" "Service" $namespace "" }}
+  {{- if and (eq .Values.tls.source "cert-manager") (not (.Capabilities.APIVersions.Has "cert-manager.io/v1")) }}
+    {{- fail "tls.source is cert-manager, but the cluster has no cert-manager" }}
+  {{- end }}
+  {{- if and (or .Values.monitoring.serviceMonitor .Values.monitoring.rules) (not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1")) }}
+    {{- fail "monitoring.serviceMonitor and monitoring.rules need the Prometheus Operator, which the cluster lacks" }}
+  {{- end }}
+
+  {{- $needed := dict }}
+  {{- if eq .Values.tls.source "secrets" }}
+    {{- range splitList " " (include "evenkeel.pods" .) }}
+      {{- $_ := set $needed (printf "%s-tls" .) (list "ca.crt" "tls.crt" "tls.key") }}
+    {{- end }}
+  {{- end }}
+  {{- with .Values.admin.existingSecret }}
+    {{- $isForBackups := and $.Values.backup.enabled (not $.Values.backup.tokenSecret) }}
+    {{- $_ := set $needed . (ternary (list "admin.verifier" "admin.token") (list "admin.verifier") $isForBackups) }}
+  {{- end }}
+  {{- range $secret, $keys := $needed }}
+    {{- $data := (lookup "v1" "Secret" $namespace $secret).data | default dict }}
+    {{- range $keys }}
+      {{- if not (hasKey $data .) }}
+        {{- fail (printf "the namespace %s needs a secret %s with %s" $namespace $secret (join ", " $keys)) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+
+  {{- if and .Release.IsInstall (not .Values.storage.className) }}
+    {{- $hasDefault := false }}
+    {{- range (lookup "storage.k8s.io/v1" "StorageClass" "" "").items }}
+      {{- range $key, $value := .metadata.annotations }}
+        {{- $hasDefault = or $hasDefault (and (hasSuffix "/is-default-class" $key) (eq $value "true")) }}
+      {{- end }}
+    {{- end }}
+    {{- if not $hasDefault }}
+      {{- fail "the cluster has no default StorageClass: set storage.className" }}
+    {{- end }}
+  {{- end }}
+{{- end }}

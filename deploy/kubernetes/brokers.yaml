@@ -1,0 +1,137 @@
+# Three reference brokers for the Helm release `evenkeel` in the same namespace: a pattern for your own brokers.
+# docs/guides/kubernetes.md says how to make the secret broker-tokens and to name your image.
+apiVersion: v1
+kind: Service
+metadata:
+  name: brokers
+spec:
+  clusterIP: None
+  # Others must reach a broker while it catches up.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: broker }
+  ports:
+    - { name: records, port: 7601 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: broker
+spec:
+  replicas: 3
+  serviceName: brokers
+  # After an outage, the first broker may need the last one to get in sync.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: broker }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: broker }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # Four minutes for preStop, and then the hand-over.
+      terminationGracePeriodSeconds: 300
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: broker }
+      containers:
+        - name: broker
+          image: IMAGE
+          args:
+            - broker
+            - run
+            - --id=$(POD_NAME)
+            - --cluster-id=evenkeel
+            - --data-dir=/var/lib/evenkeel/data
+            - --listen=0.0.0.0:7601
+            - --advertise=$(POD_NAME).brokers.$(NAMESPACE).svc
+            - --probe-listen=0.0.0.0:7602
+            - --zone=$(ZONE)
+            - --token-file=/etc/evenkeel/$(POD_NAME)
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # Kubernetes 1.35 and later copy this label from the node. Without it, each broker is a zone of its own.
+            - name: ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - { name: EVENKEEL_ENDPOINTS, value: 'evenkeel.$(NAMESPACE).svc:7401' }
+            - { name: EVENKEEL_CA, value: /etc/evenkeel/ca.crt }
+          ports:
+            - { name: records, containerPort: 7601 }
+            - { name: probes, containerPort: 7602 }
+          livenessProbe:
+            httpGet: { path: /livez, port: probes }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Ready means in sync, so a rolling restart and the disruption budget wait for the copies.
+          readinessProbe:
+            httpGet: { path: /readyz, port: probes }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - /bin/sh
+                  - -c
+                  - evenkeel broker can-stop "$POD_NAME" --wait-timeout 4m --token-file /etc/evenkeel/can-stop
+          resources:
+            requests: { cpu: 100m, memory: 256Mi }
+            limits: { memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/evenkeel }
+            - { name: keys, mountPath: /etc/evenkeel, readOnly: true }
+      volumes:
+        - name: keys
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              - secret: { name: evenkeel-0-tls, items: [{ key: ca.crt, path: ca.crt }] }
+              - secret: { name: broker-tokens }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: broker
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: broker }
+---
+# The port for records has neither TLS nor credentials. Add your producers and consumers here.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: broker
+spec:
+  podSelector:
+    matchLabels: { app.kubernetes.io/name: broker }
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{ port: 7601 }]
+      from:
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: broker }
