@@ -1,6 +1,8 @@
 export { BrokerTable } from './input/brokers.ts';
 export type { Pin } from './input/input.ts';
 export { layout, type ComputedLayout } from './layout.ts';
+export { leadersForLoad } from './load/alone.ts';
+export { loadText } from './load/texts.ts';
 export { limitOf, loadLevels, type LoadLevels } from './load/levels.ts';
 export { Balance, levelsOf } from './report/levels.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';

@@ -38,7 +38,11 @@ export interface Note {
     | 'not_emptied'
     | 'fewer_racks'
     | 'uneven'
-    | 'sizes_missing';
+    | 'sizes_missing'
+    | 'loads_missing'
+    | 'loads_unknown'
+    | 'hot_partition'
+    | 'load_uneven';
   readonly detail: string;
   /** The topics, partitions or brokers that it is about. */
   readonly names: readonly string[];
@@ -57,6 +61,9 @@ export type Racks = ReadonlyMap<number, string | null>;
 
 /** By `nameOf` a partition: its bytes. */
 export type Sizes = ReadonlyMap<string, number>;
+
+/** By `nameOf` a partition: its traffic, as a rate in any unit. */
+export type Loads = ReadonlyMap<string, number>;
 
 /** `zone` keeps the replicas of a partition on different racks. `broker` gives racks up for even copies. */
 export const RACK_POLICIES = ['zone', 'broker'] as const;

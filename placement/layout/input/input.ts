@@ -156,6 +156,11 @@ export class LayoutInput {
     return this.state[s] === LEADERLESS ? this.successors.get(s)![0]! : this.leader[s]!;
   }
 
+  /** By shard: the leader that the standing layout wants, or else the one that it has. */
+  aimedLeaders(): Int32Array {
+    return this.leader.map((b, s) => this.brokers.find(this.shards.rows[s]?.aim?.leader ?? '') ?? b);
+  }
+
   /** Whether a late broker gets no copy of the shard, because enough others have one or can take one. */
   passesOver(s: number, b: number): boolean {
     if (this.brokers.late[b] === 0) return false;

@@ -38,7 +38,7 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
   const { loadTolerance = null } = cluster.snapshot.policy;
   if (loadTolerance === null) return null;
   const tolerance = Math.max(LEAST_TOLERANCE, loadTolerance);
-  const { brokers, shards, leader: today } = cluster;
+  const { shards, leader: today } = cluster;
   const tally = tallyOf(cluster, counted.leader);
   const byCount = tally.levels(tolerance);
   if (byCount === null) return null;
@@ -51,7 +51,6 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
     state === null ? [] : [...today.keys()].filter((s) => state.leader[s] !== counted.leader[s]);
   const places = changed.length === 0 ? counted : state!.places();
   const levels = changed.length === 0 ? byCount : tallyOf(cluster, places.leader).levels(tolerance)!;
-  const aimed = today.map((b, s) => brokers.find(shards.rows[s]?.aim?.leader ?? '') ?? b);
   const handedOver = cluster.keepsLeaders
     ? [...today.keys()].filter((s) => cluster.state[s] === LED && shards.rows[s]?.aim?.reason === 'load')
     : changed.filter((s) => state!.movesTo(s, counted.leader[s]!) === 0);
@@ -61,7 +60,7 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
     ratios: {
       before: highestRatio(cluster, levels, today),
       after: levels.busiest.ratio,
-      standing: highestRatio(cluster, levels, aimed),
+      standing: highestRatio(cluster, levels, cluster.aimedLeaders()),
     },
     conflicts: loadConflicts(levels, tolerance),
   };

@@ -57,9 +57,9 @@ export function chooseLeaders(cluster: LayoutInput, targets: Targets, given: Pen
 }
 
 /** Also forbids every leader but the one that a shard is aimed at, or has. If that cannot be, the leadership stays. */
-function keeping({ brokers, shards, state, leader }: LayoutInput, penalty: Penalty): Penalty {
-  const kept = leader.map((today, s) => brokers.find(shards.rows[s]?.aim?.leader ?? '') ?? today);
-  return (s, b) => (state[s] !== LED || b === kept[s] ? penalty(s, b) : Infinity);
+function keeping(cluster: LayoutInput, penalty: Penalty): Penalty {
+  const kept = cluster.aimedLeaders();
+  return (s, b) => (cluster.state[s] !== LED || b === kept[s] ? penalty(s, b) : Infinity);
 }
 
 /** The leaderless shards that stay with a broker that has no share of leaderships, each with its equals. */

@@ -7,6 +7,7 @@ import {
 } from '../../../placement/model/index.ts';
 import { idProblem } from '../../command/names.ts';
 import { ascending, groupBy } from '../model.ts';
+import { DEFAULT_LOAD_TOLERANCE, measuresOf } from '../plan/load.ts';
 import type { Plan } from '../plan/plan.ts';
 import { brokerOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
 
@@ -17,7 +18,8 @@ const MAX_STEM_CHARS = 120;
  * Returns the planned topics before the plan, as a cluster file. Labels have Kafka's names. A topic whose partitions
  * differ in their number of replicas becomes one stream for each number.
  */
-export function clusterFileOf({ brokers, scope, policy }: Plan): object {
+export function clusterFileOf(plan: Plan): object {
+  const { brokers, scope, policy, loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = plan;
   const streamNames = validNames(scope.topics.map(({ name }) => name));
   const zoneNames = validNames([...new Set(brokers.racks.values())].sort());
   const resources: Resource[] = [];
@@ -33,7 +35,8 @@ export function clusterFileOf({ brokers, scope, policy }: Plan): object {
         Math.min(factor, resourceSettings.replicationFactor.max),
       );
       resources.push({ ...resource, labels: { 'kafka.topic': topic.name } });
-      partitions.forEach(({ replicas, state }, number) => {
+      partitions.forEach((partition, number) => {
+        const { replicas, state } = partition;
         const names = replicas.map(String);
         const lags = state !== null && state.isr.length < replicas.length;
         assignments.push({
@@ -41,6 +44,7 @@ export function clusterFileOf({ brokers, scope, policy }: Plan): object {
           leader: names[0]!,
           replicas: names,
           ...(lags && { inSync: replicas.filter((id) => state.isr.includes(id)).map(String) }),
+          ...measuresOf(partition, plan),
         });
         for (const id of replicas) ids.add(id);
       });
@@ -56,7 +60,7 @@ export function clusterFileOf({ brokers, scope, policy }: Plan): object {
   };
   return {
     version: 1,
-    policy: { zonePolicy: zonePolicyOf(policy, brokers), restoreAfterMs: 0 },
+    policy: { zonePolicy: zonePolicyOf(policy, brokers), restoreAfterMs: 0, ...(loads && { loadTolerance }) },
     brokers: ascending(ids).map(rowOf),
     resources,
     assignments,

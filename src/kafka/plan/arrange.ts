@@ -1,3 +1,4 @@
+import { withMeasures } from '../../../placement/model/index.ts';
 import type { Brokers } from '../brokers.ts';
 import {
   ascending,
@@ -8,7 +9,8 @@ import {
   type RackPolicy,
   type Replicas,
 } from '../model.ts';
-import { place, type Placed, type Row } from './planner.ts';
+import { DEFAULT_LOAD_TOLERANCE, measuresOf, type Measured } from './load.ts';
+import { place, placeByLoad, type Placed, type Row } from './planner.ts';
 import type { Scope, ScopeOptions } from './scope.ts';
 
 /** A second layout of a small cluster can find a little more. This only bounds the loop. */
@@ -38,19 +40,24 @@ interface Setting {
 export function arrange(
   all: readonly Partition[],
   { movable }: Scope,
-  { brokers, policy, only }: Omit<Setting, 'fixed'> & Pick<ScopeOptions, 'only'>,
+  { brokers, policy, only, ...measured }: Omit<Setting, 'fixed'> & Measured & Pick<ScopeOptions, 'only'>,
 ): Arrangement {
   const partitions = [...movable.keys()];
   const others = all.filter((partition) => !movable.has(partition));
-  const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)));
+  const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)), measured);
   const setting = { brokers, policy, fixed };
-  const start = [...movable].map(([partition, factor]) => rowOf(partition, factor));
+  const start = [...movable].map(([partition, factor]) =>
+    withMeasures(rowOf(partition, factor), measuresOf(partition, measured)),
+  );
   const placed = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved }[only ?? 'all'](
     start,
     setting,
   );
+  const { loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = measured;
+  const replicas =
+    loads === undefined ? placed.replicas : levelLoad(start, placed.replicas, { ...setting, loadTolerance });
   return {
-    replicas: new Map(partitions.map((partition, i) => [partition, placed.replicas[i]!])),
+    replicas: new Map(partitions.map((partition, i) => [partition, replicas[i]!])),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
   };
@@ -65,12 +72,24 @@ export function fixedRows(
   partitions: readonly Partition[],
   { targets }: Brokers,
   levelled: ReadonlySet<string> = new Set(),
+  measured: Measured = {},
 ): Row[] {
   const isTarget = new Set(targets);
-  return partitions.flatMap(({ topic, replicas: all }) => {
+  return partitions.flatMap((partition) => {
+    const { topic, replicas: all } = partition;
     const replicas = all.filter((id) => isTarget.has(id));
     const group = levelled.has(topic) ? topic : OTHER_TOPICS;
-    return isTarget.has(all[0]!) ? [{ group, factor: replicas.length, replicas, pin: FIXED }] : [];
+    return isTarget.has(all[0]!)
+      ? [
+          {
+            group,
+            factor: replicas.length,
+            replicas,
+            pin: FIXED,
+            ...measuresOf(partition, { loads: measured.loads }),
+          },
+        ]
+      : [];
   });
 }
 
@@ -92,7 +111,7 @@ function levelUntilStable(start: readonly Row[], setting: Setting): Placed {
   for (let round = 1; round < MOST_ROUNDS && !placed.isPerfect; round++) {
     const { replicas } = placed;
     if (rows.every((row, i) => isSame(row.replicas, replicas[i]!))) break;
-    rows = rows.map(({ group, factor }, i) => ({ group, factor, replicas: replicas[i]! }));
+    rows = rows.map(({ inSync: _lagging, ...row }, i) => ({ ...row, replicas: replicas[i]! }));
     placed = step(rows, setting);
   }
   return { ...first, replicas: placed.replicas };
@@ -152,6 +171,23 @@ function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
   });
   const placed = levelLeaders(whole, setting);
   return { ...placed, replicas: placed.replicas.map((replicas) => without(replicas, removed)) };
+}
+
+/** Exchanges preferred leaders until their load is level. A topic is one resource, whatever its factors. */
+function levelLoad(
+  start: readonly Row[],
+  arranged: readonly Replicas[],
+  { brokers, fixed, loadTolerance }: Setting & { readonly loadTolerance: number },
+): Replicas[] {
+  const rows = [
+    ...start.map(({ inSync: _lagging, ...row }, i) => ({ ...row, factor: 1, replicas: arranged[i]! })),
+    ...fixed.map((row) => ({ ...row, factor: 1 })),
+  ];
+  const leaders = placeByLoad(rows, brokers, {
+    loadTolerance,
+    present: start.map(({ replicas }) => replicas[0]!),
+  });
+  return arranged.map((replicas, i) => ledBy(leaders[i]!, replicas));
 }
 
 function ledBy(leader: number, replicas: Replicas): Replicas {

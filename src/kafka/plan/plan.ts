@@ -8,33 +8,32 @@ import {
   type Partition,
   type RackPolicy,
   type Replicas,
-  type Sizes,
 } from '../model.ts';
+import { invalid } from '../words.ts';
 import { arrange, type Arrangement } from './arrange.ts';
 import { batchesOf, DEFAULT_MOVES_PER_BROKER, type Batch } from './batches.ts';
 import type { Change } from './change.ts';
 import { orderFollowers } from './followers.ts';
+import { checkLoads, type Measured } from './load.ts';
 import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
 
 /** A larger cluster is not planned a second time for the price of the other zone policy. */
 const MOST_PARTITIONS_TO_COMPARE = 50_000;
 
-export interface PlanOptions extends BrokerOptions, ScopeOptions {
+export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured {
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
   /** Whether a partition may change for the order of its followers alone. */
   readonly reorderFollowers?: boolean | undefined;
   readonly maxMovesPerBroker?: number | undefined;
-  readonly sizes?: Sizes | undefined;
 }
 
 /** The way from a listing to a level cluster. */
-export interface Plan extends Pick<Arrangement, 'leastLeaderChanges' | 'leastCopies'> {
+export interface Plan extends Pick<Arrangement, 'leastLeaderChanges' | 'leastCopies'>, Measured {
   readonly listing: Listing;
   readonly brokers: Brokers;
   readonly scope: Scope;
   readonly policy: RackPolicy;
-  readonly sizes: Sizes | undefined;
   /** By topic and number. */
   readonly changes: readonly Change[];
   readonly batches: readonly Batch[];
@@ -55,7 +54,11 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const brokers = brokersToPlanOn(listing, options);
   const scope = scopeOf(listing.topics, brokers, options);
   const all = listing.topics.flatMap(({ partitions }) => partitions);
-  const arrangement = arrange(all, scope, { brokers, policy, only });
+  const { sizes, loads, loadTolerance } = options;
+  if (loads !== undefined && only === 'remove')
+    throw invalid('--only remove changes nothing else, so it cannot level --load: make two plans');
+  if (loads !== undefined) checkLoads(all, loads);
+  const arrangement = arrange(all, scope, { brokers, policy, only, sizes, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, options.reorderFollowers === true);
   const changed = new Set(changes.map(({ partition }) => partition));
   const other = policy === 'zone' ? 'broker' : 'zone';
@@ -65,7 +68,9 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     brokers,
     scope,
     policy,
-    sizes: options.sizes,
+    sizes,
+    loads,
+    loadTolerance,
     changes,
     batches: batchesOf(changes, brokers, maxMovesPerBroker),
     elections: [...scope.movable.keys()].filter((each) => !changed.has(each) && needsElection(each)),
@@ -74,7 +79,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     hasTrade,
     otherPolicy:
       hasTrade && all.length <= MOST_PARTITIONS_TO_COMPARE
-        ? { policy: other, changes: changesOf(arrange(all, scope, { brokers, policy: other, only })) }
+        ? { policy: other, changes: changesOf(arrange(all, scope, { brokers, policy: other, only, sizes })) }
         : null,
   };
 }

@@ -1,10 +1,12 @@
-import { layout, type ComputedLayout, type Pin } from '../../../placement/layout/index.ts';
+import { layout, leadersForLoad, type ComputedLayout, type Pin } from '../../../placement/layout/index.ts';
 import {
   LASTING_PARTS,
   DEFAULT_POLICY,
   shardKey,
+  withMeasures,
   type Assignment,
   type Broker,
+  type Measures,
   type Resource,
   type PlacementSnapshot,
   type ZonePolicy,
@@ -13,7 +15,7 @@ import type { Brokers } from '../brokers.ts';
 import { groupBy, type RackPolicy, type Replicas } from '../model.ts';
 
 /** A partition as the planner is to see it. */
-export interface Row {
+export interface Row extends Measures {
   /** Rows with the same group and factor are one resource, which the planner levels by itself. */
   readonly group: string;
   readonly factor: number;
@@ -34,6 +36,48 @@ export interface Placed extends Pick<ComputedLayout, 'minimumLeaderMoves' | 'cop
 
 /** Runs the planner. To it a broker that is not a target drains, so it starts from the preferred leader even if that is down. */
 export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy): Placed {
+  const { snapshot, pins, shards } = inputOf(rows, brokers, policy);
+  const made = layout(snapshot, undefined, { pins });
+  const aims = new Map(made.aims.map(({ shard, replicas }) => [shard, replicas]));
+  return {
+    replicas: rows.map(({ replicas }, i) => aims.get(shards[i]!)?.map(Number) ?? replicas),
+    minimumLeaderMoves: made.minimumLeaderMoves,
+    copiesLowerBound: made.copiesLowerBound,
+    isPerfect: LASTING_PARTS.every((name) => made.objective.after[name] === 0),
+  };
+}
+
+/**
+ * Returns by row its leader once the load is level.
+ * @param present by row: its leader today. A row that gets it back needs no change of leader
+ */
+export function placeByLoad(
+  rows: readonly Row[],
+  brokers: Brokers,
+  { loadTolerance, present }: { readonly loadTolerance: number; readonly present: readonly number[] },
+): number[] {
+  const { snapshot, pins, shards } = inputOf(rows, brokers, 'broker');
+  const presentOf = new Map(present.map((id, i) => [shards[i]!, String(id)]));
+  const assignments = snapshot.assignments.map((row): Assignment => {
+    const { shard, leader, replicas } = row;
+    const today = presentOf.get(shard) ?? leader;
+    return replicas.includes(today)
+      ? { ...row, leader: today, aim: { leader, replicas, reason: 'balance' } }
+      : row;
+  });
+  const leaders = leadersForLoad(
+    { ...snapshot, assignments, policy: { ...snapshot.policy, loadTolerance } },
+    { pins },
+  );
+  return rows.map(({ replicas }, i) => Number(leaders.get(shards[i]!) ?? replicas[0]));
+}
+
+/** `shards` has the key of each row. */
+function inputOf(
+  rows: readonly Row[],
+  brokers: Brokers,
+  policy: RackPolicy,
+): { snapshot: PlacementSnapshot; pins: Map<string, Pin>; shards: string[] } {
   const resources: Resource[] = [];
   const assignments: Assignment[] = [];
   const pins = new Map<string, Pin>();
@@ -47,7 +91,7 @@ export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy
       const shard = shardKey(resource, number);
       shards[i] = shard;
       for (const id of replicas) ids.add(id);
-      if (replicas.length > 0) assignments.push(assignmentOf(shard, replicas, inSync));
+      if (replicas.length > 0) assignments.push(withMeasures(assignmentOf(shard, replicas, inSync), rows[i]));
       if (pin !== undefined) pins.set(shard, pin);
     });
   }
@@ -61,14 +105,7 @@ export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy
     layout: null,
     events: [],
   };
-  const made = layout(snapshot, undefined, { pins });
-  const aims = new Map(made.aims.map(({ shard, replicas }) => [shard, replicas]));
-  return {
-    replicas: rows.map(({ replicas }, i) => aims.get(shards[i]!)?.map(Number) ?? replicas),
-    minimumLeaderMoves: made.minimumLeaderMoves,
-    copiesLowerBound: made.copiesLowerBound,
-    isPerfect: LASTING_PARTS.every((name) => made.objective.after[name] === 0),
-  };
+  return { snapshot, pins, shards };
 }
 
 /** On two racks of unlike size `zone` would let four replicas lie three and one. `majority` keeps two and two, as Kafka does. */

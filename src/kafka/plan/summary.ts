@@ -3,6 +3,7 @@ import { ascending, nameOf, type Note, type Partition, type RackPolicy } from '.
 import { brokersText, counted, noteOn } from '../words.ts';
 import type { Batch } from './batches.ts';
 import { costOf, gained, type Change, type Cost } from './change.ts';
+import { loadOf, type KafkaLoad } from './load.ts';
 import type { Plan } from './plan.ts';
 
 /** How level a cluster is. The spreads of topics are those of the worst one among the planned. */
@@ -11,9 +12,11 @@ export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'l
   readonly topicCopySpread: number;
   /** Partitions on fewer racks than they could be on; `null` without racks. */
   readonly rackViolations: number | null;
+  /** With loads: that of the busiest broker, divided by its bound. */
+  readonly loadRatio?: number;
 }
 
-type Load = Pick<BrokerLevels, 'leaders' | 'copies' | 'bytes'>;
+type Load = Pick<BrokerLevels, 'leaders' | 'copies' | 'bytes'> & { readonly load?: number };
 
 export interface BrokerSummary extends Pick<BrokerLevels, 'id' | 'rack' | 'live'> {
   readonly removed: boolean;
@@ -66,11 +69,15 @@ export function summaryOf(plan: Plan): Summary {
     };
   };
   const cost = costOf(changes, sizes);
+  const loadBefore = loadOf(all, [...brokers.targets, ...brokers.removed], plan);
+  const loadAfter = loadBefore && loadOf(changed(all, changes), brokers.targets, plan);
+  const carried = (load: KafkaLoad | null, id: number): Pick<Load, 'load'> =>
+    load === null ? {} : { load: load.byBroker.get(id) ?? 0 };
   return {
     topics: listing.topics.length,
     partitions: all.length,
-    before: figuresOf(before, planned),
-    after: figuresOf(after, planned),
+    before: figuresOf(before, planned, loadBefore),
+    after: figuresOf(after, planned, loadAfter),
     brokers: before.brokers.map(({ id, rack, live, leaders, copies, bytes }) => {
       const end = after.brokers.find((row) => row.id === id) ?? { leaders: 0, copies: 0, bytes: bytes && 0 };
       return {
@@ -78,8 +85,8 @@ export function summaryOf(plan: Plan): Summary {
         rack,
         live,
         removed: brokers.removed.has(id),
-        before: { leaders, copies, bytes },
-        after: { leaders: end.leaders, copies: end.copies, bytes: end.bytes },
+        before: { leaders, copies, bytes, ...carried(loadBefore, id) },
+        after: { leaders: end.leaders, copies: end.copies, bytes: end.bytes, ...carried(loadAfter, id) },
       };
     }),
     changes: cost,
@@ -101,6 +108,7 @@ export function summaryOf(plan: Plan): Summary {
       ...scope.notes,
       ...unlistedNotes(all, plan),
       ...outcomeNotes(plan, after, planned),
+      ...(loadAfter?.notes ?? []),
     ],
   };
 }
@@ -110,7 +118,7 @@ function changed(all: readonly Partition[], changes: readonly Change[]): Partiti
   return all.map((each) => (replicas.has(each) ? { ...each, replicas: replicas.get(each)! } : each));
 }
 
-function figuresOf(levels: Levels, planned: ReadonlySet<string>): Figures {
+function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad | null): Figures {
   const topics = levels.topics.filter(({ topic }) => planned.has(topic));
   return {
     topicLeaderSpread: topics.reduce((most, { leaderSpread }) => Math.max(most, leaderSpread), 0),
@@ -119,6 +127,7 @@ function figuresOf(levels: Levels, planned: ReadonlySet<string>): Figures {
     copySpread: levels.copySpread,
     leaderSpreadAfterFailure: levels.leaderSpreadAfterFailure,
     rackViolations: levels.rackViolations?.length ?? null,
+    ...(load && { loadRatio: load.ratio }),
   };
 }
 

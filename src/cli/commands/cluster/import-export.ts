@@ -2,6 +2,7 @@ import type { AdminClient } from '../../../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { StagedImportItem } from '../../../wire/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
 import { parseDocument } from '../../../platform/encoding/document.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import { MAX_TIMEOUT_MS, parseList } from '../../framework/arguments.ts';
@@ -160,8 +161,22 @@ export async function readClusterFile(
 ): Promise<ClusterFile> {
   const files = await import('../../../cluster-file/index.ts');
   // In a step of its own, so that the text of a large export is freed before its rows are checked.
-  const value = await environment.readText(path).then((text) => parseDocument(text, sourceOf(path)));
+  const value = await environment.readText(path).then((text) => parseUnlessKafka(text, sourceOf(path)));
   return files.readClusterFile(value, sourceOf(path), options);
+}
+
+/** The start of a line of `kafka-topics --describe` or `kcat -L`, and a partition in Kafka's JSON. */
+const KAFKA_OUTPUT =
+  /^\s*Topic: ?\S+\s+(?:TopicId|Partition)|^Metadata for .* \(from broker|"topic"\s*:[^]{0,300}?"partition"\s*:/m;
+const KAFKA_SAMPLE_CHARS = 10_000;
+
+function parseUnlessKafka(text: string, source: string): unknown {
+  const start = text.slice(0, KAFKA_SAMPLE_CHARS);
+  if (!KAFKA_OUTPUT.test(start) || /\bresources\b"?\s*:/i.test(text)) return parseDocument(text, source);
+  throw new EvenkeelError(
+    'invalid_argument',
+    `${source} is the output of a Kafka tool, not a cluster file: \`evenkeel kafka plan --topics\` reads it`,
+  );
 }
 
 export async function exportCluster(

@@ -3,10 +3,12 @@ import {
   MAX_BROKER_ID,
   RACK_POLICIES,
   readBrokers,
+  readLoads,
   readLogDirs,
   readTopics,
   type BrokerOptions,
   type Listing,
+  type Loads,
   type Note,
   type Racks,
   type Sizes,
@@ -23,11 +25,13 @@ export interface InputOptions {
   readonly add?: Racks;
   readonly remove?: readonly number[];
   readonly logDirs?: string;
+  readonly load?: string;
 }
 
 export interface Inputs extends BrokerOptions {
   readonly listing: Listing;
   readonly sizes: Sizes | undefined;
+  readonly loads: Loads | undefined;
 }
 
 const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };
@@ -40,7 +44,7 @@ export function topicsOption(): Option {
 }
 
 export function logDirsOption(): Option {
-  return new Option('--log-dirs <path>', 'output of kafka-log-dirs --describe, to state bytes');
+  return new Option('--log-dirs <path>', 'output of kafka-log-dirs --describe: the sizes of partitions');
 }
 
 export function zonePolicyOption(): Option {
@@ -73,8 +77,8 @@ export function addChangeOptions(command: CliCommand): CliCommand {
 
 /** Reads the files that the options name. */
 export async function readInputs(command: CliCommand, environment: CliEnvironment): Promise<Inputs> {
-  const { topics, brokers, logDirs, racks, add, remove } = command.opts<InputOptions>();
-  if ([topics, brokers, logDirs].filter((path) => path === '-').length > 1)
+  const { topics, brokers, logDirs, load, racks, add, remove } = command.opts<InputOptions>();
+  if ([topics, brokers, logDirs, load].filter((path) => path === '-').length > 1)
     command.error('error: only one file can be standard input');
   const read = async <T>(path: string | undefined, reader: (text: string, source: string) => T) =>
     path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
@@ -82,6 +86,7 @@ export async function readInputs(command: CliCommand, environment: CliEnvironmen
     listing: (await read(topics, readTopics)) ?? NO_TOPICS,
     list: await read(brokers, readBrokers),
     sizes: await read(logDirs, readLogDirs),
+    loads: await read(load, readLoads),
     racks: racks === false ? 'none' : racks,
     add,
     remove,

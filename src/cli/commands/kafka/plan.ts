@@ -1,5 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
+import { policyFields } from '../../../../placement/model/index.ts';
 import {
+  DEFAULT_LOAD_TOLERANCE,
   DEFAULT_MOVES_PER_BROKER,
   DEFAULT_THROTTLE_BYTES,
   filesOf,
@@ -44,6 +46,12 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .addOption(topicsOption().makeOptionMandatory());
   addChangeOptions(addBrokerOptions(command))
     .addOption(logDirsOption())
+    .option('--load <path>', 'CSV of topic, partition and rate, to level the load of leaders too')
+    .option(
+      '--load-tolerance <percent>',
+      `how far a broker's load may be above the bound (${DEFAULT_LOAD_TOLERANCE})`,
+      parseTolerance,
+    )
     .option('--include <topic,…>', 'change only these topics; * stands for any text', parseItems)
     .option('--exclude <topic,…>', 'do not change these topics', parseItems)
     .option('--replication-factor <n>', 'give each partition this number of replicas', parsePositive)
@@ -69,6 +77,8 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .addOption(outputOption())
     .action(async ({ out, throttle, ...options }: Options) => {
       const { listing, ...inputs } = await readInputs(command, environment);
+      if (options.loadTolerance !== undefined && inputs.loads === undefined)
+        command.error('error: --load-tolerance needs --load');
       const plan = planReassignment(listing, { ...options, ...inputs });
       const summary = summaryOf(plan);
       const files = out === undefined ? new Map<string, string>() : filesOf(plan, throttle);
@@ -78,6 +88,13 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
         text: () => summaryText(summary, out),
       });
     });
+}
+
+function parseTolerance(text: string): number {
+  const { max } = policyFields.loadTolerance;
+  const [, digits] = /^(\d+) ?%?$/.exec(text) ?? [];
+  if (Number(digits) <= max) return Number(digits);
+  throw new InvalidArgumentError(`It must be a whole number of percent, from 0 to ${max}.`);
 }
 
 function parseThrottle(text: string): number {

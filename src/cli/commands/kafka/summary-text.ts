@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { loadText } from '../../../../placement/layout/index.ts';
 import type { BrokerSummary, Figures, Price, Summary } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted, shellWord, table, type Column } from '../../framework/output/output.ts';
@@ -11,9 +12,14 @@ const FIGURES: readonly (readonly [string, keyof Figures])[] = [
   ['copy spread of the worst topic', 'topicCopySpread'],
   ['copy spread in total', 'copySpread'],
   ['rack violations', 'rackViolations'],
+  ['highest load, in times the bound', 'loadRatio'],
 ];
 
 const sizeText = (bytes: number | null): string | null => (bytes === null ? null : bytesText(bytes));
+
+const rateText = (load: number | undefined): string | null => (load === undefined ? null : loadText(load));
+const figureOf = (figures: Figures, key: keyof Figures): string | number | null =>
+  (key === 'loadRatio' ? figures[key]?.toFixed(2) : figures[key]) ?? null;
 
 const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   { name: 'BROKER', cell: ({ id }) => String(id) },
@@ -21,6 +27,7 @@ const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   { name: 'LEADERS', cell: ({ before, after }) => changeText(before.leaders, after.leaders) },
   { name: 'COPIES', cell: ({ before, after }) => changeText(before.copies, after.copies) },
   { name: 'SIZE', cell: ({ before, after }) => changeText(sizeText(before.bytes), sizeText(after.bytes)) },
+  { name: 'LOAD', cell: ({ before, after }) => changeText(rateText(before.load), rateText(after.load)) },
   {
     name: 'STATE',
     cell: ({ live, removed }) =>
@@ -41,10 +48,10 @@ export function summaryText(summary: Summary, out: string | undefined): string {
   const figures = table<(typeof FIGURES)[number]>(
     [
       { name: `${counted(topics, 'topic')}, ${counted(partitions, 'partition')}`, cell: ([name]) => name },
-      { name: 'BEFORE', cell: ([, key]) => before[key] },
-      { name: 'AFTER', cell: ([, key]) => after[key] },
+      { name: 'BEFORE', cell: ([, key]) => figureOf(before, key) },
+      { name: 'AFTER', cell: ([, key]) => figureOf(after, key) },
     ],
-    FIGURES.filter(([, key]) => after[key] !== null),
+    FIGURES.filter(([, key]) => figureOf(after, key) !== null),
   );
   return [
     figures,

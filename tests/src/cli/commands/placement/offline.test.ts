@@ -41,6 +41,23 @@ describe('plan', () => {
     expect(out).toMatch(/minimum leader moves: 4/);
   });
 
+  it.each([
+    'Topic: t\tTopicId: x\tPartitionCount: 1\n\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1\tIsr: 1\n',
+    'Metadata for all topics (from broker 1: k1:9092/1):\n 1 brokers:\n',
+    '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1]}]}',
+  ])('points to kafka plan for %j', async (paste) => {
+    const { code, note } = await cli(['plan', '-f', 'paste.txt'], { 'paste.txt': paste });
+    expect([code, note]).toEqual([3, expect.stringContaining('evenkeel kafka plan --topics')]);
+  });
+
+  it('states the load before and after, and the bytes to copy', async () => {
+    const assignments = lopsided.assignments.map((row) => ({ ...row, load: 0.5, sizeBytes: 2_048 }));
+    const brokers = [...lopsided.brokers, { id: 'b4' }];
+    const file = { ...lopsided, brokers, assignments, policy: { loadTolerance: 50 } };
+    const { out } = await cli(['plan', '-f', 'c.json'], { 'c.json': file });
+    expect(out).toContain('4 copies (at least 4), 8 KiB; highest load 4.00 -> 1.33 times the bound');
+  });
+
   it('reads standard input', async () => {
     const { code, out } = await cli(['plan', '-f', '-', '-o', 'json'], { '-': lopsided });
     expect(code).toBe(0);

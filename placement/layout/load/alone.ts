@@ -1,0 +1,19 @@
+import type { PlacementSnapshot } from '../../model/index.ts';
+import { LayoutInput, type LayoutLocks } from '../input/input.ts';
+import { targetsOf } from '../rules/targets.ts';
+import { levelLoad } from './stage.ts';
+
+/**
+ * Runs only the load stage, for a caller who has levelled the counts in steps of its own. It starts from the leaders that
+ * the rows are aimed at, and counts moves from those that they have.
+ *
+ * @returns By shard: its leader, if that differs from its aim.
+ */
+export function leadersForLoad(snapshot: PlacementSnapshot, locks: LayoutLocks): Map<string, string> {
+  const cluster = new LayoutInput(snapshot, undefined, locks);
+  const { brokers, shards, copies } = cluster;
+  const aimed = cluster.aimedLeaders();
+  const leader = levelLoad(cluster, targetsOf(cluster), { leader: aimed, copies })?.places.leader ?? aimed;
+  const changed = [...leader.keys()].filter((s) => leader[s] !== aimed[s]);
+  return new Map(changed.map((s) => [shards.key(s), brokers.id(leader[s]!)]));
+}
