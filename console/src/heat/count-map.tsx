@@ -25,8 +25,10 @@ export function CountMap({ role, search }: Props): JSX.Element {
   const shares = useQuery('placement.shares', { by: role, search, offset, limit: PAGE_ROWS });
   const brokers = useQuery('broker.list', {});
   const { data } = shares;
-  const found = columnsOf(data?.brokers ?? [], brokers.data?.items ?? []);
-  const columns = useMemo(() => found, [JSON.stringify(found)]);
+  const columns = useMemo(
+    () => columnsOf(data?.brokers ?? [], brokers.data?.items ?? []),
+    [data, brokers.data],
+  );
   const how = { role, isLinked: true };
   const totals = useMemo(() => (data ? [countRow(data.total, { ...how, resource: null })] : []), [data]);
   const rows = useMemo(

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useMemo } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Cell, Column, HeatRow } from './cells.ts';
 
 /** The style sheet takes the height of a row from here, because scrolling computes with it. */
@@ -9,6 +9,8 @@ const MAX_FLAT_ID_CHARS = 6;
 const FEW_BROKERS = 8;
 const DIGIT_PX = 8;
 const ARROWS_PX = 26;
+/** Only the columns near the view have cells. They change in steps of this many, and reach a step beyond each edge. */
+const COLUMN_STEP = 2;
 
 interface Props {
   readonly label: string;
@@ -34,20 +36,27 @@ export function HeatTable({
   const { first, count } = window ?? { first: 0, count: rows.length };
   // A new table is at the top, wherever the one before it was scrolled to.
   useEffect(() => onScroll?.(0), []);
-  const isFew = columns.length <= FEW_BROKERS;
-  const isUpright = !isFew && columns.some(({ id }) => id.length > MAX_FLAT_ID_CHARS);
+  const widthPx = useMemo(() => cellPx(columns, totals), [columns, totals]);
+  const [steps, setSteps] = useState(0);
+  const left = Math.min(columns.length, Math.max(0, steps - 1) * COLUMN_STEP);
+  const right = Math.min(columns.length, (steps + 1) * COLUMN_STEP + Math.ceil(innerWidth / widthPx));
+  const heads = useMemo(() => <Heads columns={columns} summaryName={summaryName} />, [columns, summaryName]);
+  const span = { columns, left, right };
   return (
     <div
-      class={`heat scroll ${window ? 'tall' : ''} ${isFew ? 'few' : ''}`}
+      class={`heat scroll ${window ? 'tall' : ''} ${columns.length <= FEW_BROKERS ? 'few' : ''}`}
       role="group"
       aria-label={label}
       tabIndex={0}
       style={{
         '--row': `${ROW_PX}px`,
         '--columns': columns.length,
-        '--cell': `${cellPx(columns, totals)}px`,
+        '--cell': `${widthPx}px`,
       }}
-      onScroll={({ currentTarget }) => onScroll?.(currentTarget.scrollTop)}
+      onScroll={({ currentTarget: { scrollLeft, scrollTop } }) => {
+        setSteps(Math.floor(scrollLeft / widthPx / COLUMN_STEP));
+        onScroll?.(scrollTop);
+      }}
       onKeyDown={moveFocus}
     >
       <table aria-label={label}>
@@ -57,29 +66,15 @@ export function HeatTable({
           <col span={Math.max(1, columns.length)} />
         </colgroup>
         <thead>
-          {columns.some(({ zone }) => zone !== null) && <Zones columns={columns} />}
-          <tr>
-            <th scope="col" class="name">
-              Stream
-            </th>
-            <th scope="col" class="summary">
-              {summaryName}
-            </th>
-            {columns.map(({ id, mode }) => (
-              <th key={id} scope="col" title={mode === null ? id : `${id}: ${mode}`}>
-                <span class={isUpright ? 'upright' : ''}>{id}</span>
-                {mode !== null && <small>{mode}</small>}
-              </th>
-            ))}
-          </tr>
+          {heads}
           {totals.map((row) => (
-            <Row key={row.name} row={row} columns={columns} />
+            <Row key={row.name} row={row} {...span} />
           ))}
         </thead>
         <tbody>
           <Gap rows={first} />
           {rows.map((row) => (
-            <Row key={row.name} row={row} columns={columns} />
+            <Row key={row.name} row={row} {...span} />
           ))}
           <Gap rows={count - first - rows.length} />
         </tbody>
@@ -92,6 +87,29 @@ export function HeatTable({
 function cellPx(columns: readonly Column[], totals: readonly HeatRow[]): number {
   const lengths = totals.flatMap((row) => columns.map((column) => row.cell(column).text.length));
   return ARROWS_PX + DIGIT_PX * Math.max(2, ...lengths);
+}
+
+function Heads({ columns, summaryName }: Pick<Props, 'columns' | 'summaryName'>): JSX.Element {
+  const isUpright = columns.length > FEW_BROKERS && columns.some(({ id }) => id.length > MAX_FLAT_ID_CHARS);
+  return (
+    <>
+      {columns.some(({ zone }) => zone !== null) && <Zones columns={columns} />}
+      <tr>
+        <th scope="col" class="name">
+          Stream
+        </th>
+        <th scope="col" class="summary">
+          {summaryName}
+        </th>
+        {columns.map(({ id, mode }) => (
+          <th key={id} scope="col" title={mode === null ? id : `${id}: ${mode}`}>
+            <span class={isUpright ? 'upright' : ''}>{id}</span>
+            {mode !== null && <small>{mode}</small>}
+          </th>
+        ))}
+      </tr>
+    </>
+  );
 }
 
 function Zones({ columns }: Pick<Props, 'columns'>): JSX.Element {
@@ -110,7 +128,15 @@ function Zones({ columns }: Pick<Props, 'columns'>): JSX.Element {
   );
 }
 
-function Row({ row, columns }: { readonly row: HeatRow; readonly columns: readonly Column[] }): JSX.Element {
+interface RowProps {
+  readonly row: HeatRow;
+  readonly columns: readonly Column[];
+  /** The first column that gets a cell, and the one after the last. */
+  readonly left: number;
+  readonly right: number;
+}
+
+function Row({ row, columns, left, right }: RowProps): JSX.Element {
   // A row that stays in view while the table scrolls is not rendered again.
   return useMemo(
     () => (
@@ -119,7 +145,8 @@ function Row({ row, columns }: { readonly row: HeatRow; readonly columns: readon
           <Content text={row.name} description={row.name} href={row.href} />
         </th>
         <td class="summary">{row.summary}</td>
-        {columns.map((column) => {
+        {left > 0 && <td colSpan={left} />}
+        {columns.slice(left, right).map((column) => {
           const { look, ...content } = row.cell(column);
           return (
             <td key={column.id} class={look}>
@@ -129,7 +156,7 @@ function Row({ row, columns }: { readonly row: HeatRow; readonly columns: readon
         })}
       </tr>
     ),
-    [row, columns],
+    [row, columns, left, right],
   );
 }
 

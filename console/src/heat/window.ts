@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { ROW_PX } from './heat-table.tsx';
 
-/** Rows that are drawn beyond each edge of the view. */
+/** Rows that are drawn beyond each edge of the view. The table changes only after it has scrolled as far. */
 const MARGIN_ROWS = 4;
 
 /** The rows of a long heat map that are in view: from `first` to before `end`. */
@@ -16,6 +16,6 @@ export function useRowWindow(): RowWindow {
   return {
     first: Math.max(0, top - MARGIN_ROWS),
     end: top + Math.ceil(innerHeight / ROW_PX) + MARGIN_ROWS,
-    onScroll: (topPx) => setTop(Math.floor(topPx / ROW_PX)),
+    onScroll: (topPx) => setTop(Math.floor(topPx / ROW_PX / MARGIN_ROWS) * MARGIN_ROWS),
   };
 }

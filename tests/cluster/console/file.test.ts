@@ -104,6 +104,25 @@ it('the arrow keys lead through the heat map to the shards of a cell', async () 
   await page.getByText('The shards of orders that b1 leads.').waitFor();
 });
 
+it('a large heat map draws only the cells near the view, and has the right ones in its far corner', async () => {
+  const brokers = Array.from({ length: 80 }, (_, n) => `b${n + 1}`);
+  const leaders = brokers.map((id) => Number(id === 'b80'));
+  const streams = Array.from({ length: 400 }, (_, n) =>
+    skewed({ name: `s${100 + n}`, brokers, leaders, replicationFactor: 1 }),
+  );
+  writeFileSync(join(directory, 'large.json'), JSON.stringify(clusterFile(brokers, streams)));
+  const large = new Process(['console', '-f', join(directory, 'large.json')]);
+  onTestFinished(async () => void (await large.kill()));
+  const page = await open(`${await large.line(/^http:/)}#/levels`);
+  const map = page.getByRole('group', { name: 'Heat map of leaders' });
+  await map.evaluate((element) => element.scrollTo(element.scrollWidth, element.scrollHeight));
+  const cell = map.getByRole('row', { name: /^s499 / }).getByTitle(/^b80 leads 1,/);
+  const head = map.getByRole('columnheader', { name: 'b80' });
+  const middleOf = async (part: typeof cell) => part.boundingBox().then((box) => box!.x + box!.width / 2);
+  expect(await middleOf(cell)).toBeCloseTo(await middleOf(head), 0);
+  expect(await map.locator('td').count()).toBeLessThan(2_000);
+});
+
 it('a link on another site opens the console behind a proxy that adds a prefix and replaces Host', async () => {
   const forward = (from: IncomingMessage) =>
     request(new URL(from.url!.replace('/ops/evenkeel/', '/'), url), {
