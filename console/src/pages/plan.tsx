@@ -15,7 +15,7 @@ import { Confirm, type Action } from '../ui/confirm.tsx';
 import { Card, Empty, Loaded, Loading, Page } from '../ui/parts.tsx';
 
 export function Plan(): JSX.Element {
-  const plan = useQuery('placement.plan', {});
+  const plan = useQuery('placement.plan', { omitZeros: true });
   const status = useQuery('placement.status', {});
   const isOperator = mayOperate(useStore(session));
   // The action is kept as it was offered, so that an approval names the layout that the operator has seen.

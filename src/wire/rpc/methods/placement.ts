@@ -1,5 +1,10 @@
 import * as z from 'zod';
-import { OBJECTIVE_PARTS, objectivePartsOf, type Policy } from '../../../../placement/model/index.ts';
+import {
+  OBJECTIVE_PARTS,
+  objectivePartsOf,
+  type Levels,
+  type Policy,
+} from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { countLevels, countReplication, countRules, MoveCount, sumShardLoad } from '../../../views/index.ts';
@@ -17,10 +22,13 @@ import {
 } from '../schemas/plan.ts';
 import { loadSchema } from '../schemas/load.ts';
 import { dryRunParams, isDryRun, previewIfAsked, previewSchema } from '../preview.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { SHARE_METHODS } from './shares.ts';
 import { STOP_METHODS } from './stop.ts';
+
+const COUNTS_PER_SLICE = 20_000;
 
 const counts = z.record(z.string(), counterSchema);
 const levelsAnswer = {
@@ -143,7 +151,12 @@ const plan = defineRead({
   role: 'view',
   name: 'placement.plan',
   summary: 'Returns the layout, every move to come with its reason, their totals, and the next pass',
-  params: {},
+  params: {
+    omitZeros: z
+      .boolean()
+      .default(false)
+      .describe('in `levels.leaders`, leave out the brokers that lead none of a resource'),
+  },
   answer: {
     layout: layoutSchema
       .nullable()
@@ -177,13 +190,14 @@ const plan = defineRead({
     paused: z.boolean().describe('whether placement is paused'),
   },
   http: { verb: 'GET', path: '/placement/plan' },
-  async handler(context) {
+  async handler(context, { omitZeros }) {
     await context.admitLarge();
     const plan = await context.askLeader('placement.plan', {});
     const count = new MoveCount();
     await inSlices(plan.moves, context.clock, (move) => count.add(move));
     return {
       ...plan,
+      ...(omitZeros && { levels: await withoutZeros(plan.levels, context.clock) }),
       objectiveParts: objectivePartsOf(plan.layout),
       later: await dueLater(context),
       totals: count.totals(),
@@ -191,6 +205,18 @@ const plan = defineRead({
     };
   },
 });
+
+/** With many brokers and small resources, zeros are most of a plan. */
+async function withoutZeros(all: Levels, clock: Clock): Promise<Levels> {
+  const leaders: Record<string, Record<string, number>> = {};
+  const add = ([resource, led]: [string, Readonly<Record<string, number>>]): void => {
+    const leading = Object.keys(led).filter((id) => led[id] !== 0);
+    leaders[resource] = Object.fromEntries(leading.map((id) => [id, led[id] ?? 0]));
+  };
+  const resourcesPerSlice = Math.ceil(COUNTS_PER_SLICE / Math.max(1, Object.keys(all.leadersTotal).length));
+  await inSlices(Object.entries(all.leaders), clock, add, resourcesPerSlice);
+  return { ...all, leaders };
+}
 
 async function setPolicy(
   context: RpcContext,

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { AdminClient } from '../../../../../src/client/index.ts';
 import { RPC_METHODS } from '../../../../../src/wire/index.ts';
+import { clusterFile, skewed } from '../../../../support/plans/layouts.ts';
 import { runCli } from '../../../../support/worlds/cli.ts';
 
 const LOPSIDED = JSON.parse(
@@ -13,7 +14,11 @@ const withFirstBroker = (change: object) => ({
   timeMs: 90_000,
   brokers: LOPSIDED.brokers.map((row: object, i: number) => (i === 0 ? { ...row, ...change } : row)),
 });
+const brokers = ['b1', 'b2', 'b3'];
 const FILES = {
+  'piled.json': JSON.stringify(
+    clusterFile(brokers, [skewed({ name: 's', brokers, leaders: [3, 0, 1], replicationFactor: 3 })]),
+  ),
   'lopsided.json': JSON.stringify(LOPSIDED),
   'unplaced.json': JSON.stringify({ ...LOPSIDED, assignments: [] }),
   'down.json': JSON.stringify(withFirstBroker({ lifecycle: 'down', downSinceMs: 80_000 })),
@@ -89,6 +94,16 @@ it('every read that needs no parameter answers for a file, as its schema says', 
     if (!answer.safeParse(body).success) failed.push([name, body]);
   }
   expect(failed).toEqual([]);
+});
+
+it('omitZeros leaves out the brokers that lead none of a resource, and nothing else', async () => {
+  const { client } = await show('piled.json');
+  const { levels, ...rest } = await client.call('placement.plan');
+  expect(levels.leaders).toEqual({ 'stream:s': { b1: 3, b2: 0, b3: 1 } });
+  expect(await client.call('placement.plan', { omitZeros: true })).toEqual({
+    ...rest,
+    levels: { ...levels, leaders: { 'stream:s': { b1: 3, b3: 1 } } },
+  });
 });
 
 it('a shard of a file is explained', async () => {
