@@ -111,10 +111,12 @@ export interface Layout {
   /** Streams of 12 shards and caches of 1, all with three copies. */
   readonly streams: number;
   readonly caches: number;
+  /** In place of 12. */
+  readonly shardsPerStream?: number;
 }
 
-export function shardsOf({ streams, caches }: Layout): number {
-  return 12 * streams + caches;
+export function shardsOf({ streams, caches, shardsPerStream = 12 }: Layout): number {
+  return shardsPerStream * streams + caches;
 }
 
 /** Starts brokers `from` (1 is the first) to `to`, in three zones and spread over the nodes. */
@@ -130,11 +132,11 @@ export async function joinBrokers(cluster: Cluster, from: number, to: number): P
   return brokers;
 }
 
-export async function createAll(cluster: Cluster, { streams, caches }: Layout): Promise<void> {
+export async function createAll(cluster: Cluster, { streams, caches, shardsPerStream = 12 }: Layout): Promise<void> {
   const endpoints = [cluster.address(await cluster.leader())];
   const client = new AdminClient({ endpoints, timeoutMs: CREATE_BOUND_MS });
   const all = [
-    ...Array.from({ length: streams }, (_, n) => ({ kind: 'stream' as const, name: `s${n}`, shards: 12 })),
+    ...Array.from({ length: streams }, (_, n) => ({ kind: 'stream' as const, name: `s${n}`, shards: shardsPerStream })),
     ...Array.from({ length: caches }, (_, n) => ({ kind: 'cache' as const, name: `c${n}`, shards: 1 })),
   ];
   const next = all.values();
