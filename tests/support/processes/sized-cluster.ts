@@ -132,11 +132,18 @@ export async function joinBrokers(cluster: Cluster, from: number, to: number): P
   return brokers;
 }
 
-export async function createAll(cluster: Cluster, { streams, caches, shardsPerStream = 12 }: Layout): Promise<void> {
+export async function createAll(
+  cluster: Cluster,
+  { streams, caches, shardsPerStream = 12 }: Layout,
+): Promise<void> {
   const endpoints = [cluster.address(await cluster.leader())];
   const client = new AdminClient({ endpoints, timeoutMs: CREATE_BOUND_MS });
   const all = [
-    ...Array.from({ length: streams }, (_, n) => ({ kind: 'stream' as const, name: `s${n}`, shards: shardsPerStream })),
+    ...Array.from({ length: streams }, (_, n) => ({
+      kind: 'stream' as const,
+      name: `s${n}`,
+      shards: shardsPerStream,
+    })),
     ...Array.from({ length: caches }, (_, n) => ({ kind: 'cache' as const, name: `c${n}`, shards: 1 })),
   ];
   const next = all.values();
