@@ -51,6 +51,17 @@ describe('evenkeel dev', () => {
     expect(existsSync(data)).toBe(false);
   });
 
+  it('cools the broker of the hot scene down, and keeps the counts level', async () => {
+    const one = dev('--port', '0', '--scene', 'hot', '--nodes', '1', '--until-level');
+    expect((await one.exited).code, one.stderr).toBe(0);
+    const ratios = Array.from(one.stdout.matchAll(/^load: b\d has (\S+) times/gm), ([, ratio]) =>
+      Number(ratio),
+    );
+    expect(ratios[0]).toBeGreaterThan(1.5);
+    expect(ratios.at(-1)).toBeLessThanOrEqual(1.15);
+    expect(one.stdout).toMatch(/^orders:b1=4,b2=4,b3=4$/m);
+  });
+
   it('ends cleanly on SIGINT, and continues where it was with the same data directory', async () => {
     const directory = newDirectory();
     const first = dev('--port', '0', '--data-dir', directory);

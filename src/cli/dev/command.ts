@@ -9,10 +9,15 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 
 export function defineDev(command: CliCommand, environment: CliEnvironment): void {
   command
-    .example('dev', 'dev --brokers 5 --data-dir demo')
+    .example('dev', 'dev --brokers 5 --data-dir demo', 'dev --scene hot')
     .option('--nodes <n>', 'number of control-plane nodes (3)', parseCount)
     .option('--brokers <n>', 'number of brokers (those in the cluster file, else 3)', parseCount)
     .option('--cluster <file>', 'cluster file to start with (a lopsided example)')
+    .addOption(
+      new Option('--scene <name>', 'hot: skewed writers make one broker hot, and it cools down (lopsided)')
+        .choices(['lopsided', 'hot'])
+        .conflicts('cluster'),
+    )
     .option('--data-dir <dir>', 'keep data in this directory (a new one, deleted at the end)')
     .option('--secure', 'with TLS, a certificate for each node and broker, and an admin token')
     .option('--port <n>', 'first client port; 0 takes free ones (7401)', parseCount)

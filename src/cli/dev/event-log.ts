@@ -1,7 +1,9 @@
 import { painted } from '../framework/output/colour.ts';
 import { printableLines } from '../framework/output/output.ts';
 import { levelsText } from '../commands/placement/command.ts';
+import { loadText } from '../commands/placement/load-text.ts';
 import { countText, type Display, type Frame, type Setting } from './screen/frame.ts';
+import { busiestText } from './screen/load-bars.ts';
 import { suggestions } from './suggestions.ts';
 
 /** Prints a line for each event, for a pipe or a file. */
@@ -35,6 +37,8 @@ export class EventLog implements Display {
       done += 1;
       this.step(`moved the leadership of ${shard} from ${from} to ${to} (${countText(done, minimum)})`);
     }
+    const busiest = busiestText(frame);
+    if (busiest !== null && busiest !== (last && busiestText(last))) this.step(`load: ${busiest}`);
     if (state === last?.state || state === 'starting' || state === 'levelling') return;
     this.step(`state: ${state}`);
     if (this.#maySuggest)
@@ -44,7 +48,8 @@ export class EventLog implements Display {
 
   end(): void {
     if (this.#frame !== null) {
-      const { levels, finished, minimum } = this.#frame;
+      const { levels, finished, minimum, load } = this.#frame;
+      if (load !== undefined) this.step(`\n${loadText(load.now)}`);
       const proven = minimum === null ? 'minimum not proven' : `proven minimum ${minimum}`;
       this.step(`\n${levelsText(levels)}\nleadership moves done ${finished.length}, ${proven}`);
     }

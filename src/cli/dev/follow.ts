@@ -2,6 +2,7 @@ import type { Levels } from '../../../placement/model/index.ts';
 import { AdminWatch } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { PlacementStatus } from '../../node/index.ts';
+import type { LoadFigures } from '../../views/index.ts';
 import type { BrokerItem, MemberRow } from '../../wire/index.ts';
 import { listShards } from '../commands/shard/command.ts';
 import type { Frame } from './screen/frame.ts';
@@ -25,7 +26,8 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
     group,
     environment: { clock },
   } = dev;
-  const minimum = (await client.call('placement.plan')).minimumLeaderMoves;
+  // The minimum is proven only for counts.
+  const minimum = dev.topology.isHot ? null : (await client.call('placement.plan')).minimumLeaderMoves;
   const { revision: fromRevision, items } = await listShards(client, {});
   const counter = new MoveCounter(items, fromRevision);
   const before = counter.leaders();
@@ -38,11 +40,13 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
   watch.run().catch((error: unknown) => problems.push(`moves are no longer counted: ${String(error)}`));
   dev.signal.addEventListener('abort', () => watch.stop());
   let brokersBefore: Frame['brokers'] | undefined;
+  let loadBefore: LoadFigures | undefined;
   let busy = { revision: 0, atMs: 0 };
 
   const take = async (): Promise<Frame> => {
     const { revision, term, leaderId, members, placement } = await client.call('cluster.status', LOCAL);
-    const levels = await client.call('placement.levels', LOCAL);
+    const by = dev.topology.isHot ? 'load' : 'count';
+    const { load, ...levels } = await client.call('placement.levels', { ...LOCAL, by });
     const { items: brokers } = await client.call('broker.list', LOCAL);
     if (placement.movesInFlight > 0 || revision !== busy.revision) busy = { revision, atMs: clock.now() };
     // The leader judges by its own state, which may be ahead of the node that is read.
@@ -66,6 +70,7 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
       finished: [...counter.finished],
       minimum,
       levels,
+      ...(load && { load: { before: (loadBefore ??= load), now: load } }),
     };
   };
   return () =>

@@ -14,6 +14,8 @@ export interface GroupOptions {
   readonly dataDirectory: string;
   /** Limit for each copy that is not in sync, in records a second. Without it `broker run` uses its default. */
   readonly copyRate: number | undefined;
+  /** null: the default of `serve`. */
+  readonly loadWindowMs: number | null;
   /** null: plain text, and no credentials. */
   readonly secrets: SecurityDirectory | null;
 }
@@ -42,7 +44,7 @@ export class Group {
   }
 
   async startNodes(): Promise<void> {
-    const { ports, dataDirectory, secrets } = this.#options;
+    const { ports, dataDirectory, loadWindowMs, secrets } = this.#options;
     await mkdir(this.logDirectory, { recursive: true });
     const members = ports.map(({ peer }, i) => `n${i + 1}=127.0.0.1:${peer}`).join(',');
     for (const [i, { client, peer }] of ports.entries()) {
@@ -55,6 +57,7 @@ export class Group {
         'peer-listen': `127.0.0.1:${peer}`,
         'data-dir': join(dataDirectory, id),
         'initial-cluster-state': 'new',
+        loadWindowMs,
       });
       this.nodes.push(this.#start(id, ['serve', ...args, ...(secrets?.flagsOf(id) ?? [])], id));
     }

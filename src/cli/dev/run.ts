@@ -29,6 +29,8 @@ import { programName } from './suggestions.ts';
 const FRAME_MS = 250;
 /** How long a terminal shows the cluster before anything moves, ms. */
 const HOLD_MS = 3_000;
+/** The load window of the hot scene: short enough to watch, ms. */
+const HOT_WINDOW_MS = 6_000;
 /** The time limit of one call, long enough for an election. */
 const CALL_TIMEOUT_MS = 15_000;
 
@@ -56,13 +58,20 @@ export async function runDev(
   options: DevOptions & { readonly timeoutMs: number },
 ): Promise<number> {
   const { out, note } = environment;
-  const { untilLevel = false } = options;
+  const { untilLevel = false, scene = 'lopsided' } = options;
   const kept = options.dataDir === undefined ? null : await keptTopology(options.dataDir, options);
-  const topology = kept ?? (await newTopology(environment, { cluster: lopsided(), ...options }));
+  const topology = kept ?? (await newTopology(environment, { cluster: example(scene), ...options }));
   const dataDirectory = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'evenkeel-dev-')));
   await keepTopology(dataDirectory, topology);
   const secrets = await prepareSecrets(dataDirectory, topology, options.secure);
-  const group = new Group({ ports: topology.ports, dataDirectory, copyRate: options.copyRate, secrets });
+  const loadWindowMs = topology.isHot ? HOT_WINDOW_MS : null;
+  const group = new Group({
+    ports: topology.ports,
+    dataDirectory,
+    copyRate: options.copyRate,
+    loadWindowMs,
+    secrets,
+  });
   const credentials = secrets !== null && { ca: secrets.caFile, tokenFile: secrets.tokenFile };
   const connection = connectionFrom({ endpoints: group.endpoints.join(), ...credentials }, environment);
   const client = new AdminClient({ ...connection, timeoutMs: CALL_TIMEOUT_MS });
@@ -107,10 +116,10 @@ export async function runDev(
 
 function ignore(): void {}
 
-/** Returns the path of the packaged example. Sources and built files are at different depths. */
-function lopsided(): string {
+/** Returns the path of a packaged cluster file. Sources and built files are at different depths. */
+function example(name: string): string {
   const root = import.meta.filename.endsWith('.ts') ? '../../../' : '../../../../';
-  return fileURLToPath(new URL(`${root}examples/lopsided.json`, import.meta.url));
+  return fileURLToPath(new URL(`${root}examples/${name}.json`, import.meta.url));
 }
 
 function settingOf(

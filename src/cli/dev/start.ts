@@ -7,6 +7,7 @@ import { listShards } from '../commands/shard/command.ts';
 import type { Child } from './children.ts';
 import type { Display } from './screen/frame.ts';
 import type { Group } from './group.ts';
+import { startWriters } from './hot-scene.ts';
 import type { Topology } from './topology.ts';
 
 const POLL_MS = 100;
@@ -51,6 +52,7 @@ export async function startCluster(dev: Dev): Promise<boolean> {
     await importCluster(client, { ...file, policy: { ...file.policy, paused: true } }, { overwrite: true });
   } else display.step('the data directory has a cluster already: nothing is imported');
   await startBrokers(dev);
+  if (topology.isHot) await heatUp(dev);
   return file !== null && !file.policy.paused;
 }
 
@@ -73,6 +75,14 @@ async function startBrokers(dev: Dev): Promise<void> {
     return [
       ...new Set(items.filter(({ state }) => state === 'assigning').map(({ leader }) => leader)),
     ].sort();
+  });
+}
+
+async function heatUp(dev: Dev): Promise<void> {
+  startWriters(dev);
+  await waitFor(dev, 'writing skewed traffic, and measuring', async () => {
+    const { load } = await dev.client.call('placement.levels', { by: 'load' });
+    return load?.busiest ? [] : ['the load of orders'];
   });
 }
 

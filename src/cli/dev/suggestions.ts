@@ -23,11 +23,12 @@ export function suggestions(frame: Frame, { exports, program }: Setting): string
   ];
 }
 
-function nextChange({ state, brokers, now }: Frame): string {
+function nextChange({ state, brokers, now, load }: Frame): string {
   const draining = brokers.find(({ lifecycle }) => lifecycle === 'draining');
   if (state === 'no quorum') return 'cluster status';
   if (state === 'paused') return 'placement resume';
   if (draining !== undefined) return `broker undrain ${draining.id}`;
   if (state === 'waiting') return 'placement status';
+  if (load !== undefined) return 'placement levels --by load';
   return 'stream:ads' in now ? 'placement levels' : 'stream create ads --shards 9';
 }

@@ -32,6 +32,8 @@ export interface Topology {
   readonly brokers: readonly DevBroker[];
   /** The cluster file to start with. */
   readonly cluster: string;
+  /** Whether `dev` writes skewed traffic to the brokers. */
+  readonly isHot: boolean;
   /** No start has been completed. The next one finishes the import, and ends the pause that came with it. */
   readonly isNew: boolean;
 }
@@ -40,6 +42,7 @@ export interface TopologyOptions {
   readonly nodes?: number;
   readonly brokers?: number;
   readonly cluster?: string;
+  readonly scene?: 'lopsided' | 'hot';
   readonly port?: number;
 }
 
@@ -47,6 +50,7 @@ const topologySchema = z.strictObject({
   ports: z.array(z.strictObject({ client: z.int(), peer: z.int() })).min(1),
   brokers: z.array(rowSchema(devBrokerFields, FILE_VALUES)),
   cluster: z.string(),
+  isHot: z.boolean().default(false),
   isNew: z.boolean().default(false),
 });
 
@@ -55,7 +59,7 @@ export async function keptTopology(directory: string, options: TopologyOptions):
   const path = join(directory, LAYOUT_FILE);
   const text = await readFile(path, 'utf8').catch(() => null);
   if (text === null) return null;
-  const given = (['nodes', 'brokers', 'cluster', 'port'] as const).filter(
+  const given = (['nodes', 'brokers', 'cluster', 'scene', 'port'] as const).filter(
     (key) => options[key] !== undefined,
   );
   if (given.length > 0) {
@@ -87,7 +91,8 @@ export async function newTopology(
   const nodes = inRange('--nodes', options.nodes ?? DEFAULT_NODES, MAX_NODES);
   const file = await readClusterFile(environment, cluster);
   const brokers = brokersOf(file.brokers, options.brokers);
-  return { ports: await choosePorts(nodes, options.port, DEFAULT_PORT), brokers, cluster, isNew: true };
+  const ports = await choosePorts(nodes, options.port, DEFAULT_PORT);
+  return { ports, brokers, cluster, isHot: options.scene === 'hot', isNew: true };
 }
 
 /** Writes the topology to the data directory. Rejects with `invalid_argument` if that fails. */

@@ -1,4 +1,5 @@
 import { splitShard, type Levels } from '../../../../placement/model/index.ts';
+import type { LoadFigures } from '../../../views/index.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
 import type { ShownMove } from './moves.ts';
 
@@ -22,6 +23,8 @@ export interface Frame {
   readonly minimum: number | null;
   /** As `evenkeel placement levels` shows them. */
   readonly levels: Levels;
+  /** Only in the hot scene: the load at the start, and now. */
+  readonly load?: { readonly before: LoadFigures; readonly now: LoadFigures };
 }
 
 /** What stays the same while `dev` runs. */

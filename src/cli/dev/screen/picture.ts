@@ -2,6 +2,7 @@ import { paint, painted, type Tone } from '../../framework/output/colour.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 import { countText, type Frame, type Setting } from './frame.ts';
 import { clipped, leaderTable } from './leader-table.ts';
+import { busiestText, loadBars } from './load-bars.ts';
 import type { ShownMove } from './moves.ts';
 import { suggestions } from '../suggestions.ts';
 
@@ -16,6 +17,7 @@ export interface Size {
 const PARTS = [
   'status',
   'warning',
+  'load',
   'worst',
   'suggestion',
   'legend',
@@ -65,12 +67,16 @@ export function picture(frame: Frame, setting: Setting, size: Size, mayTry = tru
   const commands = suggestions(frame, setting).map((text): Line => ({ part: 'suggestion', text }));
   const isAtRest = mayTry && frame.state !== 'starting' && frame.state !== 'levelling';
   const legend = line('legend');
+  const bars = loadBars(frame).map(({ text, tone }) => line('load', text, tone));
   const kept = fit(size, [
     line('status', ...status(frame)),
     ...setting.warnings.map((text) => line('warning', text, 'bad')),
     ...(frame.troubles.length === 0 ? [] : [line('warning', frame.troubles.join(', '), 'warning')]),
     ...setting.banner.map((text) => line('banner', text)),
     line('raft', `raft leader ${frame.leaderId ?? 'none'}, term ${frame.term}`),
+    ...(bars.length === 0
+      ? []
+      : [line('gap'), line('load', 'LOAD in bytes a second, before → now'), ...bars]),
     line('gap'),
     { part: 'worst', text: table.head },
     ...resources,
@@ -99,9 +105,13 @@ function fit({ columns, rows }: Size, lines: readonly Line[]): Line[] {
   return lines.filter((line) => kept.has(line));
 }
 
-function status({ state, brokers, finished: { length: done }, minimum }: Frame): [text: string, tone: Tone] {
+function status(frame: Frame): [text: string, tone: Tone] {
+  const { state, brokers, minimum } = frame;
+  const done = frame.finished.length;
+  const busiest = busiestText(frame);
   switch (state) {
     case 'starting':
+      if (busiest !== null) return [`HOT: ${busiest}; levelling begins in a moment`, 'bad'];
       return [
         minimum ? 'LOPSIDED: levelling begins in a moment' : 'READY: placement begins in a moment',
         'warning',

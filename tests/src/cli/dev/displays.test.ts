@@ -59,6 +59,22 @@ describe('the picture of dev', () => {
     `);
   });
 
+  it('has a bar for the load of each broker in the hot scene', () => {
+    const figures = (b1: number, b2: number) => {
+      const brokers = Object.entries({ b1, b2 }).map(([broker, load]) => ({
+        broker,
+        load,
+        ratio: load / 1_000,
+      }));
+      return { brokers, busiest: brokers[0], tolerance: 10 } as never;
+    };
+    const before = figures(1_600, 400);
+    const hot = drawn({ ...frame, state: 'starting', load: { before, now: before } }, 80, 24);
+    expect(hot).toMatch(/^HOT: b1 has 1.60 times its bound/);
+    const cool = drawn({ ...frame, load: { before, now: figures(1_000, 1_000) } }, 80, 24);
+    expect(cool).toContain('b1  ██████████░░░░░░  1.6k → 1k\nb2  ██████████░░░░░░  400 → 1k');
+  });
+
   it('fits every terminal and begins with the status', () => {
     const upTo = (max: number) => fc.integer({ min: 1, max });
     fc.assert(
