@@ -1,7 +1,7 @@
 /** The pace is measured over this many of the last passes that finished something. */
 const SAMPLES = 32;
 
-/** Estimates when a shrinking number of moves will reach zero. */
+/** Estimates when a shrinking number of moves or bytes will reach zero. */
 export class FinishEstimate {
   #samples: { readonly atMs: number; readonly left: number }[] = [];
 
@@ -10,6 +10,13 @@ export class FinishEstimate {
     const before = this.#samples.at(-1)?.left ?? 0;
     if (!isMoving || left > before) this.#samples = [{ atMs, left }];
     else if (left < before) this.#samples = [...this.#samples.slice(-SAMPLES), { atMs, left }];
+  }
+
+  /** Takes a new measurement of the same work, such as after a shard has grown. The pace so far still counts. */
+  revise(left: number): void {
+    const change = left - (this.#samples.at(-1)?.left ?? 0);
+    if (change !== 0)
+      this.#samples = this.#samples.map((sample) => ({ ...sample, left: sample.left + change }));
   }
 
   /** The time that the rest takes, ms; `null` until a move has finished. It grows while none does. */

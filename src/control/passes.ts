@@ -86,7 +86,11 @@ export class Passes {
   /** Since when the passes fail, and when the plan in hand was asked for; ms on this node's clock. */
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
-  readonly #estimates = { leaderMoves: new FinishEstimate(), copies: new FinishEstimate() };
+  readonly #estimates = {
+    leaderMoves: new FinishEstimate(),
+    copies: new FinishEstimate(),
+    bytes: new FinishEstimate(),
+  };
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
 
@@ -120,7 +124,7 @@ export class Passes {
     if (plan?.pending !== null || isHeld || isStopped) return null;
     const nowMs = this.#options.nowMs();
     const leadersMs = this.#estimates.leaderMoves.leftMs(nowMs);
-    const copiesMs = this.#estimates.copies.leftMs(nowMs);
+    const copiesMs = this.#estimates[plan.bytesLeft === undefined ? 'copies' : 'bytes'].leftMs(nowMs);
     // Hand-overs run beside the copies, and some wait for them.
     if (copiesMs === null || (leadersMs === null && copiesMs === 0)) return null;
     return Math.max(leadersMs ?? 0, copiesMs);
@@ -271,6 +275,9 @@ export class Passes {
     for (const kind of ['leaderMoves', 'copies'] as const) {
       this.#estimates[kind].note({ atMs: nowMs(), left: last.plan.left[kind], isMoving });
     }
+    const { bytesLeft = 0, left } = last.plan;
+    if (left.copies === this.#last?.plan.left.copies) this.#estimates.bytes.revise(bytesLeft);
+    this.#estimates.bytes.note({ atMs: nowMs(), left: bytesLeft, isMoving });
     this.#last = last;
     for (const resolve of this.#waiters.splice(0)) resolve();
   }

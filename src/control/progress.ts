@@ -32,19 +32,18 @@ function wantsNothing({ steps, decided, pending, left }: PlanSummary): boolean {
 export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
   const { plan, layout } = await leaderTerm.passes.current();
   const { paused, level, movesInFlight } = statusOf(leaderTerm, state);
-  const { left, pending } = plan;
-  const part = (kind: 'leaderMoves' | 'copies'): PlacementProgress['copies'] => {
-    // A discarded layout has only its drains and restores left to do.
-    const total = Math.max(layout === null || layout.discarded ? 0 : layout[kind], left[kind]);
-    return { done: total - left[kind], total };
-  };
+  const { left, pending, bytesLeft = 0 } = plan;
+  // A discarded layout has only its drains and restores left to do.
+  const planned = layout?.discarded === true ? null : layout;
+  const bytes = partOf(bytesLeft, planned?.copyBytes);
   return {
     paused,
     level: level === true,
     layout,
     pending: pending && { because: pending.because, inMs: Math.max(0, pending.atMs - leaderTerm.nowMs()) },
-    leaderMoves: part('leaderMoves'),
-    copies: part('copies'),
+    leaderMoves: partOf(left.leaderMoves, planned?.leaderMoves),
+    copies: partOf(left.copies, planned?.copies),
+    ...(bytes.total > 0 && { bytes }),
     movesInFlight,
     waiting: waitingOf(plan),
     ...(plan.stops && {
@@ -55,6 +54,11 @@ export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Prom
     }),
     timeLeftMs: leaderTerm.passes.timeLeftMs,
   };
+}
+
+function partOf(left: number, planned = 0): PlacementProgress['copies'] {
+  const total = Math.max(planned, left);
+  return { done: total - left, total };
 }
 
 function waitingOf({

@@ -136,6 +136,7 @@ export interface PlacementProgress extends Pick<PlacementStatus, 'paused' | 'mov
   readonly pending: { readonly because: readonly Cause[]; readonly inMs: number } | null;
   readonly leaderMoves: { readonly done: number; readonly total: number };
   readonly copies: { readonly done: number; readonly total: number };
+  readonly bytes?: { readonly done: number; readonly total: number };
   readonly waiting: readonly { readonly reason: string; readonly count: number; readonly detail: string }[];
   readonly stops?: readonly (StoppedMoves & { readonly leftMs: number | null })[];
   readonly timeLeftMs: number | null;

@@ -69,6 +69,11 @@ export const PLANNER_METRICS = [
   ofLastPass('leader_moves_left', 'Leaderships that have yet to arrive', ({ plan }) => plan.left.leaderMoves),
   ofLastPass('copies_left', 'Copies that are not finished yet', ({ plan }) => plan.left.copies),
   ofLastPass(
+    'bytes_left',
+    'Known sizes of the copies that are not finished yet',
+    ({ plan }) => plan.bytesLeft,
+  ),
+  ofLastPass(
     'moves_awaiting_approval',
     'Moves that wait for an operator to approve the layout',
     ({ plan }) => (plan.hold === 'awaits_approval' ? plan.left.optional : 0),

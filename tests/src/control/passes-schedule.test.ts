@@ -330,6 +330,16 @@ describe('the time until the layout is reached', () => {
     expect(await after(plan)).toBe(ms);
   });
 
+  it('follows the bytes where sizes are known, also when a shard grows meanwhile', async () => {
+    l.state.shard('stream:s/0', ['b1', 'b2'], { move: staged() });
+    await l.pass({ ...left(0, 3), bytesLeft: 1_000 });
+    await l.run(1_000);
+    await l.pass({ ...left(0, 2), bytesLeft: 900 });
+    expect(passes.timeLeftMs).toBe(9_000);
+    await l.pass({ ...left(0, 2), bytesLeft: 1_500 });
+    expect(passes.timeLeftMs).toBe(15_000);
+  });
+
   it('is measured again for a new layout', async () => {
     const replace = (): void => l.state.write((state) => state.setLayout(layoutHeader({ id: 9 })));
     expect(await after(left(5, 5), replace)).toBeNull();

@@ -61,6 +61,13 @@ describe('a cluster', () => {
 });
 
 describe('the progress of a layout', () => {
+  it('has bytes only where sizes are known', async () => {
+    expect(await progress(left({ copies: 3 }))).not.toHaveProperty('bytes');
+    setLayout({ copies: 9, copyBytes: 1_000 });
+    const { bytes } = await progress({ ...left({ copies: 3 }), bytesLeft: 900 });
+    expect(bytes).toEqual({ done: 100, total: 1_000 });
+  });
+
   it.each([
     ['a layout', { leaderMoves: 5, copies: 9 }, { done: 3, total: 5 }, { done: 6, total: 9 }],
     ['more moves than planned', { leaderMoves: 1, copies: 1 }, { done: 0, total: 2 }, { done: 0, total: 3 }],

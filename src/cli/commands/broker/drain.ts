@@ -37,7 +37,8 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
       if (copies === 0) return { done: true, text, left: 0 };
       const status = await client.call('placement.status');
       const progress = status.pending === null ? progressText(status) : 'waiting for the next layout';
-      return { done: false, text: `${text}; ${progress}`, left: leaders + copies };
+      const bytesLeft = status.bytes === undefined ? 0 : status.bytes.total - status.bytes.done;
+      return { done: false, text: `${text}; ${progress}`, left: leaders + copies + bytesLeft };
     },
     reasons: async () => [
       ...(isLive ? [`${id} is not draining: run \`evenkeel broker drain ${id}\``] : []),

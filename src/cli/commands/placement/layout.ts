@@ -10,7 +10,7 @@ import { counted } from '../../framework/output/output.ts';
 import { laterLines, layoutText } from './plan-text.ts';
 import { barText } from '../../framework/output/progress.ts';
 import { withWait } from '../../framework/wait/wait.ts';
-import { progressText, waitIfAsked } from '../../framework/wait/placed.ts';
+import { progressText, waitIfAsked, workOf } from '../../framework/wait/placed.ts';
 
 type Status = AdminResult<'placement.status'>;
 
@@ -67,9 +67,8 @@ export function addLayout(noun: CliCommand, environment: CliEnvironment): void {
 }
 
 function statusText(status: Status, withBar: boolean): string {
-  const { layout, pending, leaderMoves, copies, movesInFlight, timeLeftMs } = status;
-  const done = leaderMoves.done + copies.done;
-  const total = leaderMoves.total + copies.total;
+  const { layout, pending, movesInFlight, timeLeftMs } = status;
+  const { done, total } = workOf(status);
   const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout)];
   if (total > 0) lines.push(`${withBar ? `${barText(done, total)} ` : ''}${progressText(status)}`);
   if (done < total) {

@@ -2,13 +2,25 @@ import { splitShard } from '../../../../placement/model/fields/names.ts';
 import type { AdminResult } from '../../../client/index.ts';
 import type { Session } from '../cluster-command.ts';
 import { resourceText } from '../output/output.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { waitUntil, type WaitOptions } from './wait.ts';
 import { waitingReasons } from './reasons.ts';
 
-/** Returns `leaderships 412 of 990, copies 1103 of 2249`. */
-export function progressText({ leaderMoves, copies }: AdminResult<'placement.status'>): string {
-  return `leaderships ${leaderMoves.done} of ${leaderMoves.total}, copies ${copies.done} of ${copies.total}`;
+type Status = AdminResult<'placement.status'>;
+
+/** Returns `leaderships 412 of 990, copies 1103 of 2249 (1.5 GiB of 4 GiB)`. */
+export function progressText({ leaderMoves, copies, bytes }: Status): string {
+  const sizes = bytes === undefined ? '' : ` (${bytesText(bytes.done)} of ${bytesText(bytes.total)})`;
+  return `leaderships ${leaderMoves.done} of ${leaderMoves.total}, copies ${copies.done} of ${copies.total}${sizes}`;
+}
+
+/** Returns the work of a layout for a bar: bytes where sizes are known, else moves. A move counts as one more byte. */
+export function workOf({ leaderMoves, copies, bytes }: Status): Status['copies'] {
+  return {
+    done: leaderMoves.done + copies.done + (bytes?.done ?? 0),
+    total: leaderMoves.total + copies.total + (bytes?.total ?? 0),
+  };
 }
 
 /** Carries out `--wait`, if it was given. */
@@ -26,11 +38,11 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
     until: 'every shard is in its place',
     async check() {
       const status = await client.call('placement.status');
-      const { leaderMoves, copies, level, pending } = status;
+      const { level, pending } = status;
       isLevel = level;
       if (pending !== null) return { done: false, text: 'waiting for the next layout' };
-      const left = leaderMoves.total + copies.total - leaderMoves.done - copies.done;
-      if (!level) return { done: false, text: progressText(status), left };
+      const work = workOf(status);
+      if (!level) return { done: false, text: progressText(status), left: work.total - work.done };
       const { items } = await client.call('placement.replication');
       const open = items.filter(
         ({ resource, leaderless, short, misplaced = 0 }) =>

@@ -28,6 +28,7 @@ const status = defineRead({
       .describe('the events that wait for a layout'),
     leaderMoves: progress.describe('moves of leaderships'),
     copies: progress.describe('copies of data'),
+    bytes: progress.optional().describe('the sizes of those copies, if any is known'),
     movesInFlight: counterSchema.describe('moves that have started and not finished'),
     waiting: z
       .array(waitSchema.extend({ count: counterSchema.describe('how many moves or shards') }))
@@ -46,7 +47,7 @@ const status = defineRead({
     timeLeftMs: counterSchema
       .nullable()
       .describe(
-        'at the pace of the last moves; `null` before the first has finished, and during a pause or a wait for approval',
+        'at the pace of the last moves, in bytes where sizes are known; `null` before the first has finished, and during a pause or a wait for approval',
       ),
   },
   http: { verb: 'GET', path: '/placement/status' },
