@@ -2,7 +2,7 @@
  * Imports a million shards into three real processes and exports them again, with no extra flag. Linux only.
  *   npm run bench -- import [--shards 1000000]
  */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cluster } from '../../tests/support/processes/cluster.ts';
@@ -41,10 +41,14 @@ async function measure(command: string, ...args: string[]): Promise<void> {
 
 try {
   const file = join(cluster.directory, 'cluster.json');
-  writeFileSync(file, clusterFile(Math.ceil(Number(values.shards) / PER_STREAM)));
+  const streams = Math.ceil(Number(values.shards) / PER_STREAM);
+  writeFileSync(file, clusterFile(streams));
   console.log('| command | seconds | resident MiB of each node |\n| --- | ---: | ---: |');
   await measure('import', '-f', file);
-  await measure('export', '--out', join(cluster.directory, 'export.json'));
+  await measure('export', '--out', file);
+  const { assignments } = JSON.parse(readFileSync(file, 'utf8')) as { assignments: unknown[] };
+  if (assignments.length !== streams * PER_STREAM)
+    throw new Error(`the export has ${assignments.length} assignments`);
 } finally {
   await cluster.stop();
 }
