@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
 import { RpcLink } from '../../../../../src/client/admin-link.ts';
-import { parseClusterFile } from '../../../../../src/cluster-file/index.ts';
+import type { AdminClient } from '../../../../../src/client/index.ts';
+import { importCluster } from '../../../../../src/cli/commands/cluster/import-export.ts';
+import { parseClusterFile, readClusterFile } from '../../../../../src/cluster-file/index.ts';
 import { AdminNode } from '../../../../support/fakes/admin-node.ts';
 import { runCli } from '../../../../support/worlds/cli.ts';
 import { importOf } from '../../../apply/harness.ts';
@@ -181,4 +183,20 @@ describe('import and export', () => {
     expect(note).toContain(word);
     expect(admin.node.proposed).toEqual([]);
   });
+});
+
+it('aborts an import only after the parts under way, and sends no more once one has failed', async () => {
+  const calls: string[] = [];
+  const call = async (method: string, { part }: { part?: number } = {}) => {
+    if (part === 1) throw new Error('the state is full');
+    await new Promise((resolve) => setImmediate(resolve));
+    calls.push(`${method} ${part ?? ''}`.trim());
+    return { importId: '1', maxPartBytes: 1 };
+  };
+  const brokers = Array.from({ length: 10 }, (_, n) => ({ id: `b${n}` }));
+  const file = readClusterFile({ version: 1, brokers, resources: [] });
+  await expect(importCluster({ call } as unknown as AdminClient, file, { overwrite: false })).rejects.toThrow(
+    'the state is full',
+  );
+  expect(calls).toEqual(['import.begin', 'import.part 0', 'import.part 2', 'import.abort']);
 });
