@@ -7,6 +7,9 @@ import { simulate, type ClusterFile } from '../../placement/index.ts';
 import { broker, snapshot } from '../../tests/placement/support/rows.ts';
 import { levelCluster, skewed, SKEWS } from '../../tests/placement/support/skewed.ts';
 import { layout, loadLevels, type ComputedLayout } from '../../placement/layout/index.ts';
+import { LayoutInput } from '../../placement/layout/input/input.ts';
+import { levelLoad } from '../../placement/layout/load/stage.ts';
+import { targetsOf } from '../../placement/layout/rules/targets.ts';
 
 const ON = { loadTolerance: 5 };
 const { values } = parseArgs({
@@ -34,15 +37,16 @@ for (const row of SKEWS) {
 }
 
 console.log(
-  '\n| 100 brokers, shards a stream, skew | before | after | hand-overs | CPU of the layout | without loads |',
+  '\n| 100 brokers, shards a stream, skew | before | after | hand-overs | CPU of the stage |',
 );
 for (const shards of [12, 100]) {
   const level = levelCluster({ brokers: 100, streams: Math.round(shardCount / shards), shards }, ON);
-  const plain = timed(level);
   for (const skew of [0.5, 0.8, 1]) {
-    const { made, ms } = timed(skewed(level, 'load', { skew, seed: 1 }));
-    const ratios = `${made.load?.before.toFixed(2)} | ${made.load?.after.toFixed(2)}`;
-    console.log(`| ${shards}, ${skew} | ${ratios} | ${made.leaderMoves} | ${ms} ms | ${plain.ms} ms |`);
+    const input = new LayoutInput(snapshot(skewed(level, 'load', { skew, seed: 1 })));
+    const targets = targetsOf(input);
+    const { made, ms } = timed(() => levelLoad(input, targets, input)!);
+    const ratios = `${made.ratios.before.toFixed(2)} | ${made.ratios.after.toFixed(2)}`;
+    console.log(`| ${shards}, ${skew} | ${ratios} | ${made.handedOver.size} | ${ms} ms |`);
   }
 }
 
@@ -56,7 +60,7 @@ for (const size of [
   const blind = { ...level, brokers: [...level.brokers, broker('new', { zone: 'z0' })] };
   const sized = skewed(blind, 'sizeBytes', { skew: 1, seed: 1 });
   const cells = [blind, sized].map((file) => {
-    const { made, ms } = timed(file);
+    const { made, ms } = timed(() => layout(snapshot(file)));
     return `${made.copies} copies, ${(bytesOf(made, sized) / 1e9).toFixed(1)} GB, ${ms} ms`;
   });
   console.log(`| ${size.brokers}, ${size.streams} × ${size.shards} | ${cells.join(' | ')} |`);
@@ -73,11 +77,11 @@ function rangeText(numbers: readonly number[], digits: number): string {
   return sorted[0] === sorted.at(-1) ? median : `${median} (${sorted[0]} to ${sorted.at(-1)})`;
 }
 
-/** The faster of two layouts. */
-function timed(file: ClusterFile): { made: ComputedLayout; ms: number } {
+/** The faster of two runs. */
+function timed<T>(run: () => T): { made: T; ms: number } {
   const runs = [0, 1].map(() => {
     const before = process.cpuUsage();
-    return { made: layout(snapshot(file)), ms: Math.round(process.cpuUsage(before).user / 1_000) };
+    return { made: run(), ms: Math.round(process.cpuUsage(before).user / 1_000) };
   });
   return runs.sort((a, b) => a.ms - b.ms)[0]!;
 }

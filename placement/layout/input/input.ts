@@ -158,7 +158,10 @@ export class LayoutInput {
 
   /** By shard: the leader that the standing layout wants, or else the one that it has. */
   aimedLeaders(): Int32Array {
-    return this.leader.map((b, s) => this.brokers.find(this.shards.rows[s]?.aim?.leader ?? '') ?? b);
+    return this.leader.map((b, s) => {
+      const aim = this.shards.rows[s]?.aim;
+      return aim === undefined ? b : (this.brokers.find(aim.leader) ?? b);
+    });
   }
 
   /** Whether a late broker gets no copy of the shard, because enough others have one or can take one. */

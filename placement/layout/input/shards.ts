@@ -20,6 +20,7 @@ export class Shards {
   /** A shard that was never placed has no row. */
   readonly rows: readonly (Assignment | undefined)[];
   readonly #index: ReadonlyMap<string, number>;
+  #loads: Float64Array | undefined;
   #sizeClasses: Uint8Array | undefined;
 
   /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
@@ -55,6 +56,11 @@ export class Shards {
   key(s: number): string {
     const r = this.resourceOf[s]!;
     return this.rows[s]?.shard ?? `${this.resourceKeys[r]}/${s - this.first[r]!}`;
+  }
+
+  /** By shard; 0 if it is unknown. */
+  get loads(): Float64Array {
+    return (this.#loads ??= new Float64Array(this.count).map((_, s) => this.rows[s]?.load ?? 0));
   }
 
   /** By shard: what a copy of it weighs, below `SIZE_CLASSES`. */

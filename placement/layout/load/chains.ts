@@ -228,6 +228,7 @@ export class Chains {
   #returnable({ shard, to, first }: Link): readonly number[] {
     const state = this.#state;
     const offered = state.isDataless(first) ? state.totals[to]!.shards : state.offers(to, this.#broker);
+    if (offered.length === 0) return offered;
     const cell = state.cell(shard, to);
     const isOpen = mayTake(cell);
     if (isOpen && mayGive(state.cell(first, this.#broker))) return offered;

@@ -54,7 +54,7 @@ export class Leaderships {
   /** By broker: the shards of which it is a holder. */
   readonly #held: number[][];
   /** The same by their leaders, the lightest first. They are made when needed. */
-  readonly #offers: Map<number, number[]>[] = [];
+  readonly #offers: number[][][] = [];
 
   /** @param start The layout by count. */
   constructor(cluster: LayoutInput, targets: Targets, start: Places, groups: readonly LoadGroup[]) {
@@ -67,9 +67,9 @@ export class Leaderships {
       if (!durable && replicationFactor === 1) this.#dataless.fill(1, shards.first[r], shards.first[r + 1]);
     });
     this.leader = start.leader.slice();
-    const total = shards.rows.reduce((sum, row) => sum + (row?.load ?? 0), 0);
+    const total = shards.loads.reduce((sum, load) => sum + load, 0);
     const scaled = (load: number): number => (load / total) * TOTAL_UNITS;
-    this.load = new Float64Array(shards.count).map((_, s) => Math.round(scaled(shards.rows[s]?.load ?? 0)));
+    this.load = shards.loads.map((load) => Math.round(scaled(load)));
     this.carried = new Float64Array(brokers.nowhere);
     this.bound = new Float64Array(brokers.nowhere);
     for (const { members, bound } of groups)
@@ -145,12 +145,11 @@ export class Leaderships {
   /** The shards with data that one broker may hand to another, the lightest first. */
   offers(from: number, to: number): number[] {
     if (this.#offers[to] === undefined) {
-      this.#offers[to] = new Map();
-      for (const s of this.#held[to]!) this.offers(this.leader[s]!, to).push(s);
-      for (const shards of this.#offers[to].values()) shards.sort(this.#lighterFirst);
+      const offers: number[][] = (this.#offers[to] = []);
+      for (const s of this.#held[to]!) (offers[this.leader[s]!] ??= []).push(s);
+      offers.forEach((shards) => shards.sort(this.#lighterFirst));
     }
-    if (!this.#offers[to].has(from)) this.#offers[to].set(from, []);
-    return this.#offers[to].get(from)!;
+    return (this.#offers[to][from] ??= []);
   }
 
   /** The counts of a broker that include the shard while the broker leads it. */

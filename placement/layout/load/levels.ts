@@ -57,10 +57,10 @@ export function loadLevels(rows: {
   const pools = new Map(
     [...rows.resources].map((row) => [resourceKey(row), brokers.poolOf(row, rows.policy)]),
   );
-  const tally = new LoadTally(brokers);
+  const tally = new LoadTally(brokers, (shard: string) => shard);
   for (const { shard, leader, load = 0 } of rows.assignments) {
     const pool = load > 0 ? pools.get(splitShard(shard).resource) : undefined;
-    if (pool !== undefined) tally.add(pool, brokers.find(leader) ?? brokers.nowhere, { shard, load });
+    if (pool !== undefined) tally.add(pool, brokers.find(leader) ?? brokers.nowhere, shard, load);
   }
   return tally.levels(rows.policy.loadTolerance ?? 0);
 }
@@ -83,25 +83,30 @@ export interface LoadGroup {
 }
 
 /** Adds up loads by broker and by pool. */
-export class LoadTally {
+export class LoadTally<Shard> {
+  readonly #keyOf: (shard: Shard) => string;
   readonly #brokers: BrokerTable;
   readonly #led: Float64Array;
   readonly #pools = new Map<BrokerTable, PoolLoad>();
 
-  constructor(brokers: BrokerTable) {
+  /** @param keyOf It is called only for the hottest shards. */
+  constructor(brokers: BrokerTable, keyOf: (shard: Shard) => string) {
+    this.#keyOf = keyOf;
     this.#brokers = brokers;
     this.#led = new Float64Array(brokers.nowhere + 1);
   }
 
-  add(pool: BrokerTable, leader: number, loaded: Loaded): void {
-    this.#led[leader]! += loaded.load;
+  add(pool: BrokerTable, leader: number, shard: Shard, load: number): void {
+    this.#led[leader]! += load;
     // A cordoned broker keeps its load, so the others do not share it.
     if (pool.rank[leader] === RANK.cordoned || pool.leading.length === 0) return;
     if (!this.#pools.has(pool)) this.#pools.set(pool, { total: 0, hottest: [] });
     const sum = this.#pools.get(pool)!;
-    sum.total += loaded.load;
+    sum.total += load;
     const { hottest } = sum;
-    if (hottest.length === MOST_NAMED && hotterFirst(loaded, hottest.at(-1)!) > 0) return;
+    if (hottest.length === MOST_NAMED && load < hottest[MOST_NAMED - 1]!.load) return;
+    const loaded = { shard: this.#keyOf(shard), load };
+    if (hottest.length === MOST_NAMED && hotterFirst(loaded, hottest[MOST_NAMED - 1]!) > 0) return;
     hottest.push(loaded);
     hottest.sort(hotterFirst).splice(MOST_NAMED);
   }

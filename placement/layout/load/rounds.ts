@@ -10,7 +10,7 @@ import { limitOf, type LoadGroup } from './levels.ts';
 /** Chains aim below the tolerance by this part of it, so that the next small change of load asks for no move. That is worth some moves. */
 const MARGIN = { part: 0.2, moves: 8 };
 /** In `Chains.work`. If the first attempt reaches its limit, the next layout continues from there. */
-const MOST_WORK = { firstAttempt: 4_000_000, furtherAttempts: 1_500_000 };
+const MOST_WORK = { firstAttempt: 3_000_000, furtherAttempts: 1_500_000 };
 /** It leaves a large cluster few further attempts. */
 const RESET_WORK_PER_SHARD = 10;
 /** Further attempts favour this many brokers, and try this many leaders for each of the hottest shards. */

@@ -67,18 +67,19 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
 }
 
 /** @param leader By shard. */
-export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally {
-  const tally = new LoadTally(cluster.brokers);
-  cluster.shards.rows.forEach((row, s) => {
-    if (row?.load !== undefined && row.load > 0 && leader[s] !== NONE)
-      tally.add(cluster.pool(s), leader[s]!, { shard: row.shard, load: row.load });
+export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally<number> {
+  const keyOf = (s: number): string => cluster.shards.key(s);
+  const tally = new LoadTally(cluster.brokers, keyOf);
+  cluster.shards.loads.forEach((load, s) => {
+    if (load > 0 && leader[s] !== NONE) tally.add(cluster.pool(s), leader[s]!, s, load);
   });
   return tally;
 }
 
 /** The highest ratio under other leaders, against the same bounds. */
 function highestRatio({ shards }: LayoutInput, { brokers }: LoadLevels, leader: Int32Array): number {
+  const { loads } = shards;
   const carried = new Float64Array(brokers.length);
-  leader.forEach((b, s) => b !== NONE && (carried[b]! += shards.rows[s]?.load ?? 0));
+  leader.forEach((b, s) => b !== NONE && (carried[b]! += loads[s]!));
   return brokers.reduce((most, { bound }, b) => Math.max(most, bound === null ? 0 : carried[b]! / bound), 0);
 }
