@@ -30,12 +30,16 @@ interface Attempt extends Opening {
   readonly leader: Int32Array;
 }
 
-/** @param tolerance In percent. */
-export function levelByChains(state: Leaderships, groups: readonly LoadGroup[], tolerance: number): void {
+/**
+ * @param tolerance In percent.
+ * @returns Whether the search came to its end within its budget.
+ */
+export function levelByChains(state: Leaderships, groups: readonly LoadGroup[], tolerance: number): boolean {
   const limit = limitOf(tolerance);
   const goal = limitOf((1 - MARGIN.part) * tolerance);
   const chains = new Chains(state, { goal, limit });
   for (const { members } of groups) new Rounds(state, chains, members).level();
+  return chains.work < MOST_WORK.firstAttempt;
 }
 
 class Rounds {

@@ -45,8 +45,7 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
   const isLevel = cluster.keepsLeaders || byCount.busiest.ratio <= limitOf(tolerance);
   const groups = tally.groups();
   const state = isLevel ? null : new Leaderships(cluster, targets, counted, groups);
-  if (state !== null && !levelExhaustively(state, limitOf(tolerance)))
-    levelByChains(state, groups, tolerance);
+  const isFinished = state === null || levelExhaustively(state, limitOf(tolerance)) || levelByChains(state, groups, tolerance);
   const changed =
     state === null ? [] : [...today.keys()].filter((s) => state.leader[s] !== counted.leader[s]);
   const places = changed.length === 0 ? counted : state!.places();
@@ -62,7 +61,7 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
       after: levels.busiest.ratio,
       standing: highestRatio(cluster, levels, cluster.aimedLeaders()),
     },
-    conflicts: loadConflicts(levels, tolerance),
+    conflicts: loadConflicts(levels, tolerance, isFinished),
   };
 }
 

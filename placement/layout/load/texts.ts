@@ -1,8 +1,12 @@
 import { splitShard, type RuleConflict } from '../../model/index.ts';
 import { limitOf, type BrokerLoad, type LoadLevels } from './levels.ts';
 
-/** The shards that are too hot, and the busiest broker if it stays above the tolerance, in percent. */
-export function loadConflicts({ brokers, busiest, tooHot }: LoadLevels, tolerance: number): RuleConflict[] {
+/**
+ * The shards that are too hot, and the busiest broker if it stays above the tolerance, in percent.
+ *
+ * @param isFinished Whether the search came to its end within its budget.
+ */
+export function loadConflicts({ brokers, busiest, tooHot }: LoadLevels, tolerance: number, isFinished: boolean): RuleConflict[] {
   const conflicts = tooHot.map(({ shard, load, share }): RuleConflict => ({
     rule: 'hot_shard',
     resource: splitShard(shard).resource,
@@ -13,7 +17,10 @@ export function loadConflicts({ brokers, busiest, tooHot }: LoadLevels, toleranc
   if (others < 0) return conflicts;
   const more =
     others === 0 ? '' : `, and ${others} more ${others === 1 ? 'stays' : 'stay'} above the tolerance`;
-  const detail = `it ${carriesText(busiest)} in the end${more}: no hand-over to a copy in sync was found that helps enough and keeps the counts level`;
+  const why = isFinished
+    ? 'no hand-over to a copy in sync was found that helps enough and keeps the counts level'
+    : 'one layout searches no further. Once its moves are done, `evenkeel placement rebalance` goes on';
+  const detail = `it ${carriesText(busiest)} in the end${more}: ${why}`;
   return [...conflicts, { rule: 'load', broker: busiest.broker, detail }];
 }
 

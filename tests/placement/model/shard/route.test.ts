@@ -113,8 +113,8 @@ it.each<[string, Scene, string]>([
   expect(route(scene)).toBe(legs);
 });
 
-it('only moves for balance, zones and level copies are optional', () => {
-  expect(REASONS.filter((reason) => isOptional(reason))).toEqual(['balance', 'zone', 'level']);
+it('only moves for balance, zones, level copies and load are optional', () => {
+  expect(REASONS.filter((reason) => isOptional(reason))).toEqual(['balance', 'zone', 'level', 'load']);
 });
 
 it.each<[Partial<Assignment>, string[], boolean]>([
