@@ -36,9 +36,7 @@ for (const row of SKEWS) {
   console.log(`| ${row.brokers}, ${row.streams} × ${row.shards}, ${row.skew} | ${cells.join(' | ')} |`);
 }
 
-console.log(
-  '\n| 100 brokers, shards a stream, skew | before | after | hand-overs | CPU of the stage |',
-);
+console.log('\n| 100 brokers, shards a stream, skew | before | after | hand-overs | CPU of the stage |');
 for (const shards of [12, 100]) {
   const level = levelCluster({ brokers: 100, streams: Math.round(shardCount / shards), shards }, ON);
   for (const skew of [0.5, 0.8, 1]) {

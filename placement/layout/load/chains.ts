@@ -22,7 +22,7 @@ const MOST = {
 /** A chain that lowers a ratio by this much is worth its hand-overs, even if the goal is out of reach. */
 export const MATERIAL_RELIEF = 0.01;
 /** A smaller relief must be enough to reach the goal with this many chains: from above the limit, and from below it. */
-const CHAINS = { perLeadership: 0.5, forMargin: 4 };
+const CHAINS = { perLeadership: 0.35, forMargin: 4 };
 /** The weight of level loads below the goal. It only decides between chains that are equal above it. */
 const EVENNESS = 0.01;
 /** The weight of a favoured broker's strain. */
@@ -110,11 +110,10 @@ export class Chains {
   #complete(firstLinks: readonly Link[]): boolean {
     let open = this.#mostPromising(firstLinks, 3);
     for (let length = 3; length <= MOST.handOvers && open.length > 0; length++) {
-      open = this.#mostPromising(
-        open.flatMap((link) => this.#nextLinks(link)),
-        length,
-      );
-      for (const link of open) this.#finish(link);
+      const longer = open.flatMap((link) => this.#nextLinks(link));
+      open = this.#mostPromising(longer, length);
+      // Where few chains can be closed, the promising ones alone would often miss them all.
+      for (const link of this.#best === null ? longer : open) this.#finish(link);
     }
     if (this.#best === null) return false;
     const { link: last, closing } = this.#best;

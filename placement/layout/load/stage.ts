@@ -45,7 +45,8 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
   const isLevel = cluster.keepsLeaders || byCount.busiest.ratio <= limitOf(tolerance);
   const groups = tally.groups();
   const state = isLevel ? null : new Leaderships(cluster, targets, counted, groups);
-  const isFinished = state === null || levelExhaustively(state, limitOf(tolerance)) || levelByChains(state, groups, tolerance);
+  const isFinished =
+    state === null || levelExhaustively(state, limitOf(tolerance)) || levelByChains(state, groups, tolerance);
   const changed =
     state === null ? [] : [...today.keys()].filter((s) => state.leader[s] !== counted.leader[s]);
   const places = changed.length === 0 ? counted : state!.places();

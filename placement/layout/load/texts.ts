@@ -6,7 +6,11 @@ import { limitOf, type BrokerLoad, type LoadLevels } from './levels.ts';
  *
  * @param isFinished Whether the search came to its end within its budget.
  */
-export function loadConflicts({ brokers, busiest, tooHot }: LoadLevels, tolerance: number, isFinished: boolean): RuleConflict[] {
+export function loadConflicts(
+  { brokers, busiest, tooHot }: LoadLevels,
+  tolerance: number,
+  isFinished: boolean,
+): RuleConflict[] {
   const conflicts = tooHot.map(({ shard, load, share }): RuleConflict => ({
     rule: 'hot_shard',
     resource: splitShard(shard).resource,
