@@ -122,7 +122,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['raft snapshot n1 n2', 2, /too many arguments/],
   ['raft transfer n1 n2', 2, /too many arguments/],
   ['member list --all', 2, /unknown option '--all'/],
-  ['member add n9', 3, /n9 does not run yet: start it with .*\(not_found\)/],
+  ['member add n9', 3, /n9 does not run yet: start it on an empty directory with .*\(not_found\)/],
   ['member add n9 --address nowhere', 3, /address.*\(invalid_argument\)/],
   ['member promote n9', 3, /no member named n9; the members are n1, n2, n3 \(not_found\)/],
   ['member remove n9 --yes', 3, /no member named n9.*\(not_found\)/],

@@ -303,9 +303,8 @@ describe('with a default storage class', () => {
     it('restores that backup on new volumes, and the brokers return', async () => {
       await operator.follow('Restore');
       await expectQuorum(operator, 3);
-      await operator.run('evenkeel cluster health --wait');
+      await operator.run('evenkeel cluster health --wait-timeout 2m');
       await expectInSync();
-      await operator.run('kubectl delete statefulset broker --cascade=foreground');
     });
 
     it('continues after it was uninstalled and installed again', async () => {
