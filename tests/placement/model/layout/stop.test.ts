@@ -37,11 +37,11 @@ it('a cancellation is listed once, beside pauses, and that of all moves stands f
   expect(withCancellation(every, b1)).toBe(every);
 });
 
-it('a cancellation outlasts only the events that come with moving shards, and a rename', () => {
+it('a cancellation outlasts only the events that come with moving shards, a rename and new loads', () => {
   const stops = [cancelled('all')];
   const names = Object.keys(EVENTS) as Cause['event'][];
   expect(names.filter((event) => stopsAfter(stops, { event }) === stops).join(' ')).toBe(
-    'resource_renamed move_requested move_cancelled move_failed aim_missed in_sync_changed row_refused time_passed leader_needed',
+    'resource_renamed move_requested move_cancelled move_failed aim_missed in_sync_changed row_refused time_passed leader_needed load_changed',
   );
 });
 
