@@ -22,7 +22,7 @@ const LAG_GAUGES: Readonly<Record<string, (loop: Histogram) => number>> = {
 export const LOOP_DELAY = {
   name: 'event_loop_delay_seconds',
   type: 'gauge',
-  help: 'Delay of timers in the event loop in the last one to two minutes. The series by quantile are deprecated',
+  help: 'Delay of timers in the event loop in the last one to two minutes. An idle node may miss up to 100 ms of a stall. The series by quantile are deprecated',
   labels: { percentile: ['50', '99', '99.9', '100'], quantile: Object.values(QUANTILES).sort() },
 } as const satisfies Described;
 
