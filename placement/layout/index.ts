@@ -3,7 +3,7 @@ export type { Pin } from './input/input.ts';
 export { layout, type ComputedLayout } from './layout.ts';
 export { leadersForLoad } from './load/alone.ts';
 export { loadText } from './load/texts.ts';
-export { limitOf, loadLevels, type LoadLevels } from './load/levels.ts';
+export { limitOf, LoadCount, loadLevels, type LoadLevels } from './load/levels.ts';
 export { Balance, levelsOf } from './report/levels.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';
 export { SHARE_ROLES, ShareTable, type ShareRole, type ShareRow } from './report/share-table.ts';

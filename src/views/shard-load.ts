@@ -1,4 +1,4 @@
-import { loadLevels, type LoadLevels } from '../../placement/layout/index.ts';
+import { LoadCount, type LoadLevels } from '../../placement/layout/index.ts';
 import { compareShards, compareStrings, policyInForce } from '../../placement/model/index.ts';
 import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
@@ -32,11 +32,10 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
   const { policy } = state;
   const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
   const shown = brokers.filter(({ id, lifecycle }) => lifecycle === 'live' || state.copies.has(id));
-  const resources = [...state.resources.values()];
+  const count = new LoadCount({ brokers, resources: state.resources.values(), policy });
   const byResource = new Map<string, Map<string, number>>();
   const led = new Map<string, number>();
   const bytes = new Map<string, number>();
-  const loaded: LoadedShard[] = [];
   const hottest: LoadedShard[] = [];
   let measuredShards = 0;
   await inSlices(state.assignments.list(), clock, ({ shard, leader, replicas, load, sizeBytes = null }) => {
@@ -49,10 +48,10 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
     add(sums, leader, load);
     add(led, leader, load);
     const row = { shard, leader, load, sizeBytes };
-    loaded.push(row);
+    count.add(row);
     keepHottest(hottest, row);
   });
-  const levels = loaded.length === 0 ? null : loadLevels({ brokers, resources, assignments: loaded, policy });
+  const levels = count.levels();
   const bounds = new Map(levels?.brokers.map((row) => [row.broker, row]));
   const sorted = [...byResource].sort(([a], [b]) => compareStrings(a, b));
   return {

@@ -47,22 +47,46 @@ export interface LoadLevels {
  *
  * @returns `null` if no shard has a load, or if no broker could take any.
  */
-export function loadLevels(rows: {
+export function loadLevels(rows: LoadRows & { readonly assignments: Iterable<Led> }): LoadLevels | null {
+  const count = new LoadCount(rows);
+  for (const row of rows.assignments) count.add(row);
+  return count.levels();
+}
+
+interface LoadRows {
   readonly brokers: Iterable<Broker>;
   readonly resources: Iterable<Resource>;
-  readonly assignments: Iterable<Pick<Assignment, 'shard' | 'leader' | 'load'>>;
   readonly policy: Policy;
-}): LoadLevels | null {
-  const brokers = new BrokerTable([...rows.brokers]);
-  const pools = new Map(
-    [...rows.resources].map((row) => [resourceKey(row), brokers.poolOf(row, rows.policy)]),
-  );
-  const tally = new LoadTally(brokers, (shard: string) => shard);
-  for (const { shard, leader, load = 0 } of rows.assignments) {
-    const pool = load > 0 ? pools.get(splitShard(shard).resource) : undefined;
-    if (pool !== undefined) tally.add(pool, brokers.find(leader) ?? brokers.nowhere, shard, load);
+}
+
+type Led = Pick<Assignment, 'shard' | 'leader' | 'load'>;
+
+/** Computes `loadLevels` from one assignment at a time, so that a caller can do it in slices. */
+export class LoadCount {
+  readonly #brokers: BrokerTable;
+  readonly #resources: ReadonlyMap<string, Resource>;
+  readonly #pools = new Map<Resource, BrokerTable>();
+  readonly #policy: Policy;
+  readonly #tally: LoadTally<string>;
+
+  constructor({ brokers, resources, policy }: LoadRows) {
+    this.#brokers = new BrokerTable([...brokers]);
+    this.#resources = new Map([...resources].map((row) => [resourceKey(row), row]));
+    this.#policy = policy;
+    this.#tally = new LoadTally(this.#brokers, (shard) => shard);
   }
-  return tally.levels(rows.policy.loadTolerance ?? 0);
+
+  add({ shard, leader, load = 0 }: Led): void {
+    const resource = load > 0 ? this.#resources.get(splitShard(shard).resource) : undefined;
+    if (resource === undefined) return;
+    const pool = this.#pools.get(resource) ?? this.#brokers.poolOf(resource, this.#policy);
+    this.#pools.set(resource, pool);
+    this.#tally.add(pool, this.#brokers.find(leader) ?? this.#brokers.nowhere, shard, load);
+  }
+
+  levels(): LoadLevels | null {
+    return this.#tally.levels(this.#policy.loadTolerance ?? 0);
+  }
 }
 
 type Loaded = Omit<HotShard, 'share'>;
