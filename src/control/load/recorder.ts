@@ -86,19 +86,25 @@ export class LoadRecorder {
     }
   }
 
-  /** Returns the new loads last, so that the last entry asks for a layout. */
+  /**
+   * Returns the loads that are due last. So the last entry asks for a layout, and a round that is cut short leaves a load
+   * that makes the next round due.
+   */
   async #changes(): Promise<MeasuredRow[]> {
     const { node, clock } = this.#options;
     const rows = node.state.assignments.list();
     const options = { withLoad: false, nowMs: clock.now() };
     await inSlices(rows, clock, (row) => (options.withLoad ||= this.#book.hasNewLoad(row, options.nowMs)));
     const sizes: MeasuredRow[] = [];
-    const loads: MeasuredRow[] = [];
+    const along: MeasuredRow[] = [];
+    const due: MeasuredRow[] = [];
     await inSlices(rows, clock, (row) => {
       const change = this.#book.change(row, options);
-      if (change !== null) (change.load === undefined ? sizes : loads).push(change);
+      if (change === null) return;
+      if (change.load === undefined) sizes.push(change);
+      else (this.#book.hasNewLoad(row, options.nowMs) ? due : along).push(change);
     });
-    return [...sizes, ...loads];
+    return [...sizes, ...along, ...due];
   }
 
   async #write(changes: readonly MeasuredRow[]): Promise<void> {

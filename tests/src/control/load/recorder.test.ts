@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { setMeasures } from '../../../../src/apply/measures.ts';
 import type { CommandOf } from '../../../../src/command/index.ts';
 import { DEFAULT_BROKER_TIMINGS, type ControlOptions } from '../../../../src/control/index.ts';
-import { LoadRecorder } from '../../../../src/control/load/recorder.ts';
+import { ENTRY_PAUSE_MS, LoadRecorder } from '../../../../src/control/load/recorder.ts';
 import type { LoadReportMessage } from '../../../../src/protocol/index.ts';
 import { drained } from '../../../support/drained.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
@@ -195,6 +195,21 @@ describe('the recorder of loads', () => {
     ]);
     expect(rig.entries[2]!.shards.at(-1)).toEqual({ shard: 'stream:s/0', load: 0.333 });
     expect(rig.row(1).sizeBytes).toBe(123_000);
+  });
+
+  it('asks for a layout under the next Raft leader if a round was cut short', async () => {
+    const rig = new Rig(501, 100);
+    const shifted: Values = (n) => ({ load: n === 0 ? 900 : 115 });
+    await rig.report(11, shifted);
+    await rig.clock.advance(ENTRY_PAUSE_MS / 2);
+    rig.isFailing = true;
+    await rig.clock.advance(INTERVAL_MS);
+    expect(rig.entries).toMatchObject([{ last: false }]);
+    rig.recorder.close();
+    rig.recorder = rig.newLeader();
+    rig.isFailing = false;
+    await rig.report(12, shifted);
+    expect(rig.entries).toMatchObject([{ last: false }, { last: true, shards: [{ load: 900 }] }]);
   });
 
   it('writes a size again once it has changed by a quarter and by 64 KiB', async () => {
