@@ -6,6 +6,7 @@ import {
   homeOf,
   LASTING_PARTS,
   lostAtMs,
+  MAX_COUNTER,
   namedObjective,
   objectiveList,
   withAim,
@@ -91,8 +92,9 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
   return { decided: { header, aims, answers }, queue };
 }
 
+/** A shard that breaks a constraint can put a nearly idle broker further above its bound than the log can store. */
 function rounded(ratio: number): number {
-  return Math.round(ratio * 1_000) / 1_000;
+  return Math.min(Math.round(ratio * 1_000) / 1_000, MAX_COUNTER);
 }
 
 function recheckAtMs({ nowMs, policy }: Pass): number {

@@ -204,7 +204,7 @@ export class Leaderships {
     const leader = this.leader[s]!;
     const isHeld = pins[s]?.leader === true || (moves.size > 0 && moves.get(s)?.role === 'leader');
     const isOpen = shards.rows[s] !== undefined && (state[s] === LED || shards.resource(s).durable);
-    if (isHeld || !isOpen || !this.#hasShare(s, leader)) return false;
+    if (isHeld || !isOpen || !this.#hasShare(s, leader) || this.#movesBeforeApproval(s)) return false;
     this.#holders.add(s, leader);
     if (this.isDataless(s)) return true;
     for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
@@ -215,6 +215,12 @@ export class Leaderships {
     }
     if (this.#holders.size(s) === 1) this.#holders.set(s, []);
     return this.#holders.size(s) > 0;
+  }
+
+  /** Another destination for such a move would leave the counts uneven until the rest of its chain is approved. */
+  #movesBeforeApproval(s: number): boolean {
+    const { snapshot, state, leader } = this.cluster;
+    return snapshot.policy.approval !== 'none' && (state[s] !== LED || !this.#hasShare(s, leader[s]!));
   }
 
   #hasShare(s: number, b: number): boolean {

@@ -7,6 +7,7 @@ import {
   type Policy,
 } from '../../../../placement/index.ts';
 import { loadLevels } from '../../../../placement/layout/index.ts';
+import { MAX_COUNTER } from '../../../../placement/model/index.ts';
 import { parseEvents } from '../../../../src/cluster-file/index.ts';
 import {
   assignment,
@@ -39,8 +40,8 @@ function run(file: ClusterFile, ...events: object[]) {
   return phases.map((phase) => ({ ...phase, ratio: loadLevels(phase.cluster)?.busiest.ratio }));
 }
 
-const hot = () =>
-  skewed(levelCluster({ brokers: 6, streams: 4, shards: 12 }, ON), 'load', { skew: 1, seed: 2 });
+const hot = (seed = 2) =>
+  skewed(levelCluster({ brokers: 6, streams: 4, shards: 12 }, ON), 'load', { skew: 1, seed });
 const measure = (shard: number, load: number | null) => ({ measure: { shard: `s/${shard}`, load } });
 
 describe('a broker above the tolerance', () => {
@@ -64,6 +65,33 @@ describe('a broker above the tolerance', () => {
     expect(run(file, { placement: 'approve' }).map(({ ratio }) => ratio)).toEqual([1.6, 1]);
     const [, , later] = run(file, { placement: 'discard' }, measure(1, 31));
     expect(later).toMatchObject({ layouts: [], moves: [] });
+  });
+
+  it.each(['maintenance', 'down'])(
+    'leaves the counts after %s as level as without load, while its moves await approval',
+    (event) => {
+      const countsAfter = (loadTolerance: number | null) => {
+        const file = run(hot(3))[0]!.cluster;
+        const policy = { ...file.policy, loadTolerance, approval: 'rebalance' } as const;
+        const [, , end] = run({ ...file, policy }, { [event]: 'b2' }, { placement: 'rebalance' });
+        return end!.layouts.at(-1)!.objective.before;
+      };
+      expect(countsAfter(5)).toEqual(countsAfter(null));
+    },
+  );
+
+  it('has a ratio that the log can store, however far apart the loads are', () => {
+    const only = (zone: string) => ({ constraints: { zones: [zone] } });
+    const file = clusterOf({
+      brokers: [broker('b1', { zone: 'a' }), broker('b2', { zone: 'b' })],
+      resources: [resource('quiet', 1, only('a')), resource('busy', 1, only('b'))],
+      assignments: [
+        assignment('stream:quiet/0', ['b1'], { load: 1e-6 }),
+        assignment('stream:busy/0', ['b1'], { load: 1e12 }),
+      ],
+      policy: ON,
+    });
+    expect(planFile(file).layout?.load).toEqual({ before: MAX_COUNTER, after: 1 });
   });
 
   it('hands nothing to a copy that is out of sync, and says that it stays above', () => {
