@@ -8,8 +8,11 @@ import { pause } from './store.ts';
 const MIN_REST_MS = 250;
 const REST_FACTOR = 4;
 const MAX_REST_MS = 15_000;
-/** Ages and times left change without a revision. */
+/** Ages and times left change without a revision, so a read is also repeated by time. */
 const REPEAT_MS = 3_000;
+/** These visit every shard and tell no ages, so time alone repeats them rarely. */
+const LARGE_READS: ReadonlySet<AdminMethod> = new Set(['placement.plan', 'placement.levels']);
+const REPEAT_LARGE_MS = 60_000;
 
 /** The last answer of a read. With an `error`, it is older than the last attempt. */
 export interface Query<T> {
@@ -45,16 +48,18 @@ async function follow<M extends AdminMethod>(
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     const seen = changes.value;
     const start = performance.now();
+    let repeatMs = REPEAT_MS;
     if (isFirst || !document.hidden) {
       try {
         const data = await call(method, Object.assign({ consistency: 'local' }, params));
+        if (LARGE_READS.has(method)) repeatMs = REPEAT_LARGE_MS;
         if (!signal.aborted) update(() => ({ data, params }));
       } catch (error) {
         if (!signal.aborted) update((last) => ({ ...last, error: asCallError(error) }));
       }
     }
     await pause(Math.min(MAX_REST_MS, Math.max(MIN_REST_MS, REST_FACTOR * (performance.now() - start))));
-    if (changes.value === seen) await pause(REPEAT_MS, changes);
+    if (changes.value === seen) await pause(repeatMs, changes);
   }
 }
 

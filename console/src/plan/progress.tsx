@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { stopText } from '../../../placement/model/layout/stop.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
+import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { causesText } from '../../../src/views/causes.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { Badge, Empty, Sentence } from '../ui/parts.tsx';
@@ -24,6 +25,7 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
       </p>
       {leaderMoves.total > 0 && <Bar label="Leader moves" {...leaderMoves} />}
       {copies.total > 0 && <Bar label="Copies" {...copies} />}
+      {status.bytes && <Bar label="Data" {...status.bytes} format={bytesText} />}
       <ul class="notes">
         {notesOf(status).map((note) => (
           <li key={note}>
@@ -48,13 +50,15 @@ function Phase({
   return level ? <Badge tone="good">Finished</Badge> : <Badge tone="plain">Waiting</Badge>;
 }
 
-function Bar({ label, done, total }: Status['copies'] & { readonly label: string }): JSX.Element {
+type BarProps = Status['copies'] & { readonly label: string; readonly format?: (amount: number) => string };
+
+function Bar({ label, done, total, format = numberText }: BarProps): JSX.Element {
   return (
     <label class="bar">
       <span>{label}</span>
       <progress value={done} max={total} />
       <span class="number">
-        {numberText(done)} of {numberText(total)}
+        {format(done)} of {format(total)}
       </span>
     </label>
   );
