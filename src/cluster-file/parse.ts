@@ -18,6 +18,7 @@ const SHAPES: Partial<Record<string, string>> = {
   object: 'keys with values',
   record: 'keys with values',
   string: 'text',
+  int: 'a whole number',
 };
 
 /**
@@ -83,7 +84,10 @@ function parseUsualForms(schema: z.ZodType, value: unknown): z.ZodSafeParseResul
   // Options slow every row down, and only a refusal needs them.
   const plain = schema.safeParse(value);
   if (plain.success) return plain;
-  const options = { reportInput: true, error: unknownKeysText };
+  const options = {
+    reportInput: true,
+    error: (issue: z.core.$ZodRawIssue) => unknownKeysText(issue) ?? rangeText(issue),
+  };
   const result = schema.safeParse(value, options);
   const usual = result.success ? undefined : inUsualForm(value, result.error.issues);
   return usual === undefined ? result : schema.safeParse(usual, options);
@@ -126,6 +130,15 @@ function valueText(value: unknown): string {
   if (typeof value === 'string') return quote(value);
   if (Array.isArray(value)) return 'a list';
   return typeof value === 'object' ? 'keys with values' : JSON.stringify(value);
+}
+
+function rangeText(issue: z.core.$ZodRawIssue): string | undefined {
+  if (typeof issue.input !== 'number' || issue['inclusive'] !== true) return undefined;
+  if (issue.code === 'too_small')
+    return `must be at least ${issue.minimum.toLocaleString('en-US')}, not ${issue.input}`;
+  if (issue.code === 'too_big')
+    return `must be at most ${issue.maximum.toLocaleString('en-US')}, not ${issue.input}`;
+  return undefined;
 }
 
 /** What other systems call our keys. */

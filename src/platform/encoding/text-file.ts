@@ -69,6 +69,11 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   if (text !== null && !text.includes('\0')) return text;
   if (buffer[0] === 0x1f && buffer[1] === 0x8b)
     throw new EvenkeelError('invalid_argument', `${name} is compressed: unpack it with gunzip`);
+  if (buffer.toString('hex', 0, 4) === '504b0304')
+    throw new EvenkeelError(
+      'invalid_argument',
+      `${name} is a workbook or a ZIP archive: save it as CSV, or unpack it`,
+    );
   if (buffer.toString('latin1', 0, 64).startsWith('evenkeel-backup '))
     throw new EvenkeelError('invalid_argument', `${name} is a backup: \`evenkeel restore\` reads it`);
   const where = buffer.includes(0)

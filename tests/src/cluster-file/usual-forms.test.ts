@@ -45,6 +45,9 @@ test.each([
   [{ policy: { restoreAfter: '5m' } }, 'did you mean restoreAfterMs?'],
   [{ brokers: [{ id: 1 }] }, 'brokers[0].id: must be text: put it in quotes'],
   [{ brokers: [{ id: 'b1', weight: '1,5' }] }, 'brokers[0].weight: must be a whole number'],
+  [{ policy: { loadTolerance: 0.05 } }, 'policy.loadTolerance: must be a whole number, not 0.05'],
+  [{ policy: { loadTolerance: -1 } }, 'policy.loadTolerance: must be at least 0, not -1'],
+  [{ assignments: [{ load: 1e13 }] }, 'load: must be at most 1,000,000,000,000, not 10000000000000'],
   [{ resources: null }, 'resources: has no value'],
   [{ version: undefined, error: { code: 'unauthenticated' } }, 'has the error of a failed call'],
 ])('%j is refused', (change, message) => {

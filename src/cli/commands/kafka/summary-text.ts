@@ -12,7 +12,7 @@ const FIGURES: readonly (readonly [string, keyof Figures])[] = [
   ['copy spread of the worst topic', 'topicCopySpread'],
   ['copy spread in total', 'copySpread'],
   ['rack violations', 'rackViolations'],
-  ['highest load, in times the bound', 'loadRatio'],
+  ['highest load divided by the bound', 'loadRatio'],
 ];
 
 const sizeText = (bytes: number | null): string | null => (bytes === null ? null : bytesText(bytes));

@@ -33,6 +33,7 @@ test.each([
   ['is not UTF-8 or UTF-16 text', Buffer.from(TEXT, 'utf16le').subarray(0, -1)],
   ['is not UTF-8 or UTF-16 text', Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0])],
   ['is compressed', gzipSync(TEXT)],
+  ['is a workbook or a ZIP archive', Buffer.from('PK\x03\x04\x14\0\x06\0')],
   ['is a backup', Buffer.from('evenkeel-backup 1\n{}\n\0\u00ff', 'latin1')],
 ])('a file is refused if it %s', async (message, bytes) => {
   await expect(readTextFile(saved(bytes))).rejects.toThrow(message);
