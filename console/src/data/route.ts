@@ -11,8 +11,17 @@ export interface Route {
 type Settings = Readonly<Record<string, string | readonly string[] | null | undefined>>;
 
 function readRoute(): Route {
-  const [, page = '', subject = '', query] = /^#\/([^/?]*)\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
-  return { page, subject, query: new URLSearchParams(query) };
+  const [, page = '', subject = '', query] = /^#\/?([^/?]*)\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
+  return { page: page.toLowerCase(), subject: decoded(subject), query: new URLSearchParams(query) };
+}
+
+/** Chat programs and templates encode the `:` and `/` of a shard. */
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
 }
 
 export const route = new Store(readRoute());

@@ -30,9 +30,10 @@ export function Brokers({ query }: Route): JSX.Element {
     name: 'Actions',
     cell: (broker) => (
       <div class="row tight">
-        {verbsFor(broker).map((verb) => (
+        {/* A button that turns into its opposite stays the same element, and so keeps the focus. */}
+        {verbsFor(broker).map((verb, place) => (
           <button
-            key={verb}
+            key={place}
             type="button"
             aria-label={`${verb} ${broker.id}`}
             onClick={() => setAsked({ id: broker.id, verb })}

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Query } from '../data/query.ts';
 import type { Route } from '../data/route.ts';
 import { asCallError } from '../data/rpc.ts';
-import { Loaded, Page } from '../ui/parts.tsx';
+import { Empty, Loaded, Page } from '../ui/parts.tsx';
 import type { RenderedGuide } from './guide-html.ts';
 
 /** Shows a guide of the manual. The guides are built into the console, so they match the node and need no network. */
@@ -21,9 +21,15 @@ export function Guide({ subject, query }: Route): JSX.Element {
   useEffect(() => document.getElementById(`guide-${section}`)?.scrollIntoView(), [guide, section]);
   return (
     <Page title={guide.data?.title ?? 'Guide'} lead={`docs/guides/${subject}.md`}>
-      <Loaded query={guide}>
-        {({ html }) => <article class="card guide" dangerouslySetInnerHTML={{ __html: html }} />}
-      </Loaded>
+      {guide.error && guide.error.code !== 'not_found' ? (
+        <Empty title="The guide could not be loaded">
+          It comes from the node that serves this page. Reload once that is back, or open another node.
+        </Empty>
+      ) : (
+        <Loaded query={guide}>
+          {({ html }) => <article class="card guide" dangerouslySetInnerHTML={{ __html: html }} />}
+        </Loaded>
+      )}
     </Page>
   );
 }

@@ -21,14 +21,18 @@ const STATES: Readonly<Record<Assignment['state'], string>> = {
 
 export function Shard({ subject: shard }: Route): JSX.Element {
   const query = useQuery('shard.explain', { shard });
-  const resource = shard.slice(0, shard.lastIndexOf('/'));
+  const resource = /^(.+)\//.exec(shard)?.[1];
   return (
     <Page
-      title={shortName(shard)}
+      title={shortName(shard) || 'Shard'}
       lead={
-        <>
-          A shard of <a href={href('shards', { resource })}>{shortName(resource)}</a>.
-        </>
+        resource === undefined ? (
+          <a href={href('shards')}>See all shards</a>
+        ) : (
+          <>
+            A shard of <a href={href('shards', { resource })}>{shortName(resource)}</a>.
+          </>
+        )
       }
       aside={query.data && <Command line={commandLine(['shard', 'explain', shortName(query.data.shard)])} />}
     >

@@ -47,7 +47,11 @@ function Phase({
     return <Badge tone="warn">Awaits approval</Badge>;
   if (movesInFlight > 0) return <Badge tone="info">Moving</Badge>;
   if (layout?.discarded === true) return <Badge tone="plain">Discarded</Badge>;
-  return level ? <Badge tone="good">Finished</Badge> : <Badge tone="plain">Waiting</Badge>;
+  return level && waiting.length === 0 ? (
+    <Badge tone="good">Finished</Badge>
+  ) : (
+    <Badge tone="plain">Waiting</Badge>
+  );
 }
 
 type BarProps = Status['copies'] & { readonly label: string; readonly format?: (amount: number) => string };

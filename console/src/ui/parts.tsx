@@ -137,7 +137,7 @@ export function Command({ line }: { readonly line: string }): JSX.Element {
 
 /** Shows a sentence of a node, with the parts between backticks as code. */
 export function Sentence({ text }: { readonly text: string }): JSX.Element {
-  return <>{text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;
+  return <>{text.split(/`([^`]+)`/).map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;
 }
 
 export function ShardLink({ shard }: { readonly shard: string }): JSX.Element {

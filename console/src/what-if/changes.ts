@@ -1,6 +1,6 @@
 import type { Broker, Policy } from '../../../placement/model/index.ts';
 import { isGone } from '../heat/cells.ts';
-import { counted } from '../ui/text.ts';
+import { counted, numberText } from '../ui/text.ts';
 
 const MAX_ADDED = 500;
 
@@ -55,7 +55,7 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map(
       ],
       text: (count, zone) => `Add ${counted(Number(count), 'broker')}${zone ? ` in zone ${zone}` : ''}`,
       events: ({ newId }, count, zone) =>
-        Array.from({ length: Math.min(MAX_ADDED, Number(count)) }, () => ({
+        Array.from({ length: Number(count) }, () => ({
           join: { id: newId(), ...(zone && { zone }) },
         })),
     },
@@ -116,7 +116,7 @@ export interface Change {
   /** As it stands in the address. */
   readonly source: string;
   readonly text: string;
-  /** None if the change is unknown, or names a zone without serving brokers. */
+  /** None if the change is not valid, or names a zone without serving brokers. */
   readonly events: readonly object[];
 }
 
@@ -127,12 +127,21 @@ export function readChanges(sources: readonly string[], brokers: readonly Broker
   return sources.map((source) => {
     const [key = '', ...values] = source.split(':');
     const kind = KINDS.get(key);
-    return {
-      source,
-      text: kind?.text(...values) ?? source,
-      events: kind?.events({ brokers, newId }, ...values) ?? [],
-    };
+    if (kind === undefined) return { source, text: `${source}: there is no such change`, events: [] };
+    const fault = kind.fields.map((field, i) => faultOf(field, values[i] ?? '')).find(Boolean);
+    if (fault) return { source, text: `${kind.title}: ${fault}`, events: [] };
+    return { source, text: kind.text(...values), events: kind.events({ brokers, newId }, ...values) };
   });
+}
+
+/** An address may have been typed or cut short, so its values have not passed the form's checks. */
+function faultOf(field: Field, value: string): string | null {
+  if (field.type !== 'number')
+    return value === '' && field.type !== 'anyZone' ? `"${field.label}" is missing` : null;
+  const { label, min, max } = field;
+  const fits =
+    value !== '' && Number.isInteger(Number(value)) && Number(value) >= min && Number(value) <= max;
+  return fits ? null : `"${label}" must be a whole number from ${numberText(min)} to ${numberText(max)}`;
 }
 
 /** Makes events happen together and at once, without waiting for the cluster to come to rest. */

@@ -75,20 +75,22 @@ it('a label and a reason that contain markup stay text', async () => {
 
 it('a drain shows its moves and its command first, and then empties the broker', async () => {
   const page = await open(url('brokers'));
+  const list = page.getByRole('group', { name: 'List of brokers' });
+  expect(await list.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0);
   await page.getByRole('button', { name: 'Drain b3' }).click();
   const dialog = page.getByRole('dialog', { name: 'Drain b3' });
   await dialog.getByText('evenkeel broker drain b3').waitFor();
   const after = dialog.getByRole('table', { name: 'After' });
   await expect.poll(() => countsOf(after, 'All copies'), PATIENT).toEqual([61, 61, 0, 61]);
   expect(await call('placement.levels')).toMatchObject({ copiesTotal: { b3: 61, b4: 0 } });
-  await dialog.getByRole('button', { name: 'Drain b3', exact: true }).click();
+  await dialog.getByRole('button', { name: 'Drain b3', exact: true }).press('Enter');
   await page.getByRole('row', { name: /^b3 / }).getByText('drained').waitFor();
-  await page.getByRole('button', { name: 'Undrain b3' }).waitFor();
+  await page.getByRole('button', { name: 'Undrain b3' }).and(page.locator(':focus')).waitFor();
   expect(await call('placement.levels')).toMatchObject({ copiesTotal: { b1: 61, b2: 61, b4: 61 } });
 });
 
 it('every view of a cluster passes axe-core', async () => {
-  const page = await open(url('shard/stream:orders/3'));
+  const page = await open(url('shard/stream%3Aorders%2F3'));
   await loaded(page, 'orders/3');
   await expectAccessible(page);
   await call('placement.pause');
