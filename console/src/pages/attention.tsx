@@ -4,20 +4,11 @@ import { useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { Badge, Card, Command, Loaded, Sentence } from '../ui/parts.tsx';
 import { counted } from '../ui/text.ts';
+import { commandOf } from './check-commands.ts';
 
 type Status = AdminResult<'placement.status'>;
 type Check = AdminResult<'cluster.health'>['checks'][number];
 
-/** The command that shows more, for a finding that names none itself. */
-const COMMANDS: readonly (readonly [line: string, checks: readonly string[]])[] = [
-  ['evenkeel cluster status', ['leader', 'members', 'directories', 'disks', 'hashes', 'stateSize']],
-  ['evenkeel shard list --unhealthy', ['leaders', 'copies', 'appends']],
-  ['evenkeel broker list', ['brokers', 'evicted', 'unresponsive', 'storage', 'modes', 'settings']],
-  ['evenkeel move list', ['moves']],
-  ['evenkeel placement levels --by load', ['load']],
-  ['evenkeel placement status', ['paused', 'stops', 'placement']],
-  ['evenkeel placement plan', ['approval', 'constraints', 'zones']],
-];
 const GUIDE = /docs\/guides\/([\w-]+)\.md/;
 
 /** The failed checks of `cluster health`, and a layout that waits for approval, each with its command and its guide. */
@@ -84,11 +75,4 @@ function Finding({ check: { name, detail, unknown } }: { readonly check: Check }
       </div>
     </li>
   );
-}
-
-function commandOf(name: string, detail: string): string {
-  // These two checks quote what operators have typed, which must never become a line to copy.
-  const mayQuote = name === 'modes' || name === 'stops';
-  const named = mayQuote ? undefined : /`(evenkeel [\w ./:=-]+)`/.exec(detail)?.[1];
-  return named ?? COMMANDS.find(([, checks]) => checks.includes(name))?.[0] ?? 'evenkeel cluster health';
 }
