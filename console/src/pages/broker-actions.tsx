@@ -4,6 +4,7 @@ import type { Broker } from '../../../placement/model/index.ts';
 import { useQuery } from '../data/query.ts';
 import { call } from '../data/session.ts';
 import { Confirm, type Action } from '../ui/confirm.tsx';
+import { Loaded } from '../ui/parts.tsx';
 import { atOnce } from '../what-if/changes.ts';
 import { Simulated } from '../what-if/simulated.tsx';
 
@@ -150,8 +151,24 @@ export function BrokerDialog({ id, verb, onClose }: Props): JSX.Element {
         </div>
       )}
       {verb === 'Maintenance' && <Obstacles id={id} />}
-      <Simulated events={atOnce([event(id, forMs)])} />
+      <Moves event={event(id, forMs)} />
     </Confirm>
+  );
+}
+
+/** A pause only delays the moves of an action, so the preview looks beyond it. */
+function Moves({ event }: { readonly event: object }): JSX.Element {
+  return (
+    <Loaded query={useQuery('placement.policy.get', {})}>
+      {({ policy: { paused } }) => (
+        <>
+          {paused && (
+            <p class="notice warn">Placement is paused, so these moves start only once it is resumed.</p>
+          )}
+          <Simulated events={atOnce([...(paused ? [{ setPolicy: { paused: false } }] : []), event])} />
+        </>
+      )}
+    </Loaded>
   );
 }
 

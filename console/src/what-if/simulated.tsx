@@ -89,7 +89,7 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         title="Now and after"
         aside={
           <span class="row muted">
-            {costText(moves)} As of {timeText(plannedAtMs)}. {again}
+            {costText(moves)} As of {timeText(plannedAtMs)}, with any moves that were due anyway. {again}
           </span>
         }
       >

@@ -63,6 +63,7 @@ it('an operate token acts under its name, until it is revoked', async () => {
   await signIn(page, token);
   await loaded(page, 'Brokers');
   await page.getByRole('button', { name: ACTIONS }).and(page.getByLabel('Cordon b2')).click();
+  await page.getByRole('dialog').getByText('Placement is paused, so these moves start only').waitFor();
   await page.getByRole('dialog').getByRole('button', { name: 'Cordon b2', exact: true }).click();
   await page.getByText('b2 is cordoned.').waitFor();
   const { items } = await admin.call('history.list', { broker: 'b2' });
