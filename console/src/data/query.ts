@@ -1,8 +1,11 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { AdminMethod, AdminResult } from '../../../src/client/index.ts';
 import { asCallError, type CallError, type Params } from './rpc.ts';
-import { call, changes } from './session.ts';
+import { call, changes, noteChange } from './session.ts';
 import { pause } from './store.ts';
+
+// A tab that comes into view has read nothing while it was hidden.
+document.addEventListener('visibilitychange', noteChange);
 
 /** A read is repeated after each change, but not sooner than this, nor than `REST_FACTOR` times what it took. */
 const MIN_REST_MS = 250;
@@ -49,16 +52,22 @@ async function follow<M extends AdminMethod>(
     const seen = changes.value;
     const start = performance.now();
     let repeatMs = REPEAT_MS;
+    let wasCutOff = false;
     if (isFirst || !document.hidden) {
       try {
         const data = await call(method, Object.assign({ consistency: 'local' }, params));
         if (LARGE_READS.has(method)) repeatMs = REPEAT_LARGE_MS;
         if (!signal.aborted) update(() => ({ data, params }));
-      } catch (error) {
-        if (!signal.aborted) update((last) => ({ ...last, error: asCallError(error) }));
+      } catch (thrown) {
+        const error = asCallError(thrown);
+        wasCutOff = error.code === 'disconnected';
+        // An answer to other params must not stay under the heading of these.
+        if (!signal.aborted) update((last) => (last.params === params ? { ...last, error } : { error }));
       }
     }
-    await pause(Math.min(MAX_REST_MS, Math.max(MIN_REST_MS, REST_FACTOR * (performance.now() - start))));
+    // The wait for a lost node says nothing about the cost of the read, and the next connection must get one at once.
+    const costMs = wasCutOff ? 0 : performance.now() - start;
+    await pause(Math.min(MAX_REST_MS, Math.max(MIN_REST_MS, REST_FACTOR * costMs)));
     if (changes.value === seen) await pause(repeatMs, changes);
   }
 }

@@ -28,8 +28,12 @@ export const session = new Store<Session>({
   refusal: null,
   staleSinceMs: null,
 });
-/** Counts the reasons to read again: changes of the state, and new connections. */
+/** Counts the reasons to read again: changes of the state, new connections, and returns to the tab. */
 export const changes = new Store(0);
+
+export function noteChange(): void {
+  changes.set(changes.value + 1);
+}
 
 let rpc: Rpc | null = null;
 let confirmedAtMs = Date.now();
@@ -73,7 +77,6 @@ async function stayConnected(token: string | null): Promise<void> {
 
 async function follow(connection: Rpc): Promise<void> {
   const identity = await connection.call('security.whoami', { consistency: 'local' });
-  const noteChange = (): void => changes.set(changes.value + 1);
   connection.onNotification = (method) => method !== 'watch.progress' && noteChange();
   await connection.call('watch', { consistency: 'local', history: true });
   session.set({ ...session.value, identity });

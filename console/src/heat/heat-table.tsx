@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Cell, Column, HeatRow } from './cells.ts';
 
 /** The style sheet takes the height of a row from here, because scrolling computes with it. */
@@ -35,7 +35,7 @@ export function HeatTable({
 }: Props): JSX.Element {
   const { first, count } = window ?? { first: 0, count: rows.length };
   // A new table is at the top, wherever the one before it was scrolled to.
-  useEffect(() => onScroll?.(0), []);
+  useLayoutEffect(() => onScroll?.(0), []);
   const widthPx = useMemo(() => cellPx(columns, totals), [columns, totals]);
   const [steps, setSteps] = useState(0);
   const left = Math.min(columns.length, Math.max(0, steps - 1) * COLUMN_STEP);

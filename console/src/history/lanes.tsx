@@ -11,7 +11,7 @@ const MAX_JOURNEYS = 2_000;
 
 const OUTCOME_WORDS: Readonly<Record<Journey['outcome'], string>> = {
   finished: 'finished move',
-  open: 'in flight',
+  open: 'no end in these events',
   failed: 'given up',
   promoted: 'failover',
 };

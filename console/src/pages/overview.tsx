@@ -53,7 +53,8 @@ function Figures(props: {
   const gone = brokers.items.filter(isGone).length;
   const zones = new Set(brokers.items.flatMap(({ zone }) => zone ?? [])).size;
   const sum = (counts: readonly number[]): number => counts.reduce((all, count) => all + count, 0);
-  const outOfSync = sum(brokers.items.map((broker) => broker.outOfSync));
+  // The last copy in sync stays in its set when its broker is gone.
+  const lacking = sum(brokers.items.map((broker) => (isGone(broker) ? broker.copies : broker.outOfSync)));
   return (
     <dl class="figures">
       <Figure
@@ -68,8 +69,10 @@ function Figures(props: {
       >
         {zones === 0 ? 'no zones' : `in ${counted(zones, 'zone')}`}
       </Figure>
-      <Figure label="Shards" value={numberText(sum(shares.total.counts))}>
-        {outOfSync === 0 ? 'every copy is in sync' : `${counted(outOfSync, 'copy', 'copies')} out of sync`}
+      <Figure label="Shards placed" value={numberText(sum(shares.total.counts))}>
+        {lacking === 0
+          ? 'every copy is in sync'
+          : `${counted(lacking, 'copy', 'copies')} down or out of sync`}
       </Figure>
       <Figure label="Moves" value={moves === undefined ? 'unknown' : numberText(moves)}>
         in flight

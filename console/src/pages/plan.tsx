@@ -68,11 +68,6 @@ function Outlook({ plan }: { readonly plan: AdminResult<'placement.plan'> }): JS
   const leaders = useQuery('placement.shares', { limit: COMPARED_STREAMS });
   const copies = useQuery('placement.shares', { by: 'copies', limit: 0 });
   const brokers = useQuery('broker.list', {});
-  const sides =
-    leaders.data &&
-    copies.data &&
-    brokers.data &&
-    sidesOf(plan, leaders.data, copies.data, brokers.data.items);
   const note = plan.pending === null ? '' : 'This is a preview: more events may change it. ';
   return (
     <Card
@@ -83,10 +78,13 @@ function Outlook({ plan }: { readonly plan: AdminResult<'placement.plan'> }): JS
         <Empty title="No move is planned">
           <a href={href('what-if')}>See what a change would move</a>
         </Empty>
-      ) : sides ? (
-        <Comparison {...sides} />
       ) : (
-        <Loading />
+        <Loaded query={both(both(leaders, copies), brokers)}>
+          {([shares, { items }]) => {
+            const sides = sidesOf(plan, ...shares, items);
+            return sides ? <Comparison {...sides} /> : <Loading />;
+          }}
+        </Loaded>
       )}
     </Card>
   );

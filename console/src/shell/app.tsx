@@ -70,7 +70,8 @@ export function App(): JSX.Element {
       </header>
       <main ref={main} tabIndex={-1}>
         {identity.file === null && <Banner nodeId={identity.nodeId} />}
-        <CurrentView key={place} at={at} />
+        {/* If another cluster takes the address, an open dialog must not act on it. */}
+        <CurrentView key={`${identity.clusterId} ${place}`} at={at} />
         <Outcome />
       </main>
     </div>

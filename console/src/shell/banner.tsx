@@ -18,10 +18,9 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
     );
   if (link === 'behind')
     return (
-      <Line tone="bad" title="No quorum.">
-        {lost.length > 0 ? unreached : `${nodeId} cannot confirm its state with a Raft leader`}. What you see
-        may be out of date. Without a quorum nothing can change, and brokers stop serving when their leases
-        end.
+      <Line tone="bad" title={lost.length > 0 ? 'No quorum.' : 'The state is not confirmed.'}>
+        {lost.length > 0 ? unreached : `${nodeId} is overloaded, or has no Raft leader`}. What you see may be
+        out of date. Without a quorum nothing can change, and brokers stop serving when their leases end.
       </Line>
     );
   if (lost.length === 0) return null;

@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { asCallError, type CallError } from '../data/rpc.ts';
+import { asCallError } from '../data/rpc.ts';
 import { Store } from '../data/store.ts';
 import { Command } from './parts.tsx';
 import { commandLine } from './text.ts';
@@ -9,7 +9,7 @@ import { commandLine } from './text.ts';
 export const outcome = new Store<{ readonly text: string } | null>(null);
 
 /** The write may have reached the log before these. */
-const UNCERTAIN = new Set(['disconnected', 'outcome_unknown', 'deadline_exceeded']);
+const UNCERTAIN = new Set(['disconnected', 'outcome_unknown', 'deadline_exceeded', 'internal']);
 
 export interface Action {
   /** Names the dialog and its button, as in `Drain b2`. */
@@ -31,17 +31,21 @@ interface Props {
 export function Confirm({ action, onClose, children }: Props): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isRunning, setRunning] = useState(false);
-  const [error, setError] = useState<CallError | null>(null);
+  const [failure, setFailure] = useState<string | null>(null);
   useEffect(() => dialog.current?.showModal(), []);
   const run = (): void => {
     setRunning(true);
+    setFailure(null);
     action.run().then(
       () => {
         outcome.set({ text: action.done });
         dialog.current?.close();
       },
       (thrown: unknown) => {
-        setError(asCallError(thrown));
+        const { code, message } = asCallError(thrown);
+        const text = `${UNCERTAIN.has(code) ? 'It may or may not have taken effect' : 'Nothing was changed'}: ${message}`;
+        if (dialog.current?.open) setFailure(text);
+        else outcome.set({ text: `${action.title} failed. ${text}` });
         setRunning(false);
       },
     );
@@ -53,17 +57,16 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
         <p class="muted">{action.effect}</p>
       </header>
       {children && <div class="stack">{children}</div>}
-      {error && (
+      {failure && (
         <p class="notice bad" role="alert">
-          {UNCERTAIN.has(error.code) ? 'It may or may not have taken effect' : 'Nothing was changed'}:{' '}
-          {error.message}
+          {failure}
         </p>
       )}
       <footer>
         <Command line={commandLine(action.command)} />
         <div class="row">
           <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
+            {isRunning ? 'Close' : 'Cancel'}
           </button>
           <button type="button" class="primary" disabled={isRunning} onClick={run}>
             {action.title}

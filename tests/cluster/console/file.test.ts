@@ -104,6 +104,14 @@ it('the arrow keys lead through the heat map to the shards of a cell', async () 
   await page.getByText('The shards of orders that b1 leads.').waitFor();
 });
 
+it('a view that cannot be read does not keep the rows of the one before it', async () => {
+  const page = await open(`${url}#/shards?resource=stream:orders`);
+  await page.getByRole('link', { name: 'orders/0' }).waitFor();
+  await page.goto(`${url}#/shards?resource=stream:no*name`);
+  await page.getByText(/^Cannot read this/).waitFor();
+  expect(await page.getByRole('table').count()).toBe(0);
+});
+
 it('a large heat map draws only the cells near the view, and has the right ones in its far corner', async () => {
   const brokers = Array.from({ length: 80 }, (_, n) => `b${n + 1}`);
   const leaders = brokers.map((id) => Number(id === 'b80'));
