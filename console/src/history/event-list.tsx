@@ -41,9 +41,9 @@ function Subject({ resource, shards, brokers }: HistoryEvent): JSX.Element {
   if (resource === null) return <>{brokers.join(', ') || '–'}</>;
   if (shards.length === 1) return <ShardLink shard={`${resource}/${shards[0]}`} />;
   return (
-    <>
-      <a href={href('shards', { resource })}>{shortName(resource)}</a>
+    <a href={href('shards', { resource })}>
+      {shortName(resource)}
       {shards.length > 0 && `, ${counted(shards.length, 'shard')}`}
-    </>
+    </a>
   );
 }
