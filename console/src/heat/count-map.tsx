@@ -22,7 +22,12 @@ interface Props {
 export function CountMap({ role, search }: Props): JSX.Element {
   const view = useRowWindow();
   const offset = Math.max(0, Math.floor(view.first / PAGE_STEP) - 1) * PAGE_STEP;
-  const shares = useQuery('placement.shares', { by: role, search, offset, limit: PAGE_ROWS });
+  const shares = useQuery('placement.shares', {
+    by: role,
+    ...(search !== '' && { search }),
+    offset,
+    limit: PAGE_ROWS,
+  });
   const brokers = useQuery('broker.list', {});
   const { data } = shares;
   const columns = useMemo(

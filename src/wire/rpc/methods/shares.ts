@@ -25,8 +25,9 @@ const shares = defineRead({
     by: z.enum(SHARE_ROLES).default('leaders').describe('what is counted'),
     search: z
       .string()
+      .min(1)
       .max(MAX_SEARCH_CHARS)
-      .default('')
+      .optional()
       .describe('only resources whose key contains this text, in any letter case'),
     offset: counterSchema.default(0).describe('leave out this many rows'),
     limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
@@ -41,7 +42,7 @@ const shares = defineRead({
     outOfLevel: counterSchema.describe('how many of them have a `distance`'),
   },
   http: { verb: 'GET', path: '/placement/shares' },
-  async handler({ node: { state }, clock, admitLarge }, { by, search, offset, limit }) {
+  async handler({ node: { state }, clock, admitLarge }, { by, search = '', offset, limit }) {
     await admitLarge();
     const { revision } = state;
     const { table, ranking } = await rankShares[by](state, clock);
