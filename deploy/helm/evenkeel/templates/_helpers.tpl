@@ -74,7 +74,9 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 
 {{- define "evenkeel.containerSettings" -}}
-image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+{{- $tag := .Values.image.tag | default .Chart.AppVersion }}
+{{- /* A file of values or --reuse-values makes a float of 20270131, which would print as 2.0270131e+07. */ -}}
+image: "{{ .Values.image.repository }}:{{ kindIs "float64" $tag | ternary (int64 $tag) $tag }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError

@@ -22,7 +22,8 @@ spec:
   isCA: true
   commonName: {{ $name }} CA
   duration: 87600h
-  secretName: {{ $name }}-ca
+  # Not the secret of `tls.source: helm`, which outlives its release and has a key of another kind.
+  secretName: {{ $name }}-issuer-ca
   # Certificates must stay valid when the CA is renewed.
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Never }
   issuerRef: { name: {{ $name }}-self-signed }
@@ -34,7 +35,7 @@ metadata:
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "evenkeel.labels" $ | nindent 4 }}
 spec:
-  ca: { secretName: {{ $name }}-ca }
+  ca: { secretName: {{ $name }}-issuer-ca }
 {{- end }}
 
 {{- range $pod := splitList " " (include "evenkeel.pods" .) }}
