@@ -1,5 +1,5 @@
-# Makes the first volume of the Helm release `evenkeel` from the newest file of its backup job. It refuses a volume that
-# has data. docs/guides/kubernetes.md has the steps before and after it.
+# Makes the first volume of the Helm release `evenkeel` from a file of its backup job. It refuses a volume that has data.
+# docs/guides/kubernetes.md has the steps before and after it.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -38,8 +38,13 @@ spec:
             - /bin/sh
             - -ec
             - |
-              newest=$(ls /var/backups/evenkeel/*.backup | tail -n 1)
-              evenkeel restore "$newest" --data-dir /var/lib/evenkeel/data --node-id evenkeel-0
+              cd /var/backups/evenkeel
+              file=${FILE:-$(ls ????????T??????Z.backup | tail -n 1)}
+              echo "restoring ${file:?the backup job has written no file}"
+              evenkeel restore "$file" --data-dir /var/lib/evenkeel/data --node-id evenkeel-0
+          env:
+            # A file in the folder `evenkeel` of the claim, such as 20270131T081700Z.backup. By default the job's newest.
+            - { name: FILE, value: '' }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

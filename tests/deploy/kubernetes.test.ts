@@ -99,7 +99,7 @@ describe('an installation that could not work', () => {
 it('the API server accepts a release of another name with every value set', async () => {
   const operator = await operatorIn('values');
   const values = {
-    image: { repository: 'registry.example.org/evenkeel', tag: 7, pullSecrets: ['registry'] },
+    image: { repository: 'registry.example.org/evenkeel', tag: 20270131, pullSecrets: ['registry'] },
     replicas: 7,
     clusterId: 'Prod_1',
     storage: { size: '1Ti', className: 'fast' },
@@ -129,6 +129,7 @@ it('the API server accepts a release of another name with every value set', asyn
   const specOf = (kind: string) => items.find((item: Resource) => item.kind === kind).spec;
   const { template, selector } = specOf('StatefulSet');
   expect(template.metadata.labels).toEqual({ ...selector.matchLabels, team: 'streams' });
+  expect(template.spec.containers[0].image).toBe('registry.example.org/evenkeel:20270131');
   expect(template.spec.containers[0].args).toEqual(
     expect.arrayContaining(['--cluster-id=Prod_1', '--listen=[::]:7401', '--open-metrics', '--audit-log=-']),
   );
@@ -298,6 +299,8 @@ describe('with a default storage class', () => {
       await operator.follow('Back up');
       expect(files()).toEqual([expect.stringMatching(/^\d{8}T\d{6}Z\.backup$/)]);
       expect(files()).not.toEqual(first);
+      // The restore must not take this for the newest, although its name sorts last.
+      writeFileSync(join(kubelet.diskOf(claim), 'evenkeel', 'last.backup'), 'not a backup');
     });
 
     it('restores that backup on new volumes, and the brokers return', async () => {

@@ -125,7 +125,7 @@ export class Pod {
       .replaceAll('0.0.0.0', onLoopback(this.ip));
   }
 
-  async #valueOf({ value, valueFrom }: Resource): Promise<string> {
+  async #valueOf({ value = '', valueFrom }: Resource): Promise<string> {
     if (valueFrom === undefined) return this.#expanded(value);
     const { fieldRef, configMapKeyRef } = valueFrom;
     if (configMapKeyRef !== undefined)
