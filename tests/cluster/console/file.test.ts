@@ -124,8 +124,9 @@ it('a large heat map draws only the cells near the view, and has the right ones 
   const page = await open(`${await large.line(/^http:/)}#/levels`);
   const map = page.getByRole('group', { name: 'Heat map of leaders' });
   await map.evaluate((element) => element.scrollTo(element.scrollWidth, element.scrollHeight));
-  const cell = map.getByRole('row', { name: /^s499 / }).getByTitle(/^b80 leads 1,/);
-  const head = map.getByRole('columnheader', { name: 'b80' });
+  // A search by role would compute the accessible name of every cell, at each attempt.
+  const cell = map.locator('tr:has([title="s499"]) [title^="b80 leads 1,"]');
+  const head = map.locator('th[title="b80"]');
   const middleOf = async (part: typeof cell) => part.boundingBox().then((box) => box!.x + box!.width / 2);
   expect(await middleOf(cell)).toBeCloseTo(await middleOf(head), 0);
   expect(await map.locator('td').count()).toBeLessThan(2_000);
