@@ -3,7 +3,7 @@
 image:
   # Required. Build the Dockerfile, and push the image to a registry that your cluster can read.
   repository: ''
-  # The chart's appVersion by default.
+  # The chart's appVersion by default. Put it in quotes: YAML reads 1.0 as 1.
   tag: ''
   pullPolicy: IfNotPresent
   # Names of secrets.
@@ -32,7 +32,7 @@ tls:
   #   cert-manager  cert-manager
   #   secrets       you, with the keys ca.crt, tls.crt and tls.key
   source: helm
-  # Further DNS names by which clients reach the nodes, such as a load balancer's.
+  # Further DNS names or IPv4 addresses by which clients reach the nodes, such as a load balancer's.
   hosts: []
   certManager:
     # A CA issuer for evenkeel alone, as { name, kind }. By default the chart makes one.

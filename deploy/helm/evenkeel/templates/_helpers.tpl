@@ -35,7 +35,16 @@
 {{- $name := include "evenkeel.name" . }}
 {{- $host := include "evenkeel.serviceHost" . }}
 {{- $own := list $name (printf "%s.%s" $name .Release.Namespace) $host (printf "%s.cluster.local" $host) "localhost" }}
-{{- concat $own .Values.tls.hosts | uniq | join " " }}
+{{- $names := concat $own .Values.tls.hosts | uniq }}
+{{- range splitList " " (include "evenkeel.clientAddresses" .) }}
+  {{- $names = without $names . }}
+{{- end }}
+{{- join " " $names }}
+{{- end }}
+
+{{/* The same for IP addresses, which a certificate lists apart from names. */}}
+{{- define "evenkeel.clientAddresses" -}}
+127.0.0.1 ::1{{ range .Values.tls.hosts }}{{ if regexMatch "^[0-9.]+$" . }} {{ . }}{{ end }}{{ end }}
 {{- end }}
 
 {{- define "evenkeel.releaseLabels" -}}
@@ -73,10 +82,16 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{/* A number from a file or from --reuse-values is a float, which would print as 2.0260301e+07. */}}
+{{- define "evenkeel.imageTag" -}}
+{{- $tag := .Values.image.tag }}
+{{- if has (kindOf $tag) (list "int64" "float64") }}{{ int64 $tag }}
+{{- else }}{{ $tag | default .Chart.AppVersion }}
+{{- end }}
+{{- end }}
+
 {{- define "evenkeel.containerSettings" -}}
-{{- $tag := .Values.image.tag | default .Chart.AppVersion }}
-{{- /* A file of values or --reuse-values makes a float of 20270131, which would print as 2.0270131e+07. */ -}}
-image: "{{ .Values.image.repository }}:{{ kindIs "float64" $tag | ternary (int64 $tag) $tag }}"
+image: "{{ .Values.image.repository }}:{{ include "evenkeel.imageTag" . }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError

@@ -5,6 +5,18 @@
 {{- if not .Values.image.repository }}
   {{- fail "image.repository is missing: build the Dockerfile, push the image, and add --set image.repository=REGISTRY/evenkeel" }}
 {{- end }}
+{{- if contains ":" (base .Values.image.repository) }}
+  {{- fail (printf "image.repository is %s: give the tag as image.tag" .Values.image.repository) }}
+{{- end }}
+{{- if hasPrefix "sha256:" (include "evenkeel.imageTag" .) }}
+  {{- fail "image.tag is only a digest: write it as TAG@sha256:DIGEST" }}
+{{- end }}
+{{- if not (regexMatch "^[0-9]+([.][0-9]+)?[GT]i?$" (toString .Values.storage.size)) }}
+  {{- fail (printf "storage.size is %v: give it in Gi or Ti, such as 10Gi" .Values.storage.size) }}
+{{- end }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]*$" $name) }}
+  {{- fail (printf "a service cannot have the name %s: choose a release name that begins with a letter and has no dot" $name) }}
+{{- end }}
 {{- if gt (len $name) 45 }}
   {{- fail (printf "the name %s has more than 45 characters: choose a shorter release name" $name) }}
 {{- end }}

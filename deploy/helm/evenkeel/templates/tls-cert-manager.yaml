@@ -52,7 +52,7 @@ spec:
   dnsNames:
     - {{ $pod }}.{{ include "evenkeel.peerDomain" $ }}
     {{- include "evenkeel.clientHosts" $ | splitList " " | toYaml | nindent 4 }}
-  ipAddresses: ['127.0.0.1', '::1']
+  ipAddresses: {{ include "evenkeel.clientAddresses" $ | splitList " " | toJson }}
   usages: [digital signature, server auth, client auth]
   duration: {{ $.Values.tls.certManager.duration }}
   secretName: {{ $pod }}-tls

@@ -23,11 +23,12 @@ data:
 
 {{- range $pod := splitList " " (include "evenkeel.pods" .) }}
 {{- $hosts := printf "%s.%s %s" $pod (include "evenkeel.peerDomain" $) (include "evenkeel.clientHosts" $) }}
-{{- $issuedFor := print $ca.Cert $hosts | sha256sum }}
+{{- $addresses := include "evenkeel.clientAddresses" $ }}
+{{- $issuedFor := print $ca.Cert $hosts $addresses | sha256sum }}
 {{- $before := lookup "v1" "Secret" $.Release.Namespace (printf "%s-tls" $pod) }}
 {{- $data := $before.data }}
 {{- if ne (dig "metadata" "annotations" "evenkeel/issued-for" "" $before) $issuedFor }}
-  {{- $keys := genSignedCert $pod (list "127.0.0.1" "::1") (splitList " " $hosts | concat) $days $ca }}
+  {{- $keys := genSignedCert $pod (splitList " " $addresses | concat) (splitList " " $hosts | concat) $days $ca }}
   {{- $data = dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $keys.Cert) "tls.key" (b64enc $keys.Key) }}
 {{- end }}
 ---
