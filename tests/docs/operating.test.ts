@@ -41,7 +41,7 @@ function serveOf(n: number, members: readonly number[]): string {
 
 beforeAll(async () => {
   const members = [1, 2, 3, 4].map((n) => `n${n}=127.0.0.1`).join(',');
-  await run(`evenkeel security init --dir secrets --cluster-id demo --members ${members}`);
+  await run(`evenkeel security init --dir secrets --cluster-id prod --members ${members}`);
   for (const n of [2, 3]) await run(`${serveOf(n, [1, 2, 3])} &>/dev/null &`);
   await run(serveOf(1, [1, 2, 3]), true);
   await run(serveOf(4, [4]), true);
@@ -50,7 +50,7 @@ beforeAll(async () => {
 
 it('the commands of docs/guides/brokers.md remove a broker from a secured cluster', async () => {
   await run('certificate=$(evenkeel security issue broker/b2 --dir secrets)');
-  await run('exec evenkeel broker run --id b2 --cluster-id demo --data-dir b2 $certificate', true);
+  await run('exec evenkeel broker run --id b2 --cluster-id prod --data-dir b2 $certificate', true);
   await run('until evenkeel broker show b2; do :; done');
   await run(drain);
   await run('kill $!; wait $! || true');
