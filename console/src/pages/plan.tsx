@@ -13,6 +13,7 @@ import { Progress } from '../plan/progress.tsx';
 import { sidesOf } from '../plan/sides.ts';
 import { Confirm, type Action } from '../ui/confirm.tsx';
 import { Card, Empty, Loaded, Loading, Page } from '../ui/parts.tsx';
+import { Simulated } from '../what-if/simulated.tsx';
 
 export function Plan(): JSX.Element {
   const plan = useQuery('placement.plan', { omitZeros: true });
@@ -69,6 +70,16 @@ function Outlook({ plan }: { readonly plan: AdminResult<'placement.plan'> }): JS
   const copies = useQuery('placement.shares', { by: 'copies', limit: 0 });
   const brokers = useQuery('broker.list', {});
   const note = plan.pending === null ? '' : 'This is a preview: more events may change it. ';
+  const isFile = useStore(session).identity?.file !== null;
+  const placesShards = plan.steps.some(({ step }) => step === 'place');
+  // The moves leave out new shards. A cluster places those at once, but in a file they stay without a place.
+  if (isFile && placesShards && plan.moves.length === 0)
+    return (
+      <>
+        <p class="notice">The file has shards without a place. This is where they would go.</p>
+        <Simulated events={[]} />
+      </>
+    );
   return (
     <Card
       title={headline(plan.moves, plan.minimumLeaderMoves)}

@@ -1,7 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { asCallError } from '../data/rpc.ts';
-import { Store } from '../data/store.ts';
+import { session } from '../data/session.ts';
+import { Store, useStore } from '../data/store.ts';
 import { Command } from './parts.tsx';
 import { commandLine } from './text.ts';
 
@@ -32,6 +33,7 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isRunning, setRunning] = useState(false);
   const [failure, setFailure] = useState<string | null>(null);
+  const isStale = useStore(session).staleSinceMs !== null;
   useEffect(() => dialog.current?.showModal(), []);
   const run = (): void => {
     setRunning(true);
@@ -57,6 +59,11 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
         <p class="muted">{action.effect}</p>
       </header>
       {children && <div class="stack">{children}</div>}
+      {isStale && (
+        <p class="notice warn" role="status">
+          The console does not reach a quorum now. Without one, this cannot take effect.
+        </p>
+      )}
       {failure && (
         <p class="notice bad" role="alert">
           {failure}

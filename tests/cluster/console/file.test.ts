@@ -112,6 +112,15 @@ it('a view that cannot be read does not keep the rows of the one before it', asy
   expect(await page.getByRole('table').count()).toBe(0);
 });
 
+it('the plan of a file without assignments shows where its shards would go', async () => {
+  writeFileSync(join(directory, 'new.json'), JSON.stringify({ ...JSON.parse(FILE), assignments: [] }));
+  const unplaced = new Process(['console', '-f', join(directory, 'new.json')]);
+  onTestFinished(async () => void (await unplaced.kill()));
+  const page = await open(`${await unplaced.line(/^http:/)}#/plan`);
+  const after = page.getByRole('table', { name: 'After' });
+  await expect.poll(() => countsOf(after, 'All leaders'), PATIENT).toEqual([3, 3, 3, 3, 3, 3]);
+});
+
 it('a large heat map draws only the cells near the view, and has the right ones in its far corner', async () => {
   const brokers = Array.from({ length: 80 }, (_, n) => `b${n + 1}`);
   const leaders = brokers.map((id) => Number(id === 'b80'));

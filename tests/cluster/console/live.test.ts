@@ -115,6 +115,10 @@ it('a lost node, quorum and connection each get a banner, and the page recovers 
   await cluster.killNode(1);
   await banner.getByText('No quorum.').waitFor();
   await stale.waitFor();
+  const brokers = await open(url('brokers'));
+  await brokers.getByRole('button', { name: 'Cordon b1' }).click();
+  await brokers.getByRole('dialog').getByText('The console does not reach a quorum now.').waitFor();
+  await brokers.close();
   await cluster.killNode(0);
   await banner.getByText('Lost the connection to n1.').waitFor();
   expect(await countsOf(page, 'orders')).toEqual(counts);
