@@ -183,7 +183,7 @@ export class Proposer {
     try {
       const { result } = await this.#raft.propose(entry, beganAtMs + deadlineMs);
       activity.emit('committed', clock.now() - beganAtMs);
-      return result as CommandResult;
+      return readResult(result, 'result');
     } catch (error) {
       throw fromRaft(error);
     }
