@@ -144,6 +144,7 @@ export function BrokerDialog({ id, verb, onClose }: Props): JSX.Element {
             <label for="reason">Reason, for other operators</label>
             <input
               id="reason"
+              maxLength={256}
               value={reason}
               onInput={({ currentTarget }) => setReason(currentTarget.value)}
             />

@@ -9,7 +9,7 @@ const COMMANDS: readonly (readonly [line: string, checks: readonly string[]])[] 
   ['evenkeel placement plan', ['approval', 'constraints', 'zones']],
 ];
 
-/** Only these checks give their own command. Others may quote what somebody has typed, which is no line to copy. */
+/** Only these checks give their own command. Others may quote what somebody has typed, and that must not be offered to copy. */
 const NAMING_CHECKS = new Set(['directories']);
 
 /** Returns the command line to offer for a failed check of `cluster health`. */
