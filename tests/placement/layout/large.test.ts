@@ -74,8 +74,9 @@ describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
     );
     const opened = vi.spyOn(Network.prototype, 'open');
     layout(joined(end));
-    // Each of the two flows opens every resource once to count it.
-    expect(opened.mock.calls.length - 2 * count).toBeLessThan(3 * count);
+    // Opening the resource that is open costs nothing. Each of the two flows opens every resource once to count it.
+    const changes = opened.mock.calls.filter(([r], i, calls) => r !== calls[i - 1]?.[0]);
+    expect(changes.length - 2 * count).toBeLessThan(3 * count);
     expect(place(joined(end)).later).toEqual([]);
   });
 });
