@@ -1,8 +1,9 @@
 import type { Worker } from 'node:worker_threads';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type Step } from '../../../../placement/index.ts';
 import { InlinePlanner, type OpenPlan, type WorkerPlanner } from '../../../../src/control/index.ts';
 import { STEPS_PER_MESSAGE, type FromPlanner } from '../../../../src/control/planner/messages.ts';
+import { unpackSteps, type PackedSteps } from '../../../../src/control/planner/packed.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
 import { brokersOf, Fixture, input, plain, wholePlan, workerFor, type Whole } from './fixture.ts';
 import { replicated } from '../../../support/rows.ts';
@@ -52,9 +53,11 @@ describe('a plan that is read in slices from the worker thread', () => {
     worker = workerFor(f, {
       spawn: () => {
         const thread = spawnPlanner();
+        const posted = vi.spyOn(thread, 'postMessage');
         thread.on('message', (message: FromPlanner) => {
-          const { rows } = Object(message.type === 'answered' && message.answer) as { rows?: object[] };
-          if (rows?.some((row) => 'step' in row) === true) received += rows.length;
+          const asked = posted.mock.calls.find(([sent]) => sent.id === message.id)?.[0];
+          if (message.type === 'answered' && asked?.call.params?.list === 'steps')
+            received += unpackSteps((message.answer as { rows: PackedSteps }).rows).length;
         });
         threads.push(thread);
         return thread;
