@@ -206,12 +206,14 @@ describe.skipIf(!hasRelease(RELEASE))(`a rolling upgrade from ${TITLE}`, () => {
     await rig.cluster.killNode(2, 'SIGTERM');
     rig.cluster.main = old;
     const returning = rig.cluster.run(rig.cluster.serveArguments(2));
-    await returning.exited;
-    expect(returning.stderr).toContain('upgrade this member');
-    const empty = rig.cluster.run([...rig.cluster.serveArguments(2), '--data-dir', rig.directory('empty')]);
-    await until('the refusal', async () =>
-      empty.stderr.includes('has risen to 2 and cannot go back: upgrade n3'),
+    // It ends at the entry of the rise if it has stored that this is committed. Otherwise the others refuse it.
+    const refused = 'has risen to 3 and cannot go back: upgrade n3';
+    await until('the end or the refusal', async () =>
+      ['upgrade this member', refused].some((text) => returning.stderr.includes(text)),
     );
+    await returning.kill('SIGKILL');
+    const empty = rig.cluster.run([...rig.cluster.serveArguments(2), '--data-dir', rig.directory('empty')]);
+    await until('the refusal', async () => empty.stderr.includes(refused));
   }, 600_000);
 
   // Members of both releases may lead in turn, so a change of what is optimal has to wait for the cluster's version.
