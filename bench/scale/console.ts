@@ -100,13 +100,16 @@ async function measure(name: string): Promise<void> {
   console.log(`| ${name} | ${await firstView('')} | ${await firstView('levels')} | ${await scrolling()} |`);
 }
 
+/** The planner's thread answers the Plan views first. */
+const STATUS_MS = 60_000;
+
 async function tenConsoles(): Promise<void> {
   const before = await cluster.status();
   const leader = await cluster.leader();
   const movesLeft = async (): Promise<number> => {
     const { copies, leaderMoves } = await rpc<
       Record<'copies' | 'leaderMoves', { done: number; total: number }>
-    >(cluster.address(leader), 'placement.status');
+    >(cluster.address(leader), 'placement.status', { deadlineMs: STATUS_MS }, STATUS_MS);
     return copies.total - copies.done + leaderMoves.total - leaderMoves.done;
   };
   const pages = await Promise.all(OPEN_VIEWS.map((view) => open(view)));
