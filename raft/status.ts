@@ -13,7 +13,7 @@ export interface ProgressStatus {
   readonly next: number;
   readonly inflightMessages: number;
   readonly inflightBytes: number;
-  /** Whether the peer replied within the last election timeout. */
+  /** Whether the peer is connected, and replied within the last election timeout. */
   readonly active: boolean;
   /**
    * Whether the peer lost entries it had acknowledged. It counts towards no quorum until it has them again.

@@ -108,8 +108,9 @@ export class RaftCore {
   }
 
   progress(): Record<MemberId, ProgressStatus> {
+    const core = this.#state;
     return Object.fromEntries(
-      [...this.#state.progress].map(([id, progress]) => [id, progress.status(this.#state.limits)]),
+      [...core.progress].map(([id, progress]) => [id, progress.status(membership.isReached(core, id))]),
     );
   }
 

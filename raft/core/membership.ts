@@ -93,7 +93,8 @@ function reachesQuorum(core: CoreState, configuration: Configuration): boolean {
   return isQuorum(configuration, (id) => isReached(core, id));
 }
 
-function isReached(core: CoreState, id: MemberId): boolean {
+/** Whether the member is connected, and has replied within the last election timeout. */
+export function isReached(core: CoreState, id: MemberId): boolean {
   if (id === core.id) return true;
   return core.progress.get(id)?.isActive(core.limits) === true && !core.downPeers.has(id);
 }

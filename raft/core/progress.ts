@@ -187,14 +187,14 @@ export class Progress {
     return this.silentMs < electionTimeoutMs;
   }
 
-  status(limits: RaftLimits): ProgressStatus {
+  status(active: boolean): ProgressStatus {
     return {
       state: this.state,
       match: this.match,
       next: this.next,
       inflightMessages: this.inflight.count,
       inflightBytes: this.inflight.totalBytes,
-      active: this.isActive(limits),
+      active,
       lost: this.lost,
     };
   }

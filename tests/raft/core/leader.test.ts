@@ -119,6 +119,14 @@ describe('a transfer of the leadership', () => {
   });
 });
 
+test('a member whose process is gone is not active, however lately it replied', () => {
+  const b = OneCore.leader();
+  b.hear('a', beatReply());
+  expect(b.core.progress()['a']?.active).toBe(true);
+  b.act((core) => core.peerDown('a'));
+  expect(b.core.progress()['a']?.active).toBe(false);
+});
+
 describe('a read at the leader', () => {
   test('that arrives during a round waits for the next, which starts when that one ends', () => {
     const b = OneCore.leader();

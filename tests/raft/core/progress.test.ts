@@ -35,7 +35,7 @@ describe('progress of a peer', () => {
     progress.becomeReplicate();
     for (const last of [3, 6, 9]) progress.inflight.add(last, 100);
     progress.acknowledge(6);
-    expect(progress.status(checkedLimits())).toMatchObject({
+    expect(progress.status(true)).toMatchObject({
       match: 6,
       inflightMessages: 1,
       inflightBytes: 100,
