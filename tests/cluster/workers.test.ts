@@ -43,16 +43,19 @@ describe('the counter service', () => {
     return code;
   }
 
-  /** Adds one to every counter. A request to a stopped worker waits there, and is repeated at the next owner. */
+  /** Each request has a connection of its own, which no worker can have closed as idle. */
+  async function ask(method: 'GET' | 'POST', key: string) {
+    const attempt = ({ address }: { address: string }, signal: AbortSignal) =>
+      fetch(`${address}/${key}`, { method, signal, headers: { connection: 'close' } });
+    const how = { idempotent: method === 'GET', timeoutMs: 60_000 };
+    return Number(await (await router.send('counters', key, attempt, how)).text());
+  }
+
+  /** Reads every counter, and adds one. A read at a stopped worker waits there, and is repeated at the next owner. */
   async function countAll() {
+    const counts = KEYS.map(async (key) => [await ask('GET', key), await ask('POST', key)]);
+    expect(await Promise.all(counts)).toEqual(KEYS.map(() => [rounds, rounds + 1]));
     rounds++;
-    const counts = KEYS.map(async (key) => {
-      const post = ({ address }: { address: string }, signal: AbortSignal) =>
-        fetch(`${address}/${key}`, { method: 'POST', signal });
-      const answer = await router.send('counters', key, post, { idempotent: true, timeoutMs: 60_000 });
-      return Number(await answer.text());
-    });
-    expect(await Promise.all(counts)).toEqual(KEYS.map(() => rounds));
     for (const target of KEYS.flatMap((key) => router.route('counters', key) ?? [])) {
       const before = epochs.get(target.shard) ?? target;
       expect(target.epoch).toBeGreaterThanOrEqual(before.epoch + Number(before.leader !== target.leader));
