@@ -87,6 +87,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     objective: { before: objectiveList(made.objective.before), after: objectiveList(made.objective.after) },
     ...(made.skipBalancingCopies && { sparesCopies: made.skipBalancingCopies }),
     ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
+    ...(queue.bytesLeft > 0 && queue.unsizedLeft > 0 && { unsizedCopies: queue.unsizedLeft }),
     ...(made.load && { load: { before: rounded(made.load.before), after: rounded(made.load.after) } }),
   };
   return { decided: { header, aims, answers }, queue };

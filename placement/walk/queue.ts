@@ -67,6 +67,7 @@ export class MoveQueue {
   readonly left = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };
   /** Exact, although a sum of sizes may be beyond the safe integers. */
   #bytes = 0n;
+  #unsized = 0;
   readonly #rows: Rows;
   readonly #entries = new Map<string, readonly QueuedMove[]>();
 
@@ -83,6 +84,11 @@ export class MoveQueue {
   /** The sum of the known sizes of `left.copies`. */
   get bytesLeft(): number {
     return Math.min(Number(this.#bytes), MAX_COUNTER);
+  }
+
+  /** How many of `left.copies` have no known size. */
+  get unsizedLeft(): number {
+    return this.#unsized;
   }
 
   /** The moves that have not started. */
@@ -130,6 +136,7 @@ export class MoveQueue {
     if (role === 'leader') this.left.leaderMoves += by;
     if (copied) this.left.copies += by;
     if (copied && row.sizeBytes !== undefined) this.#bytes += BigInt(by * row.sizeBytes);
+    if (copied && row.sizeBytes === undefined) this.#unsized += by;
     if (index >= 0) this.left[isOptional(reason) ? 'optional' : 'needed'] += by;
   }
 

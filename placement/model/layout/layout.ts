@@ -62,6 +62,12 @@ export const layoutFields = {
     since: MEASURES_SINCE,
     meaning: 'the sum of the known sizes of its `copies`, unless that is 0',
   },
+  unsizedCopies: {
+    type: 'counter',
+    optional: true,
+    since: MEASURES_SINCE,
+    meaning: 'beside `copyBytes`: the copies of unknown size that it leaves out, if there are any',
+  },
   load: {
     type: 'record',
     of: {

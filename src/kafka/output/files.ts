@@ -1,7 +1,7 @@
 import { bytesText } from '../../platform/text/byte-sizes.ts';
 import type { Partition, Replicas } from '../model.ts';
 import { inChunks } from '../plan/batches.ts';
-import { costOf, type Change } from '../plan/change.ts';
+import { costOf, lacksSize, type Change } from '../plan/change.ts';
 import type { Plan } from '../plan/plan.ts';
 import { counted } from '../words.ts';
 import { clusterFileOf } from './cluster-file.ts';
@@ -30,10 +30,11 @@ export function filesOf(plan: Plan, throttleBytes = DEFAULT_THROTTLE_BYTES): Map
     files.set(`${stem}-elect.json`, electionJson(own.map(({ partition }) => partition)));
     const { partitions, copies, bytes } = costOf(own, sizes);
     const isThrottled = copies > 0 && (suffix === '-rollback' || batches[i]!.kind !== 'restore');
+    const atLeast = own.some((change) => lacksSize(change, sizes)) ? 'at least ' : '';
     const facts = [
       counted(partitions, 'partition'),
       counted(copies, 'copy', 'copies'),
-      ...(bytes === null || copies === 0 ? [] : [bytesText(bytes)]),
+      ...(bytes === null || copies === 0 ? [] : [atLeast + bytesText(bytes)]),
       ...(copies > 0 && !isThrottled ? ['no throttle, because a broker is down'] : []),
     ];
     return {

@@ -30,6 +30,11 @@ export function changesLeader({ partition, to }: Change): boolean {
   return to[0] !== partition.replicas[0];
 }
 
+/** Whether the change copies a partition that the sizes lack. */
+export function lacksSize(change: Change, sizes: Sizes | undefined): boolean {
+  return sizes?.has(nameOf(change.partition)) === false && gained(change).length > 0;
+}
+
 export function costOf(changes: readonly Change[], sizes: Sizes | undefined): Cost {
   let copies = 0;
   let bytes = 0;

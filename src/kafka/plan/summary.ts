@@ -2,7 +2,7 @@ import { levelsOf, rackCount, type BrokerLevels, type Levels } from '../levels.t
 import { ascending, nameOf, type Note, type Partition, type RackPolicy } from '../model.ts';
 import { brokersText, counted, noteOn } from '../words.ts';
 import type { Batch } from './batches.ts';
-import { costOf, gained, type Change, type Cost } from './change.ts';
+import { costOf, lacksSize, type Change, type Cost } from './change.ts';
 import { loadOf, type KafkaLoad } from './load.ts';
 import type { Plan } from './plan.ts';
 
@@ -178,9 +178,7 @@ function outcomeNotes(
     const possible = Math.min(rackCount(replicas, brokers), to.length);
     return brokers.racks.size > 0 && rackCount(to, brokers) < possible;
   });
-  const unsized = changes.filter(
-    (each) => sizes?.has(nameOf(each.partition)) === false && gained(each).length > 0,
-  );
+  const unsized = changes.filter((each) => lacksSize(each, sizes));
   const uneven = after.topics.filter(({ topic, leaderSpread }) => planned.has(topic) && leaderSpread > 1);
   const names = (list: readonly Change[]): string[] => list.map(({ partition }) => nameOf(partition));
   return [

@@ -92,17 +92,19 @@ function pricesText({ prices, zonePolicy }: Summary): string {
   return [heading, filledTable([policy, ...PRICE_COLUMNS], prices), ...hint].join('\n');
 }
 
-function costLines({ changes, lowerBound, batches, elections }: Summary): string[] {
-  const against = (count: number, least: number): string =>
-    count === 0
-      ? '0'
-      : `${count} (${count === least ? 'the proven minimum' : `the minimum is at least ${least}`})`;
-  const size = changes.bytes === null ? 'size unknown without --log-dirs' : bytesText(changes.bytes);
+function costLines({ after, changes, lowerBound, batches, elections, notes }: Summary): string[] {
+  const against = (count: number, least: number, bound = 'the minimum is'): string =>
+    count === 0 ? '0' : `${count} (${count === least ? 'the proven minimum' : `${bound} at least ${least}`})`;
+  // The proof knows only counts.
+  const leaderBound = after.loadRatio === undefined ? undefined : 'for load and counts; counts alone need';
+  const atLeast = notes.some(({ code }) => code === 'sizes_missing') ? 'at least ' : '';
+  const size =
+    changes.bytes === null ? 'size unknown without --log-dirs' : atLeast + bytesText(changes.bytes);
   const withoutCopies = batches.filter(({ copies }) => copies === 0).length;
   const cheap =
     withoutCopies === 0 ? '' : ` (${counted(withoutCopies, 'batch copies', 'batches copy')} nothing)`;
   const changeLines = [
-    `leader changes: ${against(changes.leaderChanges, lowerBound.leaderChanges)}`,
+    `leader changes: ${against(changes.leaderChanges, lowerBound.leaderChanges, leaderBound)}`,
     `new copies:     ${against(changes.copies, lowerBound.copies)}${changes.copies === 0 ? '' : `, ${size}`}`,
     `reassignments:  ${counted(changes.partitions, 'partition')} in ${counted(batches.length, 'batch', 'batches')}${cheap}`,
   ];

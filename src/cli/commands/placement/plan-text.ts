@@ -51,7 +51,8 @@ export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): 
   if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies${loadText(layout)}`;
   const leaders = `${counted(leaderMoves, 'leader move')} (minimum ${minimumLeaderMoves ?? 'unknown'})`;
   const bound = copies === 0 ? '' : ` (at least ${copiesLowerBound})`;
-  const size = copyBytes === undefined ? '' : `, ${bytesText(copyBytes)}`;
+  const atLeast = layout.unsizedCopies === undefined ? '' : 'at least ';
+  const size = copyBytes === undefined ? '' : `, ${atLeast}${bytesText(copyBytes)}`;
   return `${head}: ${leaders}, ${counted(copies, 'copy', 'copies')}${bound}${size}${loadText(layout)}${discarded ? '; discarded' : ''}`;
 }
 
@@ -130,9 +131,15 @@ export function planText(
     steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
     ...findingsLines(plan),
     ...laterLines(plan.later),
-    `minimum leader moves: ${plan.minimumLeaderMoves ?? 'unknown'}`,
+    `minimum leader moves: ${minimumText(plan)}`,
   ];
   return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
+}
+
+/** The layout's line counts its finished moves too, and the minimum does not. */
+function minimumText({ layout, minimumLeaderMoves: left }: Plan): string {
+  if (left === null) return 'unknown';
+  return left < (layout?.leaderMoves ?? 0) ? `${left} from now on` : String(left);
 }
 
 type Counts = Readonly<Record<string, number>>;

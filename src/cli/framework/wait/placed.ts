@@ -10,8 +10,10 @@ import { waitingReasons } from './reasons.ts';
 type Status = AdminResult<'placement.status'>;
 
 /** Returns `leaderships 412 of 990, copies 1103 of 2249 (1.5 GiB of 4 GiB)`. */
-export function progressText({ leaderMoves, copies, bytes }: Status): string {
-  const sizes = bytes === undefined ? '' : ` (${bytesText(bytes.done)} of ${bytesText(bytes.total)})`;
+export function progressText({ layout, leaderMoves, copies, bytes }: Status): string {
+  const atLeast = layout?.unsizedCopies === undefined ? '' : 'at least ';
+  const sizes =
+    bytes === undefined ? '' : ` (${bytesText(bytes.done)} of ${atLeast}${bytesText(bytes.total)})`;
   return `leaderships ${leaderMoves.done} of ${leaderMoves.total}, copies ${copies.done} of ${copies.total}${sizes}`;
 }
 

@@ -58,6 +58,20 @@ describe('plan', () => {
     expect(out).toContain('4 copies (at least 4), 8 KiB; highest load 4.00 -> 1.33 times the bound');
   });
 
+  it.each(['plan', 'simulate'])('%s says "at least" if some copies have no known size', async (command) => {
+    const assignments = lopsided.assignments.map((row, i) => (i === 0 ? { ...row, sizeBytes: 2_048 } : row));
+    const brokers = [...lopsided.brokers.map((row, b) => ({ ...row, drain: b === 0 })), { id: 'b4' }];
+    const { out } = await cli([command, '-f', 'c.json'], { 'c.json': { ...lopsided, brokers, assignments } });
+    expect(out).toMatch(/^layout 1: .* copies \(at least \d+\), at least 2 KiB$/m);
+  });
+
+  it('says that the minimum leaves out the finished moves of the layout', async () => {
+    const simulated = await cli(['simulate', '-f', 'c.json', '-o', 'json']);
+    const { cluster, layouts } = JSON.parse(simulated.out).phases[0];
+    const { out } = await cli(['plan', '-f', 'c.json'], { 'c.json': { ...cluster, layout: layouts[0] } });
+    expect(out).toMatch(/^layout 1: 4 leader moves [^]*^minimum leader moves: 0 from now on$/m);
+  });
+
   it('reads standard input', async () => {
     const { code, out } = await cli(['plan', '-f', '-', '-o', 'json'], { '-': lopsided });
     expect(code).toBe(0);
