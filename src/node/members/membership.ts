@@ -5,6 +5,7 @@ import {
   type RaftNode,
   type RaftStatus,
 } from '../../../raft/index.ts';
+import { versionRefusal } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { EvenkeelError, notFound } from '../../errors.ts';
 import { ownValue } from '../../platform/encoding/own-value.ts';
@@ -27,6 +28,9 @@ const EVENTS = {
 
 /** The most members of a group. Each one more costs every write. */
 export const MAX_GROUP_MEMBERS = 15;
+
+/** Members of earlier cluster versions refuse a removed id for ever. */
+const RETURN = { version: 2, what: 'the return of a removed member' };
 
 /** The policy `rejoinLost: auto` takes a member back after it has waited this long, ms. */
 export const REJOIN_AFTER_MS = 60_000;
@@ -137,13 +141,17 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
 function changeOf(
   change: MemberChange,
   { configuration, progress, id: self }: RaftStatus,
-  { applicants, runsAt }: Pick<Parts, 'applicants' | 'runsAt'>,
+  { node, applicants, runsAt }: Parts,
 ): ConfigurationChange | null {
   const { id } = change;
   const { members, voters, removed } = configuration;
   const record = ownValue(members, id);
   const applicant = applicants().find((each) => each.id === id);
-  if (change.action === 'add') return additionOf(change, configuration, applicant);
+  if (change.action === 'add') {
+    const refusal = removed.includes(id) ? versionRefusal(RETURN, node.state.clusterVersion) : null;
+    if (refusal !== null) throw refusal;
+    return additionOf(change, configuration, applicant);
+  }
   if (record === undefined) {
     if (change.action === 'remove' && removed.includes(id)) return null;
     const known = Object.keys(members).sort().join(', ');

@@ -42,6 +42,7 @@ export class ScriptedLeader {
       ...{ configuration: groupOf(['a', 'b', 'c']), progress: { b: peerOf(), c: peerOf() } },
     };
   readonly policy = { rejoinLost: 'manual' };
+  readonly state = { policy: this.policy, clusterVersion: 2 };
   readonly waiting: Applicant[] = [];
   readonly admitted: string[] = [];
   /** What Raft was asked for, with the ms until the deadline. */
@@ -71,7 +72,7 @@ export class ScriptedLeader {
 
   readonly node = {
     nodeId: 'a',
-    state: { policy: this.policy },
+    state: this.state,
     leadership: () => this.status,
     propose: async (command: Command, options: ProposeOptions) => void this.proposed.push([command, options]),
     serve: (name: string, run: (params: unknown) => Promise<unknown>) => void this.#services.set(name, run),

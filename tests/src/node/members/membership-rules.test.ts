@@ -133,6 +133,14 @@ describe('a change of members', () => {
     await expect(change(add('b'))).rejects.toMatchObject({ code: 'no_leader', data: { leader: 'b' } });
   });
 
+  it('lets a removed id return only at a cluster version whose members all accept it', async () => {
+    const { a, change } = leader('gone');
+    a.state.clusterVersion = 1;
+    await expect(change(add('gone'))).rejects.toMatchObject({ code: 'upgrade_required' });
+    a.state.clusterVersion = 2;
+    expect(await change(add('gone'))).toMatchObject({ changed: true });
+  });
+
   it('may fill the group, and not exceed it', async () => {
     const { a, change } = leader('d');
     const ids = Array.from({ length: MAX_GROUP_MEMBERS }, (_, at) => `n${at}`);
