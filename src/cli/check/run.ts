@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
 import { printable } from '../../platform/text/printable.ts';
-import { choosePorts } from '../dev/ports.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { CliExit } from '../framework/run.ts';
 import { checkRunnable } from './program.ts';
@@ -30,9 +29,8 @@ export async function runCheck(
       'broker check pauses processes, which Windows cannot do: run it in WSL',
     );
   checkRunnable(command[0] ?? '', environment.env);
-  const [ports = { client: 0, peer: 0 }] = await choosePorts(1, 0, 0);
   const directory = await mkdtemp(join(tmpdir(), 'evenkeel-check-'));
-  const trial = new Trial({ environment, command, directory, ports, patienceMs });
+  const trial = new Trial({ environment, command, directory, patienceMs });
   const interrupt = (): void => trial.fail(new CliExit(EXIT_INTERRUPTED));
   const stopListening = environment.onInterrupt(interrupt);
   // Without this, a closed pipe would end the check and leave the program running.

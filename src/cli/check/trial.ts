@@ -9,7 +9,6 @@ import { sleep } from '../../platform/waits.ts';
 import { listShards } from '../commands/shard/command.ts';
 import { Child } from '../dev/children.ts';
 import { DEV_CLUSTER_ID } from '../dev/group.ts';
-import type { NodePorts } from '../dev/ports.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { Violation } from './rules.ts';
 import { Subject, type SubjectHost } from './subject.ts';
@@ -32,7 +31,6 @@ export interface TrialOptions {
   readonly environment: CliEnvironment;
   readonly command: readonly string[];
   readonly directory: string;
-  readonly ports: NodePorts;
   /** How long each wait may take, ms. */
   readonly patienceMs: number;
 }
@@ -42,9 +40,7 @@ export class Trial implements SubjectHost {
   readonly environment: CliEnvironment;
   readonly command: readonly string[];
   readonly directory: string;
-  readonly node: string;
   readonly newest = new Map<string, number>();
-  readonly admin: AdminClient;
   /** By id: the newest life. */
   readonly subjects = new Map<string, Subject>();
   /** The assignments, as of the last look. */
@@ -52,25 +48,38 @@ export class Trial implements SubjectHost {
   readonly #patienceMs: number;
   readonly #child: Child;
   readonly #failure = new AbortController();
+  #admin: AdminClient | null = null;
 
   /** Starts the node. */
-  constructor({ environment, command, directory, ports, patienceMs }: TrialOptions) {
+  constructor({ environment, command, directory, patienceMs }: TrialOptions) {
     this.environment = environment;
     this.command = command;
     this.directory = directory;
-    this.node = `127.0.0.1:${ports.client}`;
     this.#patienceMs = patienceMs;
-    const { net, clock } = environment;
-    this.admin = new AdminClient({ net, clock, endpoints: [this.node] });
     const flags = [
       '--node-id=n1',
       `--cluster-id=${DEV_CLUSTER_ID}`,
-      `--members=n1=127.0.0.1:${ports.peer}`,
-      `--listen=${this.node}`,
+      // Nobody dials the only member.
+      '--members=n1=127.0.0.1:7501',
+      // A port that is chosen here could be taken before the node listens.
+      '--listen=127.0.0.1:0',
+      '--peer-listen=127.0.0.1:0',
       `--data-dir=${join(directory, 'n1')}`,
       '--initial-cluster-state=new',
     ];
     this.#child = new Child('the node', ['serve', ...flags, ...TIMINGS], join(directory, 'n1.log'));
+  }
+
+  /** The address of the node, once it is ready. */
+  get node(): string {
+    const { address } = this.#child;
+    if (address === null) throw new EvenkeelError('unavailable', 'the node of the check has not started');
+    return address;
+  }
+
+  get admin(): AdminClient {
+    const { net, clock } = this.environment;
+    return (this.#admin ??= new AdminClient({ net, clock, endpoints: [this.node] }));
   }
 
   /** Resolves once the cluster takes brokers. */
@@ -143,7 +152,7 @@ export class Trial implements SubjectHost {
   async close(): Promise<void> {
     this.fail(new EvenkeelError('unavailable', 'the check has ended'));
     await Promise.all(Array.from(this.subjects.values(), (subject) => subject.kill()));
-    this.admin.close();
+    this.#admin?.close();
     await this.#child.stop();
   }
 
