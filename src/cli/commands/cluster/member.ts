@@ -160,7 +160,11 @@ function changeAndWait(session: Session, { id, line, change, obstacle, votes }: 
 }
 
 async function catchUpProgress({ client }: Session, id: string, votes: boolean): Promise<WaitProgress> {
-  const { members } = await client.call('cluster.status', { consistency: 'local' });
+  const local = await client.call('cluster.status', { consistency: 'local' });
+  // The node that answers may not have heard of the change yet.
+  const { members } = local.members.some((each) => each.id === id)
+    ? local
+    : await client.call('cluster.status');
   const member = members.find((each) => each.id === id);
   if (member === undefined) throw new EvenkeelError('not_found', `${id} is no longer a member`);
   if (member.ready && (member.voter || !votes)) {

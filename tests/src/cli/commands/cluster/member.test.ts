@@ -55,6 +55,21 @@ describe('evenkeel member', () => {
     ]);
   });
 
+  it('add --wait is not misled by a node that has not heard of the change yet', async () => {
+    admin.node.serve('member.change', async () => {
+      admin.node.onBarrier = async () => {
+        admin.node.members = [...admin.node.members, { ...N4, voter: false }];
+      };
+      return { id: 'n4', changed: true, warning: null };
+    });
+    const own: NodeStatus = await admin.node.askMember('n1', 'node.status', {});
+    admin.node.onAskMember = async () => ({ ...own, role: 'learner' });
+    expect(await run('member add n4 --wait')).toMatchObject({
+      code: 0,
+      note: expect.stringContaining('n4 has caught up\n'),
+    });
+  });
+
   it('passes on a refusal, with its exit code', async () => {
     admin.node.serve('member.change', async () => {
       throw new EvenkeelError('refused', 'n3 was removed');
