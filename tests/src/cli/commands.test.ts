@@ -4,6 +4,7 @@ import { EvenkeelError } from '../../../src/errors.ts';
 import type { Assignment } from '../../../placement/index.ts';
 import type { NodeStatus } from '../../../src/node/index.ts';
 import { AdminNode } from '../../support/fakes/admin-node.ts';
+import { createHeldClock } from '../../support/fakes/held-clock.ts';
 import { runCli, type CliOptions, type CliRun } from '../../support/worlds/cli.ts';
 import { importOf } from '../apply/harness.ts';
 import { assignment, HALF_WAY, importedBroker, replicated } from '../../support/rows.ts';
@@ -615,10 +616,12 @@ describe('exit codes', () => {
 
   it('a call without a Raft leader exits with 5 at its time limit', async () => {
     admin.node.leaderId = null;
+    const clock = createHeldClock();
     admin.node.onBarrier = async () => {
+      clock.advance(10_000);
       throw new EvenkeelError('no_leader', 'no leader is known');
     };
-    const { code, note } = await run('broker list --timeout 200ms');
+    const { code, note } = await run('broker list --timeout 20s', { environment: { clock } });
     expect(code).toBe(5);
     expect(note).toBe('error: no leader is known; `evenkeel cluster health` says what to do (no_leader)\n');
     expect((await run('cluster status')).code).toBe(0);
@@ -638,10 +641,13 @@ describe('exit codes', () => {
   });
 
   it('a write with an unknown outcome exits with 124', async () => {
+    const clock = createHeldClock();
     admin.node.onPropose = async (command) => {
+      // Once the session is open, 200 ms are left for the write.
+      clock.advance(19_800);
       if (command.type !== 'openSession') await new Promise(() => undefined);
     };
-    const { code, note } = await run('placement pause --timeout 200ms');
+    const { code, note } = await run('placement pause --timeout 20s', { environment: { clock } });
     expect(code).toBe(124);
     expect(note).toContain('outcome unknown');
   });

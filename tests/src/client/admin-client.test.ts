@@ -12,6 +12,7 @@ import { EvenkeelError } from '../../../src/errors.ts';
 import { createWebSocketNet } from '../../../src/platform/net/websocket-net.ts';
 import type { Connection, Net } from '../../../src/platform/net/net.ts';
 import { AdminNode, HarnessNode } from '../../support/fakes/admin-node.ts';
+import { createHeldClock } from '../../support/fakes/held-clock.ts';
 
 const net = createWebSocketNet();
 const clock = createSystemClock();
@@ -33,8 +34,8 @@ afterEach(async () => {
   await second.stop();
 });
 
-function clientOf(endpoints: readonly string[], timeoutMs = 5_000): AdminClient {
-  const client = new AdminClient({ net, clock, endpoints, timeoutMs });
+function clientOf(endpoints: readonly string[], timeoutMs = 5_000, ownClock = clock): AdminClient {
+  const client = new AdminClient({ net, clock: ownClock, endpoints, timeoutMs });
   clients.push(client);
   return client;
 }
@@ -98,10 +99,14 @@ describe('reads', () => {
   });
 
   it('end with the last error at their time limit', async () => {
+    const held = createHeldClock();
     node.onBarrier = async () => {
+      held.advance(5_000);
       throw new EvenkeelError('no_leader', 'an election');
     };
-    expect(await codeOf(clientOf(both(), 150).call('resource.list'))).toMatchObject({ code: 'no_leader' });
+    expect(await codeOf(clientOf(both(), 10_000, held).call('resource.list'))).toMatchObject({
+      code: 'no_leader',
+    });
   });
 
   it('fail at once if no node can be reached', async () => {
@@ -174,9 +179,12 @@ describe('writes', () => {
   });
 
   it('have an unknown outcome if no node reports one in time', async () => {
-    const client = clientOf(both(), 300);
+    const held = createHeldClock();
+    const client = clientOf(both(), 10_000, held);
     node.onPropose = async (command) => {
-      if (command.type === 'createResource') throw new EvenkeelError('outcome_unknown', 'the leader went');
+      if (command.type !== 'createResource') return;
+      held.advance(5_000);
+      throw new EvenkeelError('outcome_unknown', 'the leader went');
     };
     const error = await codeOf(client.call('resource.create', { name: 'lost', shards: 1 }));
     expect(error).toMatchObject({ code: 'deadline_exceeded', data: { outcome: 'unknown' } });
