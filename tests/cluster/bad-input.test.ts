@@ -98,6 +98,7 @@ describe('a running quorum with invalid input', () => {
     expect((await stranger.exited).code).toBe(4);
     expect(stranger.stderr).toContain('wrong_directory');
     await cluster.startNode(2);
+    await cluster.leader();
   });
 
   it('refuses a node that listens beyond loopback without --insecure', async () => {

@@ -123,8 +123,10 @@ describe('a drain on a real quorum', () => {
   it('of two brokers at once never copies from one to the other', async () => {
     const five = [...four, 'b5'];
     const stream = skewed({ name: 's', brokers: five, leaders: [4, 4, 4, 4, 4], replicationFactor: 2 });
-    await stage.set(clusterFile(five, [stream], { maxConcurrentMoves: 3 }));
-    await Promise.all(['b1', 'b2'].map(async (id) => rpc(await address(), 'broker.drain', { id })));
+    await stage.set(clusterFile(five, [stream], { maxConcurrentMoves: 3, paused: true }));
+    // A pass between the two drains would be right to copy to b2.
+    for (const id of ['b1', 'b2']) await rpc(await address(), 'broker.drain', { id });
+    await rpc(await address(), 'placement.resume');
     await emptied('b1');
     await emptied('b2');
     await stage.level();

@@ -127,7 +127,7 @@ describe('a node', () => {
     const node = spawn('bash', args, { stdio: ['ignore', 'pipe', 'pipe'] });
     let stderr = '';
     node.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-    const exited = once(node, 'exit');
+    const exited = once(node, 'close');
     try {
       await once(node.stdout, 'data');
       const labels = { filler: 'x'.repeat(3_500) };

@@ -127,6 +127,8 @@ test('hazard 20: under load with killed and stopped members, the history is line
     await progress();
   }
   await load.stop();
+  // The first client has no patience for a member that still catches up.
+  await cluster.sameHash();
   for (const [n, client] of repeating.entries()) {
     for (const key of KEYS) expect(await load.read(`p${n}`, client, key)).not.toBeNull();
   }

@@ -29,7 +29,7 @@ describe('a pause', () => {
     await stage.cluster.killNode(leader);
     await until('another leader', async () => (await stage.cluster.leader()) !== leader);
     await stage.cluster.startNode(leader);
-    expect((await stage.cluster.status()).placement.paused).toBe(true);
+    expect((await stage.cluster.status('linearizable')).placement.paused).toBe(true);
   }
 
   it('stops all but first placements and failovers, also after a change of leader, and lets a move finish', async () => {

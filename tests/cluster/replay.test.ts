@@ -15,9 +15,9 @@ describe('the log alone', () => {
     await stage.set(clusterFile(three, [stream]));
     await stage.level();
     for (const id of three) stage.kill(id);
-    const hash = await stage.cluster.sameHash();
-    const { members } = await stage.cluster.status();
-    const applied = members[0]?.appliedIndex ?? 0;
+    const { members } = await stage.cluster.status('linearizable');
+    const { appliedIndex: applied, stateHash: hash } = members[0]!;
+    await stage.cluster.sameHash();
     for (const node of [0, 1, 2]) await stage.cluster.killNode(node);
     const logs = await Promise.all(['n1', 'n2', 'n3'].map((member) => memberLog(stage.cluster, member)));
     const shared = logs.map((log) => log.filter(({ index }) => index <= applied));

@@ -84,7 +84,7 @@ describe('reference brokers under load', () => {
     await cluster.startNode(0);
     const reports = await Promise.all(
       BROKERS.map(async (id) => {
-        await until(`${id} to be refused`, async () => !rig.process(id).running);
+        await rig.process(id).exited;
         expect(rig.process(id).stderr).toContain('import --stores');
         await writeFile(path(`${id}.json`), (await cluster.cli('doctor', path(id), '-o', 'json')).stdout);
         return path(`${id}.json`);

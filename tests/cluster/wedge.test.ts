@@ -89,12 +89,12 @@ test('hazard 4: reads queued at a leader that is stopped while its followers die
   const socket = await socketTo(leader);
   signal([leader], 'SIGSTOP');
   const queued = Array.from({ length: 20 }, () =>
-    socket.call('resource.show', { name: 'r', deadlineMs: 1_500 }),
+    verdictOf(socket.call('resource.show', { name: 'r', deadlineMs: 1_500 })),
   );
   for (const node of others) await cluster.killNode(node);
   signal([leader], 'SIGCONT');
-  for (const answer of queued) {
-    expect(['no_leader', 'deadline_exceeded', 'unavailable']).toContain(await verdictOf(answer));
+  for (const verdict of await Promise.all(queued)) {
+    expect(['no_leader', 'deadline_exceeded', 'unavailable']).toContain(verdict);
   }
   expect((await raftStatus(cluster, leader)).role).not.toBe('leader');
   expect(await readiness(leader)).toBe(503);
@@ -110,7 +110,12 @@ test('hazard 35: without a quorum writes end by their deadline, reads fail, and 
   // Long, so that the leader keeps leading without followers.
   const { leader, others } = await start(5_000);
   const writers = await Promise.all(Array.from({ length: 4 }, () => socketTo(leader)));
-  const before = await raftStatus(cluster, leader);
+  // The entry that raises a new cluster's version must not be counted with the writes.
+  await rpc(cluster.address(leader), 'cluster.version.raise');
+  const before = await until('a committed log', async () => {
+    const status = await raftStatus(cluster, leader);
+    return status.commitIndex === status.lastIndex && status;
+  });
   const memory = residentKib(leader);
   signal(others, 'SIGSTOP');
   const text = 'x'.repeat(1_000);

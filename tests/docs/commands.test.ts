@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RPC_METHODS } from '../../src/wire/index.ts';
 import { needs } from '../support/processes/installed.ts';
+import { until } from '../support/processes/cluster.ts';
 import { blocksOf, commandsOf, isAsShown, isProjectTask, type Block, type Command } from './blocks.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { PAGES, readPage } from './pages.ts';
@@ -53,5 +54,8 @@ it.for(WITH_COMMANDS)('the commands of %s work, and print what it shows', async 
     if (command.output !== null && !isAsShown(output, command.output)) {
       expect.soft(output, command.line).toBe(command.output);
     }
+    // A reader is slower than a broker that starts in the background.
+    const id = /broker run --id (\w+) .*&$/.exec(command.line)?.[1];
+    if (id !== undefined) await until(`${id} to register`, () => cluster.client.call('broker.show', { id }));
   }
 });

@@ -13,13 +13,16 @@ export const MAIN = process.env['TEST_MAIN'] ?? join(ROOT, 'dist', 'src', 'main.
  * otherwise take the port of a process while it restarts.
  */
 const PORTS = { first: 10_000, count: 22_000 };
-let nextPort = Math.floor(Math.random() * PORTS.count);
+/** Two test files run at a time. One takes even ports and the other odd ones, so neither takes what the other has chosen. */
+const STEP = 2;
+const OFFSET = Number(process.env['VITEST_POOL_ID'] ?? 0) % STEP;
+let nextPort = STEP * Math.floor((Math.random() * PORTS.count) / STEP) + OFFSET;
 
 /** Returns different ports that were free a moment ago. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers: Server[] = [];
   while (servers.length < count) {
-    nextPort = (nextPort + 1) % PORTS.count;
+    nextPort = (nextPort + STEP) % PORTS.count;
     const server = await listening(PORTS.first + nextPort);
     if (server !== null) servers.push(server);
   }
@@ -51,6 +54,7 @@ export interface Exit {
 /** A real process of the built binary. Keeps its output. */
 export class Process {
   readonly child: ChildProcess;
+  /** Resolves once it has ended and all its output is read. */
   readonly exited: Promise<Exit>;
   stdout = '';
   stderr = '';
@@ -63,7 +67,7 @@ export class Process {
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
     this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
     this.exited = new Promise((resolve) => {
-      this.child.once('exit', (code, signal) => resolve({ code, signal }));
+      this.child.once('close', (code, signal) => resolve({ code, signal }));
     });
   }
 
@@ -284,12 +288,12 @@ export class Cluster {
     this.nodes[node] = null;
   }
 
-  /** Asks the nodes in turn until one answers. */
-  async status(): Promise<ClusterStatus> {
+  /** Asks the nodes in turn until one answers. A local answer may have an older revision than the leader's. */
+  async status(consistency: 'local' | 'linearizable' = 'local'): Promise<ClusterStatus> {
     for (const [node, running] of this.nodes.entries()) {
       if (!running?.running) continue;
       try {
-        return await rpc<ClusterStatus>(this.address(node), 'cluster.status', { consistency: 'local' });
+        return await rpc<ClusterStatus>(this.address(node), 'cluster.status', { consistency });
       } catch {
         // Try the next node.
       }

@@ -52,6 +52,7 @@ export class Stage {
       };
       await this.join({ id, ...registered }, before);
     }
+    await until('the first rows of the watcher', async () => this.watcher.revision > 0);
     if (policy?.paused !== true) await rpc(this.cluster.address(0), 'placement.resume');
   }
 
@@ -88,13 +89,14 @@ export class Stage {
 
   /** Waits until nothing is left to do and the watcher has seen it. */
   async level(): Promise<void> {
-    const revision = await until('a level cluster', async () => {
-      const { placement, revision: at } = await this.cluster.status();
-      if (placement.level && placement.movesInFlight === 0 && placement.leaderMovesLeft === 0) return at;
+    await until('a level cluster', async () => {
+      const { placement } = await this.cluster.status();
+      if (placement.level && placement.movesInFlight === 0 && placement.leaderMovesLeft === 0) return true;
       const moving = [...this.watcher.rows.values()].filter(({ move }) => move !== null);
       throw new Error(JSON.stringify({ placement, moving }));
     });
-    await this.seen(revision);
+    // The leader has called it level. The node that passed this on may not have applied the last move yet.
+    await this.seen((await this.cluster.status('linearizable')).revision);
   }
 
   async seen(revision: number): Promise<void> {
