@@ -20,7 +20,7 @@ const SLOW = [
   'tests/src/access/{limits,matrix,tokens}.test.ts',
   'tests/src/apply/{same-bytes,slices}.test.ts',
   'tests/src/backup/new-group.test.ts',
-  'tests/src/broker/import.test.ts',
+  'tests/src/broker/{hanging-leader,import}.test.ts',
   'tests/src/cli/{commands/broker/modes,commands/console/command,commands/placement/stop,framework/output/standard-output}.test.ts',
   'tests/src/client/{kit/in-sync-model,shutdown}.test.ts',
   'tests/src/control/{brokers/unresponsive,operator-service,planner/open-plan,planner/worker-planner}.test.ts',

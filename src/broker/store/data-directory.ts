@@ -5,7 +5,6 @@ import { sealOldStore } from '../../upgrade/3a7cf9e/broker-directory.ts';
 import { RecordStore } from './record-store.ts';
 import { IdentityFile } from './identity.ts';
 import { StoreMark } from './mark.ts';
-import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 
 /** A broker's data directory, opened and locked; its identity matches the broker. */
 export interface BrokerDirectory {
@@ -23,14 +22,14 @@ export async function openBrokerDirectory(
   disk: Disk,
   path: string,
   options: { readonly random: Random; readonly clusterId: string; readonly id: string },
-  syncs?: SyncTimes,
+  measured = (store: KeyValueStore): KeyValueStore => store,
 ): Promise<BrokerDirectory> {
   await disk.makeDirectory(path);
   const unlock = await disk.lock(`${path}/lock`);
   try {
     const identity = await IdentityFile.open(disk, `${path}/broker.json`, options);
     const store = await disk.openStore(`${path}/records`, { createIfMissing: !identity.isOld });
-    const { records, mark } = await openRecords(disk, path, identity, syncs?.measured(store) ?? store).catch(
+    const { records, mark } = await openRecords(disk, path, identity, measured(store)).catch(
       async (error: unknown) => {
         await store.close();
         throw error;

@@ -11,7 +11,7 @@ import type {
   StoreOwner,
 } from '../../client/kit/index.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { Disk } from '../../platform/disk/disk.ts';
+import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { SyncTimes } from '../../platform/disk/sync-times.ts';
 import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
 import { DiskJudge } from './disk-health.ts';
@@ -33,18 +33,20 @@ export interface DirectoryStorageOptions extends StoreOwner {
 export class DirectoryStorage implements BrokerStorage {
   readonly #options: DirectoryStorageOptions;
   readonly #syncs: SyncTimes;
+  readonly #reads: SyncTimes;
   readonly #judge = new DiskJudge();
   #opened: BrokerDirectory | null = null;
 
   constructor(options: DirectoryStorageOptions) {
     this.#options = options;
     this.#syncs = new SyncTimes(options.clock);
+    this.#reads = new SyncTimes(options.clock);
   }
 
   /** @throws `directory_in_use`, `wrong_directory`, `newer_format` or `corrupt`. */
   async open(fail: (error: Error) => void): Promise<readonly FoundLog[]> {
     const { disk, dataDir, clock } = this.#options;
-    this.#opened = await openBrokerDirectory(disk, dataDir, this.#options, this.#syncs);
+    this.#opened = await openBrokerDirectory(disk, dataDir, this.#options, (store) => this.#measured(store));
     const { records } = this.#opened;
     records.wallNow = () => clock.wallNow();
     records.onFailure = fail;
@@ -92,13 +94,21 @@ export class DirectoryStorage implements BrokerStorage {
     const { clock, log } = this.#options;
     const before = this.#judge.health;
     const longestMs = this.#syncs.takeLongestMs();
-    const disk = this.#judge.look({ longestMs, nowMs: clock.now() });
-    if (disk !== before) log.warn({ disk, longestMs }, 'the health of the disk has changed');
+    const longestReadMs = this.#reads.takeLongestMs();
+    const disk = this.#judge.look({ longestMs, longestReadMs, nowMs: clock.now() });
+    if (disk !== before) log.warn({ disk, longestMs, longestReadMs }, 'the health of the disk has changed');
     return disk;
   }
 
   close(): Promise<void> {
     return this.#directory.close();
+  }
+
+  #measured(store: KeyValueStore): KeyValueStore {
+    return {
+      ...this.#syncs.measured(store),
+      range: (options) => this.#reads.measure(() => store.range(options)),
+    };
   }
 
   get #directory(): BrokerDirectory {

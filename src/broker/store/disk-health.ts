@@ -2,15 +2,24 @@ import type { DiskHealth } from '../../../placement/model/index.ts';
 
 /** A sync that takes this long is slow, ms. */
 const SLOW_SYNC_MS = 1_000;
+/** The same for a read, ms. A read of many large records takes a while on a good disk too. */
+const SLOW_READ_MS = 5_000;
 /** A disk is slow after this many slow ones among the last `LOOKS` looks. */
 const SLOW_LOOKS = 3;
 const LOOKS = 10;
-/** A disk has failed while a sync takes this long, ms. */
-const FAILED_SYNC_MS = 10_000;
-/** A disk has recovered after this long without a slow sync, ms. Each change of mind moves leaderships. */
+/** A disk has failed while a sync or a read takes this long, ms. */
+const FAILED_MS = 10_000;
+/** A disk has recovered after this long without a slow sync or read, ms. Each change of mind moves leaderships. */
 const RECOVERY_MS = 30_000;
 
-/** Judges the broker's disk by how long its syncs take. One hiccup changes nothing. */
+/** The longest sync and the longest read since the last look, finished or not. */
+interface Look {
+  readonly longestMs: number;
+  readonly longestReadMs: number;
+  readonly nowMs: number;
+}
+
+/** Judges the broker's disk by how long its syncs and reads take. One hiccup changes nothing. */
 export class DiskJudge {
   #health: DiskHealth = 'ok';
   #wasSlow: readonly boolean[] = [];
@@ -20,14 +29,14 @@ export class DiskJudge {
     return this.#health;
   }
 
-  /** Takes the longest sync since the last look, finished or not. Call it with each heartbeat. */
-  look({ longestMs, nowMs }: { readonly longestMs: number; readonly nowMs: number }): DiskHealth {
-    const isSlow = longestMs >= SLOW_SYNC_MS;
+  /** Call it with each heartbeat. */
+  look({ longestMs, longestReadMs, nowMs }: Look): DiskHealth {
+    const isSlow = longestMs >= SLOW_SYNC_MS || longestReadMs >= SLOW_READ_MS;
     this.#wasSlow = [...this.#wasSlow, isSlow].slice(-LOOKS);
     if (isSlow) {
       this.#slowAtMs = nowMs;
       if (this.#wasSlow.filter(Boolean).length >= SLOW_LOOKS)
-        this.#health = longestMs >= FAILED_SYNC_MS ? 'failed' : 'slow';
+        this.#health = Math.max(longestMs, longestReadMs) >= FAILED_MS ? 'failed' : 'slow';
     } else if (nowMs - this.#slowAtMs >= RECOVERY_MS) this.#health = 'ok';
     else if (this.#health === 'failed') this.#health = 'slow';
     return this.#health;

@@ -1,4 +1,7 @@
-/** A required copy that lacks a record for longer than this is reported as out of sync, ms. */
+/**
+ * A required copy that lacks a record for longer than this is reported as out of sync, ms. Time in which it waits for the
+ * leader does not count (as in KIP-501), or a leader whose disk hangs would end up with the only copy in sync.
+ */
 export const REPLICA_LAG_MS = 10_000;
 /**
  * A lagging copy has at least this long left when its leader learns of an epoch, ms. A copy that learnt of it first has
@@ -19,10 +22,13 @@ export interface CopyState {
   readonly end: number | null;
   readonly isAttached: boolean;
   readonly lack: Lack | null;
+  /** Since when the leader has kept the copy waiting; `null` if it is the copy's turn. */
+  readonly waitsSinceMs: number | null;
 }
 
 /** Since when a copy has lacked a record. It has caught up once it has every record below `until`. */
 interface Lack {
+  /** Moves forward by the time that the leader has kept the copy waiting. */
   readonly sinceMs: number;
   readonly until: number;
   /** `sinceMs` was moved for `EPOCH_GRACE_MS`. That happens once, or quick epochs would keep the copy for ever. */
@@ -58,7 +64,11 @@ export type InSyncEvent =
   /** A copy connected, with every record below `end` on disk. */
   | { readonly type: 'attached'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'acked'; readonly copy: string; readonly end: number; readonly nowMs: number }
-  | { readonly type: 'detached'; readonly copy: string }
+  | { readonly type: 'detached'; readonly copy: string; readonly nowMs: number }
+  /** The copy can do nothing until the leader has read records for it, or has opened the next epoch. */
+  | { readonly type: 'waits'; readonly copy: string; readonly nowMs: number }
+  /** The leader has sent records to the copy. */
+  | { readonly type: 'sent'; readonly copy: string; readonly nowMs: number }
   /** The copy's broker registered again, or a fence began: its offsets no longer count, and it lags until it is back. */
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
   /** The leader is about to send a report. */
@@ -66,7 +76,7 @@ export type InSyncEvent =
   /** `accepted` is false for every other result, for an error, and if no result came. */
   | { readonly type: 'answered'; readonly generation: number; readonly accepted: boolean };
 
-const UNKNOWN: CopyState = { end: null, isAttached: false, lack: null };
+const UNKNOWN: CopyState = { end: null, isAttached: false, lack: null, waitsSinceMs: null };
 
 /** The state of a leader that opens the shard with a log ending at `end`. No copy has connected yet. */
 export function openInSync(options: {
@@ -79,8 +89,10 @@ export function openInSync(options: {
 }): InSyncState {
   const { self, row, end, nowMs, before } = options;
   const lagging = new Map<string, CopyState>();
-  for (const [id, { lack }] of before?.copies ?? [])
+  for (const [id, copy] of before?.copies ?? []) {
+    const { lack } = afterWait(copy, nowMs);
     lagging.set(id, withLack({ ...UNKNOWN, lack: lack && withGrace(lack, nowMs) }, end, nowMs));
+  }
   const copies = copiesOf({ self, end, copies: lagging }, row, nowMs);
   return acknowledge({ self, row, end, acknowledged: 0, copies, underWay: null, perhapsAdded: [] });
 }
@@ -93,21 +105,23 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
     case 'appended':
       return acknowledge(withEnd(state, event.end, event.nowMs));
     case 'attached':
-      return acknowledge(withCopy(state, event.copy, event, { end: event.end, isAttached: true }));
-    case 'acked': {
-      const end = Math.max(event.end, state.copies.get(event.copy)?.end ?? 0);
-      return acknowledge(withCopy(state, event.copy, event, { end }));
-    }
-    case 'detached': {
-      const copy = state.copies.get(event.copy);
-      if (copy === undefined) return state;
-      return { ...state, copies: new Map(state.copies).set(event.copy, { ...copy, isAttached: false }) };
-    }
-    case 'forgotten': {
-      // Even if the log is empty: a fence waits for the copy.
-      const lack = state.copies.get(event.copy)?.lack ?? { sinceMs: event.nowMs, until: state.end };
-      return withCopy(state, event.copy, event, { ...UNKNOWN, lack: withGrace(lack, event.nowMs) });
-    }
+      return acknowledge(withCopy(state, event, (copy) => ({ ...copy, end: event.end, isAttached: true })));
+    case 'acked':
+      return acknowledge(
+        withCopy(state, event, (copy) => ({ ...copy, end: Math.max(event.end, copy.end ?? 0) })),
+      );
+    case 'detached':
+      return withCopy(state, event, (copy) => ({ ...copy, isAttached: false }));
+    case 'waits':
+      return withCopy(state, event, (copy) => ({ ...copy, waitsSinceMs: event.nowMs }));
+    case 'sent':
+      return withCopy(state, event, (copy) => copy);
+    case 'forgotten':
+      return withCopy(state, event, ({ lack }) => ({
+        ...UNKNOWN,
+        // Even if the log is empty: a fence waits for the copy.
+        lack: withGrace(lack ?? { sinceMs: event.nowMs, until: state.end }, event.nowMs),
+      }));
     case 'reported': {
       const added = event.inSync.filter(
         (id) => !state.row.inSync.includes(id) && !state.perhapsAdded.includes(id),
@@ -145,7 +159,7 @@ export function setToReport(state: InSyncState, nowMs: number): readonly string[
   const { row, self, underWay, perhapsAdded, copies } = state;
   if (underWay !== null) return null;
   const lags = (id: string): boolean => {
-    const lack = copies.get(id)?.lack ?? null;
+    const { lack } = afterWait(copies.get(id) ?? UNKNOWN, nowMs);
     return lack !== null && nowMs - lack.sinceMs > REPLICA_LAG_MS;
   };
   const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));
@@ -166,16 +180,24 @@ function withEnd(state: InSyncState, end: number, nowMs: number): InSyncState {
   return { ...state, end, copies };
 }
 
+/** Every event about a copy ends its wait for the leader. */
 function withCopy(
   state: InSyncState,
-  id: string,
-  { nowMs }: { readonly nowMs: number },
-  patch: Partial<CopyState>,
+  { copy: id, nowMs }: { readonly copy: string; readonly nowMs: number },
+  change: (copy: CopyState) => CopyState,
 ): InSyncState {
   const before = state.copies.get(id);
   if (before === undefined) return state;
-  const copy = withLack({ ...before, ...patch }, state.end, nowMs);
+  const copy = withLack(change(afterWait(before, nowMs)), state.end, nowMs);
   return { ...state, copies: new Map(state.copies).set(id, copy) };
+}
+
+/** Ends the copy's wait for the leader, and takes that time off its lag. */
+function afterWait(copy: CopyState, nowMs: number): CopyState {
+  const { lack, waitsSinceMs } = copy;
+  if (waitsSinceMs === null) return copy;
+  const excused = lack && { ...lack, sinceMs: Math.min(nowMs, lack.sinceMs + (nowMs - waitsSinceMs)) };
+  return { ...copy, lack: excused, waitsSinceMs: null };
 }
 
 function withAnswer(state: InSyncState, generation: number, accepted: boolean): InSyncState {

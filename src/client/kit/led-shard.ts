@@ -66,7 +66,10 @@ export class LedShard {
     const onFailure = (error: unknown): void => {
       if (!this.#closed) options.onFailure(error);
     };
-    this.#followers = new Followers({ log, clock, copyRate, onFailure }, () => this.#row);
+    this.#followers = new Followers(
+      { log, clock, copyRate, onFailure },
+      { currentRow: () => this.#row, take: (event) => this.#take(event) },
+    );
     this.#state = openInSync({
       self,
       row,
@@ -143,6 +146,9 @@ export class LedShard {
     this.#giveUp(
       `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
     );
+    // If this broker leads the next epoch too, it opens that only after its last write has ended.
+    const nowMs = this.#clock.now();
+    for (const copy of this.#state.copies.keys()) this.#take({ type: 'waits', copy, nowMs });
   }
 
   /**
@@ -211,7 +217,7 @@ export class LedShard {
     const follower = this.#followers.byBroker.get(broker);
     if (follower?.send !== send) return;
     follower.send = null;
-    this.#take({ type: 'detached', copy: broker });
+    this.#take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
   }
 
   /** A broker registered again: the offsets of its older incarnation no longer count. */

@@ -10,6 +10,7 @@ import { BrokerClient } from '../broker-client.ts';
 import { LoadReporter } from '../load-reporter.ts';
 import type { CloseOptions } from '../shutdown.ts';
 import type { TokenSource } from '../token-source.ts';
+import { AwakeClock } from './awake-clock.ts';
 import { Confirmer } from './confirmer.ts';
 import { CopyReporter } from './copy-reporter.ts';
 import { COPY_ADDRESS, COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy/protocol.ts';
@@ -170,6 +171,7 @@ export class ReplicatedBroker {
   async #stop(parts: Parts): Promise<void> {
     parts.client.stop();
     parts.keeper.close();
+    parts.awake.close();
     parts.loads.close();
     for (const source of [...this.#sources]) source.close(CLOSE.draining, 'the broker stops');
     await parts.listener.close();
@@ -322,11 +324,12 @@ export class ReplicatedBroker {
       },
     });
     const catalog = new Catalog(this.#options.storage, client.view);
+    const awake = new AwakeClock(clock);
     const keeper = new ShardKeeper({
       self: id,
       clusterId,
       net,
-      clock,
+      clock: awake,
       records: store.records,
       view: client.view,
       copyRate,
@@ -340,7 +343,7 @@ export class ReplicatedBroker {
     const copyReporter = new CopyReporter(client, store.records);
     const confirmer = new Confirmer(client, clock, keeper.led);
     const loads = this.#loadReporter(client, keeper);
-    return { store, listener, client, keeper, loads };
+    return { store, listener, client, keeper, awake, loads };
   }
 
   #loadReporter(client: BrokerClient, keeper: ShardKeeper): LoadReporter {
@@ -489,5 +492,6 @@ interface Parts {
   readonly listener: Listener;
   readonly client: BrokerClient;
   readonly keeper: ShardKeeper;
+  readonly awake: AwakeClock;
   readonly loads: LoadReporter;
 }

@@ -145,6 +145,8 @@ export class Unresponsive {
   /** A fenced leader is not to blame if it has reported since the fence, and a copy was behind or silent. */
   #waitedForCopy(fenced: Assignment): boolean {
     if (this.#reports.destinationFellBehind(fenced)) return true;
+    // A leader with a failed disk cannot read the records that a copy lacks.
+    if (this.#state.brokers.get(fenced.leader)?.disk === 'failed') return false;
     const { shard, epoch, leader, inSync, move } = fenced;
     const report = this.#reports.offsets(shard);
     if (report === null || report.generation < epoch) return false;

@@ -33,17 +33,20 @@ export class SyncTimes {
       get: (key) => store.get(key),
       range: (options) => store.range(options),
       close: () => store.close(),
-      write: async (operations) => {
-        const write = { sinceMs: this.#clock.now() };
-        this.#underWay.add(write);
-        try {
-          await store.write(operations);
-        } finally {
-          this.#underWay.delete(write);
-          this.#ended(this.#clock.now() - write.sinceMs);
-        }
-      },
+      write: (operations) => this.measure(() => store.write(operations)),
     };
+  }
+
+  /** Runs an operation of the disk, and counts its time as that of a sync. */
+  async measure<T>(operation: () => Promise<T>): Promise<T> {
+    const running = { sinceMs: this.#clock.now() };
+    this.#underWay.add(running);
+    try {
+      return await operation();
+    } finally {
+      this.#underWay.delete(running);
+      this.#ended(this.#clock.now() - running.sinceMs);
+    }
   }
 
   #ended(tookMs: number): void {

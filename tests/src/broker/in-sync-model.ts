@@ -124,7 +124,7 @@ function* ofFollower(world: World, id: Follower): Generator<Action> {
     yield { name: `attach ${id}`, next: attach(world, id) };
   }
   if (!copy.isAttached || world.wiped.includes(id)) return;
-  yield { name: `detach ${id}`, next: withEvent(world, { type: 'detached', copy: id }) };
+  yield { name: `detach ${id}`, next: withEvent(world, { type: 'detached', copy: id, nowMs }) };
   if (ends[id] < leader.end) {
     const written = { ...world, ends: { ...ends, [id]: ends[id] + 1 } };
     yield { name: `write ${id}`, next: written };

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../platform/clock.ts';
 import type { WatchedAssignment } from '../../../protocol/index.ts';
-import { requiredCopies, type InSyncState } from '../in-sync.ts';
+import { requiredCopies, type InSyncEvent, type InSyncState } from '../in-sync.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 import type { StoredRecord } from '../storage/storage.ts';
 import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type LeadMessage } from './protocol.ts';
@@ -17,6 +17,11 @@ interface Follower {
   isSending: boolean;
 }
 
+interface Leader {
+  currentRow(): WatchedAssignment;
+  take(event: InSyncEvent): void;
+}
+
 export interface FollowersOptions {
   readonly log: ShardLog;
   readonly clock: Clock;
@@ -30,11 +35,11 @@ export interface FollowersOptions {
 export class Followers {
   readonly byBroker = new Map<string, Follower>();
   readonly #options: FollowersOptions;
-  readonly #currentRow: () => WatchedAssignment;
+  readonly #leader: Leader;
 
-  constructor(options: FollowersOptions, currentRow: () => WatchedAssignment) {
+  constructor(options: FollowersOptions, leader: Leader) {
     this.#options = options;
-    this.#currentRow = currentRow;
+    this.#leader = leader;
   }
 
   sendToAll(state: InSyncState): void {
@@ -54,13 +59,15 @@ export class Followers {
     const part = isLimited ? Math.ceil(copyRate / PARTS_PER_SECOND) : RECORDS_PER_MESSAGE;
     const count = Math.min(RECORDS_PER_MESSAGE, part);
     const delayMs = isLimited ? (Math.min(count, log.end - from) / copyRate) * 1_000 : 0;
-    const isGone = (): boolean => this.byBroker.get(broker) !== follower;
+    const isGone = (): boolean => this.byBroker.get(broker) !== follower || follower.send === null;
     const readAndSend = (): void => {
       if (isGone()) return;
+      this.#leader.take({ type: 'waits', copy: broker, nowMs: clock.now() });
       log.read(from, count).then((stored) => {
         if (isGone()) return;
-        const { shard, epoch } = this.#currentRow();
+        const { shard, epoch } = this.#leader.currentRow();
         const records = fitting(stored).map((record) => [record.epoch, record.payload] as const);
+        this.#leader.take({ type: 'sent', copy: broker, nowMs: clock.now() });
         send({ type: 'records', shard, epoch, from, records });
       }, onFailure);
     };

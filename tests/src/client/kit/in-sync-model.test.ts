@@ -56,7 +56,8 @@ function* reachable(from: World, depth: number): Generator<{ node: Node; steps: 
 /** Runs on without new faults, with only the given copies alive. Reports under way are lost or taken. */
 function rest(world: World, alive: readonly Follower[], isLost: boolean): World {
   let w = world;
-  for (const id of FOLLOWERS) if (!alive.includes(id)) w = withEvent(w, { type: 'detached', copy: id });
+  for (const id of FOLLOWERS)
+    if (!alive.includes(id)) w = withEvent(w, { type: 'detached', copy: id, nowMs: w.nowMs });
   if (isLost) {
     for (const one of w.reports) if (one.accepted === null) w = answer(w, one, false);
     w = { ...w, reports: w.reports.filter(({ accepted }) => accepted !== null) };

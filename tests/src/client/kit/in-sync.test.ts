@@ -63,7 +63,7 @@ describe('the in-sync set that a leader reports', () => {
     expect(setToReport(after(open(3), attached('b3', 2)), 0)).toBeNull();
     const whole = after(open(3), attached('b3', 3));
     expect(setToReport(whole, 0)).toEqual(['b1', 'b2', 'b3']);
-    expect(setToReport(after(whole, { type: 'detached', copy: 'b3' }), 0)).toBeNull();
+    expect(setToReport(after(whole, { type: 'detached', copy: 'b3', nowMs: 0 }), 0)).toBeNull();
   });
 
   it('is not reported again before the last report has a result', () => {
@@ -125,6 +125,31 @@ describe('the in-sync set that a leader reports', () => {
   });
 });
 
+describe('a copy that its leader keeps waiting', () => {
+  /** b2 had lagged for 4 s when its wait began. */
+  const waiting = after(open(2), attached('b2', 0), { type: 'waits', copy: 'b2', nowMs: 4_000 });
+
+  it('stays in sync however long that takes', () => {
+    expect(setToReport(after(waiting, appended(3, 5_000)), 1e9)).toBeNull();
+  });
+
+  it.each(['sent', 'detached', 'forgotten'] as const)('has the rest of its time left after "%s"', (type) => {
+    const state = after(waiting, { type, copy: 'b2', nowMs: 60_000 });
+    expect([setToReport(state, 66_000), setToReport(state, 66_001)]).toEqual([null, ['b1']]);
+  });
+
+  it('has the rest of its time left in the next epoch', () => {
+    const state = openInSync({ self: 'b1', row: ROW, end: 2, nowMs: 60_000, before: waiting });
+    expect([setToReport(state, 66_000), setToReport(state, 66_001)]).toEqual([null, ['b1']]);
+  });
+
+  it('gains nothing from a wait before it lacked a record', () => {
+    const early = after(open(0), attached('b2', 0), { type: 'waits', copy: 'b2', nowMs: 0 });
+    const state = after(early, appended(1, 50_000), { type: 'sent', copy: 'b2', nowMs: 60_000 });
+    expect([setToReport(state, 70_000), setToReport(state, 70_001)]).toEqual([null, ['b1']]);
+  });
+});
+
 describe('what a leader knows of a copy', () => {
   it('goes back when the copy connects with less, but not by a late acknowledgement', () => {
     const known = after(open(5), attached('b2', 4), acked('b2', 2, 0));
@@ -140,7 +165,11 @@ describe('what a leader knows of a copy', () => {
     });
     const kept = after(open(5), attached('b3', 5), row(6, 'b1', 'b2', 'b3'));
     expect(setToReport(kept, 0)).toEqual(['b1', 'b2', 'b3']);
-    const gone = after(kept, row(7, 'b1', 'b2'), attached('b3', 5), { type: 'detached', copy: 'b3' });
+    const gone = after(kept, row(7, 'b1', 'b2'), attached('b3', 5), {
+      type: 'detached',
+      copy: 'b3',
+      nowMs: 0,
+    });
     expect(setToReport(after(gone, row(8, 'b1', 'b2', 'b3')), 0)).toBeNull();
   });
 

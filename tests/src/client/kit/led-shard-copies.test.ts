@@ -134,6 +134,62 @@ describe('the records that a leader sends', () => {
   });
 });
 
+describe('a leader whose disk is slow', () => {
+  it('keeps a copy in sync that needs many slow reads to catch up', async () => {
+    const { clock, disk, led, follow } = await leading({ records: 1_000 });
+    disk.reading.block();
+    follow('b2');
+    for (const end of [256, 512, 768, 1_000]) {
+      await clock.advance(6_000);
+      expect(led.change()).toBeNull();
+      disk.reading.release();
+      await clock.advance(1_000);
+      expect(led.change()).toBeNull();
+      disk.reading.block();
+      led.acknowledge('b2', 1, end);
+    }
+    expect(led.acknowledged).toBe(1_000);
+  });
+
+  it.each(['gets its records and stays silent', 'disconnects'])(
+    'removes a copy 10 s after it %s',
+    async (how) => {
+      const { clock, disk, led, follow } = await leading({ records: 1 });
+      disk.reading.block();
+      const { detach } = follow('b2');
+      await clock.advance(60_000);
+      if (how === 'disconnects') detach();
+      else disk.reading.release();
+      await clock.settle();
+      await clock.advance(10_000);
+      expect(led.change()).toBeNull();
+      await clock.advance(1);
+      expect(led.change()).toMatchObject({ inSync: ['b1'] });
+    },
+  );
+
+  it('does not count the time between two of its epochs as lag', async () => {
+    const { clock, log, row, led } = await leading({ records: 1 });
+    await clock.advance(1_000);
+    led.close();
+    await clock.advance(60_000);
+    const next = new LedShard({
+      self: 'b1',
+      row: { ...row, epoch: 6, generation: 6 },
+      log,
+      clock,
+      copyRate: 1,
+      before: led,
+      onChange: () => {},
+      onFailure: () => {},
+    });
+    await clock.advance(9_000);
+    expect(next.change()).toBeNull();
+    await clock.advance(1);
+    expect(next.change()).toMatchObject({ inSync: ['b1'] });
+  });
+});
+
 describe('a leader', () => {
   it('refuses a broker that has no copy, and every broker after its epoch', async () => {
     const { led, follow } = await leading();

@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
+
+const SHARD = 'stream:s/0';
+const FOR_GOOD_MS = 1e12;
+
+/** One shard with three copies. `blamed` gets every follower that leaves the in-sync set while the first leader leads. */
+async function oneShard(brokers = 3, policy = {}) {
+  const w = await LoadedWorld.start(brokers, { replicationFactor: 3 }, policy);
+  const row = () => w.rows[0]!;
+  const { leader, replicas } = row();
+  const followers = replicas.filter((id) => id !== leader);
+  const blamed = new Set<string>();
+  const check = w.world.afterStep;
+  w.world.afterStep = (...step) => {
+    check(...step);
+    if (row().leader !== leader) return;
+    for (const id of followers) if (!row().inSync.includes(id)) blamed.add(id);
+  };
+  const append = () => w.request('append', SHARD, { records: ['a'] });
+  return { w, row, leader, followers, blamed, append, faults: w.disk(leader).faults };
+}
+
+type Scene = Awaited<ReturnType<typeof oneShard>>;
+
+/** The leader has written a record, and its disk hangs before it has read the record for the followers. */
+async function hangAfterWrite({ w, leader, faults }: Scene): Promise<void> {
+  const end = () => w.of(leader).broker.offsets(SHARD)!.end;
+  const before = end();
+  faults.readMaxMs = FOR_GOOD_MS;
+  await w.until('the write', () => end() > before);
+  faults.syncMinMs = faults.syncMaxMs = FOR_GOOD_MS;
+}
+
+describe('a leader whose disk hangs', () => {
+  it.each([
+    ['reads and writes', hangAfterWrite],
+    ['reads', async ({ faults }: Scene) => void (faults.readMaxMs = FOR_GOOD_MS)],
+  ])('in %s keeps its followers in sync, and is evicted', async (_, hang) => {
+    const scene = await oneShard();
+    const { w, leader, blamed } = scene;
+    w.startLoad(500);
+    await w.run(1_000);
+    await hang(scene);
+    await w.until('it is evicted', () => w.row(leader).evicted === 'unresponsive' || blamed.size > 0);
+    expect([...blamed]).toEqual([]);
+    await w.verify();
+    expect(w.longestGapMs).toBeLessThan(26_000);
+  });
+
+  it('just before a hand-over keeps its followers in sync, and is evicted', async () => {
+    const { w, row, leader, blamed, append, faults } = await oneShard(3, { settleMs: 0 });
+    faults.readMaxMs = FOR_GOOD_MS;
+    void append();
+    await w.write({ type: 'setDrain', broker: leader, drain: true });
+    await w.until('the fence', () => row().state === 'draining', 1_000);
+    await w.until('it is evicted', () => w.row(leader).evicted === 'unresponsive' || blamed.size > 0);
+    expect([...blamed]).toEqual([]);
+  });
+
+  it('during a copy keeps its followers in sync, and is evicted', async () => {
+    const { w, row, leader, followers, blamed, faults } = await oneShard(4, {
+      settleMs: 0,
+      moveStallMs: 20_000,
+    });
+    await w.settled(w.request('append', SHARD, { records: Array.from({ length: 1_000 }, () => 'a') }));
+    w.startLoad(500);
+    await w.write({ type: 'setDrain', broker: followers[0]!, drain: true });
+    await w.until('the copy', () => row().move?.step === 'joining');
+    faults.readMaxMs = FOR_GOOD_MS;
+    await w.until('it is evicted', () => w.row(leader).evicted === 'unresponsive' || blamed.size > 0);
+    expect([...blamed]).toEqual([]);
+    await w.verify();
+  });
+
+  it('keeps its followers in sync through hand-overs that fail, if the policy evicts nobody', async () => {
+    const { w, row, blamed, append, faults } = await oneShard(3, { evictUnresponsive: false });
+    faults.readMaxMs = FOR_GOOD_MS;
+    void append();
+    await w.until('three hand-overs have failed', () => row().failedMoves >= 3 || blamed.size > 0, 300_000);
+    expect([...blamed]).toEqual([]);
+  });
+});
+
+it('a leader counts no time against a follower in which its own process was paused', async () => {
+  const { w, row, leader, followers, blamed, append } = await oneShard();
+  const [cutOff = ''] = followers;
+  w.network.setCut(leader, cutOff, true);
+  void append();
+  await w.run(1_000);
+  // The nodes pause too, as on one machine. Otherwise the leader would be declared down.
+  const paused = [...w.nodes.values(), ...row().replicas.map((id) => w.of(id))];
+  for (const { process } of paused) process.stall();
+  await w.run(30_000);
+  for (const { process } of paused) process.resume(true);
+  await w.run(5_000);
+  expect([row().leader, ...blamed]).toEqual([leader]);
+  await w.until('the follower that is cut off leaves', () => blamed.has(cutOff), 6_000);
+});
