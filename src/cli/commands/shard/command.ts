@@ -109,7 +109,9 @@ function addAdopt(noun: CliCommand, environment: CliEnvironment): void {
       [shard = ''],
     ) => {
       const preview = await client.call('shard.adopt', { shard, from, expectedGeneration, dryRun: true });
-      const what = `make ${from} the leader of ${preview.shard}: ${preview.loss}`;
+      const what =
+        `make ${from} the leader of ${preview.shard}: ${preview.loss}. ` +
+        'Other brokers may delete the lost records for good as soon as they follow it, so copy their data directories first';
       if (dryRun === true) return show({ data: preview, text: () => `this would ${what}` });
       await confirm(what);
       const answer = await client.call('shard.adopt', {
