@@ -7,8 +7,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { filesOf, ONLY, planReassignment, readTopics, summaryOf, writePlan } from '../../src/kafka/index.ts';
+import type * as Kafka from '../../src/kafka/index.ts';
 import { readTextFile } from '../../src/platform/encoding/text-file.ts';
+import { built } from '../support/built.ts';
+
+const { filesOf, ONLY, planReassignment, readTopics, summaryOf, writePlan } =
+  await built<typeof Kafka>('src/kafka/index.js');
 
 const RACKS = 3;
 

@@ -10,8 +10,9 @@ export class Failover {
     const leader = replicas[0]!;
     add(this.#leaders, leader);
     if (replicas.length < 2) return;
-    if (!this.#successors.has(leader)) this.#successors.set(leader, new Map());
-    add(this.#successors.get(leader)!, replicas[1]!);
+    let successors = this.#successors.get(leader);
+    if (successors === undefined) this.#successors.set(leader, (successors = new Map<number, number>()));
+    add(successors, replicas[1]!);
   }
 
   /** By broker: the partitions that it leads once this one has failed. */

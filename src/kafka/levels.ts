@@ -109,11 +109,13 @@ export function rackCount(replicas: Replicas, { racks }: Brokers): number {
 function rackViolationsOf(partitions: readonly Partition[], brokers: Brokers): RackViolation[] | null {
   if (brokers.racks.size === 0) return null;
   const all = rackCount(brokers.targets, brokers);
-  return partitions.flatMap(({ topic, partition, replicas }) => {
+  const violations: RackViolation[] = [];
+  for (const { topic, partition, replicas } of partitions) {
     const racks = rackCount(replicas, brokers);
     const possible = Math.min(all, replicas.length);
-    return racks < possible ? [{ topic, partition, replicas, racks, possible }] : [];
-  });
+    if (racks < possible) violations.push({ topic, partition, replicas, racks, possible });
+  }
+  return violations;
 }
 
 function countsOf(partitions: readonly Partition[]): Record<'leaders' | 'copies', Map<number, number>> {

@@ -29,8 +29,9 @@ export function readDescribe(paste: Paste): Listing {
     const row = ROW.exec(line);
     const header = row === null ? HEADER.exec(line) : null;
     if (row !== null) {
-      last = partitionOf(row);
-      topic = last.topic;
+      // The rows of a topic share one string, which maps then hash only once.
+      if (topic === undefined || topic !== row[1]) topic = row[1]!;
+      last = partitionOf(topic, row);
       builder.add(last, place);
     } else if (header !== null) {
       topic = header[1]!;
@@ -62,12 +63,16 @@ export function readDescribe(paste: Paste): Listing {
   return { topics, liveBrokers: null, notes: noteOn('maybe_cut', text, uncounted) };
 }
 
-function partitionOf([, topic = '', partition, leader = '', replicas, isr]: RegExpExecArray): Partition {
+function partitionOf(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {
+  const replicas = idsOf(listed);
   return {
     topic,
     partition: Number(partition),
-    replicas: idsOf(replicas),
-    state: { leader: leader === 'none' || leader === '-1' ? null : Number(leader), isr: idsOf(isr) },
+    replicas,
+    state: {
+      leader: leader === 'none' || leader === '-1' ? null : Number(leader),
+      isr: inSync === listed ? replicas : idsOf(inSync),
+    },
   };
 }
 

@@ -9,6 +9,7 @@ import {
   type RackPolicy,
   type Replicas,
 } from '../model.ts';
+import type { Change } from './change.ts';
 import { DEFAULT_LOAD_TOLERANCE, measuresOf, type Measured } from './load.ts';
 import { place, placeByLoad, type Placed, type Row } from './planner.ts';
 import type { Scope, ScopeOptions } from './scope.ts';
@@ -21,8 +22,8 @@ const FIXED = { leader: true, copies: true };
 
 /** Where the movable partitions should be, and what the planner has proven about the way there. */
 export interface Arrangement {
-  /** The preferred leader first. The followers are in no order yet. */
-  readonly replicas: ReadonlyMap<Partition, Replicas>;
+  /** One for each movable partition, in their order. The preferred leader is first, and the followers are in no order yet. */
+  readonly places: readonly Change[];
   /** No plan that is as level needs fewer. */
   readonly leastLeaderChanges: number;
   readonly leastCopies: number;
@@ -43,11 +44,11 @@ export function arrange(
   { brokers, policy, only, ...measured }: Omit<Setting, 'fixed'> & Measured & Pick<ScopeOptions, 'only'>,
 ): Arrangement {
   const partitions = [...movable.keys()];
-  const others = all.filter((partition) => !movable.has(partition));
+  const others = movable.size === all.length ? [] : all.filter((partition) => !movable.has(partition));
   const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)), measured);
   const setting = { brokers, policy, fixed };
-  const start = [...movable].map(([partition, factor]) =>
-    withMeasures(rowOf(partition, factor), measuresOf(partition, measured)),
+  const start = [...movable.values()].map((factor, i) =>
+    withMeasures(rowOf(partitions[i]!, factor), measuresOf(partitions[i]!, measured)),
   );
   const placed = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved }[only ?? 'all'](
     start,
@@ -57,7 +58,7 @@ export function arrange(
   const replicas =
     loads === undefined ? placed.replicas : levelLoad(start, placed.replicas, { ...setting, loadTolerance });
   return {
-    replicas: new Map(partitions.map((partition, i) => [partition, replicas[i]!])),
+    places: partitions.map((partition, i) => ({ partition, to: replicas[i]! })),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
   };

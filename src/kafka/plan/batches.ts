@@ -1,6 +1,6 @@
 import type { Brokers } from '../brokers.ts';
 import { add, groupBy } from '../model.ts';
-import { changesLeader, dropped, gained, type Change } from './change.ts';
+import { changesLeader, copiesOf, dropped, gained, type Change } from './change.ts';
 
 export const DEFAULT_MOVES_PER_BROKER = 10;
 /** Kafka checks an election file in quadratic time, and a KRaft controller takes 10,000 records in one request. */
@@ -21,12 +21,12 @@ export interface Batch {
  * @param movesPerBroker the most partitions of a batch that one broker receives, sends as their leader, or drops
  */
 export function batchesOf(changes: readonly Change[], { live }: Brokers, movesPerBroker: number): Batch[] {
-  const copies = (change: Change): boolean => gained(change).length > 0;
-  const reorders = inChunks(changes.filter((change) => !copies(change)));
+  const byCopying = groupBy(changes, (change) => copiesOf(change) > 0);
+  const reorders = inChunks(byCopying.get(false) ?? []);
   const batches = reorders.map((part): Batch => ({ kind: 'reorder', changes: part }));
   // Changes of the leader go first: a new follower would offer other leaders to a plan that is made half-way.
   for (const isForLeaders of [true, false]) {
-    const phase = changes.filter((change) => copies(change) && changesLeader(change) === isForLeaders);
+    const phase = (byCopying.get(true) ?? []).filter((change) => changesLeader(change) === isForLeaders);
     const byKind = groupBy(phase, ({ partition }) =>
       partition.replicas.every((id) => live.has(id)) ? 'copy' : 'restore',
     );

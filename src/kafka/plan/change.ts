@@ -21,6 +21,11 @@ export function gained({ partition, to }: Change): number[] {
   return without(to, partition.replicas);
 }
 
+/** How many brokers get a new copy. */
+export function copiesOf({ partition, to }: Change): number {
+  return to.reduce((count, id) => count + Number(!partition.replicas.includes(id)), 0);
+}
+
 /** The brokers that lose their copy. */
 export function dropped({ partition, to }: Change): number[] {
   return without(partition.replicas, to);
@@ -32,14 +37,14 @@ export function changesLeader({ partition, to }: Change): boolean {
 
 /** Whether the change copies a partition that the sizes lack. */
 export function lacksSize(change: Change, sizes: Sizes | undefined): boolean {
-  return sizes?.has(nameOf(change.partition)) === false && gained(change).length > 0;
+  return sizes?.has(nameOf(change.partition)) === false && copiesOf(change) > 0;
 }
 
 export function costOf(changes: readonly Change[], sizes: Sizes | undefined): Cost {
   let copies = 0;
   let bytes = 0;
   for (const change of changes) {
-    const count = gained(change).length;
+    const count = copiesOf(change);
     copies += count;
     bytes += count * (sizes?.get(nameOf(change.partition)) ?? 0);
   }

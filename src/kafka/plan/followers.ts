@@ -1,5 +1,5 @@
 import { Failover } from '../failover.ts';
-import { add, groupBy, type Replicas } from '../model.ts';
+import { groupBy, type Replicas } from '../model.ts';
 
 /**
  * Orders followers. When a leader fails, Kafka elects the next replica in the list, so the second replicas of each
@@ -15,10 +15,16 @@ export function orderFollowers(free: readonly number[][], fixed: readonly Replic
     new Successors(own, failover.leadersWithout(leader)).level();
 }
 
-/** A list whose second replica would be replaced, and the broker that has that place now. */
-interface Link {
-  readonly list: number[];
-  readonly from: number;
+/** A broker that may take over from one leader. */
+interface Successor {
+  readonly id: number;
+  /** The partitions that it would lead after the failure. */
+  load: number;
+  /** The lists in which it is second. Only a broker that has had one, or that a search has passed, gives. */
+  lists: Set<number[]> | undefined;
+  /** The round in which a search has reached it, and the list through which it did, unless the search began here. */
+  reachedIn: number;
+  via: number[] | null;
 }
 
 /**
@@ -26,40 +32,42 @@ interface Link {
  * leads from a broker to one with a load that is at least two lower (Harvey, Ladner, Lovász and Tamir, 2003).
  */
 class Successors {
-  /** By broker: the lists in which it is second. */
-  readonly #lists = new Map<number, Set<number[]>>();
-  /** By broker: the partitions that it would lead after the failure. */
-  readonly #load: Map<number, number>;
+  readonly #brokers = new Map<number, Successor>();
+  readonly #loads: ReadonlyMap<number, number>;
+  #round = 0;
 
-  constructor(lists: readonly number[][], load: Map<number, number>) {
-    this.#load = load;
-    for (const list of lists) if (list.length > 2) this.#listsOf(list[1]!).add(list);
+  constructor(lists: readonly number[][], loads: ReadonlyMap<number, number>) {
+    this.#loads = loads;
+    for (const list of lists) if (list.length > 2) listsOf(this.#broker(list[1]!)).add(list);
   }
 
   level(): void {
     for (let hasMoved = true; hasMoved;) {
       hasMoved = false;
       // What a failed search has reached is of no use to a broker with less load either.
-      const reached = new Map<number, Link | null>();
-      for (const giver of [...this.#lists.keys()].sort((a, b) => this.#loadOf(b) - this.#loadOf(a) || a - b))
-        if (!reached.has(giver) && this.#relieve(giver, reached)) hasMoved = true;
+      this.#round++;
+      const givers = [...this.#brokers.values()].filter(({ lists }) => lists !== undefined);
+      for (const giver of givers.sort((a, b) => b.load - a.load || a.id - b.id))
+        if (giver.reachedIn !== this.#round && this.#relieve(giver)) hasMoved = true;
     }
   }
 
   /** Searches breadth first for a chain that takes one partition from the broker, and applies it. */
-  #relieve(giver: number, reached: Map<number, Link | null>): boolean {
+  #relieve(giver: Successor): boolean {
     const queue = [giver];
-    reached.set(giver, null);
+    giver.reachedIn = this.#round;
+    giver.via = null;
     for (const from of queue) {
-      for (const list of this.#listsOf(from)) {
+      for (const list of listsOf(from)) {
         for (let i = 2; i < list.length; i++) {
-          const taker = list[i]!;
-          if (reached.has(taker)) continue;
-          reached.set(taker, { list, from });
+          const taker = this.#broker(list[i]!);
+          if (taker.reachedIn === this.#round) continue;
+          taker.reachedIn = this.#round;
+          taker.via = list;
           queue.push(taker);
-          if (this.#loadOf(taker) > this.#loadOf(giver) - 2) continue;
-          this.#shift(taker, reached);
-          for (const id of queue) reached.delete(id);
+          if (taker.load > giver.load - 2) continue;
+          this.#shift(taker);
+          for (const reached of queue) reached.reachedIn = 0;
           return true;
         }
       }
@@ -67,24 +75,30 @@ class Successors {
     return false;
   }
 
-  #shift(taker: number, links: ReadonlyMap<number, Link | null>): void {
-    for (let to = taker, link = links.get(to); link; to = link.from, link = links.get(to)) {
-      const { list, from } = link;
-      list[list.indexOf(to)] = from;
-      list[1] = to;
-      this.#listsOf(from).delete(list);
-      this.#listsOf(to).add(list);
-      add(this.#load, from, -1);
-      add(this.#load, to);
+  #shift(taker: Successor): void {
+    for (let to = taker; to.via !== null;) {
+      const list = to.via;
+      const from = this.#broker(list[1]!);
+      list[list.indexOf(to.id)] = from.id;
+      list[1] = to.id;
+      listsOf(from).delete(list);
+      listsOf(to).add(list);
+      from.load--;
+      to.load++;
+      to = from;
     }
   }
 
-  #listsOf(id: number): Set<number[]> {
-    if (!this.#lists.has(id)) this.#lists.set(id, new Set());
-    return this.#lists.get(id)!;
+  #broker(id: number): Successor {
+    let broker = this.#brokers.get(id);
+    if (broker === undefined) {
+      broker = { id, load: this.#loads.get(id) ?? 0, lists: undefined, reachedIn: 0, via: null };
+      this.#brokers.set(id, broker);
+    }
+    return broker;
   }
+}
 
-  #loadOf(id: number): number {
-    return this.#load.get(id) ?? 0;
-  }
+function listsOf(broker: Successor): Set<number[]> {
+  return (broker.lists ??= new Set());
 }

@@ -73,7 +73,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     loadTolerance,
     changes,
     batches: batchesOf(changes, brokers, maxMovesPerBroker),
-    elections: [...scope.movable.keys()].filter((each) => !changed.has(each) && needsElection(each)),
+    elections: [...scope.movable.keys()].filter((each) => needsElection(each) && !changed.has(each)),
     leastLeaderChanges: arrangement.leastLeaderChanges,
     leastCopies: arrangement.leastCopies,
     hasTrade,
@@ -85,16 +85,20 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
 }
 
 /** Followers that stay keep their order, and new ones come last. */
-function changesOf({ replicas }: Arrangement): Change[] {
-  const changes: Change[] = [];
-  for (const [partition, arranged] of replicas) {
-    if (arranged === partition.replicas) continue;
-    const followers = arranged.slice(1);
-    const kept = partition.replicas.filter((id) => followers.includes(id));
-    const to = [arranged[0]!, ...kept, ...ascending(without(followers, kept))];
-    if (!isSameOrder(to, partition.replicas)) changes.push({ partition, to });
-  }
-  return changes;
+function withKeptOrder(place: Change): Change {
+  const { partition, to: arranged } = place;
+  if (arranged === partition.replicas) return place;
+  const followers = arranged.slice(1);
+  const kept = partition.replicas.filter((id) => followers.includes(id));
+  return { partition, to: [arranged[0]!].concat(kept, ascending(without(followers, kept))) };
+}
+
+function isChange({ partition, to }: Change): boolean {
+  return !isSameOrder(to, partition.replicas);
+}
+
+function changesOf({ places }: Arrangement): Change[] {
+  return places.map(withKeptOrder).filter(isChange);
 }
 
 function withOrderedFollowers(
@@ -102,19 +106,20 @@ function withOrderedFollowers(
   arrangement: Arrangement,
   reordersAll: boolean,
 ): Change[] {
-  const changed = new Map(changesOf(arrangement).map(({ partition, to }) => [partition, to]));
-  const free: { partition: Partition; to: number[] }[] = [];
+  const places = reordersAll ? arrangement.places.map(withKeptOrder) : changesOf(arrangement);
+  const free = places.map(({ partition, to }) => ({ partition, to: to.slice() }));
   const fixed: Replicas[] = [];
+  // Both lists are in the order of the listing.
+  let next = 0;
   for (const partition of all) {
-    const isFree = reordersAll ? arrangement.replicas.has(partition) : changed.has(partition);
-    if (isFree) free.push({ partition, to: [...(changed.get(partition) ?? partition.replicas)] });
+    if (free[next]?.partition === partition) next++;
     else fixed.push(partition.replicas);
   }
   orderFollowers(
     free.map(({ to }) => to),
     fixed,
   );
-  return free.filter(({ partition, to }) => !isSameOrder(to, partition.replicas));
+  return free.filter(isChange);
 }
 
 function needsElection({ replicas, state }: Partition): boolean {

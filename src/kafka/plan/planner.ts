@@ -2,7 +2,9 @@ import { layout, leadersForLoad, type ComputedLayout, type Pin } from '../../../
 import {
   LASTING_PARTS,
   DEFAULT_POLICY,
+  resourceKey,
   shardKey,
+  splitShard,
   withMeasures,
   type Assignment,
   type Broker,
@@ -36,11 +38,12 @@ export interface Placed extends Pick<ComputedLayout, 'minimumLeaderMoves' | 'cop
 
 /** Runs the planner. To it a broker that is not a target drains, so it starts from the preferred leader even if that is down. */
 export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy): Placed {
-  const { snapshot, pins, shards } = inputOf(rows, brokers, policy);
+  const { snapshot, pins, indexOf } = inputOf(rows, brokers, policy);
   const made = layout(snapshot, undefined, { pins });
-  const aims = new Map(made.aims.map(({ shard, replicas }) => [shard, replicas]));
+  const replicas = rows.map((row) => row.replicas);
+  for (const aim of made.aims) replicas[indexOf(aim.shard)] = aim.replicas.map(Number);
   return {
-    replicas: rows.map(({ replicas }, i) => aims.get(shards[i]!)?.map(Number) ?? replicas),
+    replicas,
     minimumLeaderMoves: made.minimumLeaderMoves,
     copiesLowerBound: made.copiesLowerBound,
     isPerfect: LASTING_PARTS.every((name) => made.objective.after[name] === 0),
@@ -56,40 +59,43 @@ export function placeByLoad(
   brokers: Brokers,
   { loadTolerance, present }: { readonly loadTolerance: number; readonly present: readonly number[] },
 ): number[] {
-  const { snapshot, pins, shards } = inputOf(rows, brokers, 'broker');
-  const presentOf = new Map(present.map((id, i) => [shards[i]!, String(id)]));
+  const { snapshot, pins, indexOf } = inputOf(rows, brokers, 'broker');
   const assignments = snapshot.assignments.map((row): Assignment => {
     const { shard, leader, replicas } = row;
-    const today = presentOf.get(shard) ?? leader;
+    const today = String(present[indexOf(shard)] ?? leader);
     return replicas.includes(today)
       ? { ...row, leader: today, aim: { leader, replicas, reason: 'balance' } }
       : row;
   });
-  const leaders = leadersForLoad(
+  const changed = leadersForLoad(
     { ...snapshot, assignments, policy: { ...snapshot.policy, loadTolerance } },
     { pins },
   );
-  return rows.map(({ replicas }, i) => Number(leaders.get(shards[i]!) ?? replicas[0]));
+  const leaders = rows.map(({ replicas }) => replicas[0]!);
+  for (const [shard, leader] of changed) leaders[indexOf(shard)] = Number(leader);
+  return leaders;
 }
 
-/** `shards` has the key of each row. */
+/** `indexOf` finds the row of a shard. */
 function inputOf(
   rows: readonly Row[],
   brokers: Brokers,
   policy: RackPolicy,
-): { snapshot: PlacementSnapshot; pins: Map<string, Pin>; shards: string[] } {
+): { snapshot: PlacementSnapshot; pins: Map<string, Pin>; indexOf: (shard: string) => number } {
   const resources: Resource[] = [];
   const assignments: Assignment[] = [];
   const pins = new Map<string, Pin>();
-  const shards = new Array<string>(rows.length);
+  const membersOf = new Map<string, readonly number[]>();
   const ids = new Set(brokers.targets);
-  for (const [name, members] of groupBy(rows.keys(), (i) => `${rows[i]!.group}/${rows[i]!.factor}`)) {
-    const resource = resourceOf(name, members.length, rows[members[0]!]!.factor);
+  const groups = [...groupBy(rows.keys(), (i) => rows[i]!.group).values()];
+  for (const members of groups.flatMap((own) => [...groupBy(own, (i) => rows[i]!.factor).values()])) {
+    const { group, factor } = rows[members[0]!]!;
+    const resource = resourceOf(`${group}/${factor}`, members.length, factor);
     resources.push(resource);
+    membersOf.set(resourceKey(resource), members);
     members.forEach((i, number) => {
       const { replicas, inSync = replicas, pin } = rows[i]!;
       const shard = shardKey(resource, number);
-      shards[i] = shard;
       for (const id of replicas) ids.add(id);
       if (replicas.length > 0) assignments.push(withMeasures(assignmentOf(shard, replicas, inSync), rows[i]));
       if (pin !== undefined) pins.set(shard, pin);
@@ -105,7 +111,11 @@ function inputOf(
     layout: null,
     events: [],
   };
-  return { snapshot, pins, shards };
+  const indexOf = (shard: string): number => {
+    const { resource, number } = splitShard(shard);
+    return membersOf.get(resource)![number]!;
+  };
+  return { snapshot, pins, indexOf };
 }
 
 /** On two racks of unlike size `zone` would let four replicas lie three and one. `majority` keeps two and two, as Kafka does. */

@@ -44,7 +44,7 @@ export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeO
       const isr = state?.isr ?? replicas;
       const size = replicationFactor ?? replicas.length;
       const mustChange = size !== replicas.length || replicas.some((id) => removed.has(id));
-      const lags = replicas.some((id) => !removed.has(id) && !isr.includes(id));
+      const lags = isr !== replicas && replicas.some((id) => !removed.has(id) && !isr.includes(id));
       const isOnDownBroker = replicas.some((id) => !removed.has(id) && !live.has(id));
       if (only === 'remove' && !mustChange) continue;
       if (state?.leader === null || !isr.some((id) => live.has(id))) offline.push(partition);

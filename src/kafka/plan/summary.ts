@@ -114,8 +114,11 @@ export function summaryOf(plan: Plan): Summary {
 }
 
 function changed(all: readonly Partition[], changes: readonly Change[]): Partition[] {
-  const replicas = new Map(changes.map(({ partition, to }) => [partition, to]));
-  return all.map((each) => (replicas.has(each) ? { ...each, replicas: replicas.get(each)! } : each));
+  // Both lists are in the order of the listing.
+  let next = 0;
+  return all.map((each) =>
+    changes[next]?.partition === each ? { ...each, replicas: changes[next++]!.to } : each,
+  );
 }
 
 function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad | null): Figures {
@@ -171,12 +174,12 @@ function outcomeNotes(
   planned: ReadonlySet<string>,
 ): Note[] {
   const kept = after.brokers.filter(({ id, copies }) => brokers.removed.has(id) && copies > 0);
-  const down = new Set(
-    changes.flatMap(({ partition }) => partition.replicas.filter((id) => !brokers.live.has(id))),
-  );
+  const down = new Set<number>();
+  for (const { partition } of changes)
+    for (const id of partition.replicas) if (!brokers.live.has(id)) down.add(id);
   const narrower = changes.filter(({ partition: { replicas }, to }) => {
-    const possible = Math.min(rackCount(replicas, brokers), to.length);
-    return brokers.racks.size > 0 && rackCount(to, brokers) < possible;
+    const racks = rackCount(to, brokers);
+    return brokers.racks.size > 0 && racks < to.length && racks < rackCount(replicas, brokers);
   });
   const unsized = changes.filter((each) => lacksSize(each, sizes));
   const uneven = after.topics.filter(({ topic, leaderSpread }) => planned.has(topic) && leaderSpread > 1);
