@@ -172,7 +172,7 @@ export class Planner {
     const before = pass.steps.length;
     for (const aim of made.aims) {
       const { shard, promote: to } = aim;
-      const row = vacant.get(shard);
+      const row = to === null ? undefined : vacant.get(shard);
       if (aim.place !== null) {
         place(pass, aim, aim.place, PLACED);
       } else if (row !== undefined && to !== null && !pass.written.has(shard) && mayLead(pass, row, to)) {

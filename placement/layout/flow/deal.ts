@@ -23,6 +23,8 @@ class Dealer {
   readonly total: Int32Array;
   readonly #problem: FlowProblem;
   readonly #count: Int32Array;
+  /** By broker: its total against its share, with one more position. */
+  readonly #load: Float64Array;
   #shares: Shares;
   #groups: Groups = [];
   /** The best destination for the position in hand. */
@@ -33,6 +35,8 @@ class Dealer {
     this.#shares = problem.totals;
     this.#count = new Int32Array(problem.groupOf.length);
     this.total = problem.positions.tally(this.#count.slice());
+    this.#load = new Float64Array(this.total.length);
+    for (const b of this.total.keys()) this.#add(b, 0);
   }
 
   /** Returns whether the resource is balanced afterwards. */
@@ -58,13 +62,17 @@ class Dealer {
       const to = pinned[position] === 1 ? NONE : this.#cheaperThan(s, from, i);
       if (to === NONE) continue;
       positions.broker[position] = to;
-      this.#count[from]!--;
-      this.total[from]!--;
-      this.#count[to]!++;
-      this.total[to]!++;
+      this.#add(from, -1);
+      this.#add(to, 1);
       costs.select(s);
       unchanged = 0;
     }
+  }
+
+  #add(b: number, positions: number): void {
+    this.#count[b]! += positions;
+    this.total[b]! += positions;
+    this.#load[b] = (this.total[b]! + 1) / (this.#problem.totals.exact[b]! + 1);
   }
 
   #cheaperThan(s: number, from: number, turn: number): number {
@@ -77,6 +85,8 @@ class Dealer {
     best.minor = costs.at(from);
     const offset = problem.score(s, turn % groupOf.length) >>> 2;
     for (let group = 0; group < groups.length; group++) {
+      const members = groups[group]!;
+      if (members.length + known.size(s) === 0) continue;
       const major = costs.shift(groupOf[from]!, group);
       if (major > best.major) continue;
       const minor = costs.shiftMinor(groupOf[from]!, group);
@@ -85,15 +95,17 @@ class Dealer {
         if (groupOf[b] === group && isFree(problem, s, b)) this.#consider(s, b, major, minor + costs.at(b));
       }
       const least = minor + costs.nonReplica(group);
-      if (!this.#competes(major, least)) continue;
-      const members = groups[group]!;
-      for (let i = 0, choices = 0; i < members.length && choices < CHOICES; i++) {
-        const b = members[(offset + i) % members.length]!;
+      if (members.length === 0 || !this.#competes(major, least)) continue;
+      let next = offset % members.length;
+      for (let left = members.length, choices = 0; left > 0 && choices < CHOICES; left--) {
+        const b = members[next]!;
+        if (++next === members.length) next = 0;
         if (!isFree(problem, s, b)) continue;
         const cost = minor + costs.at(b);
-        this.#consider(s, b, major, cost);
+        const cell = this.#fullness(b);
+        this.#consider(s, b, major, cost, cell);
         // A full cell is a poor choice, but in a zone that is full the search must end too.
-        if (cost === least) choices += this.#fullness(b) < FULL ? 1 : 1 / CHOICES;
+        if (cost === least) choices += cell < FULL ? 1 : 1 / CHOICES;
       }
     }
     return best.broker;
@@ -105,13 +117,12 @@ class Dealer {
     return minor < Infinity && (dearer < 0 || (dearer === 0 && this.#best.broker !== NONE));
   }
 
-  #consider(s: number, b: number, major: number, minor: number): void {
+  #consider(s: number, b: number, major: number, minor: number, cell = this.#fullness(b)): void {
     const problem = this.#problem;
     const best = this.#best;
     if (!this.#competes(major, minor)) return;
     const dearer = major - best.major || minor - best.minor;
-    const cell = this.#fullness(b);
-    const total = (this.total[b]! + 1) / (problem.totals.exact[b]! + 1);
+    const total = this.#load[b]!;
     const order =
       dearer || cell - best.cell || total - best.total || problem.score(s, best.broker) - problem.score(s, b);
     if (order >= 0) return;

@@ -55,12 +55,14 @@ export class Network {
   open(r: number): void {
     if (r === this.#open) return;
     this.#open = r;
-    this.cell.fill(NONE);
-    this.count.fill(0);
-    for (let i = this.cellsOfResource.size[r]!; i > 0; i--) {
-      const cell = this.cellsOfResource.turn(r);
-      this.cell[this.brokerOf[cell]!] = cell;
-      this.count[this.brokerOf[cell]!] = this.positionsOfCell.size[cell]!;
+    const { cell: cellAt, count, brokerOf, cellsOfResource: cells } = this;
+    const { size } = this.positionsOfCell;
+    cellAt.fill(NONE);
+    count.fill(0);
+    for (let left = cells.size[r]!, cell = cells.head(r); left > 0; left--, cell = cells.after(cell)) {
+      const b = brokerOf[cell]!;
+      cellAt[b] = cell;
+      count[b] = size[cell]!;
     }
   }
 

@@ -149,11 +149,11 @@ export class Paths {
       if (this.#isFlat ? broker.highest.compare(group, major, least) >= 0 : major + least < Infinity) {
         const members = groups[group]!;
         for (let i = this.#next(members, 0, least); i < members.length; i = this.#next(members, i + 1, least))
-          this.#tryArc(position, members[i]!, major, minor);
+          this.#tryArc(r, position, members[i]!, major, minor);
       }
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
-        if (groupOf[b] === group && isFree(network.problem, s, b)) this.#tryArc(position, b, major, minor);
+        if (groupOf[b] === group && isFree(network.problem, s, b)) this.#tryArc(r, position, b, major, minor);
       }
     }
   }
@@ -186,10 +186,9 @@ export class Paths {
     return cell === NONE ? this.#potentials.broker.minor[b]! : this.#potentials.cell.minor[cell]!;
   }
 
-  #tryArc(position: number, b: number, major: number, minorBefore: number): void {
+  #tryArc(r: number, position: number, b: number, major: number, minorBefore: number): void {
     const network = this.#network;
     const { broker } = this.#potentials;
-    const r = network.resourceOf[network.cellOf[position]!]!;
     network.open(r);
     const cell = network.cell[b]!;
     if (this.isReached(cell === NONE ? b : network.width + cell)) return;

@@ -34,6 +34,16 @@ export class Rings {
     return item;
   }
 
+  /** The item whose turn it is. */
+  head(owner: number): number {
+    return this.#head[owner]!;
+  }
+
+  /** The item whose turn comes next. */
+  after(item: number): number {
+    return this.#next[item]!;
+  }
+
   #link(first: number, second: number): void {
     this.#next[first] = second;
     this.#previous[second] = first;

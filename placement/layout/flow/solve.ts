@@ -115,7 +115,7 @@ class Balancer {
       // A broker that gave beyond its level would only have to take the positions back.
       const isSpent =
         this.#give.compare(giver, this.#network.alone === NONE ? 0 : cellUnit / 2, totalUnit / 2) > 0;
-      if (isSpent || choose(open) === NONE) break;
+      if (isSpent || !open.some((b) => this.#pays(giver, b))) break;
       const isHopeful = open.some(
         (b) => this.#pays(giver, b) && Math.abs(minor[b]! - minor[giver]!) < totalUnit / 2,
       );

@@ -23,12 +23,14 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, { leader, co
   const misplaced = brokers.counts();
   const sum = { unmet: 0, leadersPerResource: 0, zoneViolations: 0, copiesPerResource: 0, zonesLost: 0 };
   const distance = (shares: Shares, counts: Int32Array, squared: boolean): number => {
+    const { floor, ceiling, rankPenalty } = shares;
     let total = 0;
     for (const b of brokers.liveList) {
-      const off = outside(shares, b, counts[b]!);
-      if (off === 0) continue;
-      total += squared || shares.rankPenalty ? off * off : off;
-      if (shares.rankPenalty && counts[b]! > shares.ceiling[b]!) total += off * shares.rankPenalty[b]!;
+      const count = counts[b]!;
+      if (floor[b]! <= count && count <= ceiling[b]!) continue;
+      const off = outside(shares, b, count);
+      total += squared || rankPenalty ? off * off : off;
+      if (rankPenalty && count > ceiling[b]!) total += off * rankPenalty[b]!;
     }
     return total;
   };
