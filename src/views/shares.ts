@@ -11,12 +11,14 @@ interface RankedShares {
   readonly ranking: readonly { readonly resource: string; readonly distance: number }[];
 }
 
-const countShares = perRevisionInSlices(async (state, clock): Promise<ShareTable> => {
+/** Counts leaderships and copies by resource and broker. */
+export const countShares = perRevisionInSlices(async (state, clock): Promise<ShareTable> => {
   const table = new ShareTable({
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
     policy: state.policy,
   });
+  // Rows are immutable, so this list shows the state as it is now.
   await inSlices(state.assignments.list(), clock, (row) => table.add(row));
   return table;
 });

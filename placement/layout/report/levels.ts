@@ -1,5 +1,7 @@
 import {
+  compareStrings,
   isLive,
+  resourceKey,
   whyNoNewCopies,
   type Broker,
   type LeftOut,
@@ -10,9 +12,9 @@ import {
   type Spreads,
 } from '../../model/index.ts';
 import { BrokerTable, RANK } from '../input/brokers.ts';
-import { Shards } from '../input/shards.ts';
 import { outside } from '../input/shares.ts';
 import { leaderShares, memoized } from '../rules/targets.ts';
+import { ShareTable } from './share-table.ts';
 
 /** Judges counts within what the rules allow. All counts are by broker, in the order of their ids. */
 export class Balance {
@@ -118,34 +120,19 @@ function spreadOf(counts: Int32Array, among: readonly number[]): number {
 
 /** Counts leaders and copies as the rows have them. */
 export function levelsOf(snapshot: PlacementSnapshot): Levels {
-  const brokers = new BrokerTable(snapshot.brokers);
-  const shards = new Shards(snapshot);
+  const table = new ShareTable(snapshot);
+  for (const row of snapshot.assignments) table.add(row);
+  const balance = new Balance(snapshot.brokers, snapshot.policy, (id) => !table.hasCopies(id));
+  for (const resource of snapshot.resources) balance.add(resource, ...table.counts(resourceKey(resource)));
   const byId = (counts: Int32Array): Record<string, number> =>
-    Object.fromEntries(brokers.rows.map(({ id }, b) => [id, counts[b]!]));
-  const holders = new Set<string>();
-  for (const { replicas } of snapshot.assignments) for (const id of replicas) holders.add(id);
-  const balance = new Balance(snapshot.brokers, snapshot.policy, (id) => !holders.has(id));
-  const allLed = brokers.counts();
-  const allCopies = brokers.counts();
-  let zones = Infinity;
-  const leaders = shards.resourceKeys.map((key, r) => {
-    const led = brokers.counts();
-    const copies = brokers.counts();
-    for (const row of shards.rows.slice(shards.first[r], shards.first[r + 1])) {
-      if (row === undefined) continue;
-      const set = row.replicas.map((id) => brokers.indexOf(id));
-      for (const counts of [led, allLed]) counts[brokers.indexOf(row.leader)]!++;
-      for (const counts of [copies, allCopies]) for (const b of set) counts[b]!++;
-      zones = Math.min(zones, new Set(set.map((b) => brokers.zone[b])).size);
-    }
-    balance.add(shards.resources[r]!, led, copies);
-    return [key, byId(led)] as const;
-  });
+    Object.fromEntries(table.brokers.map(({ id }, b) => [id, counts[b]!]));
+  const [led, copies] = table.counts(null);
+  const keys = table.resources.sort(compareStrings);
   return {
-    leaders: Object.fromEntries(leaders),
-    leadersTotal: byId(allLed),
-    copiesTotal: byId(allCopies),
-    ...balance.spreads(allLed, allCopies),
-    minZonesPerShard: zones === Infinity ? 0 : zones,
+    leaders: Object.fromEntries(keys.map((key) => [key, byId(table.counts(key)[0])])),
+    leadersTotal: byId(led),
+    copiesTotal: byId(copies),
+    ...balance.spreads(led, copies),
+    minZonesPerShard: table.minZonesPerShard,
   };
 }

@@ -20,15 +20,16 @@ type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy'>;
 
 /** Counts leaderships and copies by resource and broker, and sets them against the shares that a layout aims at. */
 export class ShareTable {
-  readonly #rows: Rows;
+  readonly rows: Rows;
   readonly #brokers: BrokerTable;
   readonly #numbers: ReadonlyMap<string, number>;
   /** A row for each resource, then one with the totals. */
   readonly #counts: Record<ShareRole, Int32Array>;
   #shares: Record<ShareRole, RoleShares> | undefined;
+  #minZones = Infinity;
 
   constructor(rows: Rows) {
-    this.#rows = rows;
+    this.rows = rows;
     this.#brokers = new BrokerTable(rows.brokers);
     this.#numbers = new Map(rows.resources.map((resource, r) => [resourceKey(resource), r]));
     const size = (rows.resources.length + 1) * rows.brokers.length;
@@ -45,18 +46,40 @@ export class ShareTable {
     return [...this.#numbers.keys()];
   }
 
-  /** Counts one shard. All must be counted before the first row is read. */
+  /** The fewest zones that the copies of a shard span; 0 without shards. */
+  get minZonesPerShard(): number {
+    return this.#minZones === Infinity ? 0 : this.#minZones;
+  }
+
+  /** Counts one shard. All must be counted before anything is read. An unknown broker or resource has no count. */
   add({ shard, leader, replicas }: Assignment): void {
+    const r = this.#numbers.get(shard.slice(0, shard.lastIndexOf('/')));
     const width = this.brokers.length;
-    const own = this.#numberOf(shard.slice(0, shard.lastIndexOf('/'))) * width;
-    const totals = this.#numberOf(null) * width;
-    const count = (counts: Int32Array, id: string): void => {
-      const b = this.#brokers.indexOf(id);
-      counts[own + b]!++;
-      counts[totals + b]!++;
-    };
-    count(this.#counts.leaders, leader);
-    for (const id of replicas) count(this.#counts.copies, id);
+    const totals = this.#numbers.size * width;
+    const { leaders, copies } = this.#counts;
+    const zones: number[] = [];
+    for (const id of replicas) {
+      const b = this.#brokers.find(id);
+      if (b === undefined) continue;
+      const zone = this.#brokers.zone[b]!;
+      if (!zones.includes(zone)) zones.push(zone);
+      copies[totals + b]!++;
+      if (r !== undefined) copies[r * width + b]!++;
+      if (id !== leader) continue;
+      leaders[totals + b]!++;
+      if (r !== undefined) leaders[r * width + b]!++;
+    }
+    this.#minZones = Math.min(this.#minZones, zones.length);
+  }
+
+  /** The leaderships and the copies of each broker: of the resource with this key, or with `null` in total. */
+  counts(resource: string | null): [leaders: Int32Array, copies: Int32Array] {
+    const r = this.#numberOf(resource);
+    return [this.#countsOf('leaders', r), this.#countsOf('copies', r)];
+  }
+
+  hasCopies(id: string): boolean {
+    return this.counts(null)[1][this.#brokers.indexOf(id)]! > 0;
   }
 
   /** @param resource The key of a resource, or `null` for the totals. */
@@ -102,7 +125,7 @@ export class ShareTable {
   }
 
   #computeShares(): Record<ShareRole, RoleShares> {
-    const { resources, policy } = this.#rows;
+    const { resources, policy } = this.rows;
     const brokers = this.#brokers;
     const pools = resources.map((resource) => brokers.poolOf(resource, policy));
     const counted = pools.map(({ closed, rank, serving }, r): Counted => {
