@@ -1,7 +1,7 @@
 import { CLIENT_VARIABLES, CliExit, joinList, type CliCommand, type CliEnvironment } from './cli/index.ts';
 import { createSystemClock } from './platform/clock.ts';
 import { readServeConfig, SERVE_OPTIONS, type ServeConfig } from './config.ts';
-import { WorkerPlanner } from './control/index.ts';
+import { SplitPlanner } from './control/index.ts';
 import { createLevelDisk } from './platform/disk/leveldb-disk.ts';
 import { ERRORS, EvenkeelError } from './errors.ts';
 import { createLogger } from './platform/logging/logger.ts';
@@ -81,7 +81,7 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
     disk: createLevelDisk(),
     random: createSystemRandom(),
     logger,
-    planner: (state, feed, turns) => new WorkerPlanner(state, feed, { clock: turns, log: logger }),
+    planner: (state, feed, turns) => new SplitPlanner(state, feed, { clock: turns, log: logger }),
     processMetrics: createProcessMetrics(config.nodeId),
     onFatal: (error) => stoppedItself(error),
   });

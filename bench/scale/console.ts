@@ -31,6 +31,7 @@ const layout = {
   shardsPerStream: 10,
 };
 const BOUND_MS = 900_000;
+const STATUS_EVERY_MS = 500;
 const FRAMES = 300;
 /** 1,200 pixels a second at 60 frames. */
 const PIXELS_PER_FRAME = 20;
@@ -100,21 +101,24 @@ async function measure(name: string): Promise<void> {
   console.log(`| ${name} | ${await firstView('')} | ${await firstView('levels')} | ${await scrolling()} |`);
 }
 
-/** The planner's thread answers the Plan views first. */
-const STATUS_MS = 60_000;
-
 async function tenConsoles(): Promise<void> {
   const before = await cluster.status();
   const leader = await cluster.leader();
   const movesLeft = async (): Promise<number> => {
     const { copies, leaderMoves } = await rpc<
       Record<'copies' | 'leaderMoves', { done: number; total: number }>
-    >(cluster.address(leader), 'placement.status', { deadlineMs: STATUS_MS }, STATUS_MS);
+    >(cluster.address(leader), 'placement.status');
     return copies.total - copies.done + leaderMoves.total - leaderMoves.done;
   };
   const pages = await Promise.all(OPEN_VIEWS.map((view) => open(view)));
   const leftBefore = await movesLeft();
-  await sleep(1_000 * Number(values.seconds));
+  const statusMs: number[] = [];
+  for (const endMs = performance.now() + 1_000 * Number(values.seconds); performance.now() < endMs;) {
+    await sleep(STATUS_EVERY_MS);
+    const askedAtMs = performance.now();
+    await movesLeft();
+    statusMs.push(performance.now() - askedAtMs);
+  }
   const moves = leftBefore - (await movesLeft());
   const delays = await metricsOf(cluster, leader);
   const longestMs = 1_000 * (delays.get('evenkeel_event_loop_delay_seconds{percentile="100"}') ?? NaN);
@@ -125,7 +129,8 @@ async function tenConsoles(): Promise<void> {
   console.log(
     `\nten consoles for ${values.seconds} s: ${elections} elections, ${moves} moves finished, ` +
       `${troubled.filter((count) => count > 0).length} consoles without current data; ` +
-      `the leader's event loop waited up to ${longestMs.toFixed(0)} ms`,
+      `the leader's event loop waited up to ${longestMs.toFixed(0)} ms; ` +
+      `placement.status took ${percentile(statusMs, 50)} ms in the median, and up to ${percentile(statusMs, 100)} ms`,
   );
   if (elections > 0) process.exitCode = 1;
 }

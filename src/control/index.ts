@@ -10,4 +10,5 @@ export {
   DEFAULT_LOAD_WINDOW_MS,
   type BrokerTimings,
 } from './brokers/timings.ts';
+export { SplitPlanner } from './planner/split-planner.ts';
 export { WorkerPlanner, type WorkerPlannerOptions } from './planner/worker-planner.ts';

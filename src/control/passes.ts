@@ -44,6 +44,8 @@ export interface LastPlan {
   readonly revision: number;
 }
 
+type FullPlan = Plan & { readonly revision: number };
+
 /** Counters since the process started, for metrics. The keys are stable codes. */
 export interface PassStats {
   passes: number;
@@ -93,6 +95,8 @@ export class Passes {
   };
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
+  /** The plan that `planNow` waits for. It is current until the state changes after the planner has read it. */
+  #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
 
   constructor(options: PassesOptions) {
     this.#options = options;
@@ -165,15 +169,26 @@ export class Passes {
 
   /**
    * Returns the plan that the next pass would write, and the revision of the state it was made from. Writes nothing.
+   * Callers share a plan that is being made, unless it lacks a change from before their call.
    */
-  async planNow(): Promise<Plan & { readonly revision: number }> {
+  async planNow(): Promise<FullPlan> {
     const { state, host } = this.#options;
-    let { revision } = state;
-    const plan = await host.fullPlan(() => {
-      revision = state.revision;
-      return this.#input();
-    });
-    return { ...plan, revision };
+    const shared = this.#fullPlan;
+    if (shared?.isCurrent() === true) return shared.plan;
+    let revision: number | undefined;
+    const plan = host
+      .fullPlan(() => {
+        revision = state.revision;
+        return this.#input();
+      })
+      .then((made) => ({ ...made, revision: revision ?? state.revision }));
+    this.#fullPlan = { plan, isCurrent: () => revision === undefined || revision === state.revision };
+    try {
+      return await plan;
+    } finally {
+      // Time and reports change a plan too, so none is kept.
+      if (this.#fullPlan?.plan === plan) this.#fullPlan = null;
+    }
   }
 
   /** Returns the answer to an operator's question, from the same input that a pass uses. */

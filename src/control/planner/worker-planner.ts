@@ -15,7 +15,7 @@ import { unpackSteps, type PackedSteps } from './packed.ts';
 import { spawnPlanner } from './thread.ts';
 import { StateFeeder } from './state-feeder.ts';
 
-/** After this many threads in a row have died without an answer, plans are made on the main thread. */
+/** After this many threads in a row have died without an answer, no more are started. */
 const MAX_LOST_THREADS = 3;
 
 export interface WorkerPlannerOptions {
@@ -23,6 +23,8 @@ export interface WorkerPlannerOptions {
   readonly log: ControlLog;
   /** Starts the thread. Default: `spawnPlanner`. */
   readonly spawn?: () => Worker;
+  /** Takes the calls once too many threads have died; its owner starts and stops it. Default: the main thread. */
+  readonly fallback?: PlannerHost;
 }
 
 interface Job {
@@ -41,11 +43,12 @@ export class WorkerPlanner implements PlannerHost {
   readonly #log: ControlLog;
   readonly #feeder: StateFeeder;
   readonly #spawnThread: () => Worker;
+  readonly #fallback: PlannerHost | undefined;
   /** The link to the thread of this leader term. */
   #link: PlannerLink | null = null;
   #lostThreads = 0;
   /** Makes the plans once too many threads have died. */
-  #inline: InlinePlanner | null = null;
+  #successor: PlannerHost | null = null;
   #pumping = false;
   readonly #jobs: Job[] = [];
   #isBusy = false;
@@ -54,17 +57,18 @@ export class WorkerPlanner implements PlannerHost {
   constructor(
     state: StateView,
     feed: ChangeFeed,
-    { clock, log, spawn = spawnPlanner }: WorkerPlannerOptions,
+    { clock, log, spawn = spawnPlanner, fallback }: WorkerPlannerOptions,
   ) {
     this.#state = state;
     this.#spawnThread = spawn;
+    this.#fallback = fallback;
     this.#clock = clock;
     this.#log = log;
     this.#feeder = new StateFeeder(state, feed, () => this.#pump());
   }
 
   start(): void {
-    if (this.#inline !== null) return;
+    if (this.#successor !== null) return;
     const link: PlannerLink = new PlannerLink(this.#spawnThread(), {
       onAnswer: () => (this.#lostThreads = 0),
       onLost: (error) => this.#lose(error),
@@ -74,17 +78,17 @@ export class WorkerPlanner implements PlannerHost {
   }
 
   async plan(input: () => PlanInput): Promise<OpenPlan> {
-    if (this.#inline !== null) return this.#inline.plan(input);
+    if (this.#successor !== null) return this.#successor.plan(input);
     const work = async (link: PlannerLink, facts: PlannerFacts): Promise<OpenPlan> => {
       const { plan: id, summary } = await link.ask('plan', facts);
       return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
     };
-    // A failover needs a pass, and each question that waits may take a whole layout.
+    // A failover needs a pass, and each question that waits may visit every shard.
     return this.#queue(input, work, { isFirst: true });
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
-    if (this.#inline !== null) return this.#inline.fullPlan(input);
+    if (this.#successor !== null) return this.#successor.fullPlan(input);
     return this.#queue(input, async (link, facts) => {
       const { plan: id, rest } = await link.ask('fullPlan', facts);
       return this.#readAll(link, id, rest);
@@ -96,7 +100,7 @@ export class WorkerPlanner implements PlannerHost {
     subject: PlannerSubjects[K],
     input: () => PlanInput,
   ): Promise<PlannerAnswers[K]> {
-    if (this.#inline !== null) return this.#inline.ask(kind, subject, input);
+    if (this.#successor !== null) return this.#successor.ask(kind, subject, input);
     const question = questionOf(kind, subject);
     return this.#queue(
       input,
@@ -219,7 +223,7 @@ export class WorkerPlanner implements PlannerHost {
     }
   }
 
-  /** Handles the death of the thread: starts a new one, or after too many deaths makes plans on this thread. */
+  /** Handles the death of the thread: starts a new one, or after too many deaths hands its work on. */
   #lose(error: Error): void {
     this.#link = null;
     this.#rejectJobs(error);
@@ -230,12 +234,16 @@ export class WorkerPlanner implements PlannerHost {
       this.start();
       return;
     }
+    const effect =
+      this.#fallback === undefined
+        ? 'plans now run on the main thread, which delays Raft'
+        : 'reads of the plan now share the thread of the passes, which delays them';
     this.#log.error(
       fields,
-      "the planner's threads keep dying: plans now run on the main thread, which delays Raft in a large cluster; restart the node",
+      `the planner's threads keep dying: ${effect} in a large cluster; restart the node`,
     );
     this.#feeder.stop();
-    this.#inline = new InlinePlanner(this.#state);
+    this.#successor = this.#fallback ?? new InlinePlanner(this.#state);
   }
 
   #rejectJobs(error: Error): void {

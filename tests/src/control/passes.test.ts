@@ -207,4 +207,19 @@ describe('a pass that reads its plan in slices', () => {
     expect(await w.passes.planNow()).toMatchObject({ revision, steps: decisions(w.steps) });
     expect(state.revision).toBeGreaterThan(revision);
   });
+
+  it('makes one full plan for all who ask at one revision while it is being made, and keeps none', async () => {
+    let made = 0;
+    w.onPlanned = () => void made++;
+    const { state } = w.fixture;
+    const before = state.revision;
+    const asked = [w.passes.planNow(), w.passes.planNow()];
+    w.fixture.write({ type: 'setDrain', broker: 'b00', drain: true });
+    asked.push(w.passes.planNow(), w.passes.planNow());
+    const revisions = (await Promise.all(asked)).map(({ revision }) => revision);
+    expect(revisions).toEqual([before, before, state.revision, state.revision]);
+    expect(made).toBe(2);
+    await w.passes.planNow();
+    expect(made).toBe(3);
+  });
 });

@@ -1,0 +1,94 @@
+import type { Plan } from '../../../placement/model/index.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+import type { StateView } from '../../state/index.ts';
+import type { ChangeFeed } from '../../watch/index.ts';
+import type { OpenPlan, PlannerHost } from './host.ts';
+import type { PlanInput } from './messages.ts';
+import type { PlannerAnswers, PlannerSubjects } from './questions.ts';
+import { WorkerPlanner, type WorkerPlannerOptions } from './worker-planner.ts';
+
+/** The questions that lead to no write. Each takes a whole layout. */
+const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'preview']);
+/** The thread for reads ends after this long without one. An open console reads the plan once a minute, or more often. */
+const IDLE_MS = 120_000;
+
+/**
+ * Plans in two threads, because a layout takes seconds in a large cluster and cannot be interrupted. One thread makes
+ * the passes and decides operators' writes. The other answers reads, so that no reader delays a pass or a failover. It
+ * needs its own copy of the state, and therefore runs only while somebody reads.
+ */
+export class SplitPlanner implements PlannerHost {
+  readonly #clock: Clock;
+  readonly #writes: WorkerPlanner;
+  readonly #reads: WorkerPlanner;
+  #isLeading = false;
+  #hasReadThread = false;
+  #openReads = 0;
+  #idleTimer: Timer | null = null;
+
+  constructor(state: StateView, feed: ChangeFeed, options: Omit<WorkerPlannerOptions, 'fallback'>) {
+    this.#clock = options.clock;
+    this.#writes = new WorkerPlanner(state, feed, options);
+    this.#reads = new WorkerPlanner(state, feed, { ...options, fallback: this.#writes });
+  }
+
+  start(): void {
+    this.#isLeading = true;
+    this.#writes.start();
+  }
+
+  plan(input: () => PlanInput): Promise<OpenPlan> {
+    return this.#writes.plan(input);
+  }
+
+  fullPlan(input: () => PlanInput): Promise<Plan> {
+    return this.#read((host) => host.fullPlan(input));
+  }
+
+  ask<K extends keyof PlannerSubjects>(
+    kind: K,
+    subject: PlannerSubjects[K],
+    input: () => PlanInput,
+  ): Promise<PlannerAnswers[K]> {
+    if (READS.has(kind)) return this.#read((host) => host.ask(kind, subject, input));
+    return this.#writes.ask(kind, subject, input);
+  }
+
+  stop(): void {
+    this.#isLeading = false;
+    this.#endReadThread();
+    this.#writes.stop();
+  }
+
+  async close(): Promise<void> {
+    this.stop();
+    await Promise.all([this.#writes.close(), this.#reads.close()]);
+  }
+
+  async #read<T>(work: (host: PlannerHost) => Promise<T>): Promise<T> {
+    this.#clearIdleTimer();
+    if (this.#isLeading && !this.#hasReadThread) {
+      this.#reads.start();
+      this.#hasReadThread = true;
+    }
+    this.#openReads++;
+    try {
+      return await work(this.#reads);
+    } finally {
+      this.#openReads--;
+      if (this.#openReads === 0 && this.#hasReadThread)
+        this.#idleTimer = this.#clock.setTimeout(() => this.#endReadThread(), IDLE_MS);
+    }
+  }
+
+  #endReadThread(): void {
+    this.#clearIdleTimer();
+    this.#hasReadThread = false;
+    this.#reads.stop();
+  }
+
+  #clearIdleTimer(): void {
+    if (this.#idleTimer !== null) this.#clock.clearTimeout(this.#idleTimer);
+    this.#idleTimer = null;
+  }
+}

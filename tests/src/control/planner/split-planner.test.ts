@@ -1,0 +1,86 @@
+import { beforeEach, expect, it } from 'vitest';
+import { SplitPlanner } from '../../../../src/control/index.ts';
+import { HandState } from '../../../support/fakes/hand-state.ts';
+import { outcomeOf } from '../../../support/fakes/outcome.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+import { QUIET } from '../../../support/worlds/broker-world.ts';
+import { input } from './fixture.ts';
+import { HandThread } from './hand-thread.ts';
+
+const IDLE_MS = 120_000;
+
+let clock: VirtualClock;
+let threads: HandThread[];
+let planner: SplitPlanner;
+
+beforeEach(() => {
+  clock = new VirtualClock({ thorough: true });
+  threads = [];
+  const state = new HandState('b1');
+  const spawn = () => threads[threads.push(new HandThread()) - 1]!.worker;
+  planner = new SplitPlanner(state.view, state.ring, { clock, log: QUIET, spawn });
+  planner.start();
+});
+
+const explain = () => planner.ask('explain', 'stream:s/0', input);
+const running = () => threads.map(({ exit }) => exit === null);
+
+async function answer(thread: number, value: unknown): Promise<void> {
+  await clock.settle();
+  threads[thread]!.answer(value);
+  await clock.settle();
+}
+
+it.each([
+  ['a whole plan', () => planner.fullPlan(input)],
+  ['an explanation', explain],
+  ['a price', () => planner.ask('preview', {}, input)],
+])('a pass and a cancellation do not wait for %s that is being made', async (_, read) => {
+  const reading = outcomeOf<unknown>(read());
+  await clock.settle();
+  const pass = outcomeOf(planner.plan(input));
+  await answer(0, { plan: 1, summary: { steps: 7 } });
+  expect(pass.value?.summary).toEqual({ steps: 7 });
+  const cancel = outcomeOf(planner.ask('cancel', 'stream:s/0', input));
+  await answer(0, { refused: 'nothing moves' });
+  expect(cancel.value).toEqual({ refused: 'nothing moves' });
+  expect(reading).toStrictEqual({});
+});
+
+it('the thread for reads starts with the first, and ends two minutes after the last has been answered', async () => {
+  expect(running()).toEqual([true]);
+  void explain();
+  await answer(1, null);
+  await clock.advance(IDLE_MS - 1);
+  void explain();
+  const slow = outcomeOf(explain());
+  await answer(1, null);
+  await clock.advance(2 * IDLE_MS);
+  await answer(1, null);
+  expect(slow).toEqual({ value: null });
+  expect(running()).toEqual([true, true]);
+  await clock.advance(IDLE_MS);
+  expect(running()).toEqual([true, false]);
+
+  outcomeOf(explain());
+  await clock.settle();
+  expect(threads[2]!.kinds).toEqual(['reset', 'part', 'question']);
+});
+
+it('both threads end with the leader term, and a later read starts none', async () => {
+  const open = outcomeOf(explain());
+  await clock.settle();
+  planner.stop();
+  const late = outcomeOf(explain());
+  await clock.settle();
+  expect([open.error, late.error]).toMatchObject([{ code: 'no_leader' }, { code: 'no_leader' }]);
+  expect(running()).toEqual([false, false]);
+});
+
+it("reads whose threads keep dying go to the thread of the passes, and not to Raft's", async () => {
+  outcomeOf(explain());
+  for (const thread of [1, 2, 3]) threads[thread]!.emit('exit', 1);
+  const read = outcomeOf(explain());
+  await answer(0, 'from the thread');
+  expect(read).toEqual({ value: 'from the thread' });
+});
