@@ -15,7 +15,7 @@ const DEPLOY = ['tests/deploy/**/*.test.ts'];
 /** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
 const SLOW = [
   'tests/placement/{balance,cases,layout/load/skews,same-everywhere,tight-caps,what-if/modes}.test.ts',
-  'tests/scripts/release.test.ts',
+  'tests/scripts/{audit,release}.test.ts',
   'tests/sim/{faults/*,checks/linearizability}.test.ts',
   'tests/src/access/{limits,matrix,tokens}.test.ts',
   'tests/src/apply/{same-bytes,slices}.test.ts',

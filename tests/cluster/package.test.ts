@@ -76,7 +76,15 @@ describe('the tarball', () => {
 it('the package has a bill of materials with all its dependencies, and no development tool', () => {
   const bill = readFileSync(join(project, 'node_modules/evenkeel/dist/sbom.cdx.json'), 'utf8');
   const names = (JSON.parse(bill) as { components: { name: string }[] }).components.map(({ name }) => name);
-  expect(names).toEqual(expect.arrayContaining([...dependencies(), 'classic-level', 'preact']));
+  expect(names).toEqual(
+    expect.arrayContaining([
+      ...dependencies(),
+      'classic-level',
+      'preact',
+      'marked',
+      '@fontsource-variable/inter',
+    ]),
+  );
   expect(names).not.toContain('vitest');
 });
 

@@ -15,3 +15,9 @@ it('bundled.json, from which licences and the bill of materials come, has every 
   const packages = new Set(Array.from(imports, ([, name]) => name!));
   expect([...packages].sort()).toEqual(JSON.parse(read('bundled.json')));
 });
+
+it("the console's packages depend on no others, which the audit and the bill of materials would miss", () => {
+  const { packages } = JSON.parse(read('../package-lock.json'));
+  for (const name of JSON.parse(read('bundled.json')))
+    expect(packages[`node_modules/${name}`].dependencies, name).toBeUndefined();
+});
