@@ -1,7 +1,7 @@
 export { AUDIT_TAIL_LINES } from './audit.ts';
 export type { Credentials } from './credentials.ts';
 export { Guard } from './guard.ts';
-export { OPEN_ACCESS, type AccessConfig } from './options.ts';
+export { AUTH_MODES, OPEN_ACCESS, type AccessConfig } from './options.ts';
 export type { Authorization } from './authorization.ts';
 export { ANONYMOUS, type Principal, isRole, type Need } from './principal.ts';
 export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';

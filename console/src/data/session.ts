@@ -18,6 +18,8 @@ export interface Session {
   readonly link: 'connecting' | 'live' | 'behind' | 'lost' | 'needs-token';
   /** Why the last token was refused. */
   readonly refusal: string | null;
+  /** Whether the node has let the page in without a token, and not refused that since. */
+  readonly isTokenOptional: boolean;
   /** The last time at which the data was known to be current; `null` while it is. */
   readonly staleSinceMs: number | null;
 }
@@ -26,6 +28,7 @@ export const session = new Store<Session>({
   identity: null,
   link: 'connecting',
   refusal: null,
+  isTokenOptional: false,
   staleSinceMs: null,
 });
 /** Counts the reasons to read again: changes of the state, new connections, and returns to the tab. */
@@ -36,6 +39,7 @@ export function noteChange(): void {
 }
 
 let rpc: Rpc | null = null;
+let wantsToken = false;
 let confirmedAtMs = Date.now();
 
 export function call<M extends AdminMethod>(method: M, params: Params<M>): Promise<AdminResult<M>> {
@@ -50,11 +54,19 @@ export function mayOperate({ identity }: Session): boolean {
 /** Stays connected until the node refuses the token. The token is only ever in this call's memory. */
 export function connect(token: string | null): void {
   if (token !== null && !TOKEN_CHARACTERS.test(token)) {
-    refuse('a token has only letters, digits and . _ ~ + -, so paste it without quotes or other words');
+    signOut({
+      refusal: 'a token has only letters, digits and . _ ~ + -, so paste it without quotes or other words',
+    });
     return;
   }
   session.set({ ...session.value, link: 'connecting', refusal: null });
   stayConnected(token).catch(reportError);
+}
+
+/** Ends a connection without a token, so that the user can give one. */
+export function askForToken(): void {
+  wantsToken = true;
+  rpc?.close();
 }
 
 async function stayConnected(token: string | null): Promise<void> {
@@ -65,11 +77,12 @@ async function stayConnected(token: string | null): Promise<void> {
     } catch (thrown) {
       const { code, message } = asCallError(thrown);
       if (code === 'unauthenticated' || code === 'permission_denied')
-        return refuse(token === null ? null : message);
+        return token === null ? signOut({ isTokenOptional: false }) : signOut({ refusal: message });
     } finally {
       rpc?.close();
       rpc = null;
     }
+    if (wantsToken) return signOut({ isTokenOptional: true });
     setLink('lost');
     await pause(RECONNECT_MS);
   }
@@ -104,6 +117,7 @@ function setLink(link: 'live' | 'behind' | 'lost'): void {
   session.set({ ...session.value, link, staleSinceMs: link === 'live' ? null : confirmedAtMs });
 }
 
-function refuse(refusal: string | null): void {
-  session.set({ identity: null, link: 'needs-token', refusal, staleSinceMs: null });
+function signOut(why: Partial<Pick<Session, 'refusal' | 'isTokenOptional'>>): void {
+  wantsToken = false;
+  session.set({ ...session.value, identity: null, link: 'needs-token', staleSinceMs: null, ...why });
 }

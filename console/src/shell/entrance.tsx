@@ -6,7 +6,7 @@ import { Command } from '../ui/parts.tsx';
 
 /** What the page shows until a node has let it in. */
 export function Entrance(): JSX.Element {
-  const { link, refusal } = useStore(session);
+  const { link, refusal, isTokenOptional } = useStore(session);
   const signIn = (event: Event & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     connect((new FormData(event.currentTarget).get('token') as string).trim().replace(/^Bearer +/i, ''));
@@ -19,7 +19,12 @@ export function Entrance(): JSX.Element {
       </h1>
       {link === 'needs-token' ? (
         <form class="stack" onSubmit={signIn}>
-          <p>This cluster is secured. The token stays in this page's memory until you close or reload it.</p>
+          <p>
+            {isTokenOptional
+              ? 'With a token, you act under its name and with its role.'
+              : 'This cluster is secured.'}{' '}
+            The token stays in this page's memory until you close or reload it.
+          </p>
           {refusal !== null && (
             <p class="notice bad" role="alert">
               The token was refused: {refusal}
@@ -32,6 +37,11 @@ export function Entrance(): JSX.Element {
           <button type="submit" class="primary">
             Sign in
           </button>
+          {isTokenOptional && (
+            <button type="button" onClick={() => connect(null)}>
+              Continue without a token
+            </button>
+          )}
           <p class="muted">An administrator makes one with:</p>
           <Command line="evenkeel security token create NAME --role view" />
         </form>

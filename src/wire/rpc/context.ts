@@ -66,6 +66,10 @@ export class CallContext implements RpcContext {
     }
   }
 
+  get authMode(): RpcContext['authMode'] {
+    return this.#host.guard.config.mode;
+  }
+
   remainingMs(): number {
     return Math.max(1, Math.floor(this.endMs - ANSWER_MS - this.clock.now()));
   }

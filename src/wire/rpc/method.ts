@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Clock } from '../../platform/clock.ts';
-import type { Guard, Authorization } from '../../access/index.ts';
+import type { AccessConfig, Guard, Authorization } from '../../access/index.ts';
 import { hasAtMostNodes } from '../../platform/encoding/json-in-slices.ts';
 import { andMore, parseBounded } from '../../cluster-file/index.ts';
 import { parseRequestId, quote, type Command, type Proposed, type RequestRef } from '../../command/index.ts';
@@ -38,6 +38,7 @@ export interface RpcContext {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly authorization: Authorization;
+  readonly authMode: AccessConfig['mode'];
   /** The name of the caller; `null` without access control. */
   readonly principal: string | null;
   /** The caller as the history names it: the principal, or `anonymous`. */

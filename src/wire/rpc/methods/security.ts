@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { ANONYMOUS, isRole } from '../../../access/index.ts';
+import { ANONYMOUS, AUTH_MODES, isRole } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
@@ -112,14 +112,16 @@ const whoami = defineRead({
   answer: {
     principal: z.string().nullable().describe('the name of the caller; `null` without credentials'),
     role: z.enum(OPERATOR_ROLES).describe('its role; `admin` if the node asks for no credentials'),
+    authMode: z.enum(AUTH_MODES).describe('the `--auth` of this node'),
     nodeId: z.string().describe('the id of this node'),
     clusterId: z.string().describe('the id of the cluster'),
     file: z.string().nullable().describe('the cluster file that `evenkeel console` shows; `null` on a node'),
   },
   http: { verb: 'GET', path: '/security/whoami' },
-  handler: ({ node, principal, authorization }) => ({
+  handler: ({ node, principal, authorization, authMode }) => ({
     principal,
     role: authorization.principal?.role ?? 'admin',
+    authMode,
     nodeId: node.nodeId,
     clusterId: node.clusterId,
     file: node.file ?? null,
