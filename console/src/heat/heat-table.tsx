@@ -1,11 +1,18 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Cell, Column, HeatRow } from './cells.ts';
+import { labelsOf } from './labels.ts';
 
 /** The style sheet takes the height of a row from here, because scrolling computes with it. */
 export const ROW_PX = 28;
-/** Longer ids stand upright when there are many brokers. */
-const MAX_FLAT_ID_CHARS = 6;
+/** The brokers' labels stand upright if one is longer than this, and together they exceed `MAX_LINE_CHARS`. */
+const MAX_FLAT_LABEL_CHARS = 6;
+const MAX_LINE_CHARS = 52;
+const LETTER_PX = 7;
+const LABEL_GAP_PX = 8;
+/** A name that may not fit is cut before this many last letters, since names often differ only there. */
+const END_CHARS = 6;
+const MAX_WHOLE_NAME_CHARS = 12;
 const FEW_BROKERS = 8;
 const DIGIT_PX = 8;
 const ARROWS_PX = 26;
@@ -36,11 +43,15 @@ export function HeatTable({
   const { first, count } = window ?? { first: 0, count: rows.length };
   // A new table is at the top, wherever the one before it was scrolled to.
   useLayoutEffect(() => onScroll?.(0), []);
-  const widthPx = useMemo(() => cellPx(columns, totals), [columns, totals]);
+  const labels = useMemo(() => labelsOf(columns.map(({ id }) => id)), [columns]);
+  const widthPx = useMemo(() => Math.max(cellPx(columns, totals), labelPx(labels)), [labels, totals]);
   const [steps, setSteps] = useState(0);
   const left = Math.min(columns.length, Math.max(0, steps - 1) * COLUMN_STEP);
   const right = Math.min(columns.length, (steps + 1) * COLUMN_STEP + Math.ceil(innerWidth / widthPx));
-  const heads = useMemo(() => <Heads columns={columns} summaryName={summaryName} />, [columns, summaryName]);
+  const heads = useMemo(
+    () => <Heads columns={columns} labels={labels} summaryName={summaryName} />,
+    [columns, summaryName],
+  );
   const span = { columns, left, right };
   return (
     <div
@@ -89,8 +100,17 @@ function cellPx(columns: readonly Column[], totals: readonly HeatRow[]): number 
   return ARROWS_PX + DIGIT_PX * Math.max(2, ...lengths);
 }
 
-function Heads({ columns, summaryName }: Pick<Props, 'columns' | 'summaryName'>): JSX.Element {
-  const isUpright = columns.length > FEW_BROKERS && columns.some(({ id }) => id.length > MAX_FLAT_ID_CHARS);
+/** Returns the width that the longest label needs, or 0 if the labels stand upright. */
+function labelPx(labels: readonly string[]): number {
+  const chars = Math.max(1, ...labels.map(({ length }) => length));
+  const isUpright = chars > MAX_FLAT_LABEL_CHARS && chars * labels.length > MAX_LINE_CHARS;
+  return isUpright ? 0 : chars * LETTER_PX + LABEL_GAP_PX;
+}
+
+type HeadsProps = Pick<Props, 'columns' | 'summaryName'> & { readonly labels: readonly string[] };
+
+function Heads({ columns, labels, summaryName }: HeadsProps): JSX.Element {
+  const isUpright = labelPx(labels) === 0;
   return (
     <>
       {columns.some(({ zone }) => zone !== null) && <Zones columns={columns} />}
@@ -101,12 +121,15 @@ function Heads({ columns, summaryName }: Pick<Props, 'columns' | 'summaryName'>)
         <th scope="col" class="summary">
           {summaryName}
         </th>
-        {columns.map(({ id, mode }) => (
-          <th key={id} scope="col" title={mode === null ? id : `${id}: ${mode}`}>
-            <span class={isUpright ? 'upright' : ''}>{id}</span>
-            {mode !== null && <small>{mode}</small>}
-          </th>
-        ))}
+        {columns.map(({ id, mode }, i) => {
+          const title = mode === null ? id : `${id}: ${mode}`;
+          return (
+            <th key={id} scope="col" title={title} aria-label={title}>
+              <span class={isUpright ? 'upright' : ''}>{labels[i]}</span>
+              {mode !== null && <small>{mode}</small>}
+            </th>
+          );
+        })}
       </tr>
     </>
   );
@@ -119,11 +142,18 @@ function Zones({ columns }: Pick<Props, 'columns'>): JSX.Element {
     <tr class="zones">
       <td class="name" />
       <td />
-      {[...sizes].map(([zone, size]) => (
-        <th key={zone} scope="colgroup" colSpan={size} title={zone ?? undefined}>
-          <span>{zone === null ? 'no zone' : `zone ${zone}`}</span>
-        </th>
-      ))}
+      {[...sizes].map(([zone, size]) => {
+        const title = zone === null ? 'no zone' : `zone ${zone}`;
+        return (
+          <th key={zone} scope="colgroup" colSpan={size} title={title} aria-label={title}>
+            <div>
+              <span class="zone">
+                <Name text={title} />
+              </span>
+            </div>
+          </th>
+        );
+      })}
     </tr>
   );
 }
@@ -141,8 +171,8 @@ function Row({ row, columns, left, right }: RowProps): JSX.Element {
   return useMemo(
     () => (
       <tr class="cells">
-        <th scope="row" class="name">
-          <Content text={row.name} description={row.name} href={row.href} />
+        <th scope="row" class="name" aria-label={row.name}>
+          <Content text={<Name text={row.name} />} description={row.name} href={row.href} />
         </th>
         <td class="summary">{row.summary}</td>
         {left > 0 && <td colSpan={left} />}
@@ -160,7 +190,20 @@ function Row({ row, columns, left, right }: RowProps): JSX.Element {
   );
 }
 
-function Content({ text, description, href }: Omit<Cell, 'look'>): JSX.Element {
+/** Shows a name, without its middle if there is too little room. */
+function Name({ text }: { readonly text: string }): JSX.Element {
+  if (text.length <= MAX_WHOLE_NAME_CHARS) return <>{text}</>;
+  return (
+    <span class="cut">
+      <span>{text.slice(0, -END_CHARS)}</span>
+      <span>{text.slice(-END_CHARS)}</span>
+    </span>
+  );
+}
+
+type ContentProps = Pick<Cell, 'description' | 'href'> & { readonly text: ComponentChildren };
+
+function Content({ text, description, href }: ContentProps): JSX.Element {
   if (href === undefined) return <span title={description}>{text}</span>;
   return (
     <a href={href} tabIndex={-1} title={description}>
