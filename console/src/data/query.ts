@@ -1,7 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { AdminMethod, AdminResult } from '../../../src/client/index.ts';
+import { lastAnswer, read } from './last-answers.ts';
 import { asCallError, type CallError, type Params } from './rpc.ts';
-import { call, changes, noteChange } from './session.ts';
+import { changes, noteChange, session } from './session.ts';
 import { pause } from './store.ts';
 
 // A tab that comes into view has read nothing while it was hidden.
@@ -21,6 +22,8 @@ const REPEAT_LARGE_MS = 60_000;
 export interface Query<T> {
   readonly data?: T;
   readonly error?: CallError;
+  /** When `data` was read, if that was before this view opened. */
+  readonly readAtMs?: number;
 }
 
 type Answered<M extends AdminMethod> = Query<AdminResult<M>> & {
@@ -48,6 +51,12 @@ async function follow<M extends AdminMethod>(
   update: (next: (last: Answered<M>) => Answered<M>) => void,
   signal: AbortSignal,
 ): Promise<void> {
+  const earlier = (): Answered<M> => {
+    const answer = lastAnswer(method, params);
+    return answer === undefined ? {} : { ...answer, params };
+  };
+  // Without a quorum, a read may take until its deadline to fail.
+  if (session.value.staleSinceMs !== null && lastAnswer(method, params) !== undefined) update(earlier);
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     const seen = changes.value;
     const start = performance.now();
@@ -55,14 +64,14 @@ async function follow<M extends AdminMethod>(
     let wasCutOff = false;
     if (isFirst || !document.hidden) {
       try {
-        const data = await call(method, Object.assign({ consistency: 'local' }, params));
+        const data = await read(method, params);
         if (LARGE_READS.has(method)) repeatMs = REPEAT_LARGE_MS;
         if (!signal.aborted) update(() => ({ data, params }));
       } catch (thrown) {
         const error = asCallError(thrown);
         wasCutOff = error.code === 'disconnected';
         // An answer to other params must not stay under the heading of these.
-        if (!signal.aborted) update((last) => (last.params === params ? { ...last, error } : { error }));
+        if (!signal.aborted) update((last) => ({ ...(last.params === params ? last : earlier()), error }));
       }
     }
     // The wait for a lost node says nothing about the cost of the read, and the next connection must get one at once.
@@ -75,5 +84,10 @@ async function follow<M extends AdminMethod>(
 /** Joins two reads into one that has data once both have. */
 export function both<A, B>(a: Query<A>, b: Query<B>): Query<[A, B]> {
   const error = a.error ?? b.error;
-  return { ...(a.data && b.data && { data: [a.data, b.data] }), ...(error && { error }) };
+  const readAtMs = Math.min(a.readAtMs ?? Infinity, b.readAtMs ?? Infinity);
+  return {
+    ...(a.data && b.data && { data: [a.data, b.data] }),
+    ...(error && { error }),
+    ...(readAtMs < Infinity && { readAtMs }),
+  };
 }

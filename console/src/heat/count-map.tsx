@@ -10,7 +10,7 @@ import { NoStreams } from './no-streams.tsx';
 import { useRowWindow } from './window.ts';
 
 /** Rows are read in pages that begin at a multiple of `PAGE_STEP`, and reach a screen above and below the view. */
-const PAGE_ROWS = 160;
+export const PAGE_ROWS = 160;
 const PAGE_STEP = 40;
 
 interface Props {

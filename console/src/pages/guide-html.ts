@@ -2,7 +2,12 @@ import { Marked } from 'marked';
 import { href } from '../data/route.ts';
 import { CallError } from '../data/rpc.ts';
 
-const SOURCES = import.meta.glob<string>('../../../docs/guides/*.md', { query: '?raw', import: 'default' });
+/** All in this module, so that one request fetches every guide while the node is there. */
+const SOURCES = import.meta.glob<string>('../../../docs/guides/*.md', {
+  query: '?raw',
+  import: 'default',
+  eager: true,
+});
 
 export interface RenderedGuide {
   readonly title: string;
@@ -11,7 +16,7 @@ export interface RenderedGuide {
 }
 
 export async function renderGuide(name: string): Promise<RenderedGuide> {
-  const text = await SOURCES[`../../../docs/guides/${name}.md`]?.();
+  const text = SOURCES[`../../../docs/guides/${name}.md`];
   if (text === undefined) throw new CallError('not_found', 'no guide has this name');
   const [heading = '', ...lines] = text.split('\n');
   const marked = new Marked({

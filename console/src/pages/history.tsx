@@ -7,7 +7,7 @@ import { timeLineOf } from '../history/time-line.ts';
 import { Card, Choice, Empty, Loaded, Page } from '../ui/parts.tsx';
 import { counted, shortName, timeText } from '../ui/text.ts';
 
-const PAGE_EVENTS = 500;
+export const PAGE_EVENTS = 500;
 const SPANS = new Map([
   ['5 min', 300_000],
   ['1 hour', 3_600_000],

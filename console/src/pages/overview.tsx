@@ -13,7 +13,7 @@ import { Badge, Card, Figure, Loaded, Page } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 import { counted, numberText } from '../ui/text.ts';
 
-const WORST_STREAMS = 6;
+export const WORST_STREAMS = 6;
 
 type Shares = AdminResult<'placement.shares'>;
 type Brokers = AdminResult<'broker.list'>;

@@ -7,7 +7,7 @@ import { Badge, Card, Choice, Empty, Loaded, Page, ShardLink } from '../ui/parts
 import { Table, type Column } from '../ui/table.tsx';
 import { compactText, counted, shortName } from '../ui/text.ts';
 
-const PAGE_ROWS = 100;
+export const PAGE_ROWS = 100;
 
 const COLUMNS: readonly Column<Assignment>[] = [
   { name: 'Shard', cell: ({ shard }) => <ShardLink shard={shard} /> },

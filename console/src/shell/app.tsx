@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { href, route, type Route } from '../data/route.ts';
-import { session, type Identity } from '../data/session.ts';
+import { askForToken, session, type Identity } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import icon from '../icon.svg';
 import { Brokers } from '../pages/brokers.tsx';
@@ -17,6 +17,7 @@ import { outcome } from '../ui/confirm.tsx';
 import { Empty, Page } from '../ui/parts.tsx';
 import { Banner } from './banner.tsx';
 import { Entrance } from './entrance.tsx';
+import { useReadAhead } from './read-ahead.ts';
 import { ThemeButton } from './theme.tsx';
 
 const OUTCOME_MS = 6_000;
@@ -42,6 +43,7 @@ const VIEWS = new Map<string, View>([
 export function App(): JSX.Element {
   const { identity } = useStore(session);
   const at = useStore(route);
+  useReadAhead();
   const main = useRef<HTMLElement>(null);
   const place = `${at.page}/${at.subject}`;
   useEffect(() => {
@@ -94,7 +96,8 @@ function CurrentView({ at }: { readonly at: Route }): JSX.Element {
 }
 
 function About({ identity }: { readonly identity: Identity }): JSX.Element {
-  const { file, clusterId, nodeId, principal, role } = identity;
+  const { file, clusterId, nodeId, principal, role, authMode } = identity;
+  const { link } = useStore(session);
   const facts =
     file === null
       ? { Cluster: clusterId, Node: nodeId, ...(principal !== null && { User: principal, Role: role }) }
@@ -111,6 +114,11 @@ function About({ identity }: { readonly identity: Identity }): JSX.Element {
       </dl>
       <div class="row">
         <ThemeButton />
+        {authMode === 'accept' && principal === null && (
+          <button type="button" disabled={link === 'lost'} onClick={askForToken}>
+            Sign in
+          </button>
+        )}
         {file === null && principal !== null && (
           <button type="button" onClick={() => location.reload()}>
             Sign out

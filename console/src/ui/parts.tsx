@@ -85,6 +85,7 @@ export function Loading({ text = 'Loading…' }: { readonly text?: string }): JS
 }
 
 const ADVICE: Readonly<Record<string, string>> = {
+  disconnected: 'It appears when the node is back. Every other node serves the console too.',
   not_found: 'Check the name in the address.',
   invalid_argument: 'Check the address.',
   permission_denied: 'Sign in with a token that has the role view.',
@@ -93,7 +94,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 
 /** Shows the answer of a read, or that it is loading, or why it failed. An answer that is out of date says so. */
 export function Loaded<T>({
-  query: { data, error },
+  query: { data, error, readAtMs },
   children,
 }: {
   readonly query: Query<T>;
@@ -109,6 +110,9 @@ export function Loaded<T>({
           {data === undefined ? 'Cannot read this' : 'This is out of date'}: {shown.message}.{' '}
           {ADVICE[shown.code] ?? 'The console keeps trying.'}
         </p>
+      )}
+      {data !== undefined && readAtMs !== undefined && (
+        <p class="read-at muted">Last read at {timeText(readAtMs)}.</p>
       )}
       {data !== undefined && children(data)}
     </>

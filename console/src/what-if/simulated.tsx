@@ -2,7 +2,8 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { durationText } from '../../../src/views/duration.ts';
 import { asCallError } from '../data/rpc.ts';
-import { call } from '../data/session.ts';
+import { call, session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
 import { COMPARED_STREAMS, Comparison } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
 import { costText, MoveList, MovesByReason } from '../plan/moves.tsx';
@@ -23,6 +24,12 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
       .then((found) => controller.signal.aborted || setAnswer(found), reportError);
     return () => controller.abort();
   }, [JSON.stringify(events), askedAtMs]);
+
+  // An attempt that ended with the connection is repeated on the next one.
+  const isConnected = useStore(session).link !== 'lost';
+  useEffect(() => {
+    if (isConnected && answer !== null && 'refusal' in answer) setAskedAtMs(Date.now());
+  }, [isConnected]);
 
   if (answer === null) return <Loading text="Planning…" />;
   const again = (
