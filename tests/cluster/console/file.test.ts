@@ -75,12 +75,14 @@ it('a what-if of a lost zone equals simulate with the events that it saves', asy
   for (const [name, counts] of Object.entries(rows))
     expect(await countsOf(after, name), name).toEqual(byZone.map((id) => counts[id] ?? 0));
 
-  const more = page.getByRole('button', { name: 'Show more' });
-  while (await more.isVisible()) await more.click();
-  const shown = await page.getByRole('table', { name: 'List of moves' }).getByRole('link').allTextContents();
   const steps: { step: string; shard: string }[] = phases.flatMap((phase: { steps: [] }) => phase.steps);
   const ends = steps.filter(({ step }) => ['promote', 'cutOver', 'seat', 'drop'].includes(step));
-  expect(shown).toEqual(ends.map(({ shard }) => shard.replace('stream:', '')));
+  const shown = page.getByRole('table', { name: 'List of moves' }).getByRole('link');
+  for (let rows = await shown.count(); rows < ends.length; rows = await shown.count()) {
+    await page.getByRole('button', { name: 'Show more' }).click();
+    await shown.nth(rows).waitFor();
+  }
+  expect(await shown.allTextContents()).toEqual(ends.map(({ shard }) => shard.replace('stream:', '')));
   await expectAccessible(page);
   expect(readFileSync(path, 'utf8')).toBe(FILE);
 });
@@ -93,7 +95,8 @@ it.each([
   for (const view of ['Overview', 'Levels', 'Plan', 'Shards']) {
     await visit(page, view);
     await expectAccessible(page);
-    expect.soft(await page.evaluate('document.documentElement.scrollWidth'), view).toBe(look.viewport.width);
+    const widthPx = () => page.evaluate('document.documentElement.scrollWidth');
+    await expect.poll(widthPx, { ...PATIENT, message: view }).toBe(look.viewport.width);
   }
 });
 
@@ -121,23 +124,34 @@ it('the plan of a file without assignments shows where its shards would go', asy
   await expect.poll(() => countsOf(after, 'All leaders'), PATIENT).toEqual([3, 3, 3, 3, 3, 3]);
 });
 
-it('a large heat map draws only the cells near the view, and has the right ones in its far corner', async () => {
-  const brokers = Array.from({ length: 80 }, (_, n) => `b${n + 1}`);
-  const leaders = brokers.map((id) => Number(id === 'b80'));
+it('a large heat map draws only the cells near the view, and has the right cells and names in its far corner', async () => {
+  const brokers = Array.from({ length: 80 }, (_, n) => `kafka-broker-eu-west-1a-${n + 1}`);
+  const leaders = brokers.map((_, n) => Number(n === 79));
   const streams = Array.from({ length: 400 }, (_, n) =>
     skewed({ name: `s${100 + n}`, brokers, leaders, replicationFactor: 1 }),
   );
-  writeFileSync(join(directory, 'large.json'), JSON.stringify(clusterFile(brokers, streams)));
+  const file = { ...clusterFile(brokers, streams), brokers: brokers.map((id) => ({ id, zone: 'a' })) };
+  writeFileSync(join(directory, 'large.json'), JSON.stringify(file));
   const large = new Process(['console', '-f', join(directory, 'large.json')]);
   onTestFinished(async () => void (await large.kill()));
   const page = await open(`${await large.line(/^http:/)}#/levels`);
-  const map = page.getByRole('group', { name: 'Heat map of leaders' });
-  await map.evaluate((element) => element.scrollTo(element.scrollWidth, element.scrollHeight));
   // A search by role would compute the accessible name of every cell, at each attempt.
-  const cell = map.locator('tr:has([title="s499"]) [title^="b80 leads 1,"]');
-  const head = map.locator('th[title="b80"]');
-  const middleOf = async (part: typeof cell) => part.boundingBox().then((box) => box!.x + box!.width / 2);
-  expect(await middleOf(cell)).toBeCloseTo(await middleOf(head), 0);
+  const map = page.locator('.heat');
+  // Rows are replaced as their pages arrive, so each attempt scrolls and measures in one turn of the page.
+  const corner = () =>
+    map.evaluate((element) => {
+      element.scrollTo(element.scrollWidth, element.scrollHeight);
+      const boxOf = (selector: string) => element.querySelector(selector)?.getBoundingClientRect();
+      const cell = boxOf('tr:has([title="s499"]) [title*="-80 leads 1,"]');
+      const head = boxOf('th[title$="-80"]');
+      return {
+        cellOffsetPx: cell && Math.abs(cell.x + cell.width / 2 - (head.x + head.width / 2)),
+        zoneOffsetPx: Math.abs(boxOf('.zone').left - boxOf('th.name').right),
+      };
+    });
+  const aligned = expect.closeTo(0, 0);
+  await expect.poll(corner, PATIENT).toEqual({ cellOffsetPx: aligned, zoneOffsetPx: aligned });
+  expect(await map.locator('th[title$="-80"]').textContent()).toBe('…80');
   expect(await map.locator('td').count()).toBeLessThan(2_000);
 });
 

@@ -7,11 +7,18 @@ import { readClusterFile } from '../../../src/cluster-file/index.ts';
 import { clusterFile, skewed } from '../../support/plans/layouts.ts';
 import { Cluster } from '../../support/processes/cluster.ts';
 import { adminOf, initSecrets, securedEnv } from '../../support/processes/secured-cluster.ts';
-import { expectAccessible, loaded, useBrowser, visit } from './tab.ts';
+import { expectAccessible, loaded, PATIENT, useBrowser, visit } from './tab.ts';
 
 const ACTIONS = /^(Approve|Discard|Rebalance|Pause|Resume|Drain|Maintenance|Cordon)\b/;
+/** A toast goes away after a few seconds, so the page itself takes note of it. */
+const NOTE_TOAST = `new MutationObserver(() => (globalThis.toast ??= document.querySelector('.toast')?.textContent))
+  .observe(document.body, { childList: true, subtree: true })`;
 
-const cluster: Cluster = new Cluster({ nodes: 1, env: (node) => securedEnv(secrets, node) });
+let authMode = 'require';
+const cluster: Cluster = new Cluster({
+  nodes: 1,
+  env: (node) => ({ ...securedEnv(secrets, node), EVENKEEL_AUTH: authMode }),
+});
 const secrets = join(cluster.directory, 'secrets');
 let admin: AdminClient;
 
@@ -64,12 +71,34 @@ it('an operate token acts under its name, until it is revoked', async () => {
   await loaded(page, 'Brokers');
   await page.getByRole('button', { name: ACTIONS }).and(page.getByLabel('Cordon b2')).click();
   await page.getByRole('dialog').getByText('Placement is paused, so these moves start only').waitFor();
+  await page.evaluate(NOTE_TOAST);
   await page.getByRole('dialog').getByRole('button', { name: 'Cordon b2', exact: true }).click();
-  await page.getByText('b2 is cordoned.').waitFor();
+  await expect.poll(() => page.evaluate('globalThis.toast'), PATIENT).toBe('b2 is cordoned.');
   const { items } = await admin.call('history.list', { broker: 'b2' });
   expect(items.map(({ by }) => by)).toContain('token:bob');
 
   await admin.call('security.token.revoke', { name: 'bob' });
   await page.getByRole('alert').getByText('The token was refused').waitFor();
   expect(await page.getByRole('table').count()).toBe(0);
+});
+
+it('a node that accepts callers without a token offers to sign in, and to go on without', async () => {
+  const { token } = await admin.call('security.token.create', { name: 'eve', role: 'view' });
+  await cluster.killNode(0);
+  authMode = 'accept';
+  await cluster.startNode(0);
+  const page = await openConsole();
+  const offer = page.getByRole('banner').getByRole('button', { name: 'Sign in' });
+  const action = page.getByRole('button', { name: 'Cordon b1' });
+  await offer.click();
+  await signIn(page, `${token}0`);
+  await page.getByRole('alert').getByText('The token was refused').waitFor();
+  await page.getByRole('button', { name: 'Continue without a token' }).click();
+  await action.waitFor();
+
+  await offer.click();
+  await signIn(page, token);
+  await page.getByText('token:eve').waitFor();
+  await loaded(page, 'Brokers');
+  expect([await action.count(), await offer.count()]).toEqual([0, 0]);
 });

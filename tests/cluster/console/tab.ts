@@ -1,10 +1,13 @@
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
 import { CHROMIUM, launchChromium, NO_CHROMIUM } from '../../support/processes/browser.ts';
 
 /** Only ends a test that has failed. */
 export const PATIENT = { timeout: 60_000 };
+
+/** A test has many waits, and axe-core takes seconds for each view on a busy machine. */
+const TEST_TIMEOUT_MS = 300_000;
 
 /** Chromium logs these while a node is down. */
 const LOST_CONNECTION = /^WebSocket connection to .* failed/;
@@ -23,6 +26,7 @@ const REPORT_VIOLATIONS = `addEventListener('securitypolicyviolation', (event) =
 export function useBrowser(
   prepare: () => Promise<void>,
 ): (url: string, options?: BrowserContextOptions) => Promise<Page> {
+  vi.setConfig({ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS });
   let browser: Browser | undefined;
   const problems: string[] = [];
   beforeAll(async () => {
@@ -54,9 +58,13 @@ export async function visit(page: Page, view: string): Promise<void> {
   await loaded(page, view);
 }
 
+/** Waits until a view shows its data. A read may fail on a busy machine, and the console then repeats it. */
 export async function loaded(page: Page, title: string): Promise<void> {
   await page.getByRole('heading', { level: 1, name: title }).waitFor();
-  await expect.poll(() => page.getByText(/^(Loading|Planning)…$/).count(), PATIENT).toBe(0);
+  const missing = page.getByText(/^((Loading|Planning)…$|Cannot read this|This cannot be planned)/);
+  await expect.poll(() => missing.allTextContents(), PATIENT).toEqual([]);
+  // Widths change when the font arrives.
+  await page.evaluate('document.fonts.ready.then(() => {})');
 }
 
 /** Returns the counts in a stream's row of a heat map. */
