@@ -126,9 +126,10 @@ it('the plan of a file without assignments shows where its shards would go', asy
 
 it('a large heat map draws only the cells near the view, and has the right cells and names in its far corner', async () => {
   const brokers = Array.from({ length: 80 }, (_, n) => `kafka-broker-eu-west-1a-${n + 1}`);
-  const leaders = brokers.map((_, n) => Number(n === 79));
+  // The brokers lead in turn. A lopsided file would keep the server planning for seconds before it serves the page.
+  const leadersOf = (stream: number) => brokers.map((_, n) => Number(n === stream % brokers.length));
   const streams = Array.from({ length: 400 }, (_, n) =>
-    skewed({ name: `s${100 + n}`, brokers, leaders, replicationFactor: 1 }),
+    skewed({ name: `s${100 + n}`, brokers, leaders: leadersOf(n), replicationFactor: 1 }),
   );
   const file = { ...clusterFile(brokers, streams), brokers: brokers.map((id) => ({ id, zone: 'a' })) };
   writeFileSync(join(directory, 'large.json'), JSON.stringify(file));
