@@ -17,7 +17,7 @@ it('a plan for load says that its minimum of leader changes is one for counts al
   );
 });
 
-it('the bytes are "at least" so many if a copied partition has no size', async () => {
+it('the bytes are a lower bound if a copied partition has no size', async () => {
   const sizes = example('log-dirs.txt');
   expect(await planWith('--log-dirs', sizes)).toMatch(/^new copies: .*\), [\d.]+ GiB$/m);
   expect(await planWith('--log-dirs', sizes.replaceAll('"payments-', '"other-'))).toMatch(
