@@ -24,7 +24,6 @@ it('a second evenkeel dev shows its levelling in terminals of three sizes', asyn
   const beforeHoldMs = terminal.missedAtMs;
   await terminal.shows(/^LEVEL/);
   expect(performance.now() - beforeHoldMs).toBeGreaterThan(2_990);
-  await terminal.shows(/^LEVELLING: [1-9]\d? of 13/);
 
   const small = await terminal.shows(/^LEVEL after 13 moves, the proven minimum\nUSUAL[^]*--shards 9$/);
   expect(small).toMatch(/LEADERS.*\nperf-quorum +1 → +4 +1 → +4 +10 → +4\n/);

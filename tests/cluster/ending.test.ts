@@ -121,8 +121,8 @@ describe('a node', () => {
   it('exits with 70 and logs the reason when its disk is full', async () => {
     cluster = new Cluster({ nodes: 1 });
     await cluster.reservePorts();
-    // The process and its children may not write files beyond 4 MiB, so the log cannot grow past that.
-    const command = `ulimit -f 4096; trap '' XFSZ; exec "$0" "$@"`;
+    // The process and its children may not write files beyond 512 KiB, so the log cannot grow past that.
+    const command = `ulimit -f 512; trap '' XFSZ; exec "$0" "$@"`;
     const args = ['-c', command, process.execPath, MAIN, ...cluster.serveArguments(0)];
     const node = spawn('bash', args, { stdio: ['ignore', 'pipe', 'pipe'] });
     let stderr = '';

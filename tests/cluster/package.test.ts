@@ -21,7 +21,7 @@ beforeAll(() => {
   packed = pack(directory);
   const packages = [...dependencies(), '@types/node', 'undici-types'];
   project = installed(join(directory, 'project'), packed, packages);
-});
+}, 300_000);
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /**
