@@ -56,7 +56,7 @@ export class LedShard {
   #closed = false;
 
   constructor(options: LedShardOptions) {
-    const { self, row, log, clock, copyRate, before } = options;
+    const { self, row, log, clock, reads, copyRate, before } = options;
     this.#row = row;
     this.recordEpoch = row.epoch;
     this.log = log;
@@ -67,7 +67,7 @@ export class LedShard {
       if (!this.#closed) options.onFailure(error);
     };
     this.#followers = new Followers(
-      { log, clock, copyRate, onFailure },
+      { log, clock, reads, copyRate, onFailure },
       { currentRow: () => this.#row, take: (event) => this.#take(event) },
     );
     this.#state = openInSync({

@@ -30,6 +30,7 @@ import {
 } from './data-api.ts';
 import { withPortOf } from '../../platform/net/address.ts';
 import type { LedShard } from './led-shard.ts';
+import { REPLICA_LAG_MS } from './in-sync.ts';
 import { Reporter } from './reporter.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { Catalog } from './storage/catalog.ts';
@@ -303,7 +304,7 @@ export class ReplicatedBroker {
           confirmer.beat();
           loads.beat(loadReportMs);
           this.#term = term;
-          this.#reportDisk(client);
+          this.#reportDisk(client, keeper);
           this.#tidy(store, catalog);
           if (client.hasLease()) this.#options.onLease?.();
         },
@@ -371,9 +372,12 @@ export class ReplicatedBroker {
     );
   }
 
-  #reportDisk(client: BrokerClient): void {
+  /** A read for followers that hangs blocks appends, so it counts whatever the storage says. */
+  #reportDisk(client: BrokerClient, { reads }: ShardKeeper): void {
+    const health = this.#options.storage.health?.() ?? 'ok';
+    const hangs = reads.takeLongestMs() > REPLICA_LAG_MS;
     // The next heartbeat reports it again.
-    client.reportDisk(this.#options.storage.health?.() ?? 'ok').catch(() => {});
+    client.reportDisk(hangs ? 'failed' : health).catch(() => {});
   }
 
   #registration(bound: string): Registration {

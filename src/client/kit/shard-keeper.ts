@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import { SyncTimes } from '../../platform/disk/sync-times.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerView, ViewUpdate } from '../broker-view.ts';
 import type { Net } from '../../platform/net/net.ts';
@@ -34,6 +35,8 @@ export interface ShardKeeperOptions {
  */
 export class ShardKeeper {
   readonly led = new Map<string, LedShard>();
+  /** Times the reads that the followers of those shards wait for. */
+  readonly reads: SyncTimes;
   readonly #options: ShardKeeperOptions;
   /** By the id of the leading broker. */
   readonly #sinks = new Map<string, CopySink>();
@@ -49,6 +52,7 @@ export class ShardKeeper {
 
   constructor(options: ShardKeeperOptions) {
     this.#options = options;
+    this.reads = new SyncTimes(options.clock);
   }
 
   update(update: ViewUpdate): void {
@@ -155,6 +159,7 @@ export class ShardKeeper {
         log,
         before,
         clock,
+        reads: this.reads,
         copyRate,
         onChange: () => onChange(shard),
         onFailure,

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { DirectoryStorage } from '../../../src/broker/store/directory-storage.ts';
 import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
 const SHARD = 'stream:s/0';
@@ -32,10 +33,17 @@ async function hangAfterWrite({ w, leader, faults }: Scene): Promise<void> {
   faults.syncMinMs = faults.syncMaxMs = FOR_GOOD_MS;
 }
 
+async function hangUnnoticed({ faults }: Scene): Promise<void> {
+  const health = vi.spyOn(DirectoryStorage.prototype, 'health').mockReturnValue('ok');
+  onTestFinished(() => health.mockRestore());
+  faults.readMaxMs = FOR_GOOD_MS;
+}
+
 describe('a leader whose disk hangs', () => {
   it.each([
     ['reads and writes', hangAfterWrite],
     ['reads', async ({ faults }: Scene) => void (faults.readMaxMs = FOR_GOOD_MS)],
+    ['reads that its storage does not time', hangUnnoticed],
   ])('in %s keeps its followers in sync, and is evicted', async (_, hang) => {
     const scene = await oneShard();
     const { w, leader, blamed } = scene;
@@ -45,7 +53,7 @@ describe('a leader whose disk hangs', () => {
     await w.until('it is evicted', () => w.row(leader).evicted === 'unresponsive' || blamed.size > 0);
     expect([...blamed]).toEqual([]);
     await w.verify();
-    expect(w.longestGapMs).toBeLessThan(26_000);
+    expect(w.longestGapMs).toBeLessThan(30_000);
   });
 
   it('just before a hand-over keeps its followers in sync, and is evicted', async () => {

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../platform/clock.ts';
+import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
 import type { WatchedAssignment } from '../../../protocol/index.ts';
 import { requiredCopies, type InSyncEvent, type InSyncState } from '../in-sync.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
@@ -25,6 +26,8 @@ interface Leader {
 export interface FollowersOptions {
   readonly log: ShardLog;
   readonly clock: Clock;
+  /** Times the reads that followers wait for. */
+  readonly reads: SyncTimes;
   /** Limit for each copy that is not in sync, in records a second. */
   readonly copyRate: number;
   /** Called if the log cannot be read: this broker must stop. */
@@ -48,7 +51,7 @@ export class Followers {
 
   /** Sends the next message of records. A copy that is not required gets them at the set rate. */
   sendTo(broker: string, state: InSyncState): void {
-    const { log, clock, copyRate, onFailure } = this.#options;
+    const { log, clock, reads, copyRate, onFailure } = this.#options;
     const follower = this.byBroker.get(broker);
     const from = state.copies.get(broker)?.end ?? null;
     if (follower === undefined || from === null) return;
@@ -63,7 +66,8 @@ export class Followers {
     const readAndSend = (): void => {
       if (isGone()) return;
       this.#leader.take({ type: 'waits', copy: broker, nowMs: clock.now() });
-      log.read(from, count).then((stored) => {
+      const reading = reads.measure(() => log.read(from, count));
+      reading.then((stored) => {
         if (isGone()) return;
         const { shard, epoch } = this.#leader.currentRow();
         const records = fitting(stored).map((record) => [record.epoch, record.payload] as const);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LeadMessage } from '../../../../src/client/kit/copy/protocol.ts';
 import { LedShard } from '../../../../src/client/kit/led-shard.ts';
+import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import type { WatchedAssignment } from '../../../../src/protocol/index.ts';
 import { ManualStore, someRecords } from '../../../support/fakes/manual-disk.ts';
@@ -21,7 +22,12 @@ async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {
   const calls = { changes: 0, failures: [] as unknown[] };
   const row = { ...ROW, ...fields };
   const led = new LedShard({
-    ...{ self: 'b1', row, log, clock, copyRate },
+    self: 'b1',
+    row,
+    log,
+    clock,
+    reads: new SyncTimes(clock),
+    copyRate,
     onChange: () => void calls.changes++,
     onFailure: (error) => void calls.failures.push(error),
   });
@@ -178,6 +184,7 @@ describe('a leader whose disk is slow', () => {
       row: { ...row, epoch: 6, generation: 6 },
       log,
       clock,
+      reads: new SyncTimes(clock),
       copyRate: 1,
       before: led,
       onChange: () => {},

@@ -3,6 +3,7 @@ import type { Clock } from '../../../../raft/index.ts';
 import type { WatchedAssignment } from '../../../../src/protocol/messages.ts';
 import type { LeadMessage } from '../../../../src/client/kit/copy/protocol.ts';
 import { LedShard } from '../../../../src/client/kit/led-shard.ts';
+import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import type { ShardLog } from '../../../../src/client/kit/storage/shard-log.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
@@ -53,6 +54,7 @@ describe('the leader of a shard', () => {
       log,
       before,
       clock,
+      reads: new SyncTimes(clock),
       copyRate: 1_000,
       onChange: () => void changes++,
       onFailure: (error) => w.world.fail(error as Error),

@@ -6,6 +6,7 @@ import type {
 } from '../../../../src/protocol/messages.ts';
 import { Confirmer } from '../../../../src/client/kit/confirmer.ts';
 import { LedShard } from '../../../../src/client/kit/led-shard.ts';
+import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { Reporter } from '../../../../src/client/kit/reporter.ts';
 import type { BrokerClient } from '../../../../src/client/index.ts';
@@ -82,6 +83,7 @@ describe('reports of a broker to the control plane', () => {
       row: rowOf(shard, patch),
       log: await w.settled(logsOf(store).openShard(shard, 1)),
       clock: w.process('b1').clock,
+      reads: new SyncTimes(w.process('b1').clock),
       copyRate: 1_000,
       onChange: () => reporter.changed(shard),
       onFailure: (error) => w.world.fail(error as Error),

@@ -111,19 +111,26 @@ describe('a write that gives up on a shard', () => {
     expect(dueAt(0)).toEqual([]);
   });
 
-  it.each<[string, boolean, number, Record<string, number>, string[]]>([
-    ['every copy had all records', true, 5, { b2: 9, b3: 9 }, []],
-    ['a copy in sync was behind', false, 5, { b2: 8, b3: 9 }, []],
-    ['the destination was behind', false, 5, { b2: 9, b3: 8 }, []],
-    ['a copy was not heard', false, 5, { b2: 9, b3: 9 }, ['b2']],
-    ['the last report is from before the fence', true, 4, { b2: 8, b3: 8 }, []],
-  ])('at a fence where %s counts against its leader: %s', (_, counts, generation, followers, unheard) => {
-    const fenced = { state: 'draining', replicas: ['b1', 'b2', 'b3'], move: staged({ to: 'b3' }) } as const;
-    const options = { destination: undefined, nowMs: 0, policy: l.state.view.policy };
-    const report = { shard: S0, generation, leaderOffset: 9, followers };
-    l.term.reports.note(report, assignmentRow(S0, fenced.replicas), options);
-    unheard.forEach(disconnect);
-    giveUp(fenced);
-    expect(dueAt(0)).toEqual(counts ? ['b1'] : []);
-  });
+  it.each<[string, boolean, number, Record<string, number>, string[], 'ok' | 'failed']>([
+    ['every copy had all records', true, 5, { b2: 9, b3: 9 }, [], 'ok'],
+    ['a copy in sync was behind', false, 5, { b2: 8, b3: 9 }, [], 'ok'],
+    ['a copy was behind a failed disk', true, 5, { b2: 8, b3: 9 }, [], 'failed'],
+    ['the destination was behind', false, 5, { b2: 9, b3: 8 }, [], 'ok'],
+    ['a copy was not heard', false, 5, { b2: 9, b3: 9 }, ['b2'], 'ok'],
+    ['the last report is from before the fence', true, 4, { b2: 8, b3: 8 }, [], 'ok'],
+  ])(
+    'at a fence where %s counts against its leader: %s',
+    (_, counts, generation, followers, unheard, disk) => {
+      l.state.broker('b1', { disk });
+      const fenced = { state: 'draining', replicas: ['b1', 'b2', 'b3'], move: staged({ to: 'b3' }) } as const;
+      const options = { destination: undefined, nowMs: 0, policy: l.state.view.policy };
+      const report = { shard: S0, generation, leaderOffset: 9, followers };
+      l.term.reports.note(report, assignmentRow(S0, fenced.replicas), options);
+      unheard.forEach(disconnect);
+      giveUp(fenced);
+      // So that one miss shows.
+      l.state.broker('b1', { disk: 'failed' });
+      expect(dueAt(0)).toEqual(counts ? ['b1'] : []);
+    },
+  );
 });
