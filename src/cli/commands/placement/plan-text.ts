@@ -131,15 +131,16 @@ export function planText(
     steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),
     ...findingsLines(plan),
     ...laterLines(plan.later),
-    `minimum leader moves: ${minimumText(plan)}`,
+    ...minimumLines(plan),
   ];
   return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
 }
 
 /** The layout's line counts its finished moves too, and the minimum does not. */
-function minimumText({ layout, minimumLeaderMoves: left }: Plan): string {
-  if (left === null) return 'unknown';
-  return left < (layout?.leaderMoves ?? 0) ? `${left} from now on` : String(left);
+function minimumLines({ layout, minimumLeaderMoves: left }: Plan): string[] {
+  const line = `minimum leader moves: ${left ?? 'unknown'}`;
+  const isPartly = left !== null && left < (layout?.leaderMoves ?? 0);
+  return isPartly ? ['the minimum leaves out the moves that have finished', line] : [line];
 }
 
 type Counts = Readonly<Record<string, number>>;

@@ -69,7 +69,7 @@ describe('plan', () => {
     const simulated = await cli(['simulate', '-f', 'c.json', '-o', 'json']);
     const { cluster, layouts } = JSON.parse(simulated.out).phases[0];
     const { out } = await cli(['plan', '-f', 'c.json'], { 'c.json': { ...cluster, layout: layouts[0] } });
-    expect(out).toMatch(/^layout 1: 4 leader moves [^]*^minimum leader moves: 0 from now on$/m);
+    expect(out).toMatch(/^layout 1: 4 leader moves [^]*have finished\nminimum leader moves: 0$/m);
   });
 
   it('reads standard input', async () => {
