@@ -12,6 +12,9 @@ import { COMPARED_STREAMS } from '../plan/comparison.tsx';
 /** The view that is open comes first. */
 const DELAY_MS = 2_000;
 const REPEAT_MS = 60_000;
+/** The rest after a step, as a multiple of its time. */
+const REST_FACTOR = 4;
+const MAX_REST_MS = 2_000;
 /** The plan of a larger cluster takes the leader seconds, so it is made only for somebody who looks at it. */
 const MAX_PLANNED_SHARDS = 10_000;
 
@@ -29,9 +32,18 @@ export function useReadAhead(): void {
 async function repeat(signal: AbortSignal): Promise<void> {
   await pause(DELAY_MS);
   for (let isFirst = true; !signal.aborted; isFirst = false) {
-    // One at a time. A view that needs a step that has failed says so itself.
-    if (isFirst || !document.hidden) for (const step of STEPS) await step().catch(() => {});
+    if (isFirst || !document.hidden) await takeSteps(signal);
     await pause(REPEAT_MS);
+  }
+}
+
+/** One at a time, and slowly if the node is slow. A view that needs a step that has failed says so itself. */
+async function takeSteps(signal: AbortSignal): Promise<void> {
+  for (const step of STEPS) {
+    if (signal.aborted) return;
+    const beganAtMs = performance.now();
+    await step().catch(() => {});
+    await pause(Math.min(MAX_REST_MS, REST_FACTOR * (performance.now() - beganAtMs)));
   }
 }
 
