@@ -18,7 +18,7 @@ export interface OpenPlan {
   readonly aims: AsyncIterable<readonly AimRow[]>;
 }
 
-/** Makes plans, on this thread (`InlinePlanner`) in a worker thread (`WorkerPlanner`) or in two (`SplitPlanner`). */
+/** Makes plans, on this thread (`InlinePlanner`), in a worker thread (`WorkerPlanner`) or in two (`SplitPlanner`). */
 export interface PlannerHost {
   /** Call this when a leader term starts. From then on the host follows the state. */
   start(): void;
