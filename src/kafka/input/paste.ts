@@ -80,20 +80,6 @@ function endOfObject(text: string, from: number): number | null {
 /** The pattern of broker ids with commas. */
 export const ID_LIST = String.raw`\d+(?:, ?\d+)*`;
 
-const ZERO = '0'.charCodeAt(0);
-
-/** Reads a match of `ID_LIST`. Splitting it would make a string for each id, which is slow. */
 export function idsOf(list = ''): number[] {
-  if (list === '') return [];
-  const ids = [];
-  let id = 0;
-  for (let at = 0; at < list.length; at++) {
-    if (list[at] === ',') {
-      ids.push(id);
-      id = 0;
-    } else if (list[at] !== ' ') id = 10 * id + list.charCodeAt(at) - ZERO;
-  }
-  ids.push(id);
-  // A list that has grown keeps spare room, and its copy does not.
-  return ids.slice();
+  return list === '' ? [] : list.split(',').map(Number);
 }

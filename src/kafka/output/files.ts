@@ -91,17 +91,10 @@ function electionJson(partitions: readonly Partition[]): string {
 /** JSON with a line for each item of a list, which suits `grep` and `diff`. */
 function listsJson(document: object): string {
   const fields = Object.entries(document).map(([key, value]: [string, unknown]) => {
-    const text = Array.isArray(value) ? linesJson(value as object[]) : JSON.stringify(value);
+    const text = Array.isArray(value)
+      ? `[\n${value.map((item) => JSON.stringify(item)).join(',\n')}\n]`
+      : JSON.stringify(value);
     return `"${key}":${text}`;
   });
   return `{${fields.join(',')}}\n`;
-}
-
-/**
- * One call for the list is much faster than one for each row. All rows begin with the same key, and no text can look like
- * that, since its quotes are escaped.
- */
-function linesJson(rows: readonly object[]): string {
-  const opening = `{"${Object.keys(rows[0] ?? {})[0]}":`;
-  return `[\n${JSON.stringify(rows).slice(1, -1).replaceAll(`},${opening}`, `},\n${opening}`)}\n]`;
 }
