@@ -14,7 +14,7 @@ export const FIRST_CLUSTER_VERSION = 1;
  * What this release speaks. The first change after a release that older members could not read or would apply
  * differently raises `max`, and marks what it adds with `since` (`src/command/since.ts`).
  */
-export const CLUSTER_VERSIONS: VersionRange = { min: FIRST_CLUSTER_VERSION, max: 3 };
+export const CLUSTER_VERSIONS: VersionRange = { min: FIRST_CLUSTER_VERSION, max: 4 };
 
 /** Returns `1` or `1 to 2`. */
 export function rangeText({ min, max }: VersionRange): string {
