@@ -7,6 +7,7 @@ import { buildRelease, hasRelease } from '../../scripts/build-release.mjs';
 import { AdminClient } from '../../src/client/index.ts';
 import { parseClusterFile, parseEvents } from '../../src/cluster-file/library.ts';
 import { createSystemClock, createWebSocketNet } from '../../src/index.ts';
+import { CLUSTER_VERSIONS } from '../../src/version.ts';
 import { ShardClient } from '../chaos/client.ts';
 import { Ledger } from '../chaos/ledger.ts';
 import { Load } from '../chaos/load.ts';
@@ -15,6 +16,7 @@ import { Dice } from '../support/fuzz/dice.ts';
 import { MAIN, Process, until } from '../support/processes/cluster.ts';
 
 const RELEASE = '5ce08ca';
+const NEWEST = CLUSTER_VERSIONS.max;
 const NODES = [0, 1, 2];
 const TITLE = hasRelease(RELEASE) ? RELEASE : `${RELEASE} (skipped: a shallow clone lacks this commit)`;
 
@@ -179,7 +181,7 @@ describe.skipIf(!hasRelease(RELEASE))(`a rolling upgrade from ${TITLE}`, () => {
     await expectNoMoveUndone(upgrade);
     await upgrade.restartNodes(MAIN, [0, 2]);
     await upgrade.restartBrokers(MAIN, BROKERS);
-    expect(await admin.call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 3 });
+    expect(await admin.call('cluster.version')).toMatchObject({ version: 1, held: true, possible: NEWEST });
 
     // The old release must read a snapshot of the new one, and the entries of the other members.
     await admin.call('raft.snapshot', { member: 'n1' });
@@ -194,7 +196,7 @@ describe.skipIf(!hasRelease(RELEASE))(`a rolling upgrade from ${TITLE}`, () => {
     expect(await upgrade.cli('cluster version raise')).toContain('n3 does not answer');
     await rig.cluster.startNode(2);
     await upgrade.cli('cluster version release');
-    await until('the rise', async () => (await admin.call('cluster.version')).version === 3);
+    await until('the rise', async () => (await admin.call('cluster.version')).version === NEWEST);
     await upgrade.stopCalls();
     await load.verify();
     await rig.cluster.sameHash();
@@ -207,7 +209,7 @@ describe.skipIf(!hasRelease(RELEASE))(`a rolling upgrade from ${TITLE}`, () => {
     rig.cluster.main = old;
     const returning = rig.cluster.run(rig.cluster.serveArguments(2));
     // It ends at the entry of the rise if it has stored that this is committed. Otherwise the others refuse it.
-    const refused = 'has risen to 3 and cannot go back: upgrade n3';
+    const refused = `has risen to ${NEWEST} and cannot go back: upgrade n3`;
     await until('the end or the refusal', async () =>
       ['upgrade this member', refused].some((text) => returning.stderr.includes(text)),
     );

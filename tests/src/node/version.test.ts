@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { AdminClient } from '../../../src/client/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
+import { CLUSTER_VERSIONS } from '../../../src/version.ts';
 import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
 
+const NEWEST = CLUSTER_VERSIONS.max;
 const IDS = ['n1', 'n2', 'n3'];
 const ADOPTION = {
   type: 'adoptShard',
@@ -34,7 +36,7 @@ async function held() {
 it('a new cluster starts at the version of this release, with no revision', async () => {
   const w = new ServerWorld();
   const lives = await w.quorum();
-  await w.until('the rise', () => lives.every((life) => versionOf(life) === 3), 500);
+  await w.until('the rise', () => lives.every((life) => versionOf(life) === NEWEST), 500);
   expect(lives[0].running.node.state.revision).toBe(0);
 });
 
@@ -51,7 +53,7 @@ it('a newer command is refused on every member, and reaches no log, until the ve
   }
   expect(await call('raft.status')).toMatchObject({ lastIndex });
   await call('resource.create', { name: 's', shards: 1 });
-  expect(await call('cluster.version.raise')).toMatchObject({ version: 3, held: false });
+  expect(await call('cluster.version.raise')).toMatchObject({ version: NEWEST, held: false });
   for (const life of lives) await expect(propose(life)).rejects.toMatchObject({ code: 'not_found' });
   expect(JSON.stringify(await call('history.list'))).toContain('version_raised');
 });
@@ -62,9 +64,9 @@ it('a hold spreads, and outlives restarts and the member that was given it', asy
   for (const life of lives) w.kill(life);
   const rest = [w.begin('n2'), w.begin('n3')];
   await w.advance(10_000);
-  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: 3 });
+  expect(await call('cluster.version')).toMatchObject({ version: 1, held: true, possible: NEWEST });
   await call('cluster.version.release');
-  await w.until('the rise', () => rest.every((life) => versionOf(life) === 3));
+  await w.until('the rise', () => rest.every((life) => versionOf(life) === NEWEST));
 });
 
 it('with a member down, raising is refused and a release waits for it', async () => {
@@ -80,7 +82,7 @@ it('with a member down, raising is refused and a release waits for it', async ()
   await w.advance(5_000);
   expect(await call('cluster.version')).toMatchObject({ version: 1, held: false });
   const back = w.begin('n3');
-  await w.until('the rise', () => versionOf(back) === 3);
+  await w.until('the rise', () => versionOf(back) === NEWEST);
 });
 
 it('a learner that is down keeps the version from rising', async () => {
@@ -109,5 +111,5 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
   for (const life of lives) w.kill(life);
   const alone = w.begin('n1', { holdClusterVersion: 1 });
   await w.until('its start', () => alone.node !== null);
-  expect(versionOf(alone)).toBe(3);
+  expect(versionOf(alone)).toBe(NEWEST);
 });

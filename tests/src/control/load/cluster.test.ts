@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { AdminClient, shardOf, type Worker } from '../../../../src/client/index.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';
+import { CLUSTER_VERSIONS } from '../../../../src/version.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
 const SHARDS = 8;
@@ -16,8 +17,8 @@ async function start() {
   world.nodes = ['n1', 'n2', 'n3'].map((id) => world.begin(id, { broker }));
   world.admin = new AdminClient(world.connection(world.process('admin')));
   await world.until(
-    'cluster version 3',
-    () => world.leader(world.nodes)?.running.node.state.clusterVersion === 3,
+    'the rise of the version',
+    () => world.leader(world.nodes)?.running.node.state.clusterVersion === CLUSTER_VERSIONS.max,
   );
   await world.call('placement.policy.set', { loadTolerance: 10, settleMs: 500 });
   const workers = await world.workers(['w1', 'w2']);
