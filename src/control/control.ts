@@ -1,7 +1,8 @@
 import { EvenkeelError } from '../errors.ts';
 import { disconnected, heartbeat, inventory, register, shutdown } from './brokers/session-service.ts';
 import { leave } from './brokers/leave.ts';
-import { newPassStats, type LastPlan, type PassStats } from './passes.ts';
+import type { LastPlan } from './passes/passes.ts';
+import { newPassStats, type PassStats } from './passes/stats.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';
 import { confirm, report } from './brokers/report-service.ts';

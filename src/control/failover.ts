@@ -3,7 +3,8 @@ import { isServing, splitShard, type Step } from '../../placement/model/index.ts
 import type { RowResult } from '../command/index.ts';
 import { ShardMap, type AssignmentRow } from '../state/index.ts';
 import { nextTurn } from '../platform/slices.ts';
-import { countRows, type PassesOptions } from './passes.ts';
+import type { PassesOptions } from './passes/passes.ts';
+import { countRows } from './passes/stats.ts';
 import { ROWS_PER_ENTRY, stepEntriesOf } from './placement-rows.ts';
 import { factsOf } from './planner/host.ts';
 

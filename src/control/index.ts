@@ -1,6 +1,7 @@
 export { Control } from './control.ts';
 export type { ControlLog, ControlOptions } from './options.ts';
-export type { LastPlan, PassStats } from './passes.ts';
+export type { LastPlan } from './passes/passes.ts';
+export type { PassStats } from './passes/stats.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
 export { InlinePlanner, type OpenPlan, type PlannerHost } from './planner/host.ts';
 export type { PlanInput } from './planner/messages.ts';

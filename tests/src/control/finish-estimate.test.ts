@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FinishEstimate } from '../../../src/control/finish-estimate.ts';
+import { FinishEstimate } from '../../../src/control/passes/finish-estimate.ts';
 
 it('the time left follows the last moves, without the time in which nothing moved', () => {
   const pace = new FinishEstimate();

@@ -9,7 +9,7 @@ import {
   type PlanSummary,
 } from '../../../src/control/index.ts';
 import { LeaderTerm } from '../../../src/control/leader-term.ts';
-import { newPassStats } from '../../../src/control/passes.ts';
+import { newPassStats } from '../../../src/control/passes/stats.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import type { AnswerOf, ControlNode, LeaderServices, ParamsOf } from '../../../src/node/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Passes } from '../../../src/control/passes.ts';
+import type { Passes } from '../../../src/control/passes/passes.ts';
 import { shardKeys } from '../../support/fakes/hand-state.ts';
 import { layoutHeader, staged } from '../../support/rows.ts';
 import { outcomeOf } from '../../support/fakes/outcome.ts';

@@ -1,39 +1,26 @@
-import type { Clock, Timer } from '../platform/clock.ts';
-import type { LayoutHeader, Plan, Reports } from '../../placement/model/index.ts';
-import type { RowResult } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
-import type { Concerns } from '../node/index.ts';
-import type { StateView } from '../state/index.ts';
-import { unawaited } from '../platform/unawaited.ts';
-import { nextTurn } from '../platform/slices.ts';
-import type { OpenPlan, PlannerHost } from './planner/host.ts';
-import type { PlanInput } from './planner/messages.ts';
-import type { PlannerAnswers, PlannerSubjects } from './planner/questions.ts';
-import type { ControlLog } from './options.ts';
-import type { PlanSummary } from './planner/plan-summary.ts';
-import { FinishEstimate } from './finish-estimate.ts';
-import { entriesOf, type LayoutCommand, type PlacementCommand } from './placement-rows.ts';
+import type { Timer } from '../../platform/clock.ts';
+import type { LayoutHeader, Plan, Reports } from '../../../placement/model/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { Concerns } from '../../node/index.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { PlannerHost } from '../planner/host.ts';
+import type { PlanInput } from '../planner/messages.ts';
+import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
+import type { PlanSummary } from '../planner/plan-summary.ts';
+import { countLayout } from './stats.ts';
+import { TimeLeft } from './time-left.ts';
+import { writePlan, type WriteOptions } from './write.ts';
 
-/** How many entries of a pass may be proposed and not yet applied. */
-const ENTRIES_IN_FLIGHT = 4;
 /** Writing more steps than this takes too long for a caller to wait for the next pass. */
 const LONG_PASS_STEPS = 5_000;
-/** A broker that goes down during a pass may get thousands of rows refused. The metrics count them all. */
-const MAX_REFUSALS_LOGGED = 20;
 /** A planner that takes longer for one plan counts as stuck, ms. */
 const STUCK_AFTER_MS = 60_000;
 
-export interface PassesOptions {
-  readonly clock: Clock;
-  readonly state: StateView;
+export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
-  readonly log: ControlLog;
   /** Cluster time, whole ms. */
   readonly nowMs: () => number;
   readonly reports: (nowMs: number) => Reports;
-  /** Proposes in this leader's term only; resolves with the value of the applied entry. */
-  readonly propose: (command: PlacementCommand | LayoutCommand) => Promise<unknown>;
-  readonly stats: PassStats;
 }
 
 /** The summary of a plan, and the revision of the state that it was made from. */
@@ -45,30 +32,6 @@ export interface LastPlan {
 }
 
 type FullPlan = Plan & { readonly revision: number };
-
-/** Counters since the process started, for metrics. The keys are stable codes. */
-export interface PassStats {
-  passes: number;
-  lastPassMs: number;
-  failedPasses: number;
-  /** By `<step>/<reason>`. */
-  readonly accepted: Map<string, number>;
-  /** New layouts, by the first event that each answers. */
-  readonly layouts: Map<string, number>;
-  /** By refusal code. */
-  readonly refused: Map<string, number>;
-}
-
-export function newPassStats(): PassStats {
-  return {
-    passes: 0,
-    lastPassMs: 0,
-    failedPasses: 0,
-    accepted: new Map(),
-    layouts: new Map(),
-    refused: new Map(),
-  };
-}
 
 /**
  * Runs placement passes, one at a time. A pass makes a plan, writes it, and waits until every row is applied or
@@ -88,11 +51,7 @@ export class Passes {
   /** Since when the passes fail, and when the plan in hand was asked for; ms on this node's clock. */
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
-  readonly #estimates = {
-    leaderMoves: new FinishEstimate(),
-    copies: new FinishEstimate(),
-    bytes: new FinishEstimate(),
-  };
+  readonly #timeLeft = new TimeLeft();
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
   /** The plan that `planNow` waits for. It is current until the state changes after the planner has read it. */
@@ -122,16 +81,7 @@ export class Passes {
 
   /** The time until the layout is reached at the pace of the last moves, ms; `null` if that is not known. */
   get timeLeftMs(): number | null {
-    const plan = this.#last?.plan;
-    const isHeld = plan?.hold !== null && plan?.left.optional !== 0;
-    const isStopped = plan?.stops?.some(({ needed, optional }) => needed + optional > 0) === true;
-    if (plan?.pending !== null || isHeld || isStopped) return null;
-    const nowMs = this.#options.nowMs();
-    const leadersMs = this.#estimates.leaderMoves.leftMs(nowMs);
-    const copiesMs = this.#estimates[plan.bytesLeft === undefined ? 'copies' : 'bytes'].leftMs(nowMs);
-    // Hand-overs run beside the copies, and some wait for them.
-    if (copiesMs === null || (leadersMs === null && copiesMs === 0)) return null;
-    return Math.max(leadersMs ?? 0, copiesMs);
+    return this.#timeLeft.ms(this.#options.nowMs());
   }
 
   /** Resolves with a plan that has seen every change before the call, or with a first placement that is being written. */
@@ -272,11 +222,11 @@ export class Passes {
     const header = summary.decided?.header;
     this.#note({ plan: summary, revision, layout: header ?? layout });
     if (this.#isDryRun || (planned === 0 && header === undefined)) return { planned, accepted: 0 };
-    const { accepted, refused } = await this.#write(open);
+    const { accepted, refused } = await writePlan(open, this.#options, () => this.#closed);
     this.#changed = true;
     if (header !== undefined && header.id !== layout?.id) {
       const { id, because, leaderMoves, copies } = header;
-      increment(this.#options.stats.layouts, because[0]?.event ?? 'leader_needed');
+      countLayout(this.#options.stats, header);
       log.info({ id, because, leaderMoves, copies }, 'layout written');
     }
     if (planned > 0) log.info({ planned, accepted, refused }, 'placement pass written');
@@ -285,49 +235,9 @@ export class Passes {
 
   #note(last: LastPlan): void {
     const { state, nowMs } = this.#options;
-    const wasBusy = state.moving.size > 0 || (this.#last?.plan.steps ?? 0) > 0;
-    const isMoving = wasBusy && last.layout?.id === this.#last?.layout?.id;
-    for (const kind of ['leaderMoves', 'copies'] as const) {
-      this.#estimates[kind].note({ atMs: nowMs(), left: last.plan.left[kind], isMoving });
-    }
-    const { bytesLeft = 0, left } = last.plan;
-    if (left.copies === this.#last?.plan.left.copies) this.#estimates.bytes.revise(bytesLeft);
-    this.#estimates.bytes.note({ atMs: nowMs(), left: bytesLeft, isMoving });
+    this.#timeLeft.note(last.plan, { layoutId: last.layout?.id, inFlight: state.moving.size, atMs: nowMs() });
     this.#last = last;
     for (const resolve of this.#waiters.splice(0)) resolve();
-  }
-
-  /** Proposes the steps in order, a few entries at a time, and waits until each is applied or refused. */
-  async #write(open: OpenPlan): Promise<Totals> {
-    const totals: Totals = { accepted: 0, refused: 0 };
-    const inFlight = new Set<Promise<void>>();
-    const failures: unknown[] = [];
-    const send = async (command: PlacementCommand | LayoutCommand): Promise<void> => {
-      const job: Promise<void> = this.#options
-        .propose(command)
-        .then((value) => {
-          if (command.type === 'placement')
-            countRows(this.#options, command, value as readonly RowResult[], totals);
-        })
-        .catch((error: unknown) => void failures.push(error))
-        .finally(() => inFlight.delete(job));
-      inFlight.add(job);
-      if (inFlight.size >= ENTRIES_IN_FLIGHT) await Promise.race(inFlight);
-      // Between two entries, the thread does other work.
-      await nextTurn(this.#options.clock);
-    };
-    try {
-      for await (const entry of entriesOf(open, this.#options.state)) {
-        if (this.#closed || failures.length > 0) break;
-        await send(entry);
-      }
-    } catch (error) {
-      // The planner has ended: the rest of its steps cannot be read.
-      failures.push(error);
-    }
-    await Promise.all(inFlight);
-    if (failures.length > 0) throw failures[0];
-    return totals;
   }
 
   readonly #input = (): PlanInput => {
@@ -339,36 +249,4 @@ export class Passes {
   #isClosed(): boolean {
     return this.#closed;
   }
-}
-
-interface Totals {
-  accepted: number;
-  refused: number;
-}
-
-/** Adds the results of an entry to the metrics and to `totals`, and logs the first refusals. */
-export function countRows(
-  { stats, log }: Pick<PassesOptions, 'stats' | 'log'>,
-  command: PlacementCommand,
-  results: readonly RowResult[],
-  totals: Totals,
-): void {
-  command.rows.forEach((row, i) => {
-    const result = results[i];
-    if (result === undefined) throw new Error(`${row.shard}: the entry was applied without its result`);
-    if (result.result === 'accepted') {
-      totals.accepted++;
-      increment(stats.accepted, `${row.step}/${row.reason}`);
-      return;
-    }
-    totals.refused++;
-    increment(stats.refused, result.result);
-    if (totals.refused > MAX_REFUSALS_LOGGED) return;
-    const { shard, step } = row;
-    log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
-  });
-}
-
-function increment(counts: Map<string, number>, key: string): void {
-  counts.set(key, (counts.get(key) ?? 0) + 1);
 }
