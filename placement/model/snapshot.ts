@@ -21,6 +21,8 @@ export interface PlacementSnapshot {
   readonly events: readonly PendingEvent[];
   /** The pauses and cancellations in force. Default: none. */
   readonly stops?: readonly Stop[];
+  /** The planner decides only what every member of this cluster version would. Default: the newest. */
+  readonly clusterVersion?: number;
 }
 
 /** What leaders have reported to this Raft leader. Only its memory has it. */

@@ -41,8 +41,9 @@ export interface PlannerHost {
   close(): Promise<void>;
 }
 
-export function factsOf({ policy, firstRegisteredAtMs, layout, events, stops }: StateView): Facts {
-  return { policy, firstRegisteredAtMs, layout, events, stops };
+export function factsOf(state: StateView): Facts {
+  const { policy, firstRegisteredAtMs, layout, events, stops, clusterVersion } = state;
+  return { policy, firstRegisteredAtMs, layout, events, stops, clusterVersion };
 }
 
 /** Returns the planner's input from this node's state. */
