@@ -22,7 +22,7 @@ const SLOW = [
   'tests/src/backup/new-group.test.ts',
   'tests/src/broker/{hanging-leader,import}.test.ts',
   'tests/src/cli/{commands/broker/modes,commands/console/command,commands/placement/stop,framework/output/standard-output}.test.ts',
-  'tests/src/client/{kit/in-sync-model,shutdown}.test.ts',
+  'tests/src/client/{kit/in-sync-model,session/shutdown}.test.ts',
   'tests/src/control/{brokers/unresponsive,operator-service,planner/open-plan,planner/worker-planner}.test.ts',
   'tests/src/kafka/properties.test.ts',
   'tests/src/log/crash-points.test.ts',

@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { RpcLink } from '../../src/client/admin-link.ts';
+import { RpcLink } from '../../src/client/admin/admin-link.ts';
 import { createSystemClock, createWebSocketNet, withTls, type AdminResult } from '../../src/client/index.ts';
 import { Bell } from '../../tests/support/fakes/bell.ts';
 import { Cluster, until } from '../../tests/support/processes/cluster.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { afterAll, expect, it } from 'vitest';
-import { RpcLink } from '../../src/client/admin-link.ts';
+import { RpcLink } from '../../src/client/admin/admin-link.ts';
 import { AdminClient, createSystemClock, createWebSocketNet, withTls } from '../../src/client/index.ts';
 import { readTlsFiles, tlsPathsIn } from '../../src/platform/tls/files.ts';
 import { TestAuthority, writeKeys, type Keys } from '../support/certificates.ts';

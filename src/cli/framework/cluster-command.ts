@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { AdminClient, DEFAULT_CALL_TIMEOUT_MS } from '../../client/admin-client.ts';
+import { AdminClient, DEFAULT_CALL_TIMEOUT_MS } from '../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseTimeout } from './arguments.ts';
 import type { CliCommand } from './command.ts';

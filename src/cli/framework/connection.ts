@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { Connecting } from '../../client/connection-options.ts';
+import type { Connecting } from '../../client/connecting/connection-options.ts';
 import {
   DEFAULT_ENDPOINT,
   dialingOf,
@@ -7,13 +7,13 @@ import {
   settingsIn,
   VARIABLES,
   type Settings,
-} from '../../client/settings.ts';
+} from '../../client/connecting/settings.ts';
 import { didYouMean } from '../../platform/text/similar.ts';
 import { unknownVariables } from '../../platform/process/variables.ts';
 import { joinList } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
-import { profileNamed, readProfiles, type Profile } from '../../client/profiles.ts';
+import { profileNamed, readProfiles, type Profile } from '../../client/connecting/profiles.ts';
 
 /** The heading of these options in the help. */
 export const CONNECTION_GROUP = 'Connection:';

@@ -13,7 +13,7 @@ import {
 } from './in-sync.ts';
 import { isAhead, type LogPosition } from './storage/log-position.ts';
 import type { ShardLog } from './storage/shard-log.ts';
-import { appendRefusal } from '../min-in-sync.ts';
+import { appendRefusal } from '../session/min-in-sync.ts';
 
 /** The most records in one append. */
 export const MAX_RECORDS_PER_APPEND = 1_000;

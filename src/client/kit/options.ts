@@ -1,6 +1,6 @@
 import { isDialable } from '../../platform/net/address.ts';
 import type { Random } from '../../platform/random.ts';
-import { CONNECTION_RULES, type ConnectionOptions } from '../connection-options.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
 import {
   checkOptions,
   DURATION,
@@ -11,7 +11,7 @@ import {
   wholeNumber,
   type Rule,
   type Rules,
-} from '../option-checks.ts';
+} from '../connecting/option-checks.ts';
 import type { BrokerLog } from './replicated-broker.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 

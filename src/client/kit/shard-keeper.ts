@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { SyncTimes } from '../../platform/disk/sync-times.ts';
 import type { WatchedAssignment } from '../../protocol/index.ts';
-import type { BrokerView, ViewUpdate } from '../broker-view.ts';
+import type { BrokerView, ViewUpdate } from '../session/broker-view.ts';
 import type { Net } from '../../platform/net/net.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';

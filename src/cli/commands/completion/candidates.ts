@@ -1,6 +1,6 @@
 import type { Option } from 'commander';
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
-import { AdminClient } from '../../../client/admin-client.ts';
+import { AdminClient } from '../../../client/admin/admin-client.ts';
 import { printable } from '../../../command/names.ts';
 import { LOG_LEVELS } from '../../../platform/logging/levels.ts';
 import { findCommand, findOption } from '../../framework/command-line.ts';
@@ -10,7 +10,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { knownIds, knownResources } from '../../framework/known-names.ts';
 import { resourceText } from '../../framework/output/output.ts';
 import { settingCandidates } from '../placement/policy-settings.ts';
-import { readProfiles } from '../../../client/profiles.ts';
+import { readProfiles } from '../../../client/connecting/profiles.ts';
 
 /** How long the Tab key waits for the cluster, ms. */
 const TIMEOUT_MS = 2_000;

@@ -1,4 +1,4 @@
-import { AdminWatch } from '../../../client/admin-watch.ts';
+import { AdminWatch } from '../../../client/admin/admin-watch.ts';
 import type { Notification } from '../../../client/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';

@@ -10,7 +10,7 @@ import {
   type Simulation,
 } from '../../../../placement/what-if/index.ts';
 import { objectivePartsOf, type ClusterFile } from '../../../../placement/model/index.ts';
-import { AdminClient } from '../../../client/admin-client.ts';
+import { AdminClient } from '../../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import { MoveCount, worded } from '../../../views/index.ts';

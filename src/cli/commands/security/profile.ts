@@ -11,7 +11,7 @@ import {
   withAbsolutePaths,
   writeProfiles,
   type Profile,
-} from '../../../client/profiles.ts';
+} from '../../../client/connecting/profiles.ts';
 
 const COLUMNS: readonly Column<Profile & { name: string; current: boolean }>[] = [
   { name: 'PROFILE', cell: ({ name }) => name },

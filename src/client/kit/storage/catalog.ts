@@ -1,5 +1,5 @@
 import { splitShard } from '../../../../placement/model/fields/names.ts';
-import type { BrokerView } from '../../broker-view.ts';
+import type { BrokerView } from '../../session/broker-view.ts';
 import type { Inventory, InventoryResource } from '../../../protocol/index.ts';
 import type { ShardLogs } from './shard-logs.ts';
 import type { BrokerStorage } from './storage.ts';

@@ -1,4 +1,4 @@
-import type { StoreCount } from '../../store-count.ts';
+import type { StoreCount } from '../../session/store-count.ts';
 import { StoreIdentity, type StoreOwner } from './identity.ts';
 import { Seen } from './seen.ts';
 import { ShardLogs, withEpochs } from './shard-logs.ts';

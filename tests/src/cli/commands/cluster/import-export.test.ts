@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
-import { RpcLink } from '../../../../../src/client/admin-link.ts';
+import { RpcLink } from '../../../../../src/client/admin/admin-link.ts';
 import type { AdminClient } from '../../../../../src/client/index.ts';
 import { importCluster } from '../../../../../src/cli/commands/cluster/import-export.ts';
 import { parseClusterFile, readClusterFile } from '../../../../../src/cluster-file/index.ts';
