@@ -1,5 +1,5 @@
 /** The package's version. A test compares it with package.json. */
-export const VERSION = '0.2.0';
+export const VERSION = '0.3.0';
 
 /** The cluster versions that a member can work at, both included. */
 export interface VersionRange {
