@@ -1,9 +1,9 @@
-export { AdminClient, DEFAULT_CALL_TIMEOUT_MS, type AdminClientOptions } from './admin-client.ts';
-export type { AdminAnswer, Notification } from './admin-link.ts';
-export type { AdminArguments, AdminMethod, AdminParams, AdminResult } from './admin-methods.ts';
-export { AdminWatch, type AdminWatchOptions } from './admin-watch.ts';
-export { BrokerClient } from './broker-client.ts';
-export type { BrokerClientHandlers, BrokerClientOptions } from './broker-client-options.ts';
+export { AdminClient, DEFAULT_CALL_TIMEOUT_MS, type AdminClientOptions } from './admin/admin-client.ts';
+export type { AdminAnswer, Notification } from './admin/admin-link.ts';
+export type { AdminArguments, AdminMethod, AdminParams, AdminResult } from './admin/admin-methods.ts';
+export { AdminWatch, type AdminWatchOptions } from './admin/admin-watch.ts';
+export { BrokerClient } from './session/broker-client.ts';
+export type { BrokerClientHandlers, BrokerClientOptions } from './session/broker-client-options.ts';
 export { ERRORS, EvenkeelError, type ErrorCode } from '../errors.ts';
 export { createSystemClock, type Clock, type Timer } from '../platform/clock.ts';
 export { createWebSocketNet } from '../platform/net/websocket-net.ts';
@@ -25,8 +25,8 @@ export type {
 } from '../platform/net/net.ts';
 export { withTls } from '../platform/tls/tls.ts';
 export { createSystemRandom, type Random } from '../platform/random.ts';
-export { BrokerView, type ViewUpdate } from './broker-view.ts';
-export { Lease, type LeaseTerms, type Moment } from './lease.ts';
+export { BrokerView, type ViewUpdate } from './session/broker-view.ts';
+export { Lease, type LeaseTerms, type Moment } from './session/lease.ts';
 export type { DiskHealth, Lifecycle } from '../../placement/model/index.ts';
 export type {
   BrokerAnswers,
@@ -44,11 +44,11 @@ export type {
   WatchedChange,
   WatchedResource,
 } from '../protocol/index.ts';
-export type { StoreCount } from './store-count.ts';
-export type { TokenSource } from './token-source.ts';
-export { appendRefusal } from './min-in-sync.ts';
-export type { Closed, CloseOptions } from './shutdown.ts';
-export type { ConnectionOptions } from './connection-options.ts';
+export type { StoreCount } from './session/store-count.ts';
+export type { TokenSource } from './connecting/token-source.ts';
+export { appendRefusal } from './session/min-in-sync.ts';
+export type { Closed, CloseOptions } from './session/shutdown.ts';
+export type { ConnectionOptions } from './connecting/connection-options.ts';
 export { shardOf } from './keys.ts';
 export { joinCluster, type Worker } from './worker/worker.ts';
 export type { OwnedShard, WorkerOptions } from './worker/options.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import type { BrokerClient } from '../broker-client.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
 import type { LedShard } from './led-shard.ts';
 import { SendQueue } from './send-queue.ts';
 

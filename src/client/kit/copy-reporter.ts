@@ -1,5 +1,5 @@
 import { isServing } from '../../../placement/model/broker/broker.ts';
-import type { BrokerClient } from '../broker-client.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
 import type { CopyReportMessage } from '../../protocol/index.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 

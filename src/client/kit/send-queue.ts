@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import type { BrokerClient } from '../broker-client.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 
 /** The most shards in one request. */

@@ -13,8 +13,8 @@ import {
   type HistoryPosition,
 } from '../../protocol/index.ts';
 import { BrokerConnection } from '../session/broker-connection.ts';
-import type { Connecting } from '../connection-options.ts';
-import { readTokenWithin } from '../token-source.ts';
+import type { Connecting } from '../connecting/connection-options.ts';
+import { readTokenWithin } from '../connecting/token-source.ts';
 import { Routes } from './routes.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;

@@ -2,9 +2,17 @@ import { EvenkeelError } from '../../errors.ts';
 import { createSystemRandom, type Random } from '../../platform/random.ts';
 import { within } from '../../platform/waits.ts';
 import { MAX_WATCHED_RESOURCES } from '../../protocol/index.ts';
-import { CONNECTION_RULES, connectingOf, type ConnectionOptions } from '../connection-options.ts';
+import { CONNECTION_RULES, connectingOf, type ConnectionOptions } from '../connecting/connection-options.ts';
 import { resourceOf } from '../keys.ts';
-import { checkOptions, DURATION, FLAG, FUNCTION, OBJECT, TEXT, type Rules } from '../option-checks.ts';
+import {
+  checkOptions,
+  DURATION,
+  FLAG,
+  FUNCTION,
+  OBJECT,
+  TEXT,
+  type Rules,
+} from '../connecting/option-checks.ts';
 import { RouteWatch } from './route-watch.ts';
 import type { Target } from './routes.ts';
 import { Sending, type Attempt, type SendOptions } from './send.ts';

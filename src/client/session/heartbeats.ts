@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import type { BrokerConnection } from './broker-connection.ts';
-import type { Lease } from '../lease.ts';
+import type { Lease } from './lease.ts';
 
 /** With this many heartbeats unanswered on a connection, the client sends no more on it. */
 const MAX_BEATS_UNANSWERED = 4;

@@ -1,7 +1,7 @@
 import { resourceSettings } from '../../../placement/model/resource/resource.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
-import { CONNECTION_RULES, type ConnectionOptions } from '../connection-options.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
 import { resourceOf } from '../keys.ts';
 import {
   checkOptions,
@@ -12,7 +12,7 @@ import {
   TEXT,
   wholeNumber,
   type Rules,
-} from '../option-checks.ts';
+} from '../connecting/option-checks.ts';
 
 /** A shard that a worker owns. */
 export interface OwnedShard<Name extends string = string> {

@@ -1,7 +1,7 @@
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { AdminClient } from '../admin-client.ts';
-import type { Connecting } from '../connection-options.ts';
+import { AdminClient } from '../admin/admin-client.ts';
+import type { Connecting } from '../connecting/connection-options.ts';
 import type { WorkerResource } from './options.ts';
 
 /**

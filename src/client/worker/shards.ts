@@ -1,9 +1,9 @@
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
-import type { BrokerClient } from '../broker-client.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
 import { shardOf } from '../keys.ts';
-import type { MeasuredShard } from '../load-reporter.ts';
+import type { MeasuredShard } from '../session/load-reporter.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import { Outbox } from './outbox.ts';
 import { ShardRunner, type RunnerHost } from './shard-runner.ts';

@@ -1,5 +1,5 @@
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
-import { checkOptions, wholeNumber } from '../option-checks.ts';
+import { checkOptions, wholeNumber } from '../connecting/option-checks.ts';
 import type { OwnedShard, WorkerOptions } from './options.ts';
 import { WorkerSession } from './session.ts';
 

@@ -1,0 +1,271 @@
+import type { Clock } from '../../platform/clock.ts';
+import { EvenkeelError, type ErrorCode } from '../../errors.ts';
+import type { Net } from '../../platform/net/net.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import { sleep } from '../../platform/waits.ts';
+import { VERSION } from '../../version.ts';
+import { joinFailures, RpcLink, type AdminAnswer } from './admin-link.ts';
+import { isWrite, type AdminArguments, type AdminMethod, type AdminResult } from './admin-methods.ts';
+import {
+  checkedConnecting,
+  CONNECTION_RULES,
+  type ConnectionOptions,
+} from '../connecting/connection-options.ts';
+import { DURATION, type Rules } from '../connecting/option-checks.ts';
+import { JointWork } from './joint-work.ts';
+import { readTokenWithin, type TokenSource } from '../connecting/token-source.ts';
+
+/** How long one node may take to accept a connection, ms. */
+const CONNECT_TIMEOUT_MS = 2_000;
+/** How long after the call's deadline the client still waits for the node's own answer, ms. */
+const ANSWER_GRACE_MS = 500;
+/** The longest deadline that a node accepts, ms. A call with more time is tried again. */
+const MAX_DEADLINE_MS = 60_000;
+const BACKOFF = { firstMs: 50, maxMs: 500 };
+/** How long a call may take with its retries unless the client is given another time, ms. */
+export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
+
+/** What an admin client is built from. */
+export interface AdminClientOptions extends ConnectionOptions {
+  /** How long one call may take with its retries, ms. 10,000 by default. */
+  readonly timeoutMs?: number | undefined;
+}
+
+const RULES: Rules<AdminClientOptions> = { timeoutMs: DURATION, ...CONNECTION_RULES };
+
+type Params = Readonly<Record<string, unknown>>;
+
+interface Attempt {
+  readonly method: AdminMethod;
+  readonly params: Params;
+  readonly expiresAt: number;
+}
+
+/**
+ * Calls the admin methods of a cluster through any of its nodes. If a node fails, the client calls another. Writes belong to a
+ * session, so that a write that is sent twice has one effect. Calls share one connection, which a node closes if a
+ * request arrives while 64 MiB are unread: give a larger `export` a client of its own.
+ *
+ * @example
+ * const client = new AdminClient({ endpoints: ['127.0.0.1:7401'] });
+ * await client.call('broker.drain', { id: 'b2' });
+ * client.close();
+ */
+export class AdminClient {
+  readonly #net: Net;
+  readonly #clock: Clock;
+  readonly #endpoints: readonly string[];
+  readonly #timeoutMs: number;
+  readonly #token: TokenSource | undefined;
+  readonly #dialing: JointWork<RpcLink>;
+  readonly #opening: JointWork<number>;
+  #link: RpcLink | null = null;
+  /** The endpoint to try first for the next connection, counted on and on. */
+  #next = 0;
+  #session: number | null = null;
+  #lastRequest = 0;
+  #calls = 0;
+  /** No call has begun since `close`. */
+  #isClosed = false;
+
+  /** @throws {EvenkeelError} `invalid_argument` for a wrong option or variable. */
+  constructor(options: AdminClientOptions = {}) {
+    const { net, clock, endpoints, token } = checkedConnecting('AdminClient', options, RULES);
+    this.#net = net;
+    this.#token = token;
+    this.#clock = clock;
+    this.#endpoints = endpoints;
+    this.#timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
+    this.#dialing = new JointWork(clock, (expiresAt) => this.#dial(expiresAt));
+    this.#opening = new JointWork(clock, (expiresAt) => this.#openSession(expiresAt));
+  }
+
+  /**
+   * Calls one admin method, and calls another node where the first cannot answer.
+   *
+   * @param method The method's name. Its params and its result are typed by the name.
+   * @param params The method's params; they may be left out where the method needs none. A `deadlineMs` above the
+   * client's `timeoutMs` gives this call that much time.
+   * @returns The method's answer with `revision`, `term` and `leaderId`.
+   * @throws {EvenkeelError} With the node's code; `unreachable` if no endpoint can be reached; `deadline_exceeded`
+   * with `data.outcome === 'unknown'` if a write was sent and no node said in time whether it took effect.
+   * @example
+   * await client.call('broker.drain', { id: 'b2' });
+   * const { items } = await client.call('shard.list', { leader: 'b2' });
+   */
+  async call<M extends AdminMethod>(method: M, ...[params]: AdminArguments<M>): Promise<AdminResult<M>> {
+    const given: Params = { ...params };
+    const deadlineMs = typeof given['deadlineMs'] === 'number' ? given['deadlineMs'] : 0;
+    const expiresAt = this.#clock.now() + Math.max(this.#timeoutMs, deadlineMs);
+    this.#isClosed = false;
+    this.#calls += 1;
+    try {
+      // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
+      return isWrite(method, given)
+        ? await this.#write(method, given, expiresAt)
+        : await this.#retry({ method, params: given, expiresAt });
+    } finally {
+      this.#calls -= 1;
+      this.#closeIfDone();
+    }
+  }
+
+  /** @deprecated Use `call`, which knows the types of every method. */
+  read<A = unknown>(method: string, params: Params = {}): Promise<AdminAnswer & A> {
+    return this.call(method as AdminMethod, params) as Promise<AdminAnswer & A>;
+  }
+
+  /** @deprecated Use `call`, which knows the methods that write. */
+  write<A = unknown>(method: string, params: Params = {}): Promise<AdminAnswer & A> {
+    return this.call(method as AdminMethod, params) as Promise<AdminAnswer & A>;
+  }
+
+  /** Closes the connection. Calls under way finish on another, which closes after them. A later call opens a new one. */
+  close(): void {
+    this.#isClosed = true;
+    this.#disconnect();
+  }
+
+  #closeIfDone(): void {
+    if (this.#isClosed && this.#calls === 0) this.#disconnect();
+  }
+
+  #disconnect(): void {
+    this.#link?.close();
+    this.#link = null;
+  }
+
+  async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {
+    for (let opened = 0; ; opened += 1) {
+      const session = this.#session ?? (await this.#opening.join(expiresAt).catch(nullIfDenied));
+      // Every write needs at least the role of `session.open`. Its own denial names the role that is missing.
+      if (session === null) return this.#retry({ method, params, expiresAt });
+      const requestId = `${session}:${(this.#lastRequest += 1)}`;
+      try {
+        return await this.#retry({ method, params: { ...params, requestId }, expiresAt });
+      } catch (error) {
+        // An expired session never ran this request, unless an earlier try did: then a new session would run it twice.
+        const isExpired = error instanceof EvenkeelError && error.code === 'session_expired';
+        if (!isExpired || error.data['tries'] !== 1 || opened > 0) throw error;
+        if (this.#session === session) this.#session = null;
+      }
+    }
+  }
+
+  async #openSession(expiresAt: number): Promise<number> {
+    const answer = await this.#retry({ method: 'session.open', params: {}, expiresAt });
+    const { session } = answer as AdminResult<'session.open'>;
+    if (typeof session !== 'number') {
+      throw new EvenkeelError('protocol_error', 'the answer to session.open has no session number');
+    }
+    this.#lastRequest = 0;
+    return (this.#session = session);
+  }
+
+  async #retry(attempt: Attempt): Promise<AdminAnswer> {
+    const write = 'requestId' in attempt.params;
+    let uncertain = false;
+    const lacking = new Set<string>();
+    const backoff = new Backoff(BACKOFF);
+    for (let tries = 1; ; tries += 1) {
+      const delayMs = backoff.next();
+      let link: RpcLink | null = null;
+      try {
+        link = this.#link?.lost === false ? this.#link : await this.#dialing.join(attempt.expiresAt);
+        return await this.#send(link, attempt);
+      } catch (error) {
+        if (!(error instanceof EvenkeelError)) throw error;
+        const sent = link !== null;
+        uncertain ||= sent && UNCERTAIN.has(error.code);
+        if (link !== null && ELSEWHERE.has(error.code)) this.#moveOn(link);
+        if (link !== null && error.code === 'unknown_method') {
+          // During an upgrade another node may have it.
+          if (lacking.has(link.endpoint) || this.#endpoints.length === 1)
+            throw conclude(olderNode(error, link.endpoint), { write, uncertain, tries });
+          lacking.add(link.endpoint);
+          this.#moveOn(link);
+          continue;
+        }
+        // The node closes this connection. The next one reads the token again.
+        if (error.code === 'unauthenticated') {
+          this.#disconnect();
+          if (tries === 1 && typeof this.#token === 'function') continue;
+        }
+        const remainingMs = attempt.expiresAt - this.#clock.now();
+        // If no node listens, say so at once. But after a write was sent, keep trying: its outcome is still to be learned.
+        const hopeless = !error.retriable || (error.code === 'unreachable' && !sent && !uncertain);
+        if (hopeless || remainingMs <= delayMs) throw conclude(error, { write, uncertain, tries });
+      }
+      await sleep(this.#clock, delayMs);
+    }
+  }
+
+  #send(link: RpcLink, { method, params, expiresAt }: Attempt): Promise<AdminAnswer> {
+    const deadlineMs = Math.min(MAX_DEADLINE_MS, Math.max(1, Math.floor(expiresAt - this.#clock.now())));
+    return link.request(method, { deadlineMs, ...params }, deadlineMs + ANSWER_GRACE_MS);
+  }
+
+  /** Connects to the first endpoint that accepts. Rejects with `unreachable`. */
+  async #dial(expiresAt: number): Promise<RpcLink> {
+    const token = await this.#readToken(expiresAt);
+    const failures: EvenkeelError[] = [];
+    for (let left = this.#endpoints.length; left > 0; left -= 1) {
+      const endpoint = this.#endpoints[this.#next % this.#endpoints.length] ?? '';
+      const timeoutMs = Math.min(CONNECT_TIMEOUT_MS, expiresAt - this.#clock.now());
+      if (timeoutMs <= 0) break;
+      try {
+        return (this.#link = await RpcLink.open(this.#net, this.#clock, endpoint, timeoutMs, token));
+      } catch (error) {
+        if (!(error instanceof EvenkeelError)) throw error;
+        failures.push(error);
+        this.#next += 1;
+      }
+    }
+    throw joinFailures(failures);
+  }
+
+  async #readToken(expiresAt: number): Promise<string | undefined> {
+    if (this.#token === undefined) return undefined;
+    return await readTokenWithin(this.#token, this.#clock, expiresAt - this.#clock.now());
+  }
+
+  #moveOn(failed: RpcLink): void {
+    // Another call has moved on already.
+    if (failed !== this.#link) return;
+    if (failed.lost || this.#endpoints.length > 1) this.#disconnect();
+    this.#next += 1;
+  }
+}
+
+/** After these errors a write that was sent may or may not have taken effect. */
+const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
+  'unreachable',
+  'outcome_unknown',
+  'deadline_exceeded',
+  'unavailable',
+]);
+/** After these errors another node may succeed. */
+const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
+
+function olderNode({ code, message, data }: EvenkeelError, endpoint: string): EvenkeelError {
+  const text = `${message}: it needs nodes of release ${VERSION}, like this client (asked: ${endpoint})`;
+  return new EvenkeelError(code, text, data);
+}
+
+function nullIfDenied(error: unknown): null {
+  if (error instanceof EvenkeelError && error.code === 'permission_denied') return null;
+  throw error;
+}
+
+function conclude(
+  error: EvenkeelError,
+  { write, uncertain, tries }: { write: boolean; uncertain: boolean; tries: number },
+): EvenkeelError {
+  if (write && uncertain && error.retriable) {
+    const message = `no node confirmed the write in time, so it may or may not have taken effect: ${error.message}`;
+    return new EvenkeelError('deadline_exceeded', message, { ...error.data, outcome: 'unknown', tries });
+  }
+  // The credentials lapsed between two tries, so nobody can ask what became of the first.
+  const open = write && uncertain && error.code === 'unauthenticated' && { outcome: 'unknown' };
+  return new EvenkeelError(error.code, error.message, { ...error.data, ...open, tries });
+}

@@ -1,0 +1,151 @@
+import type { Clock, Timer } from '../../platform/clock.ts';
+import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
+import type { Connection, Net } from '../../platform/net/net.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
+
+/** The largest answer that the client accepts, bytes: the export of a full state. */
+const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
+
+/** A message that a node sends to a watch: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
+export interface Notification {
+  readonly method: string;
+  readonly params: Readonly<Record<string, unknown>>;
+}
+
+/** The fields that every answer has. */
+export interface AdminAnswer {
+  /** The log index of the last change that the answer includes. For a write, the index of the write itself. */
+  readonly revision: number;
+  /** The Raft term of the node that answered. */
+  readonly term: number;
+  /** The node that leads the quorum; `null` if the node that answered knows of no leader. */
+  readonly leaderId: string | null;
+}
+
+interface Pending {
+  readonly resolve: (answer: AdminAnswer) => void;
+  readonly reject: (error: EvenkeelError) => void;
+  readonly timer: Timer;
+}
+
+/** One open WebSocket to a node's `/rpc`. A lost link does not reconnect. */
+export class RpcLink {
+  readonly endpoint: string;
+  readonly #connection: Connection;
+  readonly #clock: Clock;
+  readonly #pending = new Map<number, Pending>();
+  #lastId = 0;
+  #lost = false;
+  onNotification: (notification: Notification) => void = () => {};
+  onLost: () => void = () => {};
+
+  private constructor(endpoint: string, connection: Connection, clock: Clock) {
+    this.endpoint = endpoint;
+    this.#connection = connection;
+    this.#clock = clock;
+    connection.onMessage = (data) => this.#take(data);
+    connection.onClose = (code, reason) => this.#lose(`${code}${reason === '' ? '' : ` ${reason}`}`);
+  }
+
+  /** Connects to one node. Rejects with `unreachable`. */
+  static async open(
+    net: Net,
+    clock: Clock,
+    endpoint: string,
+    timeoutMs: number,
+    token?: string,
+  ): Promise<RpcLink> {
+    const login = token !== undefined && { headers: { authorization: `Bearer ${token}` } };
+    try {
+      const options = { path: '/rpc', maxPayloadBytes: MAX_ANSWER_BYTES, timeoutMs, ...login };
+      return new RpcLink(endpoint, await net.connect(endpoint, options), clock);
+    } catch (error) {
+      if (error instanceof EvenkeelError && error.code === 'unreachable') throw error;
+      const why = error instanceof Error ? error.message : String(error);
+      throw new EvenkeelError('unreachable', `cannot connect to ${endpoint}: ${why}`);
+    }
+  }
+
+  get lost(): boolean {
+    return this.#lost;
+  }
+
+  /** Rejects with the node's error, or with `unreachable` if the link breaks or no answer comes within `timeoutMs`. */
+  request(method: string, params: object, timeoutMs: number): Promise<AdminAnswer> {
+    const id = (this.#lastId += 1);
+    return new Promise((resolve, reject) => {
+      if (this.#lost) {
+        reject(new EvenkeelError('unreachable', `the connection to ${this.endpoint} is closed`));
+        return;
+      }
+      const timer = this.#clock.setTimeout(() => {
+        this.#connection.terminate();
+        this.#lose(`no response within ${timeoutMs} ms`);
+      }, timeoutMs);
+      this.#pending.set(id, { resolve, reject, timer });
+      this.#connection.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }));
+    });
+  }
+
+  close(): void {
+    this.#connection.close(CLOSE.normal, '');
+    this.#lose('the client closed it');
+  }
+
+  #take(data: string | Uint8Array): void {
+    let message: unknown;
+    try {
+      message = typeof data === 'string' ? JSON.parse(data) : null;
+    } catch {
+      this.#connection.terminate();
+      this.#lose('it sent a message that is not valid JSON');
+    }
+    if (!isObject(message)) return;
+    if (typeof message['method'] === 'string' && isObject(message['params'])) {
+      this.onNotification({ method: message['method'], params: message['params'] });
+      return;
+    }
+    const pending = this.#pending.get(Number(message['id']));
+    if (pending === undefined) return;
+    this.#pending.delete(Number(message['id']));
+    this.#clock.clearTimeout(pending.timer);
+    if (isAnswer(message['result'])) pending.resolve(message['result']);
+    else pending.reject(errorOf(message['error']));
+  }
+
+  #lose(why: string): void {
+    if (this.#lost) return;
+    this.#lost = true;
+    for (const { reject, timer } of this.#pending.values()) {
+      this.#clock.clearTimeout(timer);
+      reject(new EvenkeelError('unreachable', `lost the connection to ${this.endpoint}: ${why}`));
+    }
+    this.#pending.clear();
+    this.onLost();
+  }
+}
+
+/** Joins the errors of all endpoints that were tried, so that the message names each of them. */
+export function joinFailures(failures: readonly EvenkeelError[]): EvenkeelError {
+  const last = failures.at(-1);
+  if (last === undefined)
+    return new EvenkeelError('unreachable', 'the time limit passed before a node could be reached');
+  return new EvenkeelError(last.code, failures.map(({ message }) => message).join('; '), last.data);
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null;
+}
+
+function isAnswer(value: unknown): value is AdminAnswer {
+  return isObject(value) && typeof value['revision'] === 'number';
+}
+
+function errorOf(value: unknown): EvenkeelError {
+  if (!isObject(value) || !isObject(value['data'])) {
+    return new EvenkeelError('protocol_error', 'the node sent an answer that is not valid JSON-RPC');
+  }
+  const { code, ...data } = value['data'];
+  const known = typeof code === 'string' && Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'internal';
+  return new EvenkeelError(known, String(value['message']), data);
+}

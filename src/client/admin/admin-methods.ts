@@ -1,0 +1,81 @@
+import type { AdminMethods } from '../../wire/index.ts';
+import type { AdminAnswer } from './admin-link.ts';
+
+/** The name of an admin method: `broker.drain`. `docs/reference/api.md` lists them. */
+export type AdminMethod = keyof AdminMethods;
+
+/** The params of an admin method. The client adds `deadlineMs` and `requestId` itself. */
+export type AdminParams<M extends AdminMethod> = AdminMethods[M]['params'];
+
+/** What an admin method returns: the method's own fields, and those that every answer has. */
+export type AdminResult<M extends AdminMethod> = AdminAnswer & AdminMethods[M]['answer'];
+
+/** The params as an argument, which may be left out where the method needs none. */
+export type AdminArguments<M extends AdminMethod> =
+  object extends AdminParams<M>
+    ? [params?: AdminParams<M> & OwnDeadline]
+    : [params: AdminParams<M> & OwnDeadline];
+
+interface OwnDeadline {
+  /** For a call that needs more time than the client's `timeoutMs`, ms. At most 60,000. */
+  readonly deadlineMs?: number;
+}
+
+type WriteMethod = {
+  [M in AdminMethod]: AdminMethods[M]['kind'] extends 'write' ? M : never;
+}[AdminMethod];
+
+/** The methods that change something. The registry's types say which: the compiler refuses a list that differs. */
+const WRITES: Readonly<Record<WriteMethod, true>> = {
+  'broker.cordon': true,
+  'broker.drain': true,
+  'broker.endMaintenance': true,
+  'broker.maintenance': true,
+  'broker.evict': true,
+  'broker.readmit': true,
+  'broker.remove': true,
+  'broker.set': true,
+  'broker.uncordon': true,
+  'broker.undamp': true,
+  'broker.undrain': true,
+  'cluster.version.hold': true,
+  'cluster.version.raise': true,
+  'cluster.version.release': true,
+  'import.abort': true,
+  'import.begin': true,
+  'import.commit': true,
+  'import.part': true,
+  'member.add': true,
+  'member.promote': true,
+  'member.remove': true,
+  'member.replace': true,
+  'member.update': true,
+  'move.cancel': true,
+  'move.cancelAll': true,
+  'move.start': true,
+  'placement.approve': true,
+  'placement.discard': true,
+  'placement.pause': true,
+  'placement.rebalance': true,
+  'placement.policy.set': true,
+  'placement.resume': true,
+  'raft.snapshot': true,
+  'raft.transfer': true,
+  'resource.alter': true,
+  'resource.rename': true,
+  'resource.create': true,
+  'resource.delete': true,
+  'resources.alter': true,
+  'resources.delete': true,
+  'resources.apply': true,
+  'security.token.create': true,
+  'security.token.revoke': true,
+  'session.open': true,
+  'shard.abandon': true,
+  'shard.adopt': true,
+};
+
+/** Whether a call changes something, and so needs a session. A dry run does not. */
+export function isWrite(method: AdminMethod, params: Readonly<Record<string, unknown>>): boolean {
+  return Object.hasOwn(WRITES, method) && params['dryRun'] !== true;
+}

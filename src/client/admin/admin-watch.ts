@@ -1,0 +1,138 @@
+import { EvenkeelError } from '../../errors.ts';
+import { joinFailures, RpcLink, type AdminAnswer, type Notification } from './admin-link.ts';
+import {
+  checkedConnecting,
+  CONNECTION_RULES,
+  type Connecting,
+  type ConnectionOptions,
+} from '../connecting/connection-options.ts';
+import { FLAG, FUNCTION, required, TEXT, wholeNumber, type Rules } from '../connecting/option-checks.ts';
+import { readTokenWithin } from '../connecting/token-source.ts';
+
+const CONNECT_TIMEOUT_MS = 2_000;
+const ANSWER_TIMEOUT_MS = 10_000;
+const RETRY_MS = 250;
+
+/** What a watch is built from. */
+export interface AdminWatchOptions extends ConnectionOptions {
+  /** The last revision that the caller has seen. Without it the watch starts with the next change. */
+  readonly fromRevision?: number;
+  /** The `stamp` that came with `fromRevision`. With it, a restored cluster is noticed even after it has passed that revision. */
+  readonly stamp?: string;
+  /** Whether the changes include new events of the history. */
+  readonly history?: boolean;
+  /** Called with each notification, in order: `watch.changes`, `watch.snapshot`, `watch.resync` or `watch.progress`. */
+  onNotification(notification: Notification): void;
+}
+
+const RULES: Rules<AdminWatchOptions> = {
+  fromRevision: wholeNumber(0),
+  stamp: TEXT,
+  history: FLAG,
+  onNotification: required(FUNCTION),
+  ...CONNECTION_RULES,
+};
+
+/**
+ * Follows the cluster's changes through any of its nodes. If a connection breaks, the next one continues after the last
+ * revision seen.
+ */
+export class AdminWatch {
+  readonly #options: AdminWatchOptions;
+  readonly #connecting: Connecting;
+  #fromRevision: number | undefined;
+  #stamp: string | undefined;
+  #link: RpcLink | null = null;
+  #stopped = false;
+  #begun = false;
+
+  constructor(options: AdminWatchOptions) {
+    this.#connecting = checkedConnecting('AdminWatch', options, RULES);
+    this.#options = options;
+    this.#fromRevision = options.fromRevision;
+    this.#stamp = options.stamp;
+  }
+
+  /**
+   * Watches until `stop` is called.
+   *
+   * @throws {EvenkeelError} `unreachable` if no endpoint could be reached to begin with, and every error that another node
+   * would return too. Among them is `wrong_cluster`: the cluster went back in time or is another one, so the changes seen
+   * so far are not part of its history.
+   */
+  async run(): Promise<void> {
+    const { endpoints, clock } = this.#connecting;
+    const failures: EvenkeelError[] = [];
+    for (let i = 0; !this.#stopped; i += 1) {
+      try {
+        await this.#follow(endpoints[i % endpoints.length] ?? '');
+      } catch (error) {
+        if (!(error instanceof EvenkeelError) || !error.retriable) throw error;
+        if (!this.#begun) failures.push(error);
+        if (failures.length >= endpoints.length) throw joinFailures(failures);
+      }
+      if (this.#stopped) return;
+      await new Promise<void>((resolve) => void clock.setTimeout(resolve, RETRY_MS));
+    }
+  }
+
+  /** Ends the watch: `run` resolves, and no notification comes afterwards. */
+  stop(): void {
+    this.#stopped = true;
+    this.#link?.close();
+  }
+
+  /** Watches over one connection. Resolves when it breaks. */
+  async #follow(endpoint: string): Promise<void> {
+    const { net, clock, token } = this.#connecting;
+    const bearer = token === undefined ? undefined : await readTokenWithin(token, clock, ANSWER_TIMEOUT_MS);
+    const link = await RpcLink.open(net, clock, endpoint, CONNECT_TIMEOUT_MS, bearer);
+    if (this.#stopped) return link.close();
+    this.#link = link;
+    const gone = new Promise<void>((resolve) => {
+      link.onLost = resolve;
+    });
+    link.onNotification = (notification) => this.#take(notification);
+    try {
+      const answer = await this.#request(link);
+      if (this.#fromRevision === undefined) this.#reach(answer.revision, 'stamp' in answer && answer.stamp);
+      this.#begun = true;
+      await gone;
+    } finally {
+      link.close();
+    }
+  }
+
+  async #request(link: RpcLink): Promise<AdminAnswer> {
+    const { history } = this.#options;
+    const fromRevision = this.#fromRevision;
+    const stamp = this.#stamp;
+    const params = { ...(fromRevision !== undefined && { fromRevision }), ...(history && { history }) };
+    try {
+      return await link.request(
+        'watch',
+        { ...params, ...(stamp !== undefined && { stamp }) },
+        ANSWER_TIMEOUT_MS,
+      );
+    } catch (error) {
+      // A node of a release without stamps refuses the parameter.
+      const isUnknown = error instanceof EvenkeelError && error.code === 'invalid_argument';
+      if (stamp === undefined || !isUnknown) throw error;
+      return link.request('watch', params, ANSWER_TIMEOUT_MS);
+    }
+  }
+
+  #reach(revision: number, stamp: unknown): void {
+    this.#fromRevision = revision;
+    this.#stamp = typeof stamp === 'string' ? stamp : undefined;
+  }
+
+  #take(notification: Notification): void {
+    const { method, params } = notification;
+    const { revision, stamp, done, more } = params;
+    // A snapshot or long revision that arrives in part must be sent again from its start.
+    const isWhole = method === 'watch.snapshot' ? done === true : more !== true;
+    if (typeof revision === 'number' && isWhole) this.#reach(revision, stamp);
+    this.#options.onNotification(notification);
+  }
+}

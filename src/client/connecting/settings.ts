@@ -1,0 +1,120 @@
+import { statSync } from 'node:fs';
+import { EvenkeelError } from '../../errors.ts';
+import { readTokenFile } from '../../platform/disk/private-file.ts';
+import { addressOfEndpoint, isLoopback } from '../../platform/net/address.ts';
+import type { Net } from '../../platform/net/net.ts';
+import { quote } from '../../platform/text/printable.ts';
+import { readTlsFiles } from '../../platform/tls/files.ts';
+import type { Env, Profile } from './profiles.ts';
+import type { TokenSource } from './token-source.ts';
+
+export const DEFAULT_ENDPOINT = '127.0.0.1:7401';
+
+/** How to reach a cluster, as flags, options, variables or a profile say it. */
+export type Settings = Profile & { token?: TokenSource };
+
+/** The variable of each setting. */
+export const VARIABLES = {
+  endpoints: 'EVENKEEL_ENDPOINTS',
+  ca: 'EVENKEEL_CA',
+  tokenFile: 'EVENKEEL_TOKEN_FILE',
+  cert: 'EVENKEEL_CERT',
+  key: 'EVENKEEL_KEY',
+  token: 'EVENKEEL_TOKEN',
+} as const satisfies Record<keyof Settings, string>;
+
+/** Returns the settings that the variables give. An empty variable gives none. */
+export function settingsIn(env: Env): Settings {
+  return Object.fromEntries(
+    Object.entries(VARIABLES).flatMap(([setting, variable]) =>
+      env[variable] ? [[setting, env[variable]]] : [],
+    ),
+  );
+}
+
+/**
+ * Fills in what `first` leaves undefined. Credentials come from one source, so that a leftover token does not outrank the
+ * certificate in a flag.
+ */
+export function merged(
+  first: { [Name in keyof Settings]?: Settings[Name] | undefined },
+  second: Settings,
+): Settings {
+  const { token: _token, tokenFile: _file, cert: _cert, key: _key, ...place } = second;
+  const hasCredentials = (first.token ?? first.tokenFile ?? first.cert) !== undefined;
+  const given = Object.entries(first).filter(([, value]) => value !== undefined);
+  return { ...(hasCredentials ? place : second), ...Object.fromEntries(given) };
+}
+
+/** Whom to dial, over which network, and as whom. */
+export interface Dialing {
+  readonly net: Net;
+  readonly endpoints: readonly string[];
+  readonly token?: TokenSource | undefined;
+}
+
+/**
+ * Checks the settings and reads their files.
+ *
+ * @param names What messages call two of the settings.
+ * @throws {EvenkeelError} `invalid_argument`
+ */
+export function dialingOf(settings: Settings, net: Net, names: { ca: string; tokenFile: string }): Dialing {
+  const given = (settings.endpoints ?? DEFAULT_ENDPOINT)
+    .split(',')
+    .map((endpoint) => endpoint.trim())
+    .filter((endpoint) => endpoint !== '');
+  const endpoints = given.map(addressOf);
+  const { ca, cert, key, tokenFile } = settings;
+  const token =
+    typeof settings.token === 'string'
+      ? settings.token.trim()
+      : (settings.token ?? (tokenFile === undefined ? undefined : tokenIn(tokenFile, names.tokenFile)));
+  if ((ca ?? cert ?? key) !== undefined || given.some((endpoint) => /^(?:https|wss):/.test(endpoint)))
+    return { net: secured(net, settings), endpoints, token };
+  const exposed = given.find((endpoint) => !endpoint.includes('://') && !isLoopback(endpoint));
+  if (token === undefined || exposed === undefined) return { net, endpoints, token };
+  const message = `the token would travel to ${exposed} in plain text: give ${names.ca}, or write http://${exposed} to allow it`;
+  throw new EvenkeelError('invalid_argument', message);
+}
+
+/** Loads TLS at the first connection: most commands of the CLI need none. */
+function secured(net: Net, paths: Profile): Net {
+  const keys = fresh([paths.ca, paths.cert, paths.key], () => readTlsFiles(paths));
+  return {
+    connect: async (...args) =>
+      (await import('../../platform/tls/tls.ts')).withTls(net, keys).connect(...args),
+    listen: (...args) => net.listen(...args),
+  };
+}
+
+function tokenIn(path: string, name: string): TokenSource {
+  if (/^(?:evk_[\da-f]{16}_|eyJ[\w-]+\.eyJ)/.test(path))
+    throw new EvenkeelError('invalid_argument', `${name} takes the path of a file, not the token itself`);
+  return fresh([path], () => readTokenFile(path));
+}
+
+/**
+ * Reads files now, and again for each connection, so that a broker or watch follows a rotation. While they are half
+ * replaced, the last good value stands. A pipe is read once.
+ */
+function fresh<T>(paths: readonly (string | undefined)[], read: () => T): () => T {
+  let value = read();
+  return () => {
+    try {
+      if (paths.every((path) => path === undefined || statSync(path).isFile())) value = read();
+    } catch {
+      // The node says so if the old value no longer works.
+    }
+    return value;
+  };
+}
+
+function addressOf(endpoint: string): string {
+  const address = addressOfEndpoint(endpoint);
+  if (address !== null) return address;
+  throw new EvenkeelError(
+    'invalid_argument',
+    `endpoint ${quote(endpoint)} is not host:port or http://host:port, as in ${DEFAULT_ENDPOINT}`,
+  );
+}

@@ -1,0 +1,56 @@
+import type { Random } from '../../platform/random.ts';
+import type { EvenkeelError } from '../../errors.ts';
+import type { BrokerAnswers, Registration } from '../../protocol/index.ts';
+import type { ViewUpdate } from './broker-view.ts';
+import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
+import { DURATION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
+import type { StoreCount } from './store-count.ts';
+
+/** How a `BrokerClient` reaches the cluster, and the broker that it registers. */
+export interface BrokerClientOptions extends ConnectionOptions {
+  /** With it, the broker joins no cluster of another id. A broker with records should give it. */
+  readonly clusterId?: string | undefined;
+  /** Replaces the system's randomness. */
+  readonly random?: Random | undefined;
+  readonly registration: Registration;
+  /** The identity of the broker's store, if it keeps records. The registration itself then has no store id. */
+  readonly store?: StoreCount;
+  readonly encoding?: 'json' | 'msgpack';
+  /** @deprecated Ignored: the cluster sets the margin of a lease (`serve --margin-ms`). */
+  readonly marginMs?: number;
+  readonly handlers: BrokerClientHandlers;
+}
+
+export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
+  registration: required(OBJECT),
+  handlers: required(OBJECT),
+  clusterId: TEXT,
+  store: OBJECT,
+  encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
+  marginMs: DURATION,
+  random: OBJECT,
+  ...CONNECTION_RULES,
+};
+
+/** Callbacks of a `BrokerClient`. They run synchronously and must not throw. */
+export interface BrokerClientHandlers {
+  /**
+   * The broker has resumed its registration, or registered again. After a new registration it must stop serving its
+   * shards, and must not serve any from a view older than `revision`.
+   */
+  onRegistered?: (incarnation: number, resumed: boolean, revision: number) => void;
+  /** The view has changed. */
+  onView?: (update: ViewUpdate) => void;
+  /** A heartbeat was accepted. */
+  onHeartbeat?: (answer: BrokerAnswers['heartbeat']) => void;
+  /**
+   * The cluster refused the registration for a reason that waiting does not change, or the handshake with a node
+   * failed, for example over a certificate (`unreachable`). The client still retries. `wrong_cluster` with
+   * `data.reason: 'went_back'` says that the cluster has lost history that this broker has seen: keep all records.
+   */
+  onRefused?: (error: EvenkeelError) => void;
+  /** An attempt to connect or register has failed for a reason that may pass. The client tries again. */
+  onRetry?: (error: EvenkeelError) => void;
+  /** Another process has registered as this broker. The client has stopped for good. */
+  onReplaced?: () => void;
+}

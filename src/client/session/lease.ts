@@ -1,0 +1,85 @@
+import type { Clock } from '../../platform/clock.ts';
+
+/** One moment, read from both of the machine's clocks. */
+export interface Moment {
+  readonly monotonicMs: number;
+  readonly wallMs: number;
+}
+
+/** How long a lease lasts, as the cluster says. */
+export interface LeaseTerms {
+  readonly leaseMs: number;
+  /** How far the wall clock and the monotonic clock may drift apart during the lease. */
+  readonly marginMs: number;
+}
+
+/**
+ * A broker's right to serve as leader. It lasts `leaseMs` from the moment when the broker sent the last heartbeat that was
+ * answered, by the broker's own monotonic clock. It ends early if the wall clock and the monotonic clock have drifted apart
+ * by more than `marginMs`: the machine was asleep.
+ */
+export class Lease {
+  readonly #clock: Clock;
+  readonly #ownMarginMs: number | undefined;
+  #since: Moment | null = null;
+  #terms: LeaseTerms = { leaseMs: 0, marginMs: 0 };
+  #isGivenUp = false;
+
+  constructor(clock: Clock);
+  /** @deprecated The cluster sets the margin, through `renew`. This one counts only if it is smaller. */
+  constructor(clock: Clock, marginMs: number | undefined);
+  constructor(clock: Clock, marginMs?: number) {
+    this.#clock = clock;
+    this.#ownMarginMs = marginMs;
+  }
+
+  /** Reads both clocks. Call it right before sending a heartbeat. */
+  moment(): Moment {
+    return { monotonicMs: this.#clock.now(), wallMs: this.#clock.wallNow() };
+  }
+
+  /** Extends the lease: the heartbeat sent at that moment was answered. An old answer that arrives late shortens nothing. */
+  renew(sentAt: Moment, terms: LeaseTerms): void;
+  /** @deprecated Pass the cluster's `leaseMs` and `marginMs` as `LeaseTerms`. */
+  renew(sentAt: Moment, leaseMs: number): void;
+  renew(sentAt: Moment, given: LeaseTerms | number): void {
+    const terms = typeof given === 'number' ? { leaseMs: given, marginMs: this.#ownMarginMs ?? 0 } : given;
+    const before = this.#since === null ? -Infinity : this.#since.monotonicMs + this.#terms.leaseMs;
+    if (sentAt.monotonicMs + terms.leaseMs < before) return;
+    this.#since = sentAt;
+    this.#terms = terms;
+  }
+
+  /** Ends the lease: its registration is over. */
+  end(): void {
+    this.#since = null;
+  }
+
+  /** Ends the lease for good. No answer renews it, not even one that is already under way. */
+  giveUp(): void {
+    this.#isGivenUp = true;
+  }
+
+  /** Whether `giveUp` was called. */
+  get isGivenUp(): boolean {
+    return this.#isGivenUp;
+  }
+
+  /** Returns how much longer the broker may serve as leader without a renewal, ms. */
+  leftMs(): number {
+    if (this.#since === null || !this.isValid()) return 0;
+    return Math.max(0, this.#since.monotonicMs + this.#terms.leaseMs - this.#clock.now());
+  }
+
+  /** Returns whether the broker may serve as leader now. */
+  isValid(): boolean {
+    if (this.#since === null || this.#isGivenUp) return false;
+    const ranMs = this.#clock.now() - this.#since.monotonicMs;
+    const { leaseMs, marginMs } = this.#terms;
+    if (ranMs >= leaseMs) return false;
+    return (
+      Math.abs(this.#clock.wallNow() - this.#since.wallMs - ranMs) <=
+      Math.min(marginMs, this.#ownMarginMs ?? marginMs)
+    );
+  }
+}

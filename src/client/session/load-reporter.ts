@@ -1,0 +1,86 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+import type { LoadReportMessage } from '../../protocol/index.ts';
+
+/** A shard that this process serves. */
+export interface MeasuredShard {
+  /** The same object for as long as the process leads the shard without a break. */
+  readonly leadership: object;
+  readonly shard: string;
+  readonly sizeBytes?: number | undefined;
+}
+
+interface LoadReporterOptions {
+  readonly clock: Clock;
+  readonly served: () => Iterable<MeasuredShard>;
+  readonly send: (loads: readonly LoadReportMessage[]) => Promise<void>;
+  /** Called once for each cause for which the cluster refuses the values. */
+  readonly onRefused: (error: EvenkeelError) => void;
+}
+
+/**
+ * Counts the work on each shard, and reports it as a rate at the interval that the cluster asks for. It reports only
+ * shards that it has served for a whole interval, so a hand-over does not look like a drop in traffic.
+ */
+export class LoadReporter {
+  readonly #options: LoadReporterOptions;
+  /** By leadership: the work since `#sinceMs`. */
+  #counts = new Map<object, { amount: number }>();
+  #sinceMs = 0;
+  #intervalMs: number | undefined;
+  #timer: Timer | null = null;
+  #refusal = '';
+  #isClosed = false;
+
+  constructor(options: LoadReporterOptions) {
+    this.#options = options;
+  }
+
+  add(leadership: object, amount: number): void {
+    const count = this.#counts.get(leadership);
+    if (count !== undefined) count.amount += amount;
+  }
+
+  /** Takes `loadReportMs` of each heartbeat. Without it, the cluster takes no reports. */
+  beat(intervalMs: number | undefined): void {
+    this.#intervalMs = intervalMs;
+    if (this.#timer === null) this.#turn();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+  }
+
+  #turn(): void {
+    this.#timer = null;
+    if (this.#isClosed || this.#intervalMs === undefined) return;
+    this.#timer = this.#options.clock.setTimeout(() => this.#turn(), this.#intervalMs);
+    const loads = this.#takeLoads();
+    if (loads.length > 0) this.#options.send(loads).catch((error: unknown) => this.#failed(error));
+  }
+
+  /** Ends the interval, and begins the next. */
+  #takeLoads(): LoadReportMessage[] {
+    const nowMs = this.#options.clock.now();
+    const seconds = (nowMs - this.#sinceMs) / 1_000;
+    const counts = this.#counts;
+    this.#counts = new Map();
+    this.#sinceMs = nowMs;
+    const loads: LoadReportMessage[] = [];
+    for (const { leadership, shard, sizeBytes } of this.#options.served()) {
+      this.#counts.set(leadership, { amount: 0 });
+      const count = counts.get(leadership);
+      if (count === undefined) continue;
+      loads.push({ shard, load: count.amount / seconds, ...(sizeBytes !== undefined && { sizeBytes }) });
+    }
+    return loads;
+  }
+
+  /** A report that was lost is not repeated: the next one is as good. */
+  #failed(error: unknown): void {
+    if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') return;
+    if (error.message !== this.#refusal) this.#options.onRefused(error);
+    this.#refusal = error.message;
+  }
+}

@@ -1,0 +1,173 @@
+import type { Clock } from '../../platform/clock.ts';
+import { delaysShutdown, MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { timedOut } from '../../platform/give-up.ts';
+import { firstOf } from '../../platform/text/lists.ts';
+import type { BrokerView } from './broker-view.ts';
+
+/** Below the 30 s after which Kubernetes kills a process, ms. */
+const DEFAULT_TIMEOUT_MS = 20_000;
+/** How long a broker tries to tell the cluster that its lease has ended, ms. It covers an election. */
+const FAREWELL_MS = 3_000;
+/** How long the last appends may take. Their shards take no others meanwhile, ms. */
+const QUIESCE_MS = 1_000;
+const LOOK_MS = 10;
+const RETRY_MS = 100;
+
+/** How a controlled shutdown runs. */
+export interface CloseOptions {
+  /** How long the hand-over may take: 0 to 300,000 ms, by default 20,000. Ending the lease takes up to 3 s more. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Called after the hand-over until it returns `true`, for `quiesceMs` at most. From its first call take no more appends, and
+   * return whether all have their answers. Then no append fails on a shard that could not be handed over.
+   */
+  readonly quiesce?: () => boolean;
+  /** 1,000 by default. */
+  readonly quiesceMs?: number;
+}
+
+/** How a controlled shutdown went. */
+export interface Closed {
+  /** The shards that the broker still led at the end. They fail over if another copy is in sync. */
+  readonly stillLed: readonly string[];
+  /** Whether the cluster has confirmed the end of the lease. If not, it may wait for its expiry. */
+  readonly leaseEnded: boolean;
+  /** Present if waits were given up: an error for each, which says what it left undone. */
+  readonly gaveUp?: readonly EvenkeelError[];
+}
+
+/** What a shutdown uses of the broker's client. */
+interface Session {
+  readonly view: BrokerView;
+  readonly incarnation: number | null;
+  readonly isReady: boolean;
+  hasLease(): boolean;
+}
+
+/** The two waits of a controlled shutdown (docs/reference/protocol.md). Each repeats its request, and has a time limit. */
+export class Shutdown {
+  /** An error for each wait that was given up. */
+  readonly gaveUp: EvenkeelError[] = [];
+  readonly #id: string;
+  readonly #session: Session;
+  readonly #clock: Clock;
+
+  constructor(id: string, session: Session, clock: Clock) {
+    this.#id = id;
+    this.#session = session;
+    this.#clock = clock;
+  }
+
+  /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
+  async handOver(
+    announce: () => Promise<unknown>,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
+  ): Promise<string[]> {
+    if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
+      throw new EvenkeelError(
+        'invalid_argument',
+        `timeoutMs must be 0 to ${MAX_STOPPING_MS}, not ${timeoutMs}`,
+      );
+    }
+    const session = this.#session;
+    const { view } = session;
+    const isAnnounced = (): boolean => {
+      const row = view.brokers.get(this.#id);
+      return row?.shutdown === 'stopping' && row.incarnation === session.incarnation;
+    };
+    const wasCutOff = this.#isCutOff;
+    const beganAtMs = this.#clock.now();
+    await this.#repeat(
+      async () => (isAnnounced() ? null : announce()),
+      () => this.#isCutOff || (isAnnounced() && !this.#isNeeded()),
+      timeoutMs,
+    );
+    const needing = wasCutOff ? [] : this.#shardsInNeed();
+    if (needing.length > 0) {
+      const wait = {
+        until: 'every shard can do without it',
+        undone: `${this.#id} is still needed by ${firstOf(needing)}`,
+        reasons: isAnnounced() ? [] : ['the cluster has not confirmed the shutdown'],
+        afterwards: 'its leaderships fail over, and a shard below minInSync refuses appends',
+      };
+      this.gaveUp.push(timedOut(wait, Math.min(timeoutMs, Math.round(this.#clock.now() - beganAtMs))));
+    }
+    const isQuiet = await this.#repeat(
+      async () => null,
+      () => quiesce() || !session.hasLease(),
+      quiesceMs,
+    );
+    if (!isQuiet) {
+      const wait = {
+        until: 'every append has its answer',
+        undone: 'appends are under way',
+        afterwards: 'their outcome is unknown',
+      };
+      this.gaveUp.push(timedOut(wait, quiesceMs));
+    }
+    return [...view.assignments.values()]
+      .filter(({ leader }) => leader === this.#id)
+      .map(({ shard }) => shard);
+  }
+
+  /** Gives the lease up, and then tells the cluster. Returns whether the cluster has answered. */
+  async endLease(lease: { giveUp(): void }, tell: () => Promise<unknown>): Promise<boolean> {
+    const limitMs = this.#isCutOff ? 0 : FAREWELL_MS;
+    lease.giveUp();
+    let isTold = false;
+    const isOver = await this.#repeat(
+      () => tell().then(() => (isTold = true)),
+      () => isTold || this.#session.incarnation === null,
+      limitMs,
+    );
+    if (!isOver && limitMs > 0) {
+      const wait = {
+        until: 'the cluster confirms the end of the lease',
+        undone: 'no node has answered',
+        afterwards: `the cluster waits for the lease of ${this.#id} to expire`,
+      };
+      this.gaveUp.push(timedOut(wait, limitMs));
+    }
+    return isTold;
+  }
+
+  /** Without a connection and a lease, the broker serves nothing and can tell nobody. */
+  get #isCutOff(): boolean {
+    return !this.#session.isReady && !this.#session.hasLease();
+  }
+
+  #isNeeded(): boolean {
+    const { assignments, brokers } = this.#session.view;
+    for (const row of assignments.values()) if (delaysShutdown(row, this.#id, brokers)) return true;
+    return false;
+  }
+
+  #shardsInNeed(): string[] {
+    const { assignments, brokers } = this.#session.view;
+    return [...assignments.values()]
+      .filter((row) => delaysShutdown(row, this.#id, brokers))
+      .map(({ shard }) => shard);
+  }
+
+  /**
+   * Sends one request at a time until `isDone` or the limit. A request that hangs does not extend the limit.
+   *
+   * @returns whether it is done.
+   */
+  async #repeat(send: () => Promise<unknown>, isDone: () => boolean, limitMs: number): Promise<boolean> {
+    const clock = this.#clock;
+    const untilMs = clock.now() + limitMs;
+    let sendAtMs = -Infinity;
+    const rest = (): void => void (sendAtMs = clock.now() + RETRY_MS);
+    while (!isDone()) {
+      if (clock.now() >= untilMs) return false;
+      if (clock.now() >= sendAtMs) {
+        sendAtMs = Infinity;
+        send().then(rest, rest);
+      }
+      await new Promise<void>((resolve) => clock.setTimeout(resolve, LOOK_MS));
+    }
+    return true;
+  }
+}
