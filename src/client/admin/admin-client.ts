@@ -12,7 +12,7 @@ import {
   type ConnectionOptions,
 } from '../connecting/connection-options.ts';
 import { DURATION, type Rules } from '../connecting/option-checks.ts';
-import { JointWork } from './joint-work.ts';
+import { SingleFlight } from './single-flight.ts';
 import { readTokenWithin, type TokenSource } from '../connecting/token-source.ts';
 
 /** How long one node may take to accept a connection, ms. */
@@ -57,8 +57,8 @@ export class AdminClient {
   readonly #endpoints: readonly string[];
   readonly #timeoutMs: number;
   readonly #token: TokenSource | undefined;
-  readonly #dialing: JointWork<RpcLink>;
-  readonly #opening: JointWork<number>;
+  readonly #dialing: SingleFlight<RpcLink>;
+  readonly #opening: SingleFlight<number>;
   #link: RpcLink | null = null;
   /** The endpoint to try first for the next connection, counted on and on. */
   #next = 0;
@@ -76,8 +76,8 @@ export class AdminClient {
     this.#clock = clock;
     this.#endpoints = endpoints;
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
-    this.#dialing = new JointWork(clock, (expiresAt) => this.#dial(expiresAt));
-    this.#opening = new JointWork(clock, (expiresAt) => this.#openSession(expiresAt));
+    this.#dialing = new SingleFlight(clock, (expiresAt) => this.#dial(expiresAt));
+    this.#opening = new SingleFlight(clock, (expiresAt) => this.#openSession(expiresAt));
   }
 
   /**

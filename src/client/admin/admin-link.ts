@@ -1,7 +1,8 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Connection, Net } from '../../platform/net/net.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
+import { PendingCalls } from '../../platform/pending-calls.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
@@ -22,19 +23,12 @@ export interface AdminAnswer {
   readonly leaderId: string | null;
 }
 
-interface Pending {
-  readonly resolve: (answer: AdminAnswer) => void;
-  readonly reject: (error: EvenkeelError) => void;
-  readonly timer: Timer;
-}
-
 /** One open WebSocket to a node's `/rpc`. A lost link does not reconnect. */
 export class RpcLink {
   readonly endpoint: string;
   readonly #connection: Connection;
   readonly #clock: Clock;
-  readonly #pending = new Map<number, Pending>();
-  #lastId = 0;
+  readonly #pending = new PendingCalls<AdminAnswer>();
   #lost = false;
   onNotification: (notification: Notification) => void = () => {};
   onLost: () => void = () => {};
@@ -72,19 +66,17 @@ export class RpcLink {
 
   /** Rejects with the node's error, or with `unreachable` if the link breaks or no answer comes within `timeoutMs`. */
   request(method: string, params: object, timeoutMs: number): Promise<AdminAnswer> {
-    const id = (this.#lastId += 1);
-    return new Promise((resolve, reject) => {
-      if (this.#lost) {
-        reject(new EvenkeelError('unreachable', `the connection to ${this.endpoint} is closed`));
-        return;
-      }
-      const timer = this.#clock.setTimeout(() => {
-        this.#connection.terminate();
-        this.#lose(`no response within ${timeoutMs} ms`);
-      }, timeoutMs);
-      this.#pending.set(id, { resolve, reject, timer });
+    if (this.#lost)
+      return Promise.reject(new EvenkeelError('unreachable', `the connection to ${this.endpoint} is closed`));
+    const send = (id: number): void =>
       this.#connection.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }));
-    });
+    const expired = (): Error => {
+      const why = `no response within ${timeoutMs} ms`;
+      this.#connection.terminate();
+      this.#lose(why);
+      return this.#lostError(why);
+    };
+    return this.#pending.start(method, send, { clock: this.#clock, ms: timeoutMs, expired });
   }
 
   close(): void {
@@ -105,23 +97,20 @@ export class RpcLink {
       this.onNotification({ method: message['method'], params: message['params'] });
       return;
     }
-    const pending = this.#pending.get(Number(message['id']));
-    if (pending === undefined) return;
-    this.#pending.delete(Number(message['id']));
-    this.#clock.clearTimeout(pending.timer);
-    if (isAnswer(message['result'])) pending.resolve(message['result']);
-    else pending.reject(errorOf(message['error']));
+    const id = Number(message['id']);
+    if (isAnswer(message['result'])) this.#pending.resolve(id, message['result']);
+    else this.#pending.reject(id, errorOf(message['error']));
   }
 
   #lose(why: string): void {
     if (this.#lost) return;
     this.#lost = true;
-    for (const { reject, timer } of this.#pending.values()) {
-      this.#clock.clearTimeout(timer);
-      reject(new EvenkeelError('unreachable', `lost the connection to ${this.endpoint}: ${why}`));
-    }
-    this.#pending.clear();
+    this.#pending.rejectAll(() => this.#lostError(why));
     this.onLost();
+  }
+
+  #lostError(why: string): EvenkeelError {
+    return new EvenkeelError('unreachable', `lost the connection to ${this.endpoint}: ${why}`);
   }
 }
 

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
+import { sleep } from '../../platform/waits.ts';
 import { joinFailures, RpcLink, type AdminAnswer, type Notification } from './admin-link.ts';
 import {
   checkedConnecting,
@@ -72,7 +73,7 @@ export class AdminWatch {
         if (failures.length >= endpoints.length) throw joinFailures(failures);
       }
       if (this.#stopped) return;
-      await new Promise<void>((resolve) => void clock.setTimeout(resolve, RETRY_MS));
+      await sleep(clock, RETRY_MS);
     }
   }
 

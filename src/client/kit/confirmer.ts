@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
+import { SendQueue } from '../session/send-queue.ts';
 import type { LedShard } from './led-shard.ts';
-import { SendQueue } from './send-queue.ts';
 
 interface Confirmed {
   readonly shard: string;

@@ -1,8 +1,8 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { ShardReportMessage } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
+import { SendQueue } from '../session/send-queue.ts';
 import type { LedShard } from './led-shard.ts';
-import { SendQueue } from './send-queue.ts';
 
 interface SentReport {
   readonly led: LedShard;

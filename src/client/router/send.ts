@@ -47,8 +47,8 @@ export class Sending {
   readonly #resource: string;
   readonly #key: string;
   readonly #options: SendOptions;
-  /** Looks whether the present wait is over. */
-  #look = (): void => {};
+  /** Checks whether the present wait is over. */
+  #recheck = (): void => {};
   #isLate = false;
 
   constructor(host: SendHost, resource: string, key: string, options: SendOptions) {
@@ -61,19 +61,19 @@ export class Sending {
   async run<T>(attempt: Attempt<T>): Promise<T> {
     const { clock, listeners } = this.#host;
     const { timeoutMs = DEFAULT_SEND_MS, signal } = this.#options;
-    const look = (): void => this.#look();
+    const recheck = (): void => this.#recheck();
     const deadline = clock.setTimeout(() => {
       this.#isLate = true;
-      look();
+      recheck();
     }, timeoutMs);
-    listeners.add(look);
-    signal?.addEventListener('abort', look);
+    listeners.add(recheck);
+    signal?.addEventListener('abort', recheck);
     try {
       return await this.#retry(attempt);
     } finally {
       clock.clearTimeout(deadline);
-      listeners.delete(look);
-      signal?.removeEventListener('abort', look);
+      listeners.delete(recheck);
+      signal?.removeEventListener('abort', recheck);
     }
   }
 
@@ -127,7 +127,7 @@ export class Sending {
     let isOver = false;
     const timer = clock.setTimeout(() => {
       isOver = true;
-      this.#look();
+      this.#recheck();
     }, ms);
     await this.#until(() => isOver || isClosed() || this.#target()?.epoch !== tried?.epoch);
     clock.clearTimeout(timer);
@@ -136,10 +136,10 @@ export class Sending {
   /** Resolves once the condition holds, the time is up, or the caller aborts. */
   #until(holds: () => boolean): Promise<undefined> {
     return new Promise((resolve) => {
-      this.#look = () => {
+      this.#recheck = () => {
         if (this.#isLate || this.#options.signal?.aborted === true || holds()) resolve(undefined);
       };
-      this.#look();
+      this.#recheck();
     });
   }
 

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import {
   brokerCodec,
   type BrokerAnswers,
@@ -8,20 +8,19 @@ import {
 } from '../../protocol/index.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Connection } from '../../platform/net/net.ts';
+import { PendingCalls } from '../../platform/pending-calls.ts';
 
-interface Pending {
-  readonly resolve: (answer: unknown) => void;
-  readonly reject: (error: EvenkeelError) => void;
-  readonly timer: Timer;
-}
+/** How long a broker waits for the answer to a request. A node gives up on a write after 10 s. */
+export const REQUEST_TIMEOUT_MS = 12_000;
+/** The most shards in one report or confirmation. */
+export const SHARDS_PER_REQUEST = 1_000;
 
 /** One connection to a node. It matches answers to requests by number and passes pushes on. */
 export class BrokerConnection {
   readonly #connection: Connection;
   readonly #clock: Clock;
   readonly #codec: BrokerCodec;
-  readonly #pending = new Map<number, Pending>();
-  #lastId = 0;
+  readonly #pending = new PendingCalls<unknown>();
   /** Sent with the first request, which logs the connection in. */
   token: string | null = null;
   #closed = false;
@@ -50,22 +49,18 @@ export class BrokerConnection {
     fields: Readonly<Record<string, unknown>>,
     timeoutMs: number,
   ): Promise<BrokerAnswers[T]> {
-    return new Promise((resolve, reject) => {
-      if (this.#closed) {
-        reject(new EvenkeelError('unreachable', `cannot send ${type}: the connection is closed`));
-        return;
-      }
-      const id = ++this.#lastId;
-      const timer = this.#clock.setTimeout(() => {
-        this.#pending.delete(id);
-        reject(
-          new EvenkeelError('outcome_unknown', `the node did not respond to ${type} within ${timeoutMs} ms`),
-        );
-      }, timeoutMs);
-      this.#pending.set(id, { resolve: (answer) => resolve(answer as BrokerAnswers[T]), reject, timer });
+    if (this.#closed)
+      return Promise.reject(
+        new EvenkeelError('unreachable', `cannot send ${type}: the connection is closed`),
+      );
+    const send = (id: number): void => {
       const login = id === 1 && this.token !== null && { token: this.token };
       this.#connection.send(this.#codec.encode({ id, type, ...fields, ...login }));
-    });
+    };
+    const expired = (): Error =>
+      new EvenkeelError('outcome_unknown', `the node did not respond to ${type} within ${timeoutMs} ms`);
+    const answer = this.#pending.start(type, send, { clock: this.#clock, ms: timeoutMs, expired });
+    return answer as Promise<BrokerAnswers[T]>;
   }
 
   close(code: number, reason: string): void {
@@ -81,11 +76,7 @@ export class BrokerConnection {
   #fail(why: string): void {
     if (this.#closed) return;
     this.#closed = true;
-    for (const { reject, timer } of this.#pending.values()) {
-      this.#clock.clearTimeout(timer);
-      reject(new EvenkeelError('outcome_unknown', `no response from the node: ${why}`));
-    }
-    this.#pending.clear();
+    this.#pending.rejectAll(() => new EvenkeelError('outcome_unknown', `no response from the node: ${why}`));
   }
 
   #take(frame: string | Uint8Array, onPush: (push: BrokerPush) => void): void {
@@ -100,16 +91,12 @@ export class BrokerConnection {
       onPush(message as BrokerPush);
       return;
     }
-    const pending = this.#pending.get(message.id);
-    if (pending === undefined) return;
-    this.#pending.delete(message.id);
-    this.#clock.clearTimeout(pending.timer);
-    if (message.type === 'error') pending.reject(readError((message as { error?: unknown }).error));
-    else pending.resolve(message);
+    if (message.type === 'error') this.#pending.reject(message.id, readError(message.error));
+    else this.#pending.resolve(message.id, message);
   }
 
   /** Returns `null` if the frame is malformed. */
-  #decode(frame: string | Uint8Array): { id?: unknown; type?: unknown } | null {
+  #decode(frame: string | Uint8Array): { id?: unknown; type?: unknown; error?: unknown } | null {
     try {
       const message = this.#codec.decode(frame);
       return typeof message === 'object' ? message : null;

@@ -1,5 +1,6 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import type { BrokerConnection } from './broker-connection.ts';
@@ -23,11 +24,12 @@ export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
   #answeredAtMs: number;
-  /** `null` unless it runs. */
-  #timer: Timer | null = null;
+  /** Set from `start` to `stop`. */
+  readonly #timer: ResettableTimer;
 
   constructor(options: HeartbeatOptions) {
     this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
     this.#answeredAtMs = options.clock.now();
   }
 
@@ -36,14 +38,13 @@ export class Heartbeats {
   }
 
   stop(): void {
-    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
-    this.#timer = null;
+    this.#timer.clear();
   }
 
   #beat(): void {
     const { clock, connection, lease, registered, onAnswer, onUseless } = this.#options;
     const { incarnation, heartbeatMs, leaseMs, marginMs } = registered;
-    this.#timer = clock.setTimeout(() => this.#beat(), heartbeatMs);
+    this.#timer.set(() => this.#beat(), heartbeatMs);
     // Change to another node if this one is silent, or has not reached a leader for a whole lease.
     const deafMs = clock.now() - connection.heardAtMs;
     if (deafMs > leaseMs / 2 || clock.now() - this.#answeredAtMs > leaseMs) {
@@ -54,14 +55,14 @@ export class Heartbeats {
     const sentAt = lease.moment();
     this.#unanswered++;
     const answered = (answer: BrokerAnswers['heartbeat']): void => {
-      if (this.#timer === null) return;
+      if (!this.#timer.isSet) return;
       this.#unanswered--;
       this.#answeredAtMs = clock.now();
       lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
       onAnswer(answer);
     };
     const refused = (error: unknown): void => {
-      if (this.#timer === null) return;
+      if (!this.#timer.isSet) return;
       this.#unanswered--;
       const code = error instanceof EvenkeelError ? error.code : null;
       if (code === 'must_register' || code === 'stale_incarnation') onUseless();

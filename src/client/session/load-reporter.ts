@@ -1,5 +1,6 @@
 import { EvenkeelError } from '../../errors.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { LoadReportMessage } from '../../protocol/index.ts';
 
 /** A shard that this process serves. */
@@ -28,12 +29,13 @@ export class LoadReporter {
   #counts = new Map<object, { amount: number }>();
   #sinceMs = 0;
   #intervalMs: number | undefined;
-  #timer: Timer | null = null;
+  readonly #timer: ResettableTimer;
   #refusal = '';
   #isClosed = false;
 
   constructor(options: LoadReporterOptions) {
     this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
   }
 
   add(leadership: object, amount: number): void {
@@ -44,18 +46,17 @@ export class LoadReporter {
   /** Takes `loadReportMs` of each heartbeat. Without it, the cluster takes no reports. */
   beat(intervalMs: number | undefined): void {
     this.#intervalMs = intervalMs;
-    if (this.#timer === null) this.#turn();
+    if (!this.#timer.isSet) this.#turn();
   }
 
   close(): void {
     this.#isClosed = true;
-    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+    this.#timer.clear();
   }
 
   #turn(): void {
-    this.#timer = null;
     if (this.#isClosed || this.#intervalMs === undefined) return;
-    this.#timer = this.#options.clock.setTimeout(() => this.#turn(), this.#intervalMs);
+    this.#timer.set(() => this.#turn(), this.#intervalMs);
     const loads = this.#takeLoads();
     if (loads.length > 0) this.#options.send(loads).catch((error: unknown) => this.#failed(error));
   }

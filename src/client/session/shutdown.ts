@@ -3,6 +3,7 @@ import { delaysShutdown, MAX_STOPPING_MS } from '../../../placement/model/broker
 import { EvenkeelError } from '../../errors.ts';
 import { timedOut } from '../../platform/give-up.ts';
 import { firstOf } from '../../platform/text/lists.ts';
+import { sleep } from '../../platform/waits.ts';
 import type { BrokerView } from './broker-view.ts';
 
 /** Below the 30 s after which Kubernetes kills a process, ms. */
@@ -11,7 +12,7 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const FAREWELL_MS = 3_000;
 /** How long the last appends may take. Their shards take no others meanwhile, ms. */
 const QUIESCE_MS = 1_000;
-const LOOK_MS = 10;
+const RECHECK_MS = 10;
 const RETRY_MS = 100;
 
 /** How a controlled shutdown runs. */
@@ -166,7 +167,7 @@ export class Shutdown {
         sendAtMs = Infinity;
         send().then(rest, rest);
       }
-      await new Promise<void>((resolve) => clock.setTimeout(resolve, LOOK_MS));
+      await sleep(clock, RECHECK_MS);
     }
     return true;
   }

@@ -28,10 +28,19 @@ export class UnansweredRegistrations {
     this.#sentAtMs = this.#sentAtMs.filter((atMs) => atMs !== sentAtMs);
   }
 
-  /** Whether one of them may have made a newer incarnation. Each explains one incarnation only. */
+  /** Whether one of them may have made a newer incarnation. */
+  get hasAny(): boolean {
+    return this.#recent().length > 0;
+  }
+
+  /** Like `hasAny`, and uses that registration up: each explains one incarnation only. */
   explainOne(): boolean {
-    const sinceMs = this.#clock.now() - MAY_APPLY_MS;
-    this.#sentAtMs = this.#sentAtMs.filter((atMs) => atMs >= sinceMs);
+    this.#sentAtMs = this.#recent();
     return this.#sentAtMs.shift() !== undefined;
+  }
+
+  #recent(): number[] {
+    const sinceMs = this.#clock.now() - MAY_APPLY_MS;
+    return this.#sentAtMs.filter((atMs) => atMs >= sinceMs);
   }
 }

@@ -1,6 +1,6 @@
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
@@ -9,7 +9,7 @@ import { connectingOf, type Connecting } from '../connecting/connection-options.
 import { LoadReporter } from '../session/load-reporter.ts';
 import { checkedResources, type OwnedShard, type WorkerOptions, type WorkerResource } from './options.ts';
 import { createResource } from './resources.ts';
-import { Shards, type Standing } from './shards.ts';
+import { WorkerShards, type Standing } from './shards.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
 /** Half of the default `fenceTimeoutMs`. */
@@ -25,15 +25,14 @@ export class WorkerSession<Name extends string> {
   readonly #resources: readonly WorkerResource<Name>[];
   readonly #connecting: Connecting;
   readonly #client: BrokerClient;
-  readonly #shards: Shards<Name>;
+  readonly #shards: WorkerShards<Name>;
   readonly #loads: LoadReporter;
   /** A worker that measures nothing must not report that its shards are idle. */
   #measuresLoad = false;
   /** Settles `join`; `null` afterwards. */
   #joining: { resolve(): void; reject(error: unknown): void } | null = null;
-  /** Rows before this revision belong to an earlier registration. */
-  #registeredAt = Infinity;
-  #leaseTimer: Timer | null = null;
+  /** Set while enough of the lease is left to serve. */
+  readonly #leaseTimer: ResettableTimer;
   /** What has gone wrong since the last heartbeat. */
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
@@ -44,14 +43,15 @@ export class WorkerSession<Name extends string> {
     this.#options = options;
     this.#resources = checkedResources(options);
     this.#connecting = connectingOf(options);
+    this.#leaseTimer = new ResettableTimer(this.#connecting.clock);
     this.#client = new BrokerClient({
       ...this.#connecting,
       random: options.random,
       clusterId: options.clusterId,
       registration: registrationOf(options, this.#resources),
       handlers: {
-        onRegistered: (_incarnation, resumed, revision) => {
-          if (!resumed) this.#registeredAt = revision;
+        onRegistered: () => {
+          this.#shards.reconnected();
           this.#update([]);
         },
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
@@ -66,7 +66,7 @@ export class WorkerSession<Name extends string> {
         onReplaced: () => this.#replaced(),
       },
     });
-    this.#shards = new Shards({
+    this.#shards = new WorkerShards({
       id: options.id,
       resources: this.#resources,
       client: this.#client,
@@ -147,18 +147,17 @@ export class WorkerSession<Name extends string> {
 
   #stop(): void {
     this.#isStopped = true;
-    this.#clearLeaseTimer();
+    this.#leaseTimer.clear();
     this.#client.stop();
-    this.#shards.close();
+    this.#update('all');
     this.#loads.close();
   }
 
   #standing(): Standing {
-    const { view, incarnation, leaseLeftMs } = this.#client;
-    const isCurrent =
-      view.revision >= this.#registeredAt && view.brokers.get(this.#options.id)?.incarnation === incarnation;
+    const { view, incarnation, isViewCurrent, leaseLeftMs } = this.#client;
+    const isCurrent = isViewCurrent && view.brokers.get(this.#options.id)?.incarnation === incarnation;
     if (!isCurrent || this.#isStopped) return 'outdated';
-    return this.#leaseTimer !== null && leaseLeftMs > 0 && !this.#isQuiescing ? 'serving' : 'paused';
+    return this.#leaseTimer.isSet && leaseLeftMs > 0 && !this.#isQuiescing ? 'serving' : 'paused';
   }
 
   #update(shards: readonly string[] | 'all'): void {
@@ -171,23 +170,16 @@ export class WorkerSession<Name extends string> {
     const usableMs = this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE;
     if (usableMs <= 0) return;
     this.#trouble = null;
-    this.#clearLeaseTimer();
-    this.#leaseTimer = this.#connecting.clock.setTimeout(() => this.#expiring(), usableMs);
+    this.#leaseTimer.set(() => this.#expiring(), usableMs);
     this.#update([]);
   }
 
   #expiring(): void {
-    this.#leaseTimer = null;
     this.#update([]);
     if (this.#isQuiescing) return;
     const why = this.#trouble?.message ?? 'no heartbeat was answered in time';
     const message = `the lease was not renewed, so the worker has stopped its shards and keeps trying: ${why}`;
     this.#report(new EvenkeelError('unreachable', message));
-  }
-
-  #clearLeaseTimer(): void {
-    if (this.#leaseTimer !== null) this.#connecting.clock.clearTimeout(this.#leaseTimer);
-    this.#leaseTimer = null;
   }
 
   #refused(error: EvenkeelError): void {

@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { OwnedShard } from './options.ts';
 
@@ -34,14 +35,16 @@ export class ShardRunner<Name extends string> {
   #controller: AbortController | null = null;
   /** The call of the handler that the runner waits for. */
   #call: OwnedShard<Name> | null = null;
-  #retry: Timer | null = null;
-  #limit: Timer | null = null;
+  readonly #retry: ResettableTimer;
+  readonly #limit: ResettableTimer;
   #failures = 0;
 
   constructor(resource: Name, shard: number, host: RunnerHost<Name>) {
     this.#resource = resource;
     this.#shard = shard;
     this.#host = host;
+    this.#retry = new ResettableTimer(host.clock);
+    this.#limit = new ResettableTimer(host.clock);
   }
 
   get isIdle(): boolean {
@@ -51,11 +54,10 @@ export class ShardRunner<Name extends string> {
   /** Serves the shard at this epoch, or with `null` stops. Ownership of another epoch has ended when this returns. */
   serve(epoch: number | null): void {
     if (epoch === this.#epoch) return;
-    const { clock, handOverMs } = this.#host;
     this.#epoch = epoch;
-    if (this.#retry !== null) clock.clearTimeout(this.#retry);
-    this.#retry = null;
-    if (this.#call !== null) this.#limit ??= clock.setTimeout(() => this.#stopWaiting(), handOverMs);
+    this.#retry.clear();
+    if (this.#call !== null && !this.#limit.isSet)
+      this.#limit.set(() => this.#stopWaiting(), this.#host.handOverMs);
     this.#abort();
     this.#startIfDue();
   }
@@ -69,7 +71,7 @@ export class ShardRunner<Name extends string> {
 
   #startIfDue(): void {
     const epoch = this.#epoch;
-    if (epoch === null || this.owned !== null || this.#call !== null || this.#retry !== null) return;
+    if (epoch === null || this.owned !== null || this.#call !== null || this.#retry.isSet) return;
     // After a pause of the process, this may run before the timer that notices the end of the lease.
     if (!this.#host.confirmLease()) return;
     this.#controller = new AbortController();
@@ -89,7 +91,7 @@ export class ShardRunner<Name extends string> {
   }
 
   #failed({ signal }: OwnedShard<Name>, cause: unknown, ranMs: number): void {
-    const { clock, onError, onFailing } = this.#host;
+    const { onError, onFailing } = this.#host;
     const why = cause instanceof Error ? cause.message : String(cause);
     if (signal.aborted) {
       const isAbort = cause instanceof Error && cause.name === 'AbortError';
@@ -101,10 +103,7 @@ export class ShardRunner<Name extends string> {
       this.#backoff.reset();
     }
     const delayMs = this.#backoff.next();
-    this.#retry = clock.setTimeout(() => {
-      this.#retry = null;
-      this.#startIfDue();
-    }, delayMs);
+    this.#retry.set(() => this.#startIfDue(), delayMs);
     this.#abort();
     onError(this.#error('internal', `failed, and is called again in ${delayMs} ms: ${why}`, cause));
     if (++this.#failures % FAILURES_PER_RELEASE === 0) onFailing();
@@ -118,8 +117,7 @@ export class ShardRunner<Name extends string> {
   }
 
   #finish(): void {
-    if (this.#limit !== null) this.#host.clock.clearTimeout(this.#limit);
-    this.#limit = null;
+    this.#limit.clear();
     this.#call = null;
     this.#startIfDue();
     this.#host.onIdle();

@@ -4,8 +4,8 @@ import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index
 import type { BrokerClient } from '../session/broker-client.ts';
 import { shardOf } from '../keys.ts';
 import type { MeasuredShard } from '../session/load-reporter.ts';
+import { SendQueue } from '../session/send-queue.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
-import { Outbox } from './outbox.ts';
 import { ShardRunner, type RunnerHost } from './shard-runner.ts';
 
 interface ShardsOptions<Name extends string> extends Pick<
@@ -31,15 +31,15 @@ interface Table<Name extends string> extends WorkerResource<Name> {
 }
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
-export class Shards<Name extends string> {
+export class WorkerShards<Name extends string> {
   readonly #options: ShardsOptions<Name>;
   /** By name as given, and by key. */
   readonly #tables = new Map<string, Table<Name>>();
   /** By the id of the shard. */
   readonly #runners = new Map<string, ShardRunner<Name>>();
-  readonly #confirmations: Outbox;
-  readonly #drains: Outbox;
-  readonly #releases: Outbox;
+  readonly #confirmations: SendQueue;
+  readonly #drains: SendQueue;
+  readonly #releases: SendQueue;
   #standing: Standing = 'outdated';
   #onIdle = (): void => {};
 
@@ -50,14 +50,14 @@ export class Shards<Name extends string> {
       const table = { ...resource, runners: new Map() };
       this.#tables.set(resource.given, table).set(resource.key, table);
     }
-    this.#confirmations = new Outbox(clock, (ids) =>
+    this.#confirmations = new SendQueue(client, clock, (ids) =>
       client.confirm(this.#rows(ids, 'assigning').map(({ shard, generation }) => ({ shard, generation }))),
     );
-    this.#drains = new Outbox(clock, (ids) => {
+    this.#drains = new SendQueue(client, clock, (ids) => {
       const rows = this.#rows(ids, 'draining').filter(({ shard }) => this.#isIdle(shard));
       return client.report(rows.map((row) => ({ ...reportOf(row), drained: true })));
     });
-    this.#releases = new Outbox(clock, (ids) =>
+    this.#releases = new SendQueue(client, clock, (ids) =>
       client.report(this.#rows(ids, 'active').map((row) => ({ ...reportOf(row), release: true }))),
     );
   }
@@ -104,9 +104,9 @@ export class Shards<Name extends string> {
       this.#follow(id);
   }
 
-  close(): void {
-    this.update('outdated', 'all');
-    for (const outbox of [this.#confirmations, this.#drains, this.#releases]) outbox.close();
+  /** Sends what could not be sent while the worker had no connection. */
+  reconnected(): void {
+    for (const queue of [this.#confirmations, this.#drains, this.#releases]) queue.flushSoon();
   }
 
   #follow(id: string): void {

@@ -1,24 +1,17 @@
 import { MAX_CALL_BYTES } from '../../node/index.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { PendingCalls } from '../../platform/pending-calls.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { type AnswerFrame, type FailureFrame, type RequestFrame } from './codec.ts';
 
 /** The most calls to one peer without a response. */
 export const MAX_PENDING_CALLS = 4_096;
 
-interface PendingCall {
-  readonly method: string;
-  readonly resolve: (result: Uint8Array) => void;
-  readonly reject: (error: EvenkeelError) => void;
-  readonly timer: Timer;
-}
-
 /** Calls to one peer. Each ends exactly once: with its response, at its deadline, or when the connection is lost. */
 export class OutgoingCalls {
   readonly #clock: Clock;
   readonly #peer: string;
-  readonly #pending = new Map<number, PendingCall>();
-  #lastId = 0;
+  readonly #pending = new PendingCalls<Uint8Array>();
 
   constructor(clock: Clock, peer: string) {
     this.#clock = clock;
@@ -30,56 +23,39 @@ export class OutgoingCalls {
     call: { method: string; params: Uint8Array; deadlineMs: number },
     send: (frame: RequestFrame) => void,
   ): Promise<Uint8Array> {
-    return new Promise((resolve, reject) => {
-      const { method, params, deadlineMs } = call;
-      if (params.byteLength > MAX_CALL_BYTES) {
-        throw new EvenkeelError(
-          'limit_exceeded',
-          `the parameters of ${method} have ${params.byteLength} bytes; the limit is ${MAX_CALL_BYTES}`,
-        );
-      }
-      if (this.#pending.size >= MAX_PENDING_CALLS) {
-        const text = `${MAX_PENDING_CALLS} calls to ${this.#peer} already wait for a response; retry`;
-        throw new EvenkeelError('overloaded', text);
-      }
-      const id = this.#lastId + 1;
-      send({ kind: 'request', id, method, deadlineMs: Math.ceil(deadlineMs), params });
-      this.#lastId = id;
-      const timer = this.#clock.setTimeout(() => this.#expire(id), deadlineMs);
-      this.#pending.set(id, { method, resolve, reject, timer });
-    });
+    const { method, params, deadlineMs } = call;
+    if (params.byteLength > MAX_CALL_BYTES) {
+      const text = `the parameters of ${method} have ${params.byteLength} bytes; the limit is ${MAX_CALL_BYTES}`;
+      return Promise.reject(new EvenkeelError('limit_exceeded', text));
+    }
+    if (this.#pending.size >= MAX_PENDING_CALLS) {
+      const text = `${MAX_PENDING_CALLS} calls to ${this.#peer} already wait for a response; retry`;
+      return Promise.reject(new EvenkeelError('overloaded', text));
+    }
+    const expired = (): Error => {
+      const text = `${this.#peer} did not respond to ${method} before the deadline`;
+      return new EvenkeelError('deadline_exceeded', text, { outcome: 'unknown' });
+    };
+    return this.#pending.start(
+      method,
+      (id) => send({ kind: 'request', id, method, deadlineMs: Math.ceil(deadlineMs), params }),
+      { clock: this.#clock, ms: deadlineMs, expired },
+    );
   }
 
   /** Ends the call with its response. Returns false if no call waits for it: it arrived after the deadline. */
   settle(frame: AnswerFrame | FailureFrame): boolean {
-    const call = this.#take(frame.id);
-    if (call === null) return false;
-    if (frame.kind === 'answer') call.resolve(frame.result);
-    else call.reject(errorOf(frame));
-    return true;
+    return frame.kind === 'answer'
+      ? this.#pending.resolve(frame.id, frame.result)
+      : this.#pending.reject(frame.id, errorOf(frame));
   }
 
   /** Ends all calls after the connection is lost. The peer may have run them or not. */
   lose(): void {
-    for (const id of this.#pending.keys()) {
-      const call = this.#take(id);
-      const text = `the connection to ${this.#peer} was lost while ${call?.method} ran`;
-      call?.reject(new EvenkeelError('outcome_unknown', text, { outcome: 'unknown' }));
-    }
-  }
-
-  #expire(id: number): void {
-    const call = this.#take(id);
-    const text = `${this.#peer} did not respond to ${call?.method} before the deadline`;
-    call?.reject(new EvenkeelError('deadline_exceeded', text, { outcome: 'unknown' }));
-  }
-
-  #take(id: number): PendingCall | null {
-    const call = this.#pending.get(id);
-    if (call === undefined) return null;
-    this.#pending.delete(id);
-    this.#clock.clearTimeout(call.timer);
-    return call;
+    this.#pending.rejectAll((method) => {
+      const text = `the connection to ${this.#peer} was lost while ${method} ran`;
+      return new EvenkeelError('outcome_unknown', text, { outcome: 'unknown' });
+    });
   }
 }
 

@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { within } from '../../platform/waits.ts';
 
 /** Work that concurrent calls need only once, such as a dial. Each call keeps its own time limit. */
-export class JointWork<T> {
+export class SingleFlight<T> {
   readonly #clock: Clock;
   readonly #work: (expiresAt: number) => Promise<T>;
   #running: { readonly result: Promise<T>; readonly expiresAt: number } | null = null;

@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { SendQueue } from '../../../../src/client/kit/send-queue.ts';
-import type { BrokerClient } from '../../../../src/client/index.ts';
+import { SendQueue } from '../../../../src/client/session/send-queue.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 function queue(reply: (shards: readonly string[]) => Promise<void> | null) {
   const [clock, client] = [new VirtualClock({ thorough: true }), { isReady: true }];
   const requests: (readonly string[])[] = [];
-  const queue = new SendQueue(client as BrokerClient, clock, (shards) => {
+  const queue = new SendQueue(client, clock, (shards) => {
     requests.push(shards);
     return reply(shards);
   });
@@ -14,7 +13,7 @@ function queue(reply: (shards: readonly string[]) => Promise<void> | null) {
     for (const shard of shards) queue.add(shard);
     return clock.settle();
   };
-  return { client, requests, add };
+  return { clock, client, queue, requests, add };
 }
 
 const never = (): Promise<void> => new Promise(() => {});
@@ -34,6 +33,30 @@ describe('the shards that a broker has something to say about', () => {
     client.isReady = true;
     await add('s/1');
     expect(requests).toEqual([['s/0', 's/1']]);
+  });
+
+  it('are sent again after a pause if their request fails', async () => {
+    const { clock, requests, add } = queue(async () => {
+      if (requests.length === 1) throw new Error('no leader');
+    });
+    await add('s/0');
+    await add('s/1');
+    expect(requests).toEqual([['s/0']]);
+    await clock.advance(100);
+    expect([requests[1], clock.timers]).toEqual([['s/0', 's/1'], 0]);
+  });
+
+  it('outlast a connection that ends during their request', async () => {
+    const rig = queue(async () => {
+      rig.client.isReady = false;
+      throw new Error('closed');
+    });
+    await rig.add('s/0');
+    expect(rig.clock.timers).toBe(0);
+    rig.client.isReady = true;
+    rig.queue.flushSoon();
+    await rig.clock.settle();
+    expect(rig.requests).toEqual([['s/0'], ['s/0']]);
   });
 
   it('are not delayed by any number of others that turn out to have nothing to say', async () => {

@@ -1,0 +1,163 @@
+import { EvenkeelError } from '../../errors.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import { CLOSE } from '../../platform/net/close-codes.ts';
+import type { Connection } from '../../platform/net/net.ts';
+import type { Random } from '../../platform/random.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { BROKER_PATH, MAX_BROKER_PUSH_BYTES, type BrokerPush } from '../../protocol/index.ts';
+import type { Connecting } from '../connecting/connection-options.ts';
+import { readTokenWithin } from '../connecting/token-source.ts';
+import { BrokerConnection } from './broker-connection.ts';
+
+const CONNECT_TIMEOUT_MS = 2_000;
+const TOKEN_TIMEOUT_MS = 10_000;
+/** The waits between attempts to reach a node. */
+const BACKOFF = { firstMs: 50, maxMs: 2_000 };
+
+/** What the owner of a reconnecting connection does. No callback is made for a connection that has ended. */
+interface ConnectionHandlers {
+  /** A connection has opened: make the first requests. If this rejects, the connection is dropped. */
+  readonly onOpen: (connection: BrokerConnection, endpoint: string) => Promise<void>;
+  readonly onPush: (push: BrokerPush) => void;
+  /** The open connection has ended, whichever side ended it: forget what belongs to it. */
+  readonly onEnd: () => void;
+  /** An attempt has failed, or the node has closed the connection. The next attempt is already scheduled. */
+  readonly onFailure: (failure: ConnectionFailure) => void;
+}
+
+export type ConnectionFailure =
+  /** No connection opened. */
+  | { readonly kind: 'dial'; readonly error: EvenkeelError }
+  /** `onOpen` rejected with this error. The owner knows of its other errors itself. */
+  | { readonly kind: 'setup'; readonly error: EvenkeelError }
+  | { readonly kind: 'lost'; readonly error: EvenkeelError; readonly closeCode: number };
+
+interface ReconnectingOptions extends Connecting {
+  readonly random: Random;
+  readonly subprotocol: string;
+}
+
+/**
+ * idle → dialing → open → waiting → dialing → …, and from each state to `closed`, which is final.
+ *
+ * Invariants: the timer is set exactly in `waiting`; one dial is under way in `dialing`, and none begins in another state;
+ * only `open` has a connection.
+ */
+type State =
+  | { readonly name: 'idle' | 'waiting' | 'dialing' | 'closed' }
+  | { readonly name: 'open'; readonly connection: BrokerConnection };
+
+/** Keeps one connection to `/broker` of any node. It tries the endpoints in turn, with growing pauses, until `close`. */
+export class ReconnectingConnection {
+  readonly #options: ReconnectingOptions;
+  readonly #handlers: ConnectionHandlers;
+  readonly #backoff = new Backoff(BACKOFF);
+  readonly #timer: ResettableTimer;
+  #state: State = { name: 'idle' };
+  /** The endpoint of the next dial, counted on and on. */
+  #next: number;
+
+  constructor(options: ReconnectingOptions, handlers: ConnectionHandlers) {
+    this.#options = options;
+    this.#handlers = handlers;
+    this.#timer = new ResettableTimer(options.clock);
+    this.#next = options.random.nextUint32() % options.endpoints.length;
+  }
+
+  /** The open connection. After an `await`, compare it with yours to learn whether yours has ended. */
+  get current(): BrokerConnection | null {
+    return this.#state.name === 'open' ? this.#state.connection : null;
+  }
+
+  get isClosed(): boolean {
+    return this.#state.name === 'closed';
+  }
+
+  start(): void {
+    if (this.#state.name === 'idle') unawaited(this.#dial());
+  }
+
+  /** The node has accepted the owner, so the pauses begin again at their shortest. */
+  accepted(): void {
+    this.#backoff.reset();
+  }
+
+  /** Drops the open connection, which is of no use, and dials the next node after a pause. */
+  drop(): void {
+    if (this.current !== null) this.#dialAfter(this.#backoff.next(this.#options.random))?.terminate();
+  }
+
+  /** Closes the open connection, and dials the next node at once. */
+  renew(): void {
+    if (this.current !== null) this.#dialAfter(0)?.close(CLOSE.normal, '');
+  }
+
+  close(reason = ''): void {
+    this.#timer.clear();
+    this.#enter('closed')?.close(CLOSE.normal, reason);
+  }
+
+  /** Returns the connection that was open, for the caller to end. */
+  #enter(name: 'waiting' | 'closed'): BrokerConnection | null {
+    const connection = this.current;
+    this.#state = { name };
+    if (connection !== null) this.#handlers.onEnd();
+    return connection;
+  }
+
+  #dialAfter(delayMs: number): BrokerConnection | null {
+    this.#timer.set(() => unawaited(this.#dial()), delayMs);
+    return this.#enter('waiting');
+  }
+
+  async #dial(): Promise<void> {
+    const { net, clock, endpoints, token, subprotocol, random } = this.#options;
+    const endpoint = endpoints[this.#next++ % endpoints.length] ?? '';
+    this.#state = { name: 'dialing' };
+    let login: string | null;
+    let socket: Connection;
+    try {
+      login = token === undefined ? null : await readTokenWithin(token, clock, TOKEN_TIMEOUT_MS);
+      const limits = { maxPayloadBytes: MAX_BROKER_PUSH_BYTES, timeoutMs: CONNECT_TIMEOUT_MS };
+      socket = await net.connect(endpoint, { path: BROKER_PATH, subprotocol, ...limits });
+    } catch (cause) {
+      if (this.isClosed) return;
+      this.#dialAfter(this.#backoff.next(random));
+      this.#handlers.onFailure({ kind: 'dial', error: dialError(endpoint, cause) });
+      return;
+    }
+    if (this.isClosed) socket.close(CLOSE.normal, '');
+    else await this.#open(socket, endpoint, login);
+  }
+
+  async #open(socket: Connection, endpoint: string, login: string | null): Promise<void> {
+    const { clock, random } = this.#options;
+    const { onOpen, onPush, onFailure } = this.#handlers;
+    const connection = new BrokerConnection(socket, clock, {
+      onPush: (push) => {
+        if (this.current === connection) onPush(push);
+      },
+      onClose: (closeCode, reason) => {
+        if (this.current !== connection) return;
+        this.#dialAfter(this.#backoff.next(random));
+        const message = `lost the connection to ${endpoint}: ${closeCode} ${reason}`.trim();
+        onFailure({ kind: 'lost', error: new EvenkeelError('unreachable', message), closeCode });
+      },
+    });
+    connection.token = login;
+    this.#state = { name: 'open', connection };
+    try {
+      await onOpen(connection, endpoint);
+    } catch (cause) {
+      if (this.current !== connection) return;
+      this.drop();
+      if (cause instanceof EvenkeelError) onFailure({ kind: 'setup', error: cause });
+    }
+  }
+}
+
+function dialError(endpoint: string, cause: unknown): EvenkeelError {
+  if (cause instanceof EvenkeelError) return cause;
+  return new EvenkeelError('unreachable', `cannot connect to ${endpoint}: ${String(cause)}`);
+}

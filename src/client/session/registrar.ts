@@ -1,0 +1,228 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { BrokerAnswers, HistoryPosition } from '../../protocol/index.ts';
+import type { BrokerClientOptions } from './broker-client-options.ts';
+import { REQUEST_TIMEOUT_MS, type BrokerConnection } from './broker-connection.ts';
+import type { BrokerView } from './broker-view.ts';
+import { inventoryParts } from './inventory.ts';
+import type { Lease } from './lease.ts';
+import { isStartUncounted, stepAfter, type RegisterAttempt } from './refusals.ts';
+import { UnansweredRegistrations } from './unanswered-registrations.ts';
+
+interface RegistrarOptions extends Pick<BrokerClientOptions, 'clusterId' | 'registration' | 'store'> {
+  readonly clock: Clock;
+  readonly lease: Lease;
+  readonly view: BrokerView;
+  /** Returns whether the client still uses this connection. */
+  readonly isCurrent: (connection: BrokerConnection) => boolean;
+  /** Called in the turn in which the state changes, so that no row is handled in between. */
+  readonly onRegistered: (answer: BrokerAnswers['register'], resumed: boolean) => void;
+  /** Another process has registered as this broker. */
+  readonly onReplaced: () => void;
+  /** No further attempt may be made. */
+  readonly onFatal: (error: EvenkeelError) => void;
+}
+
+/**
+ * - `unregistered`: the cluster has never accepted this process with its present store id.
+ * - `registered`: the next `register` resumes `incarnation`. Rows before `revision` belong to an earlier incarnation.
+ * - `ended`: the cluster has ended the registration, and the next `register` makes a new one.
+ *
+ * Invariant: the lease is valid only in `registered`, and only through a heartbeat of that incarnation.
+ */
+type State =
+  | { readonly name: 'unregistered' | 'ended' }
+  | { readonly name: 'registered'; readonly incarnation: number; readonly revision: number };
+
+/** Makes and resumes the registration of one broker, over whichever connection its client has. */
+export class Registrar {
+  readonly #options: RegistrarOptions;
+  readonly #unanswered: UnansweredRegistrations;
+  #state: State = { name: 'unregistered' };
+  #lineage: number | null = null;
+  /** The newest position that a row came from, in this process or an earlier one with this store. */
+  #seen: HistoryPosition | null;
+
+  constructor(options: RegistrarOptions) {
+    this.#options = options;
+    this.#unanswered = new UnansweredRegistrations(options.clock);
+    this.#seen = options.store?.seen ?? null;
+  }
+
+  get incarnation(): number | null {
+    return this.#state.name === 'registered' ? this.#state.incarnation : null;
+  }
+
+  get isViewCurrent(): boolean {
+    return this.#state.name === 'registered' && this.#options.view.revision >= this.#state.revision;
+  }
+
+  /** The store has a new id. The cluster may still count the old session as connected: that must not pass for another process. */
+  startOver(): void {
+    this.#state = { name: 'unregistered' };
+    this.#options.lease.end();
+  }
+
+  /** A node has closed the connection because a newer incarnation exists. */
+  superseded(): void {
+    if (this.#unanswered.explainOne()) this.#end();
+    else this.#options.onReplaced();
+  }
+
+  /** Call this before the broker acts on the rows of a position. */
+  see({ revision, stamp }: HistoryPosition): void {
+    if (revision <= (this.#seen?.revision ?? 0)) return;
+    this.#seen = { revision, ...(stamp !== undefined && { stamp }) };
+    this.#options.store?.see?.(this.#seen);
+  }
+
+  /**
+   * Resumes the registration, or makes a new one. Returns `null` if the connection has ended meanwhile.
+   *
+   * @param inventoryFor the lineage of the restored cluster that has just got the whole inventory
+   */
+  async register(
+    connection: BrokerConnection,
+    inventoryFor?: number,
+  ): Promise<BrokerAnswers['register'] | null> {
+    const { clusterId, registration, store, lease, isCurrent } = this.#options;
+    const resumes = this.incarnation;
+    if (resumes === null && lease.isGivenUp) throw new Error('a closing broker does not register');
+    const counted = resumes === null ? await this.#countStart(connection) : {};
+    if (!isCurrent(connection)) return null;
+    const broker = { ...registration, ...counted };
+    const lineage = this.#knownLineage;
+    const fields = {
+      ...(clusterId !== undefined && { clusterId }),
+      lineage,
+      broker,
+      ...(resumes !== null && { incarnation: resumes }),
+      ...(this.#seen !== null && { seen: this.#seen }),
+      ...(inventoryFor !== undefined && { inventoryFor }),
+      ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
+    };
+    const sentAtMs = resumes === null ? this.#unanswered.sent() : null;
+    let answer: BrokerAnswers['register'];
+    try {
+      answer = await connection.request('register', fields, REQUEST_TIMEOUT_MS);
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      if (sentAtMs !== null && !error.retriable) this.#unanswered.answered(sentAtMs);
+      return this.#refused(connection, error, {
+        kind: resumes === null ? 'new' : 'resume',
+        canSendInventory: inventoryFor === undefined && store?.inventory !== undefined,
+        // Without a store id, the other registration may be an earlier one of this process.
+        hadTheId: this.#state.name !== 'unregistered' && broker.storeId !== undefined,
+        hasUnanswered: this.#unanswered.hasAny,
+      });
+    }
+    if (!isCurrent(connection)) return null;
+    if ((answer.lineage ?? lineage) !== lineage) this.#forgetHistory();
+    else if (resumes === null) this.#checkNotBehind(answer.revision);
+    if (sentAtMs !== null) {
+      lease.end();
+      this.#unanswered.answered(sentAtMs);
+      this.#state = { name: 'registered', incarnation: answer.incarnation, revision: answer.revision };
+    }
+    this.#lineage = answer.lineage;
+    this.#options.onRegistered(answer, resumes !== null);
+    return answer;
+  }
+
+  /** Stores the cluster's lineage, if it is new. The broker may get no row before that. */
+  async storeLineage(): Promise<void> {
+    const { store } = this.#options;
+    if (this.#lineage !== null && this.#lineage !== store?.lineage) await store?.join(this.#lineage);
+  }
+
+  get #knownLineage(): number | null {
+    return this.#lineage ?? this.#options.store?.lineage ?? null;
+  }
+
+  async #refused(
+    connection: BrokerConnection,
+    error: EvenkeelError,
+    attempt: RegisterAttempt,
+  ): Promise<BrokerAnswers['register'] | null> {
+    const { store, isCurrent, onReplaced } = this.#options;
+    if (isStartUncounted(error, attempt)) await store?.takeBack();
+    if (!isCurrent(connection)) return null;
+    switch (stepAfter(error, attempt)) {
+      case 'retry':
+        throw error;
+      case 'exit':
+        onReplaced();
+        return null;
+      case 'registerAfterOwn':
+        this.#unanswered.explainOne();
+        this.#end();
+        return this.register(connection);
+      case 'register':
+        this.#end();
+        return this.register(connection);
+      case 'sendInventory':
+        this.#end();
+        await this.#sendInventory(connection);
+        return this.register(connection, Number(error.data['lineage']));
+    }
+  }
+
+  #end(): void {
+    if (this.#state.name === 'registered') this.#state = { name: 'ended' };
+    this.#options.lease.end();
+  }
+
+  async #sendInventory(connection: BrokerConnection): Promise<void> {
+    const { registration, store } = this.#options;
+    const inventory = await store?.inventory?.();
+    if (inventory === undefined) return;
+    const whose = { broker: registration.id, storeId: store?.storeId, lineage: this.#knownLineage };
+    for (const part of inventoryParts(inventory)) {
+      const { keep } = await connection.request('inventory', { ...whose, ...part }, REQUEST_TIMEOUT_MS);
+      if (keep.length > 0) await store?.keep?.(keep);
+    }
+  }
+
+  /** A cluster of another lineage has taken the store over, and its revisions have nothing to do with those seen before. */
+  #forgetHistory(): void {
+    this.#seen = null;
+    this.#options.view.startOver();
+  }
+
+  /**
+   * Stops for good if a new registration has an older revision than one seen before. A node of a release that ignores
+   * `seen` has accepted it, and each further attempt would bring its revision closer to passing for current.
+   */
+  #checkNotBehind(revision: number): void {
+    if (this.#seen === null || revision >= this.#seen.revision) return;
+    const { id } = this.#options.registration;
+    throw this.#fatal(
+      'wrong_cluster',
+      `broker ${id} has seen revision ${this.#seen.revision}, but this cluster is at revision ${revision}: ` +
+        'the cluster went back in time, so the broker keeps its records and stops (docs/guides/backup.md)',
+    );
+  }
+
+  async #countStart(connection: BrokerConnection): Promise<{ storeId?: string; starts?: number }> {
+    const { registration, store } = this.#options;
+    if (store === undefined) return {};
+    const fields = { broker: registration.id, storeId: store.storeId };
+    try {
+      const { starts } = await connection.request('lastStart', fields, REQUEST_TIMEOUT_MS);
+      return await store.count(starts);
+    } catch (error) {
+      if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
+      // Such nodes never share a cluster with newer ones, so another endpoint does not help.
+      throw this.#fatal(
+        'upgrade_required',
+        'the nodes run release 3a7cf9e, and this broker needs 5ce08ca or later: upgrade the nodes first (docs/guides/upgrade.md)',
+      );
+    }
+  }
+
+  #fatal(code: 'wrong_cluster' | 'upgrade_required', message: string): EvenkeelError {
+    const error = new EvenkeelError(code, message);
+    this.#options.onFatal(error);
+    return error;
+  }
+}
