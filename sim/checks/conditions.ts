@@ -1,5 +1,11 @@
 import type { StateMachine } from '../../raft/index.ts';
-import { decodeCommand, type Command, type RowResult } from '../../src/command/index.ts';
+import {
+  commandsOf,
+  decodeCommand,
+  type BatchedResult,
+  type Command,
+  type RowResult,
+} from '../../src/command/index.ts';
 import type { CommandResult, StateView } from '../../src/state/index.ts';
 import { restoringInSteps } from '../targets/taps.ts';
 
@@ -22,12 +28,15 @@ export function checkConditions(
     apply(entries) {
       const results: unknown[] = [];
       for (const entry of entries) {
-        const conditions = entry.kind === 'command' ? conditionsOf(decodeCommand(entry.data).command) : [];
+        const command = entry.kind === 'command' ? decodeCommand(entry.data).command : null;
+        const conditions = command === null ? [] : conditionsOf(command);
         // While an entry is partly applied, readers still see the state before it.
         const before = conditions.map(({ shard }) => view.assignments.get(shard)?.generation ?? 0);
         const finished = machine.apply([entry]);
         if (finished.length === 0) return results;
-        const breach = breachOf(conditions, before, finished[0] as CommandResult | null);
+        const result = finished[0] as CommandResult | null;
+        const rows = command !== null && result?.ok === true ? rowResultsOf(command, result.value) : [];
+        const breach = breachOf(conditions, before, rows);
         if (breach !== null) fail(new Error(`unsafe: entry ${entry.index} ${breach}`));
         results.push(finished[0]);
       }
@@ -44,6 +53,7 @@ export function checkConditions(
 }
 
 function conditionsOf(command: Command): Condition[] {
+  if (command.type === 'batch') return commandsOf(command).flatMap(conditionsOf);
   if (command.type === 'placement') {
     return command.rows.map(({ shard, expect }) => ({ shard, generation: expect }));
   }
@@ -51,15 +61,23 @@ function conditionsOf(command: Command): Condition[] {
   return command.shards.map(({ shard, generation }) => ({ shard, generation }));
 }
 
+/** Returns the result for each of `conditionsOf`; `undefined` where its whole command was refused. */
+function rowResultsOf(command: Command, value: unknown): readonly (RowResult | undefined)[] {
+  if (command.type !== 'batch') return conditionsOf(command).length === 0 ? [] : (value as RowResult[]);
+  return commandsOf(command).flatMap((each, i) => {
+    const result = (value as BatchedResult[])[i];
+    return result?.ok === true ? rowResultsOf(each, result.value) : conditionsOf(each).map(() => undefined);
+  });
+}
+
 function breachOf(
   conditions: readonly Condition[],
   before: readonly number[],
-  result: CommandResult | null,
+  rows: readonly (RowResult | undefined)[],
 ): string | null {
-  if (conditions.length === 0 || result?.ok !== true) return null;
   const written = new Set<string>();
   for (const [i, { shard, generation }] of conditions.entries()) {
-    const row = (result.value as readonly RowResult[])[i];
+    const row = rows[i];
     // If a command has two rows for one shard, the second builds on the first.
     if (row?.result !== 'accepted' || written.has(shard)) continue;
     written.add(shard);

@@ -1,6 +1,14 @@
 import { MAX_COUNTER, resourceKey } from '../../placement/model/index.ts';
 import type { Entry, RestoreSteps, StateMachine } from '../../raft/index.ts';
-import { commandProblem, decodeCommand, type Command, type Problem } from '../command/index.ts';
+import {
+  commandProblem,
+  commandsOf,
+  decodeCommand,
+  type BatchedResult,
+  type Command,
+  type CommandOf,
+  type Problem,
+} from '../command/index.ts';
 import {
   atOnce,
   canonicalValue,
@@ -24,7 +32,7 @@ import { abortImport, importCommit, importPart } from './import.ts';
 import { resumeShards, takeInventory } from './restore/inventory.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import { setMeasures } from './measures.ts';
-import type { Outcome, Sliced } from './outcome.ts';
+import { done, type Outcome, type Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
 import { setPolicy, cancelMoves, setPause, raiseVersion } from './settings.ts';
 import { renameResource } from './rename.ts';
@@ -179,6 +187,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'confirm':
     case 'setMeasures':
       return command.shards.length;
+    case 'batch':
+      return commandsOf(command).reduce((rows, each) => rows + Math.max(1, rowsOf(state, each)), 0);
     case 'layout':
       if (command.last === null) return 1;
       return command.part > 0 ? Infinity : command.aims.length + state.aimed.size;
@@ -259,6 +269,18 @@ function ofAnotherTerm(state: ClusterState, inTerm: number): CommandResult {
   return { ok: false, revision: state.revision, error: { code: 'no_leader', message } };
 }
 
+function* batch(state: ClusterState, command: CommandOf<'batch'>): Sliced<Outcome> {
+  const results: BatchedResult[] = [];
+  for (const each of commandsOf(command)) {
+    const before = state.changes.length;
+    const problem = generationsProblem(state, each);
+    const outcome: Outcome = problem === null ? yield* dispatch(state, each) : { ok: false, ...problem };
+    results.push(outcome.ok ? { ...outcome, changes: state.changes.length - before } : outcome);
+    yield;
+  }
+  return done(results);
+}
+
 function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
   switch (command.type) {
     case 'registerBroker':
@@ -312,6 +334,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* report(state, command);
     case 'confirm':
       return yield* confirm(state, command);
+    case 'batch':
+      return yield* batch(state, command);
     case 'setMeasures':
       return yield* setMeasures(state, command);
     case 'setPolicy':

@@ -10,6 +10,8 @@ export const MAX_PLACEMENT_ENTRY_BYTES = 256 * 1024;
 export const MAX_ENTRY_BYTES = 1024 * 1024;
 /** Shards in one report or confirm. */
 export const MAX_REPORT_SHARDS = 10_000;
+/** Commands that share one entry. */
+export const MAX_BATCHED_COMMANDS = 200;
 /** Shards in one entry of loads and sizes. */
 export const MAX_MEASURED_SHARDS = 500;
 

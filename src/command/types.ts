@@ -127,8 +127,7 @@ const resumedFields = {
   records: counter,
 } as const satisfies FieldTable;
 
-/** Every command of the log, with its fields. Commands carry decisions: applying only validates and writes them. */
-export const COMMANDS = {
+const SINGLE_COMMANDS = {
   registerBroker: {
     broker: { type: 'record', of: registrationFields },
     /** Becomes the lineage of a cluster that has none. */
@@ -277,6 +276,26 @@ export const COMMANDS = {
   revokeToken: { name: text },
   /** `atMs` is ms since 1970. */
   useTokens: { ids: { type: 'list', of: text }, atMs: counter },
+} as const satisfies Readonly<Record<string, FieldTable>>;
+
+/** One command of a batch, under the key of its type. */
+const batchedFields = {
+  registerBroker: { type: 'record', of: SINGLE_COMMANDS.registerBroker, optional: true },
+  setLifecycle: { type: 'record', of: SINGLE_COMMANDS.setLifecycle, optional: true },
+  setCondition: { type: 'record', of: SINGLE_COMMANDS.setCondition, optional: true },
+  report: { type: 'record', of: SINGLE_COMMANDS.report, optional: true },
+  confirm: { type: 'record', of: SINGLE_COMMANDS.confirm, optional: true },
+  placement: { type: 'record', of: SINGLE_COMMANDS.placement, optional: true },
+} as const satisfies FieldTable;
+
+/** The cluster version from which commands can share an entry. */
+export const BATCHES_SINCE = 4;
+
+/** Every command of the log, with its fields. Commands carry decisions: applying only validates and writes them. */
+export const COMMANDS = {
+  ...SINGLE_COMMANDS,
+  /** Commands on behalf of many brokers. They are applied in order, and each is written or refused on its own. */
+  batch: since(BATCHES_SINCE, { commands: { type: 'list', of: { type: 'record', of: batchedFields } } }),
 } as const satisfies Readonly<Record<string, FieldTable>>;
 
 export type Command = {

@@ -20,6 +20,7 @@ import {
   type Resource,
 } from '../../placement/model/index.ts';
 import { utf8Bytes } from '../platform/text/byte-sizes.ts';
+import { commandsOf } from './batch.ts';
 import { fieldLimitProblem, reasonProblem } from './field-limits.ts';
 import * as limits from './limits.ts';
 import {
@@ -73,6 +74,14 @@ export function commandProblem(command: Command): Problem | null {
     case 'report':
     case 'confirm':
       return tooMany(`shards of a ${command.type}`, command.shards.length, limits.MAX_REPORT_SHARDS);
+    case 'batch':
+      return (
+        tooMany('commands of a batch', command.commands.length, limits.MAX_BATCHED_COMMANDS) ??
+        firstProblem(command.commands, (keyed) =>
+          Object.keys(keyed).length === 1 ? null : invalid('each item of a batch must be one command'),
+        ) ??
+        firstProblem(commandsOf(command), commandProblem)
+      );
     case 'setMeasures':
       return (
         tooMany('measured shards', command.shards.length, limits.MAX_MEASURED_SHARDS) ??

@@ -1,5 +1,5 @@
-import type { Command } from '../../command/index.ts';
-import type { Recorder } from './fact.ts';
+import { commandsOf, type BatchedResult, type Command } from '../../command/index.ts';
+import type { AppliedCommand, Fact, Recorder } from './fact.ts';
 import { inventoryFacts, resumeFacts } from './restore.ts';
 import { renameFacts, rowChanges } from './rows.ts';
 import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
@@ -34,6 +34,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   setPause: onlyStops,
   cancelMoves: onlyStops,
   report: syncChanges,
+  batch: batchFacts,
   layout: layoutMade,
   approveLayout: ({ command }) => [{ event: 'layout_approved', detail: ['layout', command.id] }],
   discardLayout: ({ state }) => [{ event: 'layout_discarded', detail: ['layout', state.layout?.id ?? 0] }],
@@ -65,3 +66,17 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   revokeToken: null,
   useTokens: null,
 };
+
+/** Records each command of a batch as if it had an entry of its own. */
+function* batchFacts({ command: batch, value, changes, state }: AppliedCommand<'batch'>): Iterable<Fact> {
+  const results = value as readonly BatchedResult[];
+  let from = 0;
+  for (const [i, command] of commandsOf(batch).entries()) {
+    const result = results[i];
+    if (result?.ok !== true || result.changes === 0) continue;
+    const own = changes.slice(from, from + result.changes);
+    from += result.changes;
+    const recorder = RECORDERS[command.type] as Recorder<Command['type']> | null;
+    if (recorder !== null) yield* recorder({ command, value: result.value, changes: own, state });
+  }
+}
