@@ -1,7 +1,7 @@
 import { zoneList } from './resource/constraints.ts';
-import { defaultsOf, type FieldTable, type RowOf } from './fields/field.ts';
+import { defaultsOf, MAX_COUNTER, type FieldTable, type RowOf } from './fields/field.ts';
 import { inOrder } from './fields/order.ts';
-import { MEASURES_SINCE } from './shard/measures.ts';
+import { MEASURES_SINCE, PRICES_SINCE } from './shard/measures.ts';
 
 /**
  * - `broker`: balance brokers first, then zones
@@ -26,6 +26,9 @@ const UNSET_POLICY = {
   dampForMs: 120_000,
   evictUnresponsive: true,
   loadTolerance: null as number | null,
+  sizeTolerance: null as number | null,
+  copyBudget: null as number | null,
+  copyBudgetBytes: null as number | null,
 };
 
 function unset(key: keyof typeof UNSET_POLICY): { optional: true; derived: string } {
@@ -151,6 +154,33 @@ export const policyFields = {
     since: MEASURES_SINCE,
     meaning:
       "leaderships are handed over when a broker's load is more than this percentage above the bound; `null`: load moves nothing",
+  },
+  sizeTolerance: {
+    type: 'integer',
+    min: 0,
+    max: 1_000,
+    nullable: true,
+    ...unset('sizeTolerance'),
+    since: PRICES_SINCE,
+    meaning:
+      'a broker that holds more than this percentage above its share of bytes exchanges large copies for small ones; `null`: sizes only choose among the copies that move anyway',
+  },
+  copyBudget: {
+    ...amount,
+    nullable: true,
+    ...unset('copyBudget'),
+    since: PRICES_SINCE,
+    meaning:
+      'the most copies that one layout makes. Drains and repairs count, but are never held back; `null`: no limit',
+  },
+  copyBudgetBytes: {
+    type: 'integer',
+    min: 0,
+    max: MAX_COUNTER,
+    nullable: true,
+    ...unset('copyBudgetBytes'),
+    since: PRICES_SINCE,
+    meaning: 'like `copyBudget`, for the bytes of these copies',
   },
 } as const satisfies FieldTable;
 

@@ -3,6 +3,9 @@ import type { FieldTable, RowOf } from '../fields/field.ts';
 /** The cluster version that brought loads and sizes. */
 export const MEASURES_SINCE = 3;
 
+/** The cluster version from which layouts put copies before hand-overs, level disks and state their price. */
+export const PRICES_SINCE = 4;
+
 /** The highest load of one shard. */
 export const MAX_LOAD = 1e12;
 /** The largest size of one shard: 1 PB. */
