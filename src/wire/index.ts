@@ -7,7 +7,7 @@ export { CALL_ERRORS } from './rpc/call-errors.ts';
 export type { RpcMethod } from './rpc/method.ts';
 export { createBrokerSurface, type BrokerSurface } from './broker/route.ts';
 export type { MemberRow } from './rpc/methods/cluster.ts';
-export type { HealthCheck } from './rpc/methods/health.ts';
+export type { HealthCheck } from './rpc/health/table.ts';
 export type { BrokerItem } from './rpc/methods/broker.ts';
 export type { ResourceItem } from './rpc/methods/resource.ts';
 export type { MoveItem } from './rpc/methods/move.ts';

@@ -4,12 +4,9 @@ import { useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { Badge, Card, Command, Loaded, Sentence } from '../ui/parts.tsx';
 import { counted } from '../ui/text.ts';
-import { commandOf } from './check-commands.ts';
 
 type Status = AdminResult<'placement.status'>;
 type Check = AdminResult<'cluster.health'>['checks'][number];
-
-const GUIDE = /docs\/guides\/([\w-]+)\.md/;
 
 /** The failed checks of `cluster health`, and a layout that waits for approval, each with its command and its guide. */
 export function Attention({ status }: { readonly status: Status | undefined }): JSX.Element {
@@ -55,20 +52,20 @@ function approvalOf(status: Status | undefined): Check[] {
   const count = status?.waiting.find(({ reason }) => reason === 'awaits_approval')?.count;
   if (!status?.layout || count === undefined) return [];
   const waits = `${counted(count, 'move')} of layout ${status.layout.id} ${count === 1 ? 'waits' : 'wait'}`;
-  return [{ name: 'approval', ok: false, detail: `${waits} for approval (docs/guides/rebalancing.md)` }];
+  const advice = { severity: 'planned', guide: 'rebalancing', command: 'evenkeel placement plan' } as const;
+  return [{ name: 'approval', ok: false, detail: `${waits} for approval`, ...advice }];
 }
 
-function Finding({ check: { name, detail, unknown } }: { readonly check: Check }): JSX.Element {
-  const guide = GUIDE.exec(detail)?.[1] ?? 'troubleshooting';
-  const line = commandOf(name, detail);
+function Finding({ check }: { readonly check: Check }): JSX.Element {
+  const { name, detail, unknown, guide, command } = check;
   return (
     <li>
       <Badge tone={unknown ? 'plain' : 'warn'}>{name}</Badge>
       <p>
-        <Sentence text={detail.replace(/ \(docs\/guides\/[\w-]+\.md\)$/, '')} />
+        <Sentence text={detail.replace(` (docs/guides/${guide}.md)`, '')} />
       </p>
       <div class="row">
-        <Command line={line} />
+        <Command line={command} />
         <a href={href(`guide/${guide}`)} aria-label={`Guide for ${name}`}>
           Guide
         </a>

@@ -102,6 +102,9 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
   const { w, lives, call } = await held();
   const { checks } = await call('cluster.health');
   expect(checks).toContainEqual({
+    severity: 'planned',
+    guide: 'upgrade',
+    command: 'evenkeel cluster version',
     name: 'versions',
     ok: true,
     detail: expect.stringContaining('on hold at version 1'),

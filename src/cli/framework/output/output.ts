@@ -103,10 +103,7 @@ export function resourceText(key: string): string {
   return key.startsWith('stream:') ? key.slice('stream:'.length) : key;
 }
 
-/** Returns `1 copy`, `2 copies`. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
-}
+export { counted } from '../../../platform/text/counted.ts';
 
 /** Quotes a word for a POSIX shell, if it needs that. */
 export function shellWord(word: string): string {

@@ -1,14 +1,12 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../../../errors.ts';
 import type { ControlNode } from '../../../node/index.ts';
+import type { Finding } from './table.ts';
 
 const answer = z.object({ problems: z.array(z.string()) });
 
 /** Returns no check if no member that can be reached uses TLS. */
-export async function certificateChecks(
-  node: ControlNode,
-  timeoutMs: number,
-): Promise<{ name: string; ok: boolean; detail: string }[]> {
+export async function certificateChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
   const asked = node.raftStatus().members.map(async ({ id }) => {
     try {
       const { problems } = answer.parse(await node.askMember(id, 'node.keys', {}, timeoutMs));

@@ -5,6 +5,7 @@ import type { Concerns } from '../../../node/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { countBelowMinInSync } from '../../../views/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import type { Finding } from './table.ts';
 
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
@@ -14,7 +15,7 @@ export async function conditionChecks(
   state: StateView,
   clock: Clock,
   concerns: Concerns | null,
-): Promise<{ name: string; ok: boolean; detail: string }[]> {
+): Promise<Finding[]> {
   const { count, first } = await countBelowMinInSync(state, clock);
   const shards = count === 1 ? `${first} has` : `${first} and ${count - 1} more have`;
   const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
@@ -40,11 +41,11 @@ export async function conditionChecks(
       .filter(({ shutdown }) => shutdown === 'stopping')
       .map(({ id }) => `${id} hands its leaderships over before it stops`),
   };
-  return Object.entries(found)
-    .filter(([, lines]) => lines.length > 0)
-    .map(([name, lines]) => ({
+  return (Object.keys(found) as (keyof typeof found)[])
+    .filter((name) => found[name].length > 0)
+    .map((name) => ({
       name,
       ok: name === 'stopping',
-      detail: firstLines(lines, MAX_NAMED).join('; '),
+      detail: firstLines(found[name], MAX_NAMED).join('; '),
     }));
 }

@@ -3,15 +3,13 @@ import { EvenkeelError } from '../../../errors.ts';
 import type { ControlNode, RefusedBroker } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import { restoreChecks } from './restore.ts';
+import type { Finding } from './table.ts';
 
 /** The most brokers named in the line. */
 const MAX_NAMED = 3;
 
 /** Returns a failing check while the Raft leader refuses brokers whose records the cluster does not know, and one while shards wait after a restore. */
-export async function historyChecks(
-  node: ControlNode,
-  timeoutMs: number,
-): Promise<{ name: string; ok: boolean; detail: string }[]> {
+export async function historyChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
   const refused = (await askRefused(node, timeoutMs)).toSorted((a, b) => compareStrings(a.broker, b.broker));
   const waiting = restoreChecks(node.state);
   if (refused.length === 0) return waiting;
@@ -19,7 +17,7 @@ export async function historyChecks(
   const detail =
     `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${firstLines(lines, MAX_NAMED).join('; ')}. ` +
     'They have deleted nothing. Give the nodes their newest data directories, or recover with ' +
-    '`evenkeel import --stores` (docs/guides/backup.md)';
+    '`evenkeel import --stores`';
   return [{ name: 'history', ok: false, detail }, ...waiting];
 }
 

@@ -4,14 +4,12 @@ import type { Concerns } from '../../../node/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../../../views/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import type { Finding } from './table.ts';
 
 /** The most findings in one check. */
 const MAX_LINES = 5;
 
-interface Finding {
-  readonly ok: boolean;
-  readonly detail: string;
-}
+type Line = Pick<Finding, 'ok' | 'detail'>;
 
 /**
  * Returns the checks `modes` and `settings`, each only if it has something to say. Modes and overrides are reminders.
@@ -21,12 +19,12 @@ export async function modeChecks(
   state: StateView,
   clock: Clock,
   concerns: Concerns | null,
-): Promise<(Finding & { readonly name: string })[]> {
+): Promise<Finding[]> {
   const loads = await countLoads(state, clock);
   const nowMs = concerns?.nowMs ?? null;
   const silent = new Set(concerns?.unheard.map(({ broker }) => broker));
-  const modes: Finding[] = [];
-  const settings: Finding[] = [];
+  const modes: Line[] = [];
+  const settings: Line[] = [];
   for (const broker of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
     const { id, maxShards, maintenance, registered } = broker;
     const { copies, ledAlone } = loads.get(id) ?? emptyLoad();
@@ -51,12 +49,11 @@ export async function modeChecks(
       settings.push({ ok: false, detail: `${id} has ${copies} of maxShards ${maxShards}: ${advice}` });
     }
   }
-  return Object.entries({ modes, settings }).flatMap(([name, findings]) =>
-    findings.length === 0 ? [] : [{ name, ...joined(findings) }],
-  );
+  return [...joined('modes', modes), ...joined('settings', settings)];
 }
 
-function joined(findings: readonly Finding[]): Finding {
-  const lines = findings.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
-  return { ok: findings.every(({ ok }) => ok), detail: firstLines(lines, MAX_LINES).join('; ') };
+function joined(name: Finding['name'], lines: readonly Line[]): Finding[] {
+  if (lines.length === 0) return [];
+  const details = lines.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
+  return [{ name, ok: lines.every(({ ok }) => ok), detail: firstLines(details, MAX_LINES).join('; ') }];
 }

@@ -1,5 +1,6 @@
 import type { RulesRow, ZoneBreach } from '../../../views/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import type { Finding } from './table.ts';
 
 const MAX_NAMED = 3;
 
@@ -7,7 +8,7 @@ const MAX_NAMED = 3;
  * Returns the check of constraints and leader zones; none if no resource has any. A leader outside its first zone does
  * not fail it, because the further zones are meant for that.
  */
-export function rulesChecks(rows: readonly RulesRow[]): { name: string; ok: boolean; detail: string }[] {
+export function rulesChecks(rows: readonly RulesRow[]): Finding[] {
   if (rows.length === 0) return [];
   const problems = rows.flatMap(problemsOf);
   const ok = problems.length === 0;
@@ -31,9 +32,7 @@ function problemsOf({ resource, brokersLacking, misplaced }: RulesRow): string[]
 }
 
 /** Returns the check of the zone policies `majority` and `zone`; none if no resource has one. */
-export function zoneChecks(
-  breaches: readonly ZoneBreach[] | null,
-): { name: string; ok: boolean; detail: string }[] {
+export function zoneChecks(breaches: readonly ZoneBreach[] | null): Finding[] {
   if (breaches === null) return [];
   const detail = breaches.map(breachText).sort().join('; ');
   return [{ name: 'zones', ok: detail === '', detail: detail || 'every shard keeps its zone policy' }];

@@ -28,6 +28,7 @@ import { inSlices } from '../../../platform/slices.ts';
 import { modeChecks } from './modes.ts';
 import { conditionChecks } from './conditions.ts';
 import { stopChecks } from './stops.ts';
+import type { Finding } from './table.ts';
 import { counterSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
 /** How many failed moves in a row of one shard count as a problem. */
@@ -51,12 +52,6 @@ export const concernsSchema = z.object({
   unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
 }) satisfies z.ZodType<Concerns>;
 
-interface Check {
-  readonly name: string;
-  readonly ok: boolean;
-  readonly detail: string;
-}
-
 /**
  * Returns the health checks about shards, brokers and placement.
  *
@@ -66,7 +61,7 @@ export async function shardChecks(
   state: StateView,
   clock: Clock,
   concerns: Concerns | string,
-): Promise<readonly Check[]> {
+): Promise<readonly Finding[]> {
   const counts = sumReplication(await countReplication(state, clock));
   const failing = await failingMoves(state, clock);
   const { resourcesOutOfLevel } = await countSpreads(state, clock);
@@ -102,7 +97,7 @@ function leadersCheck(
   concerns: Concerns | null,
   state: StateView,
   loads: ReadonlyMap<string, Load>,
-): Check {
+): Finding {
   const name = 'leaders';
   const longest = concerns?.stuck.longest ?? null;
   const unserved = leaderless - handingOver;
@@ -133,7 +128,7 @@ function leadersCheck(
   return { name, ok: unserved === 0 && longest === null, detail: parts.join('; ') };
 }
 
-function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string, Load>): Check {
+function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string, Load>): Finding {
   const name = 'copies';
   if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
   const behind = brokersWith(state, ({ id }) => (loads.get(id)?.outOfSync ?? 0) > 0);
@@ -163,7 +158,7 @@ function maintenanceText(row: BrokerRow | undefined): string {
 const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${count} shards`);
 
 /** Names the missing brokers, since when they are missing, and when their copies are replaced. */
-function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly DueRow[]): Check {
+function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly DueRow[]): Finding {
   const gone = brokersWith(state, (row) => !isServing(row));
   const needed = gone.filter(({ id }) => state.copies.has(id));
   const lines = needed.map((row) => {
@@ -224,7 +219,7 @@ const failingMoves = perRevisionInSlices(async (state, clock): Promise<Failing> 
   return { count, worst, failures };
 });
 
-function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs: number): Check {
+function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs: number): Finding {
   const lines: string[] = [];
   if (worst !== null) {
     const to = worst.move === null ? '' : `, now to ${worst.move.to}`;
@@ -250,7 +245,7 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
 }
 
 /** An operator may pause placement. The check fails only if work waits for the end of the pause. */
-function pausedCheck(state: StateView, resourcesOutOfLevel: number): Check {
+function pausedCheck(state: StateView, resourcesOutOfLevel: number): Finding {
   const name = 'paused';
   if (!state.policy.paused) return { name, ok: true, detail: 'placement is not paused' };
   const waiting: string[] = [];
@@ -271,7 +266,7 @@ function pausedCheck(state: StateView, resourcesOutOfLevel: number): Check {
 }
 
 /** Reports a planner in trouble, and shards that wait until an operator provides free capacity or a broker. */
-function placementCheck(concerns: Concerns | string): Check {
+function placementCheck(concerns: Concerns | string): Finding {
   const name = 'placement';
   if (typeof concerns === 'string')
     return { name, ok: false, detail: `the Raft leader did not report on placement: ${concerns}` };

@@ -1,11 +1,12 @@
 import { stopText } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
 
 /** An operator may stop moves. The check fails only if a drain or a restore waits for that. */
-export function stopChecks(concerns: Concerns | null): { name: string; ok: boolean; detail: string }[] {
+export function stopChecks(concerns: Concerns | null): Finding[] {
   const stops = concerns?.stops?.toSorted((a, b) => b.needed - a.needed) ?? [];
   if (stops.length === 0) return [];
   const lines = stops.map((stop) =>

@@ -1,14 +1,12 @@
 import type { StateView, TokenRow } from '../../../state/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
+import type { Finding } from './table.ts';
 
 /** A token counts as ending in this last part of its lifetime. */
 const LAST_PART = 0.1;
 
 /** A broker whose token expires loses its shards, and after the last admin token nobody can make another. */
-export function tokenChecks(
-  state: StateView,
-  wallNowMs: number,
-): { name: string; ok: boolean; detail: string }[] {
+export function tokenChecks(state: StateView, wallNowMs: number): Finding[] {
   const tokens = [...state.tokens.values()].filter(({ revoked }) => !revoked);
   const isEnding = ({ createdAtMs, expiresAtMs }: TokenRow): boolean =>
     expiresAtMs !== null && expiresAtMs - wallNowMs < LAST_PART * (expiresAtMs - createdAtMs);

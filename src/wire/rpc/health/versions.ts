@@ -1,13 +1,11 @@
 import { holdsAt, obstacles, surveyVersions, type ControlNode } from '../../../node/index.ts';
+import type { Finding } from './table.ts';
 
 /**
  * Returns a line while an upgrade is under way or the version is on hold. It passes, because the cluster works as usual,
  * and because an upgrade waits for health before each next node.
  */
-export async function versionChecks(
-  node: ControlNode,
-  timeoutMs: number,
-): Promise<{ name: string; ok: boolean; detail: string }[]> {
+export async function versionChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
   const survey = await surveyVersions(node, timeoutMs);
   const version = node.state.clusterVersion;
   const answered = survey.members.filter(({ speaks }) => speaks !== null);

@@ -1,0 +1,160 @@
+import * as z from 'zod';
+import { EvenkeelError } from '../../../errors.ts';
+import type { ControlNode, DiskStatus } from '../../../node/index.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
+import { durationText } from '../../../views/index.ts';
+import type { MemberRow } from '../methods/cluster.ts';
+import type { Finding } from './table.ts';
+
+/** The check of the state's size fails above this, %. */
+const MAX_STATE_PERCENT = 80;
+
+const diskStatus = z.object({
+  freeBytes: z.number().nullable(),
+  reserveBytes: z.number(),
+  nearlyFull: z.boolean(),
+  syncMs: z.number(),
+  slow: z.boolean(),
+}) satisfies z.ZodType<DiskStatus>;
+
+/** Returns the checks of the nodes: their quorum, directories, disks and states. */
+export function memberChecks(
+  node: ControlNode,
+  members: readonly MemberRow[],
+  disks: ReadonlyMap<string, DiskStatus>,
+): Finding[] {
+  const leader = leaderCheck(node, members);
+  return [
+    leader,
+    membersCheck(members, leader.ok),
+    applicantsCheck(node, members, leader.ok),
+    disksCheck(disks, members),
+    hashesCheck(members),
+    sizeCheck(node),
+  ];
+}
+
+/** Returns the disk of each member that can be reached, by id. */
+export async function askDisks(
+  node: ControlNode,
+  timeoutMs: number,
+): Promise<ReadonlyMap<string, DiskStatus>> {
+  const disks = new Map<string, DiskStatus>();
+  const asked = node.raftStatus().members.map(async ({ id }) => {
+    try {
+      disks.set(id, diskStatus.parse(await node.askMember(id, 'node.disk', {}, timeoutMs)));
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+    }
+  });
+  await Promise.all(asked);
+  return disks;
+}
+
+/** A Raft leader that has lost its majority does not know so at once, so the voters that answer count too. */
+function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding {
+  const name = 'leader';
+  const { leaderId, term } = node.leadership();
+  const voters = members.filter(({ voter }) => voter);
+  const reached = voters.filter(({ role }) => role !== 'unreachable').length;
+  const needed = Math.floor(voters.length / 2) + 1;
+  const noLeader = `no Raft leader in term ${term}`;
+  if (reached < needed) {
+    const detail =
+      `${leaderId === null ? noLeader : 'no quorum'}: ${node.nodeId} reaches ${reached} of ${voters.length} voters, and a quorum is ${needed}; ` +
+      'start or reconnect the others with their data directories; if those are lost, make a new quorum';
+    return { name, ok: false, detail, guide: 'backup' };
+  }
+  if (leaderId !== null) return { name, ok: true, detail: `${leaderId} leads term ${term}` };
+  return { name, ok: false, detail: `${noLeader}; if no election ends soon, read the logs of the members` };
+}
+
+function membersCheck(members: readonly MemberRow[], hasQuorum: boolean): Finding {
+  const lacking = members.filter(({ ready }) => !ready);
+  const detail =
+    lacking.length === 0
+      ? 'every member is ready'
+      : lacking
+          .map(({ id, address, role }) =>
+            role === 'unreachable'
+              ? `${id} cannot be reached at ${address}; start it or check the network`
+              : `${id} ${hasQuorum ? 'is still catching up' : 'waits for a Raft leader'}`,
+          )
+          .join('; ');
+  return { name: 'members', ok: lacking.length === 0, detail };
+}
+
+/** Limits a finding about the members to those that have answered. */
+function exceptUnreached(finding: string, members: readonly MemberRow[]): string {
+  const unreached = members.filter(({ role }) => role === 'unreachable').map(({ id }) => id);
+  return unreached.length === 0 ? finding : `unknown for ${unreached.join(', ')}; otherwise ${finding}`;
+}
+
+/** A member without its data directory protects nothing until an operator takes it back, which needs a quorum. */
+function applicantsCheck(node: ControlNode, members: readonly MemberRow[], hasQuorum: boolean): Finding {
+  const lost = node.raftStatus().applicants.filter(({ isMember }) => isMember);
+  const advice = (id: string): string =>
+    hasQuorum ? `run \`evenkeel member replace ${id}\`` : 'only a quorum of the others can take it back';
+  const detail =
+    lost.length === 0
+      ? exceptUnreached('every member has its data directory', members)
+      : lost.map(({ id }) => `${id} has lost its data directory: ${advice(id)}`).join('; ');
+  const replaceable = hasQuorum ? lost[0] : undefined;
+  const command = replaceable && { command: `evenkeel member replace ${replaceable.id}` };
+  return { name: 'directories', ok: lost.length === 0, detail, ...command };
+}
+
+/** A member stops when its disk is full, so an operator has to make room before that. */
+function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly MemberRow[]): Finding {
+  const problems = [...disks].flatMap(([id, { freeBytes, reserveBytes, nearlyFull, syncMs, slow }]) => {
+    const free = `${id} has ${bytesText(freeBytes ?? 0)} free, less than its reserve of ${bytesText(reserveBytes)}`;
+    return [
+      ...(nearlyFull ? [`${free}; free some space or enlarge its disk`] : []),
+      ...(slow ? [`a sync of ${id} took ${durationText(syncMs)}; check its disk`] : []),
+    ];
+  });
+  const ok = problems.length === 0;
+  return {
+    name: 'disks',
+    ok,
+    detail: ok
+      ? exceptUnreached('disks have free space and sync in time', members)
+      : problems.sort().join('; '),
+  };
+}
+
+/** A full state takes nothing new, so an operator has to make it smaller before that. */
+function sizeCheck({ state, maxStateBytes }: ControlNode): Finding {
+  const percent = Math.ceil((100 * (state.bytes - state.history.bytes)) / maxStateBytes);
+  const ok = percent <= MAX_STATE_PERCENT;
+  const advice = ok ? '' : '; delete resources, shorten labels or abort imports before it is full';
+  return {
+    name: 'stateSize',
+    ok,
+    detail: `the state fills ${percent} % of its ${maxStateBytes} bytes${advice}`,
+  };
+}
+
+/** Members must have the same state at the same index. A difference is an internal error that no retry repairs. */
+function hashesCheck(members: readonly MemberRow[]): Finding {
+  const byIndex = new Map<string, string>();
+  for (const member of members) {
+    const points = [
+      member.hashAt === null ? null : { at: `mark ${member.hashAt.index}`, hash: member.hashAt.hash },
+      member.stateHash === null ? null : { at: `index ${member.appliedIndex}`, hash: member.stateHash },
+    ];
+    for (const point of points) {
+      if (point === null) continue;
+      const other = byIndex.get(point.at) ?? point.hash;
+      if (other !== point.hash) {
+        const detail =
+          `${member.id} has another state than a member at the same ${point.at}; ` +
+          'compare their hashes with evenkeel cluster status, and stop the member that differs from the others';
+        return { name: 'hashes', ok: false, detail };
+      }
+      byIndex.set(point.at, point.hash);
+    }
+  }
+  const detail = exceptUnreached('members have the same state at the same index', members);
+  return { name: 'hashes', ok: true, detail };
+}

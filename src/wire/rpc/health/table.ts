@@ -1,0 +1,119 @@
+import * as z from 'zod';
+
+/**
+ * What it means that a check fails, the worst first.
+ *
+ * - `outage`: clients are affected now
+ * - `risk`: clients are served, but records or the next failure are not covered
+ * - `planned`: work that an operator has asked for is under way, or waits
+ */
+const SEVERITIES = ['outage', 'risk', 'planned'] as const;
+
+interface CheckRow {
+  readonly severity: (typeof SEVERITIES)[number];
+  /** The name of a page in `docs/guides/`. */
+  readonly guide: string;
+  /** Shows more. It changes nothing. */
+  readonly command: string;
+}
+
+const STATUS = 'evenkeel cluster status';
+const SHARDS = 'evenkeel shard list --unhealthy';
+const BROKERS = 'evenkeel broker list';
+const PLACEMENT = 'evenkeel placement status';
+const PLAN = 'evenkeel placement plan';
+
+/** Every check of `cluster health`. */
+export const CHECKS = {
+  // The nodes
+  leader: { severity: 'outage', guide: 'troubleshooting', command: STATUS },
+  twins: { severity: 'outage', guide: 'recovery', command: STATUS },
+  members: { severity: 'risk', guide: 'deploy', command: STATUS },
+  directories: { severity: 'risk', guide: 'backup', command: STATUS },
+  disks: { severity: 'risk', guide: 'deploy', command: STATUS },
+  hashes: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
+  stateSize: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
+  certificates: { severity: 'risk', guide: 'secure', command: STATUS },
+  tokens: { severity: 'risk', guide: 'secure', command: 'evenkeel token list' },
+  versions: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster version' },
+  // The records
+  history: { severity: 'outage', guide: 'recovery', command: BROKERS },
+  restore: { severity: 'outage', guide: 'backup', command: SHARDS },
+  kept: { severity: 'risk', guide: 'recovery', command: BROKERS },
+  leaders: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
+  appends: { severity: 'outage', guide: 'resources', command: SHARDS },
+  copies: { severity: 'risk', guide: 'brokers', command: SHARDS },
+  // The brokers
+  brokers: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  evicted: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  unresponsive: { severity: 'outage', guide: 'brokers', command: BROKERS },
+  storage: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  stopping: { severity: 'planned', guide: 'brokers', command: BROKERS },
+  modes: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  settings: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  load: { severity: 'risk', guide: 'load', command: 'evenkeel placement levels --by load' },
+  // Placement
+  moves: { severity: 'risk', guide: 'rebalancing', command: 'evenkeel move list' },
+  paused: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
+  stops: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
+  placement: { severity: 'risk', guide: 'troubleshooting', command: PLACEMENT },
+  zones: { severity: 'risk', guide: 'troubleshooting', command: PLAN },
+  constraints: { severity: 'risk', guide: 'resources', command: PLAN },
+} as const satisfies Readonly<Record<string, CheckRow>>;
+
+export type CheckName = keyof typeof CHECKS;
+
+/** The checks of the replicated state that every cluster has. They are "unknown" while that state may be out of date. */
+export const STATE_CHECKS: readonly CheckName[] = [
+  'leaders',
+  'copies',
+  'brokers',
+  'moves',
+  'paused',
+  'placement',
+];
+
+/** The result of one check. */
+export interface Finding {
+  readonly name: CheckName;
+  readonly ok: boolean;
+  readonly unknown?: true;
+  readonly detail: string;
+  /** Replaces the guide of the table. */
+  readonly guide?: string;
+  /** Replaces the command of the table. People copy it, so it must hold no free text of a user. */
+  readonly command?: string;
+}
+
+export const checkSchema = z.object({
+  name: z.string().describe('a stable name of the check'),
+  ok: z.boolean().describe('whether it passed'),
+  unknown: z.literal(true).optional().describe('present if this node cannot tell; `ok` is false then'),
+  detail: z.string().describe('for people: the finding, and what to do'),
+  severity: z
+    .enum(SEVERITIES)
+    .describe(
+      'what a failure means: clients are affected (`outage`), they may be soon (`risk`), or work of an operator waits (`planned`)',
+    ),
+  guide: z.string().describe('the page of the manual that helps, such as `backup` for docs/guides/backup.md'),
+  command: z.string().describe('a command line that shows more, or mends the fault'),
+});
+
+/** One check in the answer of `cluster.health`. */
+export type HealthCheck = z.output<typeof checkSchema>;
+
+/** Adds the table's row to a finding. The detail of a failed check ends with its guide. */
+export function asCheck(finding: Finding): HealthCheck {
+  const { name, ok, unknown, detail } = finding;
+  const row = CHECKS[name];
+  const guide = finding.guide ?? (unknown ? 'troubleshooting' : row.guide);
+  return {
+    name,
+    ok,
+    ...(unknown && { unknown }),
+    detail: ok ? detail : `${detail} (docs/guides/${guide}.md)`,
+    severity: row.severity,
+    guide,
+    command: finding.command ?? row.command,
+  };
+}
