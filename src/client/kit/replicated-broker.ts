@@ -110,8 +110,6 @@ export class ReplicatedBroker {
   #isClosing = false;
   /** The incarnation at which this broker last took a new store id. */
   #renewedAfter = 0;
-  /** The revision of its registration. An older view shows rows of an earlier incarnation. */
-  #servesFrom = 0;
   #isTidying = false;
 
   constructor(options: ReplicatedBrokerOptions) {
@@ -212,7 +210,7 @@ export class ReplicatedBroker {
   whyNotReady(): string | null {
     const client = this.#parts?.client;
     if (client?.hasLease() !== true) return 'the broker has no lease';
-    if (client.view.revision < this.#servesFrom) return 'the broker does not know its shards yet';
+    if (!client.isViewCurrent) return 'the broker does not know its shards yet';
     const { id } = this.#options;
     const rows = [...client.view.assignments.values()];
     const behind = rows.filter(({ inSync, move }) => !inSync.includes(id) && move?.to !== id);
@@ -288,11 +286,9 @@ export class ReplicatedBroker {
         },
       }),
       handlers: {
-        onRegistered: (incarnation, resumed, revision) => {
+        onRegistered: (incarnation, resumed) => {
           log.info({ incarnation, resumed }, 'registered');
-          if (resumed) return;
-          this.#servesFrom = revision;
-          keeper.startOver();
+          if (!resumed) keeper.startOver();
         },
         onView: (update) => {
           keeper.update(update);
@@ -335,7 +331,7 @@ export class ReplicatedBroker {
       view: client.view,
       copyRate,
       seedRecords,
-      incarnation: () => (client.view.revision >= this.#servesFrom ? client.incarnation : null),
+      incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => reporter.changed(shard),
       onOpened: (shard) => confirmer.opened(shard),
       onFailure: (error) => this.#fail(error),
@@ -474,7 +470,7 @@ export class ReplicatedBroker {
     const led = keeper.led.get(shard);
     return (
       client.hasLease() &&
-      client.view.revision >= this.#servesFrom &&
+      client.isViewCurrent &&
       row?.state === state &&
       led !== undefined &&
       !led.isBehind &&

@@ -1,11 +1,7 @@
 import type { Worker } from 'node:worker_threads';
+import { PendingCalls } from '../../platform/pending-calls.ts';
 import type { FromPlanner, PlannerCall, PlannerCalls, StatePart, ToPlanner } from './messages.ts';
 import { packAssignments } from './packed.ts';
-
-interface Asked {
-  readonly resolve: (answer: never) => void;
-  readonly reject: (error: Error) => void;
-}
 
 export interface PlannerLinkEvents {
   /** The thread has answered a call. */
@@ -17,8 +13,7 @@ export interface PlannerLinkEvents {
 /** The connection to one planner thread. Each call gets an answer, or rejects when the thread ends. */
 export class PlannerLink {
   readonly #worker: Worker;
-  readonly #asked = new Map<number, Asked>();
-  #lastId = 0;
+  readonly #pending = new PendingCalls<never>();
   #ended: Error | null = null;
 
   constructor(worker: Worker, { onAnswer, onLost }: PlannerLinkEvents) {
@@ -51,15 +46,10 @@ export class PlannerLink {
     call: K,
     params: PlannerCalls[K]['params'],
   ): Promise<PlannerCalls[K]['answer']> {
-    return new Promise((resolve, reject) => {
-      if (this.#ended !== null) {
-        reject(this.#ended);
-        return;
-      }
-      const id = ++this.#lastId;
-      this.#asked.set(id, { resolve, reject });
+    if (this.#ended !== null) return Promise.reject(this.#ended);
+    const send = (id: number): void =>
       this.#post({ type: 'call', id, call: { call, params } as PlannerCall });
-    });
+    return this.#pending.start(call, send);
   }
 
   /** Ends the thread. Open and later calls reject with this error. */
@@ -69,16 +59,13 @@ export class PlannerLink {
   }
 
   #take(message: FromPlanner): void {
-    const asked = this.#asked.get(message.id);
-    this.#asked.delete(message.id);
-    if (message.type === 'answered') asked?.resolve(message.answer as never);
-    else asked?.reject(new Error(message.message));
+    if (message.type === 'answered') this.#pending.resolve(message.id, message.answer as never);
+    else this.#pending.reject(message.id, new Error(message.message));
   }
 
   #fail(error: Error): void {
     this.#ended = error;
-    for (const { reject } of this.#asked.values()) reject(error);
-    this.#asked.clear();
+    this.#pending.rejectAll(() => error);
   }
 
   #post(message: ToPlanner): void {
