@@ -97,7 +97,7 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
     '512MiB',
   ),
   option('initial-cluster-state', 'new|existing', 'used only if the data directory is empty', 'existing'),
-  option('hold-cluster-version', 'n', 'keep the cluster from rising above this version by itself', ''),
+  option('hold-cluster-version', 'n', 'keep the cluster version from rising above this number by itself', ''),
   option('insecure', null, 'allow addresses beyond loopback without TLS and credentials'),
   ...ACCESS_FLAGS.map((flag) => option(...flag)),
   option('log-level', 'level', LOG_LEVELS.join(', '), 'info'),
@@ -134,7 +134,7 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
   option(
     'margin-ms',
     'duration',
-    'extra wait before its shards get new leaders',
+    'extra wait before a silent broker loses its shards',
     DEFAULT_BROKER_TIMINGS.marginMs,
   ),
   option(

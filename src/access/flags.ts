@@ -27,13 +27,13 @@ export const ACCESS_FLAGS: readonly (readonly [string, string | null, string, st
   [
     'max-requests-per-second',
     'n',
-    'the pace of one principal on this node; 0: any',
+    'requests a second that this node takes from one principal; 0: no limit',
     OPEN_ACCESS.requestsPerSecond,
   ],
   [
     'max-state-bytes',
     'size',
-    'size of the state above which nothing may enlarge it',
+    'size above which the cluster refuses writes that enlarge the state',
     `${MAX_STATE_BYTES / MIB}MiB`,
   ],
 ];

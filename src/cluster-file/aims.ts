@@ -31,7 +31,7 @@ export function aimCheck(file: Omit<File, 'assignments'>): (row: Assignment) => 
   const factors = new Map(file.resources.map((row) => [resourceKey(row), row.replicationFactor]));
   const contradiction = (row: Assignment, aim: Aim): string | null => {
     if (file.layout === undefined) return 'it has an aim, but the file has no layout';
-    if (withAim(row, aim).aim === undefined) return 'it has an aim, but is there already';
+    if (withAim(row, aim).aim === undefined) return 'it has an aim, but has already reached that aim';
     const { leader, replicas } = afterMove(row);
     const takers = aim.replicas.filter(
       (id) => !row.replicas.includes(id) || (id === aim.leader && id !== leader),

@@ -116,7 +116,7 @@ export async function readGroup(disk: Disk, path: string): Promise<Group | null>
   } catch {
     throw new EvenkeelError(
       'corrupt',
-      `${path} is not valid JSON: restore it from another member's directory`,
+      `${path} is not valid JSON: copy the file from another member's directory`,
     );
   }
   const { version = 1 } = z.looseObject({ version: z.int() }).safeParse(json).data ?? {};

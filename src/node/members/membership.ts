@@ -173,7 +173,7 @@ function changeOf(
       if (id === self || progress[id]?.active === true)
         throw new EvenkeelError('refused', `${id} runs and has its data: there is nothing to replace`);
       if (applicant === undefined) {
-        const text = `${id} does not wait with a new data directory: start it with an empty one, then run this again`;
+        const text = `${id} is not running on a new data directory: start it with an empty one, then run this again`;
         throw new EvenkeelError('not_found', text);
       }
       const { directory, address } = applicant;

@@ -45,7 +45,8 @@ export function createLogger(options: {
     destination,
   );
   if (destination instanceof LogDestination)
-    destination.onRecovered = (lost) => logger.warn({ lost }, 'the log is written again: lines were lost');
+    destination.onRecovered = (lost) =>
+      logger.warn({ lost }, 'the log can be written again, but lines were lost');
   return logger;
 }
 

@@ -58,7 +58,7 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
-  ERR_TLS_CERT_ALTNAME_INVALID: 'does not name this host: dial a name that it has',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'does not name this host: dial a name that the certificate lists',
 };
 
 /** Puts OpenSSL's verdict into words that follow "the certificate"; null if the code is not a known verdict. */

@@ -32,7 +32,7 @@ it('a cluster file is planned by its own layout, or by a new one on request', ()
 
 it.each([
   ['the file has no layout', { ...file('b2', ['b1', 'b2']), layout: undefined }],
-  ['is there already', file('b1', ['b2', 'b1'])],
+  ['has already reached that aim', file('b1', ['b2', 'b1'])],
   ['gives the leader b3 no copy', file('b3', ['b1', 'b2'])],
   ['gives a broker two copies', file('b2', ['b2', 'b2'])],
   ['names "b9", which is not among the brokers', file('b1', ['b1', 'b9'])],

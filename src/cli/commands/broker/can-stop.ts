@@ -15,7 +15,7 @@ export type Obstacles = Verdict['obstacles'];
 
 /** Adds `broker can-stop`. */
 export function addCanStop(noun: CliCommand, environment: CliEnvironment): void {
-  const command = withWait(noun.command('can-stop <broker>'), 'it can')
+  const command = withWait(noun.command('can-stop <broker>'), 'the broker can stop')
     .description('check that shards stay served and writable without a broker; exit 10 if not')
     .example('broker can-stop b2', 'broker can-stop b2 --wait-timeout 10m');
   clusterCommand(command, environment, async (session, { wait }: WaitOptions, [id = '']) => {
@@ -60,6 +60,6 @@ export function refuseIfPermanent(obstacles: Obstacles, head: string): void {
 
 function verdictText(id: string, { canStop, obstacles, leaders }: Verdict): string {
   if (!canStop) return [`${id} cannot stop now`, ...obstacles.map(({ detail }) => `  ${detail}`)].join('\n');
-  const led = `; it leads ${counted(leaders, 'shard')}, so stop it in order (SIGTERM) or begin maintenance`;
+  const led = `; it leads ${counted(leaders, 'shard')}, so stop it gracefully (SIGTERM) or begin maintenance`;
   return `${id} can stop${leaders === 0 ? '' : led}`;
 }

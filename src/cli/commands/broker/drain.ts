@@ -12,7 +12,7 @@ import { waitUntilLevel } from '../../framework/wait/level.ts';
 
 /** Adds `broker drain` and `broker undrain`. */
 export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
-  const command = withWait(noun.command('drain <broker>'), 'it has no copies')
+  const command = withWait(noun.command('drain <broker>'), 'the broker has no copies')
     .description('move everything off a broker and give it nothing new')
     .printsNames()
     .example('broker drain b2 --wait', 'broker drain b2 --wait-timeout 10m');

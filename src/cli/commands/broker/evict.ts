@@ -11,7 +11,10 @@ import { firstOf } from '../../../platform/text/lists.ts';
 export function addEviction(noun: CliCommand, environment: CliEnvironment): void {
   const evict = withWait(noun.command('evict <broker>'), 'other brokers lead its shards')
     .description('refuse a broker its lease, and treat it as lost')
-    .option('--force', 'even if it has the last copy in sync, or one that minInSync needs')
+    .option(
+      '--force',
+      'evict the broker even if it has the last copy in sync, or a copy that minInSync needs',
+    )
     .destructive()
     .printsNames()
     .example('broker evict b2 --wait');
@@ -31,7 +34,7 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
     },
   );
 
-  const readmit = withWait(noun.command('readmit <broker>'), 'it has registered again')
+  const readmit = withWait(noun.command('readmit <broker>'), 'the broker has registered again')
     .description('end an eviction, so that the broker may register again')
     .printsNames()
     .example('broker readmit b2 --wait');

@@ -35,7 +35,7 @@ export function addModes(noun: CliCommand, environment: CliEnvironment): void {
   const maintenance = timedCommand(
     noun,
     'maintenance',
-    `it leads nothing and can stop (on), or ${IS_BACK} (off)`,
+    `the broker leads nothing and can stop (on), or ${IS_BACK} (off)`,
   )
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .description("hand a broker's leaderships over for a time, and keep its copies")
@@ -46,8 +46,8 @@ export function addModes(noun: CliCommand, environment: CliEnvironment): void {
       maintenance.error('error: --for and --reason go with on, not with off');
     return end(session, id, 'maintenance', options);
   });
-  const cordon = timedCommand(noun, 'cordon', 'the moves that were on their way to it have ended')
-    .description('give a broker nothing new, and leave it what it has')
+  const cordon = timedCommand(noun, 'cordon', 'the moves to the broker that had started have ended')
+    .description('give a broker no new shards, but let it keep its shards')
     .example('broker cordon b2', 'broker cordon b2 --for 2d --reason full-disk');
   clusterCommand(cordon, environment, async (session, options: ModeOptions, [id = '']) => {
     await begin(session, id, 'cordon', options);
@@ -55,7 +55,7 @@ export function addModes(noun: CliCommand, environment: CliEnvironment): void {
   });
   for (const [mode, description] of [
     ['cordon', 'end a cordon, so that the broker gets shards again'],
-    ['damping', 'end the quiet time of a broker that went down too often'],
+    ['damping', 'end the damping of a broker that went down too often'],
   ] as const) {
     const command = withWait(noun.command(`${MODE_ENDS[mode]} <broker>`), IS_BACK)
       .description(description)

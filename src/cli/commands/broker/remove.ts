@@ -18,9 +18,12 @@ interface RemoveOptions extends WaitOptions {
 /** Adds `broker remove`. */
 export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
   const down = new Option('--down', 'remove all brokers that are down or have left, if they have no copies');
-  const command = withWait(noun.command('remove [broker]'), 'it has no copies, and remove it then')
+  const command = withWait(noun.command('remove [broker]'), 'the broker has no copies, and then remove it')
     .description('remove a broker that has stopped and has no copies')
-    .option('--force', 'remove it even if it is connected; it then registers as a new broker')
+    .option(
+      '--force',
+      'remove the broker even if it is connected; its process then registers as a new broker',
+    )
     .addOption(down.conflicts(['wait', 'waitTimeout', 'force']))
     .destructive()
     .printsNames()

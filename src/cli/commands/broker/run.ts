@@ -41,15 +41,19 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
     .requiredOption('--cluster-id <id>', 'cluster that the broker belongs to')
     .requiredOption('--data-dir <dir>', 'directory for its records')
     .option('--listen <host:port>', 'address for other brokers and clients', '127.0.0.1:0')
-    .option('--advertise <host[:port]>', 'where they reach it (the address of --listen)', parseAdvertised)
+    .option(
+      '--advertise <host[:port]>',
+      'address at which other brokers and clients reach this broker (the address of --listen)',
+      parseAdvertised,
+    )
     .option(
       '--probe-listen <host:port>',
-      'address for /livez, and for /readyz: it has a lease and its copies are in sync',
+      'address for /livez and /readyz; the broker is ready while it has a lease and its copies are in sync',
       parseProbeAddress,
     )
     .option('--zone <zone>', 'zone of the broker (a zone of its own)')
     .option('--max-shards <n>', 'the most copies on the broker (no limit)', parseCount)
-    .option('--weight <n>', 'its share of the load, relative to other brokers (1)', parseCount)
+    .option('--weight <n>', 'its share of leaders and copies, relative to other brokers (1)', parseCount)
     .option('--label <key=value>', 'label of the broker; repeatable', collectLabels(false))
     .option(
       '--copy-rate <n>',
@@ -66,7 +70,7 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
     .option('--delete-kept', 'delete the copies that it has set aside for good after a restore')
     .option(
       '--shutdown-timeout <duration>',
-      'how long it may hand leaderships over after a signal (20s, at most 5m)',
+      'how long the broker may take to hand its leaderships over after a signal (20s, at most 5m)',
       parseShutdownTimeout,
     )
     .addOption(new Option('--log-level <level>', 'lowest level to log').choices(LOG_LEVELS).default('info'));

@@ -29,9 +29,9 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
     .description('override what a broker registers with, until --unset')
     .option('--weight <n>', 'its share of leaders and copies, relative to the others', parsePositive)
     .option('--max-shards <n>', 'the most copies it may have', parseCount)
-    .option('--no-max-shards', 'let it have any number of copies')
+    .option('--no-max-shards', 'let the broker have any number of copies')
     .option('--zone <zone>', 'its rack or zone')
-    .option('--no-zone', 'make it a zone of its own')
+    .option('--no-zone', 'make the broker a zone of its own')
     .option('--label <key=value>', 'set a label, or remove it with key- (repeatable)', collectLabels(true))
     .option(
       '--unset [settings]',
@@ -44,7 +44,7 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
       'broker set b2 --weight 2 --max-shards 300 --zone c --wait',
       'broker set b2 --unset weight,zone',
     );
-  withWait(command, 'it is within its cap and the cluster is level');
+  withWait(command, 'the broker is within its cap and the cluster is level');
   clusterCommand(command, environment, async (session, options: SetOptions, [id = '']) => {
     const { weight, maxShards, zone, label, unset } = options;
     const params = {

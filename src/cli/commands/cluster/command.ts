@@ -34,7 +34,7 @@ export function defineCluster(noun: CliCommand, environment: CliEnvironment): vo
   viewCommand(
     noun
       .command('status')
-      .description('show every member, and how far placement is')
+      .description('show every member, and the progress of placement')
       .example('cluster status'),
     environment,
     async ({ client }) => {

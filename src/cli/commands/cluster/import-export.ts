@@ -24,8 +24,8 @@ const ROWS_PER_WRITE = 1_000;
 export function defineExport(command: CliCommand, environment: CliEnvironment): void {
   command
     .example('export --out cluster.json')
-    .option('--out <path>', 'write this file instead; an earlier one stays until the new one is whole')
-    .option('--local', 'take the state of the node that answers, without a quorum; it may be behind');
+    .option('--out <path>', 'write to this file; an existing file stays until the new export is complete')
+    .option('--local', 'take the state of the node that answers, without a quorum; that node may be behind');
   clusterCommand(
     command,
     environment,
@@ -92,7 +92,10 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
     .option('-f, --file <path>', 'the cluster file; - is standard input')
     .option('--overwrite', 'import into a cluster that is not empty; its records stay where they are')
     .option('--discard-records', 'with --overwrite: replace everything, so that brokers delete all records')
-    .option('--stores <reports...>', 'recover from a lost quorum: `doctor -o json` of every broker')
+    .option(
+      '--stores <reports...>',
+      'rebuild a lost cluster from the export and these reports: `doctor -o json` of every broker',
+    )
     .option('--lost <brokers...>', 'with --stores: the brokers whose data directories are gone', parseList)
     .option('--list', 'list unfinished imports instead')
     .option('--abort <import>', 'abort an unfinished import instead')

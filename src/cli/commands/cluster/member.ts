@@ -35,7 +35,7 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
   addAdd(member, environment);
   addChange(member, environment, {
     verb: 'promote',
-    description: 'make a voter of a learner that has caught up',
+    description: 'promote a learner that has caught up to a voter',
     past: 'is a voter',
   });
   addChange(member, environment, {
@@ -74,7 +74,7 @@ export function applicantText({ id, address, isMember }: WaitingMember, leaderId
   const waits = isMember ? 'waits with an empty data directory' : 'waits to become a member';
   const advice =
     leaderId === null
-      ? 'only a quorum can let it in; see `evenkeel cluster health`'
+      ? 'only a quorum can admit a member; see `evenkeel cluster health`'
       : `run \`evenkeel member ${isMember ? 'replace' : 'add'} ${id}\``;
   return `${id} at ${address} ${waits}: ${advice}`;
 }
@@ -86,9 +86,9 @@ function addAdd(member: CliCommand, environment: CliEnvironment): void {
       .example('member add n4 --promote --wait')
       .option(
         '--address <host:port>',
-        'where the other nodes reach it (by default the one that the node reports)',
+        'address at which the other nodes reach this node (by default the address that the node reports)',
       )
-      .option('--promote', 'make it a voter once it has caught up'),
+      .option('--promote', 'make the node a voter once it has caught up'),
     environment,
     async (session, options: WaitOptions & { address?: string; promote?: boolean }, [id = '']) => {
       const { address, promote = false, wait = false } = options;
@@ -107,7 +107,7 @@ function addChange(
   { verb, description, past }: { verb: 'promote' | 'replace'; description: string; past: string },
 ): void {
   clusterCommand(
-    withWait(member.command(`${verb} <member>`), 'that is possible, and then until the member votes')
+    withWait(member.command(`${verb} <member>`), 'the change is possible, and then until the member votes')
       .description(description)
       .example(`member ${verb} n3 --wait`),
     environment,

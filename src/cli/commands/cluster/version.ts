@@ -23,7 +23,7 @@ const ACTIONS = ['hold', 'release', 'raise'] as const;
 export function addVersion(cluster: CliCommand, environment: CliEnvironment): void {
   const action = new Argument(
     '[action]',
-    'hold: keep it from rising by itself, so that nodes can go back; release: end the hold; raise: raise it now, for good',
+    'hold: keep the cluster version from rising by itself, so that nodes can go back; release: end that hold; raise: raise the cluster version now, for good',
   );
   clusterCommand(
     cluster

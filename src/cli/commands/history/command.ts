@@ -32,11 +32,15 @@ export function defineHistory(command: CliCommand, environment: CliEnvironment):
       .option('--by <principal>', 'only what this principal asked for, such as token:alice')
       .option(
         '--since <when>',
-        'only of this last stretch of time, such as 1h, or from a date, such as 2026-03-01T14:30Z',
+        'only events within this time, such as 1h, or since this date, such as 2026-03-01T14:30Z',
         parseSince,
       )
       .option('--before <id>', 'only events before this one', parseCount)
-      .option('-n, --limit <n>', `how many of the newest (${DEFAULT_ROWS}; all with --since)`, parsePositive)
+      .option(
+        '-n, --limit <n>',
+        `how many of the newest events to show (${DEFAULT_ROWS}; all with --since)`,
+        parsePositive,
+      )
       .addOption(
         command
           .createOption('-f, --follow', 'print them as JSON lines, and new ones until interrupted')

@@ -67,7 +67,7 @@ function viewOf(data: object, rows: readonly ResourceItem[]): View {
 
 function addRename(noun: CliCommand, environment: CliEnvironment): void {
   const command = addVerb(noun, 'rename <resource> <name>', 'orders sales')
-    .description('give it another name; no record moves')
+    .description('change the name; no record moves')
     .addOption(revisionOption());
   clusterCommand(
     withWait(command, 'every shard is in its place'),

@@ -29,9 +29,12 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
   withSettings(create)
     .option(
       '--ephemeral',
-      'choose this if brokers keep no records of it: any broker takes over a lost shard, which else waits for a copy in sync',
+      'brokers keep no records of the resource, so any broker may take over a shard; by default only a copy in sync may',
     )
-    .option('--workers', 'ephemeral, and only for the workers that name it in joinCluster')
+    .option(
+      '--workers',
+      'make the resource ephemeral, and reserve it for the workers that name it in joinCluster',
+    )
     .option('--protect', 'refuse to delete it')
     .addOption(dryRunOption());
   withWait(create, 'every shard has a serving leader');
@@ -68,7 +71,7 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
       if (live === 0) environment.note('its shards are placed once a worker names it\n');
     } else if (live < replicationFactor) {
       const lack = `each shard wants ${counted(replicationFactor, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
-      environment.note(`warning: ${lack}; it is unhealthy until more brokers run\n`);
+      environment.note(`warning: ${lack}; the cluster is unhealthy until more brokers run\n`);
     } else if (live - closed.length < replicationFactor) {
       const named = closed.map((row) => `${row.id} (${whyNoNewCopies(row)})`).join(', ');
       environment.note(`warning: its shards lack copies while nothing new is put on ${named}\n`);
@@ -92,6 +95,6 @@ function waitUntilServed(session: Session, key: string, shards: number): Promise
       };
     },
     reasons: () => waitingReasons(client, (shard) => splitShard(shard).resource === key),
-    afterwards: 'it exists all the same',
+    afterwards: 'the resource exists all the same',
   });
 }

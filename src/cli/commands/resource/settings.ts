@@ -53,7 +53,7 @@ export function withSettings(command: CliCommand): CliCommand {
   );
   const group = isNew
     ? 'Constraints on its copies:'
-    : 'Constraints on its copies, which replace all that it has:';
+    : 'Constraints on its copies, which replace all earlier constraints:';
   for (const option of isNew ? constraints : [...constraints, anywhere])
     command.addOption(option.helpGroup(group));
   return command;

@@ -52,7 +52,7 @@ export function revisionOption(): Option {
 export function withTarget(command: CliCommand): CliCommand {
   return command
     .addOption(selectorOption('in place of a name: all'))
-    .option('--all', 'in place of a name: all, whatever their labels')
+    .option('--all', 'in place of a name: all resources, whatever their labels')
     .addOption(revisionOption().conflicts(['selector', 'all']));
 }
 

@@ -60,7 +60,7 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
     token
       .command('create <name>')
-      .description('make a token and print it, this once')
+      .description('make a token and print it; it is shown only once')
       .requiredOption('--role <role>', 'view, operate, admin or broker:<id>', (text) =>
         text.replace(/^[^:]+/, (role) => role.toLowerCase()),
       )

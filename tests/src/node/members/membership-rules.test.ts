@@ -104,7 +104,7 @@ describe('a change of members', () => {
   it.each<[MemberChange, string, string]>([
     [add('d', true, 'b:1'), 'refused', 'b:1 is the address of b'],
     [{ action: 'replace', id: 'a' }, 'refused', 'a runs and has its data'],
-    [{ action: 'replace', id: 'c' }, 'not_found', 'c does not wait with a new data directory'],
+    [{ action: 'replace', id: 'c' }, 'not_found', 'c is not running on a new data directory'],
     [{ action: 'remove', id: 'x' }, 'not_found', 'no member named x'],
     [{ action: 'remove', id: 'constructor' }, 'not_found', 'no member named constructor'],
     [{ action: 'promote', id: 'gone' }, 'not_found', 'no member named gone'],
