@@ -17,6 +17,7 @@ import {
   HoldFile,
   LocalNode,
   logLeadership,
+  followLeaderTime,
   raiseWhenPossible,
   recordElections,
   rejoinLostMembers,
@@ -198,6 +199,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   serveMembership(membership);
   stoppers.add(rejoinLostMembers(membership, logger));
   stoppers.add(recordElections(node));
+  stoppers.add(followLeaderTime(node));
   serveVersion(node, holds);
   stoppers.add(raiseWhenPossible({ node, holds, clock, logger }));
 

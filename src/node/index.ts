@@ -13,6 +13,7 @@ export type {
 export { watchDisk } from './disk/guard.ts';
 export { LOOK_EVERY_MS, type DiskStatus } from './disk/watch.ts';
 export { ClientListener, type Surfaces } from './client-listener.ts';
+export { followLeaderTime } from './leader-time.ts';
 export { LocalNode } from './local-node.ts';
 export { askForChange, MAX_GROUP_MEMBERS, rejoinLostMembers, serveMembership } from './members/membership.ts';
 export { serveSnapshot } from './members/member-snapshot.ts';

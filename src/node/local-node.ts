@@ -35,6 +35,7 @@ export class LocalNode implements ControlNode {
   readonly state: StateView;
   readonly feed: ChangeFeed;
   readonly clock: Clock;
+  readonly time: ClusterTime;
   readonly activity = new Activity();
   readonly maxStateBytes: number;
   readonly #options: LocalNodeOptions;
@@ -42,7 +43,6 @@ export class LocalNode implements ControlNode {
   readonly #services: Partial<Services> = {};
   #leadership: LeaderStatus = { term: 0, leaderId: null, established: false };
   readonly #listeners = new Set<(leadership: LeaderStatus) => void>();
-  readonly #time: ClusterTime;
 
   constructor(options: LocalNodeOptions) {
     this.#options = options;
@@ -54,7 +54,7 @@ export class LocalNode implements ControlNode {
     this.clock = options.clock;
     const { clock, raft, peers, state, logger } = options;
     const disks = new DiskGuard(this, { raft, clock }, logger);
-    this.#time = new ClusterTime(clock, () => state.timeMs);
+    this.time = new ClusterTime(clock, () => state.timeMs);
     this.#proposer = new Proposer({ node: this, raft, peers, disks });
     peers.serve(PROPOSE_METHOD, (data, { deadlineMs }) => this.#proposer.accept(data, deadlineMs));
     raft.onState((raftState) => this.#follow(raftState));
@@ -134,7 +134,7 @@ export class LocalNode implements ControlNode {
   }
 
   clusterTimeMs(): number {
-    return this.#time.nowMs();
+    return this.time.nowMs();
   }
 
   raftStatus(): RaftStatusView {
@@ -178,8 +178,8 @@ export class LocalNode implements ControlNode {
 
   #follow({ role, term, leaderId, noopApplied }: RaftState): void {
     const established = role === 'leader' && noopApplied;
-    if (!established) this.#time.stop();
-    else if (!this.#leadership.established || this.#leadership.term !== term) this.#time.run();
+    if (!established) this.time.stop();
+    else if (!this.#leadership.established || this.#leadership.term !== term) this.time.run();
     this.#leadership = { term, leaderId, established };
     for (const listener of [...this.#listeners]) listener(this.#leadership);
   }

@@ -13,10 +13,10 @@ import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
 
 /**
- * While a mode is on, the log gets an entry at least this often, ms. The next Raft leader continues from the time of
- * the last entry, so the mode would otherwise last longer by all the quiet time before the election.
+ * While a mode is on or a broker is gone, the log gets an entry at least this often, ms. If all nodes restart, cluster
+ * time continues from the last entry, so these long waits would otherwise lose all the quiet time before the restart.
  */
-const KEEP_TIME_MS = 60_000;
+const KEEP_TIME_MS = 10_000;
 
 /**
  * Proposes the leader's own entries about brokers. At every tick it declares silent brokers down, lets brokers leave
@@ -33,7 +33,7 @@ export class BrokerUpkeep {
   readonly #endingShutdowns: UpkeepProposals;
   readonly #resuming: UpkeepProposals;
   readonly #storingDefault: UpkeepProposals;
-  /** By `broker#incarnation`: since when this leader has seen it stopping, cluster time in ms. */
+  /** By `broker#incarnation`: since when it has been stopping, cluster time in ms. */
   #stoppingSinceMs = new Map<string, number>();
   #ticker: Timer | null = null;
 
@@ -51,6 +51,7 @@ export class BrokerUpkeep {
   }
 
   start(): void {
+    this.#recallShutdowns();
     this.#tick();
   }
 
@@ -111,7 +112,8 @@ export class BrokerUpkeep {
   #endModes(): void {
     const { brokers, stops, timeMs } = this.#options.node.state;
     const endMs = Math.min(nextModeEndMs(brokers.values()), nextPauseEndMs(stops));
-    if (this.#endingModes.isBusy || endMs === Infinity) return;
+    const isAnyGone = [...brokers.values()].some(({ downSinceMs }) => downSinceMs !== null);
+    if (this.#endingModes.isBusy || (endMs === Infinity && !isAnyGone)) return;
     if (this.#leaderTerm.nowMs() < Math.min(endMs, timeMs + KEEP_TIME_MS)) return;
     this.#endingModes.propose({ type: 'endModes' });
   }
@@ -130,6 +132,16 @@ export class BrokerUpkeep {
     for (const { id: broker, incarnation, lifecycle } of found) {
       log.info({ broker, incarnation, lifecycle }, 'forgetting a broker that no assignment names');
       this.#forgetting.propose({ type: 'removeBroker', broker, incarnation }, { broker });
+    }
+  }
+
+  /** Takes from the history when shutdowns began under earlier leaders. */
+  #recallShutdowns(): void {
+    const { brokers, history } = this.#options.node.state;
+    for (const { brokers: ids, timeMs } of history
+      .list()
+      .filter(({ event }) => event === 'broker_stopping')) {
+      for (const id of ids) this.#stoppingSinceMs.set(`${id}#${brokers.get(id)?.incarnation}`, timeMs);
     }
   }
 

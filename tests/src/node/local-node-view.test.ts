@@ -46,7 +46,7 @@ function local() {
   return { clock, raft, node, status, script, calls, applicants, become };
 }
 
-it('cluster time runs only while a leader is established, and starts from the applied time in each term', () => {
+it('cluster time runs only while a leader is established, and goes on if that member leads the next term too', () => {
   const { clock, node, become } = local();
   const steps = [
     [1, 'a', false],
@@ -64,7 +64,7 @@ it('cluster time runs only while a leader is established, and starts from the ap
     [false, 500],
     [true, 510],
     [true, 521],
-    [true, 510],
+    [true, 531],
     [false, 500],
   ]);
 });

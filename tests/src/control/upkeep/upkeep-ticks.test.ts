@@ -145,12 +145,13 @@ it.each(['down', 'left'] as const)(
 );
 
 it.each([
-  ['gets an entry after a minute without one while a mode is on', true, 1],
-  ['gets no entry for the time alone while no mode is on', false, 0],
-])('the log %s', async (_, isOn, entries) => {
-  l.state.broker('b1', isOn ? { cordon: { untilMs: l.nowMs + 600_000, reason: '' } } : {});
+  ['gets an entry after 10 s without one while a mode is on', { cordon: { untilMs: 1e9, reason: '' } }, 1],
+  ['gets an entry after 10 s without one while a broker is gone', { lifecycle: 'down', downSinceMs: 1e9 }, 1],
+  ['gets no entry for the time alone otherwise', {}, 0],
+] as const)('the log %s', async (_, fields, entries) => {
+  l.state.broker('b1', fields);
   await run(0);
-  await tickAfter(60_000 - TICK_MS);
+  await tickAfter(10_000 - TICK_MS);
   expect(l.commands()).toEqual([]);
   await l.run(TICK_MS);
   expect(l.commands('endModes')).toHaveLength(entries);
