@@ -1,10 +1,11 @@
 // Makes tests/fixtures/RELEASE with the code of that release: `npx tsx scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
-// RELEASE is a commit. CHECKOUT is a tree of it with node_modules; without one, the script takes it from git history.
+// RELEASE is a commit. CHECKOUT is a built tree of it; without one, the script takes it from git history.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildRelease } from './build-release.mjs';
+import { afterRestore } from './fixtures/after-restore.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
 import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
 
@@ -24,13 +25,22 @@ function write(name, value) {
 }
 
 /** Stops the cluster, and writes its directories with the rows and records that they must open with. */
-async function save(name, cluster) {
+async function save(name, cluster, more = {}) {
   const rows = await cluster.stop();
   const paths = readdirSync(data, { recursive: true }).filter(
     (path) => !LEFT_OUT.test(path) && statSync(join(data, path)).isFile(),
   );
   const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(data, path), 'base64')]));
-  write(name, { ...rows, records: cluster.records, files });
+  if (cluster.canRestore) rows.dropped = await droppedCopies(cluster);
+  write(name, { ...rows, ...more, records: cluster.records, files });
+}
+
+/** Returns, by broker, the copies that the release's own `doctor` lists as dropped or set aside. */
+async function droppedCopies(cluster) {
+  const dropped = {};
+  for (const id of BROKERS)
+    dropped[id] = JSON.parse(await cluster.cli('doctor', join(data, id), '-o', 'json')).content.dropped;
+  return dropped;
 }
 
 async function logOnly(cluster) {
@@ -104,6 +114,8 @@ try {
     await scene(cluster);
     await save(name, cluster);
   }
+  if (cluster.canRestore)
+    await save('restored', cluster, await afterRestore(cluster, { data, scratch, target }));
   write('random-logs', await randomLogs(tree));
 } finally {
   rmSync(scratch, { recursive: true, force: true });

@@ -13,7 +13,8 @@ import { startEtcd, startEvenkeel, type Contender, type Line } from '../support/
 import { etcdIsInstalled } from '../support/etcd-group.ts';
 import { figuresOf, median, warmUp, type Figures } from '../support/load.ts';
 
-const LAST_RELEASE = '5ce08ca';
+/** Release 0.2.0. */
+const LAST_RELEASE = '143a11c6';
 const WATCHERS = 500;
 /** A loss counts if the medians differ by more than this factor, and every round is worse than every round of the commit. */
 const NOISE = 1.1;
@@ -77,7 +78,7 @@ function binaryOf(commitOrFolder: string): string {
   const output = (program: string, ...args: string[]): string =>
     execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim();
   // Builds are kept by name, and a name such as HEAD moves.
-  const hash = output('git', 'rev-parse', '--verify', '--short=7', `${commitOrFolder}^{commit}`);
+  const hash = output('git', 'rev-parse', '--verify', '--short=8', `${commitOrFolder}^{commit}`);
   return binaryIn(
     output(process.execPath, join(import.meta.dirname, '../../scripts/build-release.mjs'), hash),
   );

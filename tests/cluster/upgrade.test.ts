@@ -4,8 +4,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { BROKERS, NODES, readFixture, unpack } from '../support/fixtures.ts';
 import { Cluster, until } from '../support/processes/cluster.ts';
 
-test('nodes and brokers start on the directories of 3a7cf9e in the middle of a move, and keep every record', async () => {
-  const fixture = readFixture('3a7cf9e', 'mid-move');
+test('nodes and brokers start on the directories of 0.0.0 in the middle of a move, and keep every record', async () => {
+  const fixture = readFixture('0.0.0', 'mid-move');
   const cluster = new Cluster();
   onTestFinished(() => cluster.stop());
   await cluster.reservePorts();

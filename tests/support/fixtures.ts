@@ -2,9 +2,21 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Policy } from '../../placement/index.ts';
-import type { AssignmentRow, BrokerRow, ResourceRow } from '../../src/state/index.ts';
+import type { BrokerContent } from '../../src/broker/index.ts';
+import type {
+  AssignmentRow,
+  BrokerRow,
+  HistoryRow,
+  ResourceRow,
+  StateView,
+  TokenRow,
+} from '../../src/state/index.ts';
 
-export const RELEASES = ['3a7cf9e', '5ce08ca'] as const;
+/** The commit of each release, which names its folder of fixtures and its build. */
+export const COMMITS = { '0.0.0': '3a7cf9e', '0.1.0': '5ce08ca', '0.2.0': '143a11c6' } as const;
+export type Release = keyof typeof COMMITS;
+export const RELEASES = Object.keys(COMMITS) as readonly Release[];
+/** The scenes that every release has. From 0.2.0 on there is also `restored`. */
 export const SCENES = ['log-only', 'snapshot', 'mid-move'] as const;
 export const NODES = ['n1', 'n2', 'n3'] as const;
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'] as const;
@@ -21,11 +33,27 @@ export interface Fixture {
   readonly files: Readonly<Record<string, string>>;
 }
 
-export function fixturePath(release: string, name: string): string {
-  return join(import.meta.dirname, '..', 'fixtures', release, name);
+/** The scene `restored` (`scripts/fixtures/after-restore.mjs`). */
+export interface RestoredFixture extends Fixture, Pick<StateView, 'origin' | 'clusterVersion'> {
+  readonly history: readonly HistoryRow[];
+  readonly tokens: readonly TokenRow[];
+  /** The secret of the only token that works. */
+  readonly token: string;
+  /** By broker: the copies that the release's `doctor` lists as dropped or set aside. */
+  readonly dropped: Readonly<Record<string, BrokerContent['dropped']>>;
+  /** The copy that an adoption has displaced. */
+  readonly setAside: {
+    readonly broker: string;
+    readonly shard: string;
+    readonly records: Fixture['records'][string];
+  };
 }
 
-export function readFixture<T = Fixture>(release: string, name: string): T {
+export function fixturePath(release: Release, name: string): string {
+  return join(import.meta.dirname, '..', 'fixtures', COMMITS[release], name);
+}
+
+export function readFixture<T = Fixture>(release: Release, name: string): T {
   return JSON.parse(gunzipSync(readFileSync(fixturePath(release, `${name}.json.gz`))).toString()) as T;
 }
 

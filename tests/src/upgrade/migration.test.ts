@@ -73,7 +73,7 @@ const contentOf = ({ files, rows }: MemoryDisk) =>
     [...files, ...rows].map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),
   );
 
-describe('a directory of 3a7cf9e', () => {
+describe('a directory of 0.0.0', () => {
   const cases = [
     ...NODES.map((id) => ['snapshot', id] as const),
     ['log-only', 'n1'],
@@ -81,15 +81,15 @@ describe('a directory of 3a7cf9e', () => {
   ] as const;
 
   test.each(cases)('%s, %s: after kill -9 at any point, the next start finds the same', async (scene, id) => {
-    const counting = new CrashingDisk(await inMemory('3a7cf9e', scene, id), Infinity, false);
+    const counting = new CrashingDisk(await inMemory('0.0.0', scene, id), Infinity, false);
     const expected = await open(counting.asDisk(), id);
     for (let point = 1; point <= counting.calls; point++) {
       for (const done of [false, true]) {
-        const disk = await inMemory('3a7cf9e', scene, id);
+        const disk = await inMemory('0.0.0', scene, id);
         const before = contentOf(disk);
         const crashing = new CrashingDisk(disk, point, done);
         await expect(open(crashing.asDisk(), id)).rejects.toThrow(/crashed|dead/);
-        // Until the number is raised, everything that 3a7cf9e reads is as it was.
+        // Until the number is raised, everything that 0.0.0 reads is as it was.
         if (jsonOf(disk, identityName(id)).formatVersion === 1) expect(contentOf(disk)).toMatchObject(before);
         expect(await open(disk, id)).toEqual(expected);
         expect(jsonOf(disk, identityName(id)).formatVersion).toBe(2);
@@ -105,9 +105,9 @@ describe('a directory of 3a7cf9e', () => {
   ])('a %s with a lost or damaged %s is refused, and keeps its format', async (kind, _what, letter) => {
     const hasSuchRow = ([id, { rows }]: [string, Stored]) =>
       id[0] === kind[0] && rows.some(([key]) => key[0]?.toString(16) === letter);
-    const [id = ''] = Object.entries(await storedOf('3a7cf9e', 'mid-move')).find(hasSuchRow) ?? [];
+    const [id = ''] = Object.entries(await storedOf('0.0.0', 'mid-move')).find(hasSuchRow) ?? [];
     for (const isLost of [false, true]) {
-      const disk = await inMemory('3a7cf9e', 'mid-move', id);
+      const disk = await inMemory('0.0.0', 'mid-move', id);
       const key = [...disk.rows.keys()].sort().findLast((each) => each.startsWith(letter)) ?? '';
       if (isLost) disk.rows.delete(key);
       else
@@ -121,7 +121,7 @@ describe('a directory of 3a7cf9e', () => {
   });
 
   test.each(NODES)('of %s is refused if its group.json is damaged', async (id) => {
-    const disk = await inMemory('3a7cf9e', 'snapshot', id);
+    const disk = await inMemory('0.0.0', 'snapshot', id);
     disk.files.set('group.json', Buffer.from('{'));
     const options = { disk, random, directory: 'data', upgrade: upgradeNodeDirectory };
     const checked = (await inspectDataDirectory(options))
@@ -137,7 +137,7 @@ describe('a directory of 3a7cf9e', () => {
     ['n1', 'n2'],
     ['b1', 'b2'],
   ])('of %s is not migrated by %s', async (owner, other) => {
-    const disk = await inMemory('3a7cf9e', 'snapshot', owner);
+    const disk = await inMemory('0.0.0', 'snapshot', owner);
     const before = contentOf(disk);
     await expect(open(disk, other)).rejects.toMatchObject({ code: 'wrong_directory' });
     expect(contentOf(disk)).toEqual(before);
@@ -145,9 +145,9 @@ describe('a directory of 3a7cf9e', () => {
 });
 
 test.each(['n1', 'b1'])(
-  'the directory of %s of 5ce08ca keeps its format, so that release can open it again',
+  'the directory of %s of 0.1.0 keeps its format, so that release can open it again',
   async (id) => {
-    const disk = await inMemory('5ce08ca', 'snapshot', id);
+    const disk = await inMemory('0.1.0', 'snapshot', id);
     await open(disk, id);
     expect(jsonOf(disk, identityName(id)).formatVersion).toBe(1);
   },
@@ -157,7 +157,7 @@ describe('data of a newer release are refused as newer', () => {
   const newer = expect.objectContaining({ code: 'newer_format' });
 
   test.each(['n1', 'b1'])('the directory of %s, which stays as it is', async (id) => {
-    const disk = await inMemory('5ce08ca', 'snapshot', id);
+    const disk = await inMemory('0.1.0', 'snapshot', id);
     disk.files.set(identityName(id), Buffer.from('{"formatVersion":3,"other":"fields"}'));
     const before = contentOf(disk);
     await expect(open(disk, id)).rejects.toEqual(newer);
@@ -165,7 +165,7 @@ describe('data of a newer release are refused as newer', () => {
   });
 
   test('group.json', async () => {
-    const disk = await inMemory('5ce08ca', 'snapshot', 'n1');
+    const disk = await inMemory('0.1.0', 'snapshot', 'n1');
     edit(disk, 'group.json', { version: 2, more: true });
     await expect(open(disk, 'n1')).rejects.toEqual(newer);
   });
@@ -180,7 +180,7 @@ describe('data of a newer release are refused as newer', () => {
   });
 
   test('a cluster file', () => {
-    const file = JSON.parse(readFileSync(fixturePath('5ce08ca', 'export.json'), 'utf8'));
+    const file = JSON.parse(readFileSync(fixturePath('0.1.0', 'export.json'), 'utf8'));
     expect(() => parseClusterFile(JSON.stringify({ ...file, version: 2, more: true }))).toThrow(newer);
   });
 });

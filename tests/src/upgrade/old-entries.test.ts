@@ -7,17 +7,17 @@ import { loadOldSnapshot, type OldSnapshot } from '../../../src/upgrade/3a7cf9e/
 import { Translator } from '../../../src/upgrade/3a7cf9e/translator.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
 import { applyAll } from '../../support/apply-all.ts';
-import { readFixture } from '../../support/fixtures.ts';
+import { readFixture, RELEASES } from '../../support/fixtures.ts';
 
 interface RandomLog {
   readonly entries: readonly (Omit<Entry, 'data'> & { readonly data: string })[];
   readonly snapshots: readonly string[];
 }
 
-const LOGS = readFixture<RandomLog[]>('3a7cf9e', 'random-logs');
+const LOGS = readFixture<RandomLog[]>('0.0.0', 'random-logs');
 
 test.each(LOGS.map((log, n) => [n, log] as const))(
-  'random log %i leads from each snapshot of 3a7cf9e to the next one',
+  'random log %i leads from each snapshot of 0.0.0 to the next one',
   (_n, log) => {
     const entries = log.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
     let before: OldSnapshot | null = null;
@@ -40,9 +40,14 @@ test.each(LOGS.map((log, n) => [n, log] as const))(
   },
 );
 
-test.each(readFixture<RandomLog[]>('5ce08ca', 'random-logs').map((log, n) => [n, log] as const))(
-  "random log %i of 5ce08ca leads to that release's snapshots by today's rules",
-  (_n, log) => {
+const LATER_LOGS = RELEASES.slice(1).flatMap((release) =>
+  readFixture<RandomLog[]>(release, 'random-logs').map((log, n) => [n, release, log] as const),
+);
+
+// If this fails, a rule has changed without a new cluster version: members of two releases would reach different states.
+test.each(LATER_LOGS)(
+  "random log %i of %s leads to that release's snapshots by today's rules",
+  (_n, _release, log) => {
     const entries = log.entries.map((entry) => ({ ...entry, data: Buffer.from(entry.data, 'base64') }));
     const machine = new Machine(new ChangeRing());
     expect(log.snapshots.length).toBeGreaterThan(3);
@@ -55,7 +60,7 @@ test.each(readFixture<RandomLog[]>('5ce08ca', 'random-logs').map((log, n) => [n,
   },
 );
 
-describe('an entry of 3a7cf9e does not run', () => {
+describe('an entry of 0.0.0 does not run', () => {
   function log() {
     const translator = new Translator(null);
     let index = 0;

@@ -1,13 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { ReferenceBroker } from '../../../src/broker/index.ts';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
-import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
-import type { StateView } from '../../../src/state/index.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
-import { DataClient } from '../../support/worlds/data-client.ts';
 import {
   BROKERS,
   fixturePath,
@@ -16,70 +12,8 @@ import {
   RELEASES,
   SCENES,
   unpack,
-  type Fixture,
 } from '../../support/fixtures.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
-import { copyTo, storedOf } from './stored.ts';
-
-async function worldOf(release: string, scene: string): Promise<ServerWorld> {
-  const world = new ServerWorld();
-  for (const [id, stored] of Object.entries(await storedOf(release, scene)))
-    await world.outcome(copyTo(world.disk(id).diskOf(world.process(id)), stored));
-  return world;
-}
-
-/** Waits until the members have a leader and the same last entry, and checks that their states are equal. */
-async function agreed(world: ServerWorld, lives: readonly ServerLife[]): Promise<StateView> {
-  await world.until('equal indexes', () => {
-    const { lastIndex } = world.leader(lives)?.running.raft.status() ?? {};
-    return lastIndex !== undefined && lives.every(({ node }) => node?.node.state.appliedIndex === lastIndex);
-  });
-  const states = lives.map(({ running }) => running.node.state);
-  expect(new Set(states.map(({ stateHash }) => stateHash)).size).toBe(1);
-  return states[0] as StateView;
-}
-
-async function startBrokers(world: ServerWorld): Promise<void> {
-  for (const id of BROKERS) {
-    const process = world.process(id);
-    const broker = new ReferenceBroker({
-      id,
-      clusterId: 'test',
-      zone: id < 'b3' ? 'east' : 'west',
-      endpoints: NODES.map((node) => `${node}:7401`),
-      listen: `${id}:1`,
-      dataDir: 'data',
-      copyRate: 1_000,
-      seedRecords: 0,
-      net: world.network.netOf(process),
-      clock: process.clock,
-      random: process.random,
-      disk: world.disk(id).diskOf(process),
-      log: SILENT_LOGGER,
-    });
-    await world.outcome(broker.start());
-    await world.until(`the registration of ${id}`, () => broker.incarnation !== null);
-  }
-}
-
-function expectRows(state: StateView, fixture: Fixture): void {
-  expect(state.policy).toMatchObject(fixture.policy);
-  expect([state.brokers.size, state.resources.size, state.assignments.size]).toEqual(
-    [fixture.brokers, fixture.resources, fixture.assignments].map(({ length }) => length),
-  );
-  for (const row of fixture.brokers) expect(state.brokers.get(row.id)).toMatchObject(row);
-  for (const row of fixture.resources) expect(state.resources.get(`${row.kind}:${row.name}`)).toEqual(row);
-  for (const { shard, leader, replicas, inSync, generation, epoch, move, decision } of fixture.assignments)
-    expect(state.assignments.get(shard)).toMatchObject({
-      leader,
-      replicas,
-      inSync,
-      generation,
-      epoch,
-      move,
-      decision,
-    });
-}
+import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
 
 function filesOf(directory: string): Record<string, string> {
   const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) =>
@@ -106,12 +40,7 @@ describe.each(RELEASES)('what %s stored', (release) => {
       await world.advance(30_000);
       expect(state.layout).not.toBeNull();
       expect(state.moving.size).toBe(0);
-      for (const [shard, records] of Object.entries(fixture.records)) {
-        const client = new DataClient(world, `${state.assignments.get(shard)?.leader}:1`);
-        expect(await world.outcome(client.request('read', { shard, from: 0 }))).toMatchObject({ records });
-        const appended = await world.outcome(client.request('append', { shard, records: ['more'] }));
-        expect(appended).toMatchObject({ offset: records.length });
-      }
+      await expectRecords(world, state, fixture);
       await agreed(world, lives);
     },
   );
@@ -138,7 +67,7 @@ describe.each(RELEASES)('what %s stored', (release) => {
     for (const id of [...NODES, ...BROKERS]) {
       const { code, out, note } = await runCli(['doctor', join(path, id)]);
       expect([code, note]).toEqual([0, '']);
-      expect(out.includes('the next start migrates it')).toBe(release === '3a7cf9e');
+      expect(out.includes('the next start migrates it')).toBe(release === '0.0.0');
     }
     expect(filesOf(path)).toEqual(before);
   });
