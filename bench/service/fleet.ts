@@ -11,8 +11,7 @@ import { built } from '../support/built.ts';
 const AT_ONCE = 20;
 const PATIENCE_MS = 1_800_000;
 
-const { AdminClient, connectRouter, joinCluster, shardOf } =
-  await built<typeof Client>('src/client/index.js');
+const { connectRouter, joinCluster, shardOf } = await built<typeof Client>('src/client/index.js');
 const { values } = parseArgs({
   options: {
     workers: { type: 'string', default: '1000' },
@@ -51,8 +50,6 @@ const cluster = await Cluster.start();
 try {
   console.log(size);
   const connection = { endpoints: cluster.endpoints, timeoutMs: 60_000 };
-  const admin = new AdminClient(connection);
-  await admin.call('placement.policy.set', { maxConcurrentHandovers: 1_000, settleMs: 2_000 });
   let errors = 0;
   const onError = (): void => void errors++;
   const resources = { jobs: { shards: size.shards } };
