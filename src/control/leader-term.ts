@@ -1,8 +1,9 @@
-import type { Command, Proposed, RequestRef } from '../command/index.ts';
+import type { Batchable, Command, CommandOf, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AssignmentRow, Change, ChangeSet, Served } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { sleep, within } from '../platform/waits.ts';
+import { Batcher } from './brokers/batcher.ts';
 import { Confirmations } from './brokers/confirmations.ts';
 import { InactiveShards } from './brokers/inactive-shards.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
@@ -54,6 +55,7 @@ export class LeaderTerm {
   readonly pendingRegistrations = new PendingRegistrations();
   readonly refusedBrokers = new RefusedBrokers(() => this.nowMs());
   readonly confirmations = new Confirmations();
+  readonly #batcher: Batcher;
   readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
   #sessions = 0;
@@ -65,6 +67,7 @@ export class LeaderTerm {
     this.#options = options;
     this.term = term;
     this.liveness = new Liveness(clock, timings);
+    this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
     this.#restartLoops = new RestartLoops(timings);
     this.recovery = new Recovery(node.state);
     this.inactive = new InactiveShards(clock);
@@ -124,6 +127,7 @@ export class LeaderTerm {
   close(): void {
     this.#closed = true;
     this.#unsubscribe();
+    this.#batcher.flush();
     this.passes.close();
     this.failover.close();
     this.loads.close();
@@ -150,6 +154,11 @@ export class LeaderTerm {
       ...(request === undefined ? {} : { request }),
       ...(by === undefined ? {} : { by }),
     });
+  }
+
+  /** Like `propose`, for what a broker has said or asked. The command may share its entry with those of other brokers. */
+  proposeShared(command: Batchable): Promise<Proposed> {
+    return this.#batcher.propose(command);
   }
 
   /** Resolves once the state has every entry that was committed before the call. */
@@ -191,12 +200,14 @@ export class LeaderTerm {
    */
   async proposeEnding(
     broker: string,
-    command: Command,
+    command: CommandOf<'registerBroker' | 'setLifecycle' | 'evictBroker'>,
     { onUnknown = () => {}, request, by }: Caller & { onUnknown?: (resolved: Promise<void>) => void } = {},
   ): Promise<Proposed> {
     const release = this.liveness.withholdLeases(broker);
     try {
-      const proposed = await this.propose(command, request, by);
+      const proposed = await (command.type === 'evictBroker'
+        ? this.propose(command, request, by)
+        : this.proposeShared(command));
       release();
       return proposed;
     } catch (error) {

@@ -171,9 +171,7 @@ export class ClusterState implements StateView {
   }
 
   /** Returns the shards with a copy on this broker, including staged and joining ones, in no order. */
-  shardsOn(broker: string): Iterable<string> {
-    return this.#copies.shardsOn(broker);
-  }
+  readonly shardsOn = (broker: string): Iterable<string> => this.#copies.shardsOn(broker);
 
   /** The state as readers see it: without the entry that `freeze` was called for. */
   get readerView(): StateView {
@@ -200,6 +198,10 @@ export class ClusterState implements StateView {
       keysById: this.#ids.freeze(),
       assignments: this.#assignments.freeze(),
       copies: this.#copies.freeze(),
+      shardsOn: (broker) =>
+        [...this.#copies.shardsSinceFreeze(broker)].filter((shard) =>
+          view.assignments.get(shard)?.replicas.includes(broker),
+        ),
       moving,
     };
     this.#frozen = { view, moving };

@@ -28,3 +28,4 @@ export { tokenFields, type TokenRow } from './tables/tokens.ts';
 export * from './types.ts';
 export { liveView } from './view/live-view.ts';
 export { discontinuity, positionAt, STAMP_PATTERN } from './stamp.ts';
+export { rowsWithCopyOn } from './view/broker-rows.ts';

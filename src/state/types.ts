@@ -205,6 +205,8 @@ export interface StateView {
   readonly assignments: ShardRows<AssignmentRow>;
   /** Number of copies by broker, including staged and joining ones. Brokers without a copy are missing. */
   readonly copies: ReadonlyMap<string, number>;
+  /** Returns the shards that `copies` counts for a broker, in no order. */
+  readonly shardsOn: (broker: string) => Iterable<string>;
   /** The assignments with a move in flight, by shard key. */
   readonly moving: ReadonlyMap<string, AssignmentRow>;
   readonly policy: Policy;

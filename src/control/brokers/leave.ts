@@ -1,7 +1,7 @@
 import { delaysShutdown } from '../../../placement/model/index.ts';
 import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
 import { logGiveUp, timedOut } from '../../platform/give-up.ts';
-import type { StateView } from '../../state/index.ts';
+import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlLog } from '../options.ts';
 import { firstOf } from '../../platform/text/lists.ts';
@@ -46,7 +46,9 @@ async function handOver(
   const { broker } = params;
   const untilMs = leaderTerm.nowMs() + HAND_OVER_MS;
   await shutdown(leaderTerm, state, { ...params, step: 'stopping' });
-  const led = state.assignments.list().filter(({ leader, move }) => leader === broker || move?.to === broker);
+  const led = rowsWithCopyOn(state, broker).filter(
+    ({ leader, move }) => leader === broker || move?.to === broker,
+  );
   const isAwaited = ({ shard }: { shard: string }): boolean => {
     const row = state.assignments.get(shard);
     return row !== undefined && delaysShutdown(row, broker, state.brokers);

@@ -1,5 +1,5 @@
 import type { ShardResult } from '../../protocol/index.ts';
-import type { Command, RowResult } from '../../command/index.ts';
+import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
 import { recordContact } from './session-service.ts';
 import { release } from './release.ts';
@@ -25,7 +25,7 @@ export async function report(
   const { disk: known = 'ok' } = recordContact(leaderTerm, state, params);
   const { broker, incarnation, disk = known } = params;
   if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
-  if (disk !== known) await leaderTerm.propose({ type: 'setCondition', broker, incarnation, disk });
+  if (disk !== known) await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, disk });
   if (params.loads !== undefined) leaderTerm.loads.note(broker, params.loads);
   const { copies = [] } = params;
   if (isAhead(state, params.shards) || isAhead(state, copies)) await leaderTerm.readBarrier();
@@ -126,8 +126,8 @@ function check(
   return row.generation === shard.generation ? row : 'stale';
 }
 
-async function write(leaderTerm: LeaderTerm, command: Command): Promise<readonly RowResult[]> {
-  return (await leaderTerm.propose(command)).value as readonly RowResult[];
+async function write(leaderTerm: LeaderTerm, command: Batchable): Promise<readonly RowResult[]> {
+  return (await leaderTerm.proposeShared(command)).value as readonly RowResult[];
 }
 
 function resultOf(row: RowResult | undefined): ShardResult {

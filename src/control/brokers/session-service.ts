@@ -202,7 +202,7 @@ export async function shutdown(
   if (row?.incarnation !== incarnation || row.shutdown !== step) {
     recordContact(leaderTerm, state, params);
     if (step === 'stopped') await leaderTerm.declare(broker, incarnation, 'down', { leaseEnded: true });
-    else await leaderTerm.propose({ type: 'setCondition', broker, incarnation, stopping: true });
+    else await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, stopping: true });
   }
   return { revision: state.revision };
 }

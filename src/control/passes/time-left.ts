@@ -32,7 +32,7 @@ export class TimeLeft {
     this.#layoutId = layoutId;
   }
 
-  /** Returns the time left, ms; `null` if moves are held back or none has finished yet. */
+  /** Returns the time left, ms; `null` if moves are deferred or none has finished yet. */
   ms(nowMs: number): number | null {
     const plan = this.#plan;
     const isHeld = plan?.hold !== null && plan?.left.optional !== 0;

@@ -5,6 +5,8 @@ export class CopyIndex {
   readonly #shards = new Map<string, ShardSet>();
   readonly #counts = new Map<string, number>();
   #frozen: PreviousRows<string, number> | null = null;
+  /** By broker: the shards that have left it since `freeze`. */
+  readonly #removed = new Map<string, string[]>();
 
   /** By broker. Brokers without a copy are missing. */
   get counts(): ReadonlyMap<string, number> {
@@ -15,6 +17,11 @@ export class CopyIndex {
     return this.#shards.get(broker) ?? [];
   }
 
+  /** Returns the shards that the broker had at `freeze`, and those that it has got since. */
+  shardsSinceFreeze(broker: string): Iterable<string> {
+    return new Set([...this.shardsOn(broker), ...(this.#removed.get(broker) ?? [])]);
+  }
+
   /** Returns a view of the counts that later writes do not change, until `release`. */
   freeze(): ReadonlyMap<string, number> {
     return (this.#frozen = new PreviousRows(this.#counts));
@@ -22,6 +29,7 @@ export class CopyIndex {
 
   release(): void {
     this.#frozen = null;
+    this.#removed.clear();
   }
 
   add(broker: string, shard: string): void {
@@ -34,6 +42,10 @@ export class CopyIndex {
   remove(broker: string, shard: string): void {
     this.#shards.get(broker)?.delete(shard);
     this.#count(broker, -1);
+    if (this.#frozen === null) return;
+    const removed = this.#removed.get(broker) ?? [];
+    removed.push(shard);
+    this.#removed.set(broker, removed);
   }
 
   #count(broker: string, by: 1 | -1): void {

@@ -9,6 +9,7 @@ const FIELDS = [
   'keysById',
   'assignments',
   'copies',
+  'shardsOn',
   'moving',
   'policy',
   'policyRevision',

@@ -17,7 +17,7 @@ function leader({ affectsPlan = false } = {}) {
     unresponsive: { responded: () => {} },
     reports: { note: () => affectsPlan },
     passes: { wake: () => void planner.woken++ },
-    propose: async (command: Command) => {
+    proposeShared: async (command: Command) => {
       written.push(command);
       return { revision: 1, value: [{ shard: SHARD, result: 'accepted', detail: '' }] };
     },

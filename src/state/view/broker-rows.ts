@@ -1,0 +1,9 @@
+import { compareShards } from '../../../placement/model/index.ts';
+import type { AssignmentRow, StateView } from '../types.ts';
+
+/** Returns the rows with a copy on a broker, including the destinations of moves, in shard order. It reads no others. */
+export function rowsWithCopyOn(state: StateView, broker: string): AssignmentRow[] {
+  return [...state.shardsOn(broker)]
+    .sort(compareShards)
+    .flatMap((shard) => state.assignments.get(shard) ?? []);
+}
