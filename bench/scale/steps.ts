@@ -8,6 +8,8 @@ import { MessageChannel } from 'node:worker_threads';
 import { parseArgs } from 'node:util';
 import type * as placementModule from '../../placement/index.ts';
 import { brokerSettings, defaultsOf, type Assignment, type Resource } from '../../placement/model/index.ts';
+import type * as feedModule from '../../src/watch/index.ts';
+import type * as pushesModule from '../../src/wire/broker/shared-pushes.ts';
 import type * as watchModule from '../../src/wire/broker/watch.ts';
 import type { Command } from '../../src/command/index.ts';
 import { Activity, type ControlNode } from '../../src/node/index.ts';
@@ -50,6 +52,8 @@ const { StateFeeder } = await built<typeof feederModule>('src/control/planner/st
 const { placementFigures } = await built<typeof figuresModule>('src/metrics/index.js');
 const { jsonInSlices } = await built<typeof jsonModule>('src/platform/encoding/json-in-slices.js');
 const { onePerTurn } = await built<typeof turnsModule>('src/platform/net/limits/one-per-turn.js');
+const { FanOut } = await built<typeof feedModule>('src/watch/index.js');
+const { SharedPushes } = await built<typeof pushesModule>('src/wire/broker/shared-pushes.js');
 const { BrokerWatch, MAX_SNAPSHOTS_AT_ONCE } = await built<typeof watchModule>('src/wire/broker/watch.js');
 const { RPC_METHODS } = await built<typeof wireModule>('src/wire/index.js');
 
@@ -188,13 +192,15 @@ function watching(log: Log, command: Command): Begin {
       gate,
       node,
       clock: shared,
+      fanOut: new FanOut(member.ring, shared),
+      shared: new SharedPushes(),
       unreadBytes: () => 0,
       tooSlow: () => undefined,
       push: (message: object) => void JSON.stringify(message),
     };
     const { revision } = member.machine.view;
     for (const [n, { id }] of brokersOf(layout.brokers).entries())
-      new BrokerWatch(host, n, id).start(revision);
+      new BrokerWatch(host, n, { broker: id }).start(revision);
     let isApplied = false;
     const entries = [member.entry(command)];
     return async () => {

@@ -201,7 +201,11 @@ export interface BrokerAnswers {
     readonly revision: number;
   };
   readonly leave: { readonly lifecycle: Lifecycle };
-  readonly shutdown: { readonly revision: number };
+  readonly shutdown: {
+    readonly revision: number;
+    /** Only for a worker at the step `stopping`: whether some shard is still to be handed over from or to it. */
+    readonly needed?: boolean;
+  };
 }
 
 export type BrokerRequestType = keyof BrokerAnswers;

@@ -1,10 +1,12 @@
 import { isOnlyMeasured, type AssignmentRow, type Change } from '../state/index.ts';
 
-/** Which rows a watch wants. An empty filter selects all assignments. */
+/** Which rows a watch wants. An empty filter selects all assignments and all brokers. */
 export interface WatchFilter {
   readonly broker?: string;
-  /** Selects resources by their present key. Only a watch with this gets the resources themselves. */
-  readonly resource?: (key: string) => boolean;
+  /** The present keys of resources. Only a watch with this gets the resources themselves. */
+  readonly resources?: ReadonlySet<string> | 'all';
+  /** `false`: of all brokers, the watch wants only the row of `broker`. */
+  readonly otherBrokers?: boolean;
 }
 
 /** The kinds of change that broker watches receive. */
@@ -15,41 +17,57 @@ export type WatchedRowChange = Extract<
 
 /** Whether a watch wants this row: it wants the resource, and its broker has a copy or is about to get one. */
 export function matchesFilter(row: AssignmentRow, filter: WatchFilter): boolean {
-  if (filter.resource?.(row.shard.slice(0, row.shard.lastIndexOf('/'))) === false) return false;
+  if (filter.resources !== undefined && !wantsResource(resourceOfRow(row), filter)) return false;
   return (
     filter.broker === undefined || row.replicas.includes(filter.broker) || row.move?.to === filter.broker
   );
 }
 
-/**
- * Selects the changes of one revision for a watch. A row that stops matching is sent once more, so that the
- * watcher learns that it lost the row. Every broker is sent, because a copy needs the addresses of the
- * others. The function needs no memory of the watch: each change carries the previous row.
- */
+export function resourceOfRow({ shard }: AssignmentRow): string {
+  return shard.slice(0, shard.lastIndexOf('/'));
+}
+
+export function wantsResource(key: string, { resources }: WatchFilter): boolean {
+  return resources === 'all' || resources?.has(key) === true;
+}
+
+/** A copy needs the addresses of the others, so a watch gets every broker unless it declines. */
+export function wantsBroker(id: string, filter: WatchFilter): boolean {
+  return filter.otherBrokers !== false || id === filter.broker;
+}
+
+/** Selects the changes of one revision for a watch. */
 export function filterChanges(changes: readonly Change[], filter: WatchFilter): WatchedRowChange[] {
-  return changes.filter((change): change is WatchedRowChange => {
-    switch (change.kind) {
-      case 'assignment':
-        // Brokers and routers get no loads and sizes.
-        if (isOnlyMeasured(change)) return false;
-        return (
-          matchesFilter(change.assignment, filter) ||
-          (change.previous !== null && matchesFilter(change.previous, filter))
-        );
-      case 'removed':
-        // Brokers know a shard by its id, which a rename keeps.
-        return change.renamedTo === undefined && matchesFilter(change.previous, filter);
-      case 'broker':
-      case 'brokerRemoved':
-        return true;
-      case 'resource':
-        return filter.resource?.(`${change.resource.kind}:${change.resource.name}`) === true;
-      case 'resourceRemoved':
-        return filter.resource?.(change.resource) === true;
-      case 'layout':
-      case 'stops':
-      case 'policy':
-        return false;
-    }
-  });
+  return changes.filter((change) => wantsChange(change, filter));
+}
+
+/**
+ * Whether a watch wants a change. A row that stops matching is sent once more, so that the watcher learns that it lost
+ * the row. The function needs no memory of the watch: each change carries the previous row.
+ */
+export function wantsChange(change: Change, filter: WatchFilter): change is WatchedRowChange {
+  switch (change.kind) {
+    case 'assignment':
+      // Brokers and routers get no loads and sizes.
+      if (isOnlyMeasured(change)) return false;
+      return (
+        matchesFilter(change.assignment, filter) ||
+        (change.previous !== null && matchesFilter(change.previous, filter))
+      );
+    case 'removed':
+      // Brokers know a shard by its id, which a rename keeps.
+      return change.renamedTo === undefined && matchesFilter(change.previous, filter);
+    case 'broker':
+      return wantsBroker(change.broker.id, filter);
+    case 'brokerRemoved':
+      return wantsBroker(change.id, filter);
+    case 'resource':
+      return wantsResource(`${change.resource.kind}:${change.resource.name}`, filter);
+    case 'resourceRemoved':
+      return wantsResource(change.resource, filter);
+    case 'layout':
+    case 'stops':
+    case 'policy':
+      return false;
+  }
 }

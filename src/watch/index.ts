@@ -1,3 +1,11 @@
-export { filterChanges, matchesFilter, type WatchedRowChange, type WatchFilter } from './filter.ts';
+export { FanOut, type Selection } from './fan-out.ts';
+export {
+  filterChanges,
+  matchesFilter,
+  wantsBroker,
+  wantsResource,
+  type WatchedRowChange,
+  type WatchFilter,
+} from './filter.ts';
 export { ChangeRing, type ChangeFeed, type RingLimits } from './ring.ts';
 export { Replay } from './replay.ts';

@@ -38,17 +38,28 @@ export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
  * resource will do.
  */
 export function successorsOf(row: Assignment & { readonly name?: string }, brokers: Brokers): string[] {
+  return [...successors(row, brokers)];
+}
+
+/** Like `successorsOf`, but it looks no further than its caller does. */
+function* successors(row: Assignment & { readonly name?: string }, brokers: Brokers): Generator<string> {
+  const isForWorkers = worksOn(brokers.get(row.leader)?.labels, splitShard(row.name ?? row.shard).resource);
+  for (const id of isForWorkers ? brokers.keys() : row.inSync) if (isSuccessor(row, id, brokers)) yield id;
+}
+
+/** Whether a broker is among `successorsOf`. */
+export function isSuccessor(
+  row: Assignment & { readonly name?: string },
+  id: string,
+  brokers: Brokers,
+): boolean {
   const { shard, name = shard, leader, inSync, move } = row;
-  if (move !== null || !inSync.includes(leader)) return [];
+  const broker = brokers.get(id);
+  if (move !== null || !inSync.includes(leader) || id === leader) return false;
+  if (!isLive(broker) || whyLeadsNothing(broker) !== null) return false;
   const { resource } = splitShard(name);
-  const takesOver = (broker: Broker): boolean =>
-    worksOn(broker.labels, resource) && whyNoNewCopies(broker) === null;
-  const able = worksOn(brokers.get(leader)?.labels, resource)
-    ? [...brokers.values()].filter(takesOver).map(({ id }) => id)
-    : inSync;
-  return able.filter(
-    (id) => id !== leader && isLive(brokers.get(id)) && whyLeadsNothing(brokers.get(id)) === null,
-  );
+  if (!worksOn(brokers.get(leader)?.labels, resource)) return inSync.includes(id);
+  return worksOn(broker?.labels, resource) && whyNoNewCopies(broker) === null;
 }
 
 /**
@@ -64,7 +75,7 @@ export function delaysShutdown(
   if (!inSync.includes(id) || !isServing(brokers.get(leader))) return false;
   const isHandingOver = move?.role === 'leader' && inSync.includes(move.to);
   if (isHandingOver && (id === leader || id === move.to)) return true;
-  if (id === leader && successorsOf(row, brokers).length > 0) return true;
+  if (id === leader && successors(row, brokers).next().done !== true) return true;
   const stays = (other: string): boolean =>
     isServing(brokers.get(other)) && brokers.get(other)?.shutdown === undefined;
   return inSync.filter(stays).length < minInSync && replicas.filter(stays).length >= minInSync;

@@ -41,6 +41,7 @@ export type BrokerRequest =
       readonly stamp?: string;
       readonly broker: string | null;
       readonly resources?: readonly string[];
+      readonly otherBrokers?: false;
     }
   | { readonly type: 'unwatch'; readonly watchId: number }
   | {
@@ -110,6 +111,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         ...readStamp(f),
         broker: filter === null ? null : optional(filter, 'broker', string),
         ...(filter !== null && readResources(filter)),
+        ...(filter !== null &&
+          optional(filter, 'otherBrokers', boolean) === false && { otherBrokers: false }),
       };
     }
     case 'unwatch':

@@ -6,7 +6,9 @@ import type { Connection, Route } from '../../platform/net/net.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 import type { Change } from '../../state/index.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
+import { FanOut } from '../../watch/index.ts';
 import { BrokerSession } from './session.ts';
+import { SharedPushes } from './shared-pushes.ts';
 import { MAX_SNAPSHOTS_AT_ONCE } from './watch.ts';
 
 /** The most broker connections of one node. Further ones are closed with 1013. */
@@ -34,7 +36,11 @@ class Surface implements BrokerSurface {
   readonly #node: ControlNode;
   readonly #clock: Clock;
   readonly #guard: Guard;
-  readonly #sessions = new Set<BrokerSession>();
+  /** Each session with its broker; `null` until one has registered. */
+  readonly #sessions = new Map<BrokerSession, string | null>();
+  readonly #byBroker = new Map<string, Set<BrokerSession>>();
+  readonly #fanOut: FanOut;
+  readonly #shared = new SharedPushes();
   readonly #gate = new Semaphore(MAX_SNAPSHOTS_AT_ONCE);
   #draining = false;
   #unsubscribe: () => void = () => {};
@@ -43,6 +49,7 @@ class Surface implements BrokerSurface {
     this.#guard = guard;
     this.#node = node;
     this.#clock = clock;
+    this.#fanOut = new FanOut(node.feed, clock);
     this.route = {
       subprotocols: [JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL],
       maxPayloadBytes: MAX_BROKER_REQUEST_BYTES,
@@ -58,7 +65,7 @@ class Surface implements BrokerSurface {
   drain(): void {
     this.#draining = true;
     this.#unsubscribe();
-    for (const session of [...this.#sessions])
+    for (const session of [...this.#sessions.keys()])
       session.close(CLOSE.draining, 'this node is stopping: connect to another');
   }
 
@@ -79,9 +86,25 @@ class Surface implements BrokerSurface {
       clock: this.#clock,
       guard: this.#guard,
       gate: this.#gate,
-      ended: (ended: BrokerSession) => this.#sessions.delete(ended),
+      fanOut: this.#fanOut,
+      shared: this.#shared,
+      registered: (session: BrokerSession, broker: string) => this.#registered(session, broker),
+      ended: (session: BrokerSession) => this.#ended(session),
     };
-    this.#sessions.add(new BrokerSession(host, connection));
+    this.#sessions.set(new BrokerSession(host, connection), null);
+  }
+
+  #registered(session: BrokerSession, broker: string): void {
+    this.#sessions.set(session, broker);
+    this.#byBroker.set(broker, (this.#byBroker.get(broker) ?? new Set()).add(session));
+  }
+
+  #ended(session: BrokerSession): void {
+    const broker = this.#sessions.get(session) ?? null;
+    this.#sessions.delete(session);
+    if (broker === null) return;
+    this.#byBroker.get(broker)?.delete(session);
+    if (this.#byBroker.get(broker)?.size === 0) this.#byBroker.delete(broker);
   }
 
   /** Ends the sessions of a broker when it registers again, through any node. */
@@ -101,7 +124,8 @@ class Surface implements BrokerSurface {
 
   #note(change: Change): void {
     if (change.kind !== 'broker') return;
-    for (const session of [...this.#sessions]) session.endIfReplaced(change.broker);
+    for (const session of [...(this.#byBroker.get(change.broker.id) ?? [])])
+      session.endIfReplaced(change.broker);
   }
 
   #endReplaced(): void {

@@ -1,6 +1,8 @@
+import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Guard, Authorization, Quota } from '../../access/index.ts';
 import {
+  ALL_RESOURCES,
   brokerCodec,
   type BrokerAnswers,
   type BrokerCodec,
@@ -20,14 +22,16 @@ import type { Connection } from '../../platform/net/net.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { inSeries, type Gate } from '../../platform/semaphore.ts';
+import type { FanOut, WatchFilter } from '../../watch/index.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { checkWatchStart } from '../watch-start.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { resolve } from './resolve.ts';
+import type { SharedPushes } from './shared-pushes.ts';
 import { BrokerWatch } from './watch.ts';
-import { checkWorker } from './workers.ts';
+import { checkWorker, isNeeded } from './workers.ts';
 
 /** The most requests of one connection without a response. Heartbeats have a limit of their own. */
 export const MAX_REQUESTS_IN_FLIGHT = 64;
@@ -45,6 +49,10 @@ export interface SessionHost {
   readonly guard: Guard;
   readonly node: ControlNode;
   readonly clock: Clock;
+  readonly fanOut: FanOut;
+  readonly shared: SharedPushes;
+  /** Called whenever the connection has registered its broker. */
+  registered(session: BrokerSession, broker: string): void;
   /** Called once, when the connection has closed. */
   ended(session: BrokerSession): void;
 }
@@ -157,11 +165,12 @@ export class BrokerSession {
         );
       case 'report':
       case 'confirm':
-      case 'leave':
-      case 'shutdown': {
+      case 'leave': {
         const { type, ...fields } = request;
         return this.#ask(`broker.${type}`, { ...fields, ...this.#signed(request.incarnation) });
       }
+      case 'shutdown':
+        return this.#shutdown(request);
       case 'lastStart':
         return lastStart(node, request);
       case 'inventory': {
@@ -195,12 +204,24 @@ export class BrokerSession {
       const { session, ...result } = await this.#ask('broker.register', params);
       this.#self = { broker: broker.id, incarnation: result.incarnation, session };
       if (this.#closed) this.#tellDisconnected();
+      else this.#host.registered(this, broker.id);
       return result;
     } finally {
       this.#registering = false;
       const row = node.state.brokers.get(broker.id);
       if (row !== undefined) this.endIfReplaced(row);
     }
+  }
+
+  async #shutdown({ step, incarnation }: Request<'shutdown'>): Promise<BrokerAnswers['shutdown']> {
+    const self = this.#signed(incarnation);
+    const answer = await this.#ask('broker.shutdown', { step, ...self });
+    const { state } = this.#host.node;
+    const row = state.brokers.get(self.broker);
+    if (step !== 'stopping' || !hasWorkerLabel(row?.labels)) return answer;
+    // This node may not have applied the step yet, and then it cannot tell.
+    const knows = row?.incarnation === incarnation && row.shutdown === 'stopping';
+    return { ...answer, needed: !knows || isNeeded(state, self.broker) };
   }
 
   /** Returns the broker's identity, if the request names the current incarnation. */
@@ -223,7 +244,7 @@ export class BrokerSession {
   }
 
   async #watch(request: Request<'watch'>, quota: Quota): Promise<BrokerAnswers['watch']> {
-    const { node, clock } = this.#host;
+    const { node, clock, fanOut, shared } = this.#host;
     if (this.#watches.size >= MAX_WATCHES) {
       const message = `this connection already has ${MAX_WATCHES} watches: end one with unwatch`;
       throw new EvenkeelError('limit_exceeded', message);
@@ -235,14 +256,15 @@ export class BrokerSession {
       {
         node,
         clock,
+        fanOut,
+        shared,
         gate: inSeries(quota.turns, this.#host.gate),
-        push: (message) => this.#send(message),
+        push: (message) => this.#sendFrame(shared.frame(message, this.#codec)),
         unreadBytes: () => this.#connection.bufferedBytes,
         tooSlow: () => this.close(CLOSE.tryLater, 'the broker does not read its watch: connect again'),
       },
       watchId,
-      request.broker,
-      request.resources,
+      filterOf(request),
     );
     // Before the wait, so that waiting watches count towards the limit.
     this.#watches.set(watchId, {
@@ -278,8 +300,11 @@ export class BrokerSession {
   }
 
   #send(message: object): void {
-    if (this.#closed) return;
-    this.#connection.send(this.#codec.encode(message));
+    this.#sendFrame(this.#codec.encode(message));
+  }
+
+  #sendFrame(frame: string | Uint8Array): void {
+    if (!this.#closed) this.#connection.send(frame);
   }
 
   #sendError(id: number, error: unknown): void {
@@ -299,6 +324,14 @@ export class BrokerSession {
     if (this.#self === null) return;
     this.#ask('broker.disconnected', this.#self).catch(() => {});
   }
+}
+
+function filterOf({ broker, resources, otherBrokers }: Request<'watch'>): WatchFilter {
+  return {
+    ...(broker !== null && { broker }),
+    ...(resources && { resources: resources.includes(ALL_RESOURCES) ? 'all' : new Set(resources) }),
+    ...(otherBrokers === false && { otherBrokers }),
+  };
 }
 
 /** A malformed frame has none. It is refused once it is handled. */

@@ -1,31 +1,37 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
-import {
-  ALL_RESOURCES,
-  type BrokerPush,
-  type WatchedChange,
-  type WatchedResource,
-} from '../../protocol/index.ts';
+import { type BrokerPush, type WatchedChange, type WatchedResource } from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
 import {
   positionAt,
+  rowsWithCopyOn,
   type AssignmentRow,
   type BrokerRow,
   type Change,
   type ChangeSet,
 } from '../../state/index.ts';
-import { filterChanges, matchesFilter, Replay, type WatchFilter } from '../../watch/index.ts';
+import {
+  filterChanges,
+  matchesFilter,
+  Replay,
+  wantsBroker,
+  wantsResource,
+  type FanOut,
+  type Selection,
+  type WatchFilter,
+} from '../../watch/index.ts';
 import { watchedAssignment, watchedBroker, watchedChange, watchedResource } from './rows.ts';
+import type { SharedPushes } from './shared-pushes.ts';
 
 /** The most changes in one message. */
 const MAX_WATCH_ROWS = 1_000;
 /** The most rows in one snapshot message, about 100 KiB. */
 const MAX_CHUNK_ROWS = 250;
 /**
- * The most changes that one turn filters. Many watchers get a long revision at the same moment, so it is cut into
- * parts.
+ * The most changes that a watch filters in one turn. Many watchers may catch up at the same moment, so a long revision
+ * is cut into parts.
  */
-export const CHANGES_AT_ONCE = 400;
+const CHANGES_AT_ONCE = 400;
 /** The most snapshot rows that one turn filters, in one or two milliseconds. */
 const ROWS_AT_ONCE = 10_000;
 /** How often an idle watcher is sent the current revision, ms. */
@@ -52,6 +58,8 @@ export interface WatchHost {
   readonly gate: Gate;
   readonly node: ControlNode;
   readonly clock: Clock;
+  readonly fanOut: FanOut;
+  readonly shared: SharedPushes;
   push(message: BrokerPush): void;
   unreadBytes(): number;
   /** Called when the watcher has read too little for `UNREAD_TIMEOUT_MS`. */
@@ -61,7 +69,8 @@ export interface WatchHost {
 /**
  * One watch. It sends a snapshot, or resumes at a revision, and then sends every later change in order, without gaps or
  * repeats. The change ring is its only buffer: it reads nothing from the ring while the connection is full, and starts
- * over with a snapshot if the ring no longer has the next change.
+ * over with a snapshot if the ring no longer has the next change. While it has caught up, it leaves the reading to the
+ * node's `FanOut`.
  */
 export class BrokerWatch implements OpenWatch {
   readonly surface = 'broker';
@@ -71,6 +80,7 @@ export class BrokerWatch implements OpenWatch {
   readonly #replay: Replay;
   /** Every change up to this revision was sent. */
   #revision = 0;
+  /** Ends the subscription to the fan-out; `null` while the watch is behind. */
   #unsubscribe: (() => void) | null = null;
   #progress: Timer | null = null;
   #poll: Timer | null = null;
@@ -79,17 +89,15 @@ export class BrokerWatch implements OpenWatch {
   #ended = false;
   readonly #snapshotTask = (): void => this.#sendSnapshot();
 
-  constructor(host: WatchHost, id: number, broker: string | null, resources?: readonly string[]) {
+  constructor(host: WatchHost, id: number, filter: WatchFilter) {
     this.#host = host;
     this.#id = id;
     this.#replay = new Replay(host.node.feed);
-    const keys = new Set(resources);
-    const resource = (key: string): boolean => keys.has(key) || keys.has(ALL_RESOURCES);
-    this.#filter = { ...(broker !== null && { broker }), ...(resources && { resource }) };
+    this.#filter = filter;
   }
 
   get sentRevision(): number {
-    return this.#revision;
+    return this.#unsubscribe === null ? this.#revision : Math.max(this.#revision, this.#host.fanOut.revision);
   }
 
   /**
@@ -123,35 +131,62 @@ export class BrokerWatch implements OpenWatch {
     if (this.#poll !== null) clock.clearTimeout(this.#poll);
   }
 
+  /** Sends what the ring has, and then subscribes to new revisions. */
   #follow(): void {
+    const { node, fanOut } = this.#host;
     this.#replay.beginTurn();
     let lost = false;
-    const unsubscribe = this.#host.node.feed.subscribe(
+    const stopReading = node.feed.subscribe(
       this.#revision,
-      (set) => this.#take(set),
-      () => {
-        lost = true;
-        this.#unsubscribe = null;
+      (set) => this.#takeBacklog(set),
+      () => (lost = true),
+    );
+    stopReading();
+    if (lost) return this.#resync();
+    if (this.#ended || this.#isWaiting) return;
+    this.#unsubscribe = fanOut.subscribe({
+      filter: this.#filter,
+      afterRevision: this.#revision,
+      onChanges: (selection) => this.#takeNew(selection),
+      onLost: () => {
+        this.#pause();
         this.#resync();
       },
-    );
-    if (lost || this.#ended || this.#isWaiting) unsubscribe();
-    else this.#unsubscribe = unsubscribe;
+    });
   }
 
   #pause(): void {
+    this.#revision = this.sentRevision;
     this.#unsubscribe?.();
     this.#unsubscribe = null;
   }
 
-  #take(set: ChangeSet): void {
+  #takeNew(selection: Selection): void {
+    const { revision, changes } = selection;
+    const isFull = this.#isFull();
+    if (isFull || changes.length > MAX_WATCH_ROWS) {
+      this.#pause();
+      this.#revision = revision - 1;
+      this.#whenRead(() => (isFull ? this.#follow() : this.#takeLong(selection, 0, [])));
+      return;
+    }
+    const { shared, node } = this.#host;
+    const build = (): BrokerPush =>
+      this.#stamped({
+        type: 'watch.changes',
+        watchId: this.#id,
+        revision,
+        changes: changes.map((change) => watchedChange(change, node.state)),
+      });
+    this.#host.push(shared.message(selection, this.#id, build));
+  }
+
+  #takeBacklog(set: ChangeSet): void {
     // Paused within the same turn: the watch reads this set again from the ring later.
     if (this.#ended || this.#isWaiting) return;
     if (this.#isFull() || !this.#replay.admits(set)) {
-      this.#pause();
       this.#whenRead(() => this.#follow());
     } else if (set.changes.length > CHANGES_AT_ONCE) {
-      this.#pause();
       this.#whenRead(() => this.#takeLong(set, 0, []));
     } else {
       const { revision, changes } = set;
@@ -213,10 +248,16 @@ export class BrokerWatch implements OpenWatch {
     if (state.revision < this.#revision)
       throw new Error(`the state is at revision ${state.revision}, but ${this.#revision} was sent already`);
     this.#revision = state.revision;
-    const { resource: isWanted } = this.#filter;
+    const filter = this.#filter;
+    const { broker } = filter;
     const resources =
-      isWanted && [...state.resources.values()].map(watchedResource).filter(({ key }) => isWanted(key));
-    this.#choose(state.assignments.list(), { brokers: [...state.brokers.values()], resources }, 0, []);
+      filter.resources &&
+      [...state.resources.values()].map(watchedResource).filter(({ key }) => wantsResource(key, filter));
+    const brokers = [...state.brokers.values()].filter(({ id }) => wantsBroker(id, filter));
+    // Few brokers can have more rows than one turn may look up.
+    const hasFew = broker !== undefined && (state.copies.get(broker) ?? 0) <= ROWS_AT_ONCE;
+    const rows = hasFew ? rowsWithCopyOn(state, broker) : state.assignments.list();
+    this.#choose(rows, { brokers, resources }, 0, []);
   }
 
   /** Filters the rows, a part each turn, and sends the result. The rows are immutable. */
@@ -253,9 +294,7 @@ export class BrokerWatch implements OpenWatch {
   #armProgress(): void {
     this.#progress = this.#host.clock.setTimeout(() => {
       if (this.#unsubscribe !== null && !this.#mayMislead()) {
-        // The changes in the ring since the last message were not for this watcher.
-        this.#revision = Math.max(this.#revision, this.#host.node.feed.revision);
-        this.#push({ type: 'watch.progress', watchId: this.#id, revision: this.#revision });
+        this.#push({ type: 'watch.progress', watchId: this.#id, revision: this.sentRevision });
       }
       this.#armProgress();
     }, PROGRESS_MS);
@@ -263,7 +302,7 @@ export class BrokerWatch implements OpenWatch {
 
   /** A node without a leader may be missing moves. A router has no heartbeat to notice that, so silence sends it elsewhere. */
   #mayMislead(): boolean {
-    return this.#filter.resource !== undefined && this.#host.node.leadership().leaderId === null;
+    return this.#filter.resources !== undefined && this.#host.node.leadership().leaderId === null;
   }
 
   #isFull(): boolean {
@@ -288,9 +327,11 @@ export class BrokerWatch implements OpenWatch {
   }
 
   #push(message: BrokerPush): void {
-    const { node } = this.#host;
-    this.#host.push(
-      'revision' in message ? Object.assign(message, positionAt(node.state, message.revision)) : message,
-    );
+    this.#host.push(this.#stamped(message));
+  }
+
+  #stamped(message: BrokerPush): BrokerPush {
+    const { state } = this.#host.node;
+    return 'revision' in message ? Object.assign(message, positionAt(state, message.revision)) : message;
   }
 }

@@ -1,8 +1,9 @@
 import { hasWorkerLabel, namedResources, WORKERS_SINCE } from '../../../placement/model/broker/workers.ts';
-import type { BrokerRegistration } from '../../../placement/model/index.ts';
+import { delaysShutdown, type BrokerRegistration } from '../../../placement/model/index.ts';
 import { parseResource, quote, versionRefusal } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode } from '../../node/index.ts';
+import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
 
 /** How long the linearizable read may take, ms. */
 const WAIT_MS = 5_000;
@@ -35,4 +36,9 @@ export async function checkWorker(node: ControlNode, { labels }: BrokerRegistrat
   }
   if (missing.length > 0)
     throw new EvenkeelError('not_found', `no resource named ${missing.join(', ')}`, { resources: missing });
+}
+
+/** Whether a stopping worker should stay for some shard. It does not see the other workers, so it cannot tell itself. */
+export function isNeeded(state: StateView, worker: string): boolean {
+  return rowsWithCopyOn(state, worker).some((row) => delaysShutdown(row, worker, state.brokers));
 }

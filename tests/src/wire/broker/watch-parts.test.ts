@@ -3,7 +3,8 @@ import { Activity, type ControlNode } from '../../../../src/node/index.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';
 import type { BrokerPush } from '../../../../src/protocol/index.ts';
 import { ClusterState, type AssignmentRow, type Change } from '../../../../src/state/index.ts';
-import { ChangeRing } from '../../../../src/watch/index.ts';
+import { ChangeRing, FanOut } from '../../../../src/watch/index.ts';
+import { SharedPushes } from '../../../../src/wire/broker/shared-pushes.ts';
 import { BrokerWatch } from '../../../../src/wire/broker/watch.ts';
 import { assignmentRow, broker } from '../../../support/rows.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
@@ -33,26 +34,31 @@ function watched(rows: readonly AssignmentRow[] = [], brokers = 0) {
       unsubscribe();
     };
   };
+  const own = new Map(rows.filter(({ leader }) => leader === 'b1').map((each) => [each.shard, each]));
   const state = {
     history: new ClusterState().history,
-    ...{ revision: 0, assignments: { list: () => rows }, resources: new Map(), keysById: new Map() },
+    ...{ revision: 0, resources: new Map(), keysById: new Map() },
+    assignments: { list: () => rows, get: (shard: string) => own.get(shard) },
+    copies: new Map([['b1', rows.filter(({ leader }) => leader === 'b1').length]]),
+    shardsOn: () => own.keys(),
     brokers: new Map(Array.from({ length: brokers }, (_, i) => [`b${i}`, broker(`b${i}`)])),
   };
   const link = { unread: 0, tooSlow: 0, sent: [] as string[] };
   const watch = new BrokerWatch(
     {
       ...{ clock, gate, node: { feed, state, activity } as unknown as ControlNode },
+      ...{ fanOut: new FanOut(feed, clock), shared: new SharedPushes() },
       push: (push) => void link.sent.push(brief(push)),
       unreadBytes: () => link.unread,
       tooSlow: () => void link.tooSlow++,
     },
     1,
-    'b1',
+    { broker: 'b1' },
   );
   /** Applies a revision that changes this many rows of one broker. */
   const apply = (count = 1, owner = 'b1'): void => {
     const change: Change = { kind: 'assignment', assignment: row(0, owner), previous: null };
-    feed.push({ revision: ++state.revision, changes: Array.from({ length: count }, () => change) });
+    feed.push({ revision: ++state.revision, changes: Array.from({ length: count }, () => ({ ...change })) });
   };
   const start = (from: number | null): Promise<void> => {
     watch.start(from);
@@ -202,7 +208,7 @@ describe('the changes of a watch', () => {
   it('of a long revision that waits for a full connection are not overtaken by progress', async () => {
     const { clock, link, apply, start } = watched();
     await start(0);
-    apply(500);
+    apply(1_500);
     link.unread = FULL;
     await clock.settle();
     clock.jump(10_000);
@@ -211,7 +217,7 @@ describe('the changes of a watch', () => {
     link.unread = 0;
     await clock.advance(20);
     apply();
-    expect(link.sent).toEqual(['1: 500', '2: 1']);
+    expect(link.sent).toEqual(['1: 1000 more', '1: 500', '2: 1']);
   });
 
   it('are followed by progress every 10 s', async () => {
@@ -229,7 +235,7 @@ describe('a watch that ends', () => {
     ['before its first turn', async ({ watch }: Rig) => void watch.start(null)],
     ['while it follows', ({ start }: Rig) => start(0)],
     ['during its snapshot', ({ link, start }: Rig) => ((link.unread = FULL), start(null))],
-    ['just before a long revision', ({ start, apply }: Rig) => start(0).then(() => apply(500))],
+    ['just before a long revision', ({ start, apply }: Rig) => start(0).then(() => apply(1_500))],
   ])('%s sends nothing more, and leaves nothing behind', async (_, reach) => {
     const rig = watched([], 251);
     const { clock, activity, feed, link, watch, apply, isGateFree } = rig;
@@ -244,7 +250,7 @@ describe('a watch that ends', () => {
   });
 
   it('between two turns of choosing the rows of its snapshot sends none', async () => {
-    const { clock, link, watch } = watched(new Array<AssignmentRow>(10_001).fill(row(0, 'b2')));
+    const { clock, link, watch } = watched(Array.from({ length: 10_001 }, (_, n) => row(n)));
     watch.start(null);
     clock.defer(() => watch.end());
     await clock.settle();

@@ -4,6 +4,8 @@ import { BrokerClient, BrokerView } from '../../../../src/client/index.ts';
 import type { BrokerPush } from '../../../../src/protocol/messages.ts';
 import { MAX_WATCHES } from '../../../../src/wire/broker/session.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';
+import { FanOut } from '../../../../src/watch/index.ts';
+import { SharedPushes } from '../../../../src/wire/broker/shared-pushes.ts';
 import { BrokerWatch, PROGRESS_MS } from '../../../../src/wire/broker/watch.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { HarnessNode } from '../../../support/fakes/admin-node.ts';
@@ -192,7 +194,12 @@ describe('watching', () => {
     const pushes: BrokerPush[] = [];
     let unread = 0;
     const host = { node, clock, gate: new Semaphore(1), tooSlow: () => {}, unreadBytes: () => unread };
-    const watch = new BrokerWatch({ ...host, push: (message) => void pushes.push(message) }, 1, null);
+    const sharing = { fanOut: new FanOut(node.feed, clock), shared: new SharedPushes() };
+    const watch = new BrokerWatch(
+      { ...host, ...sharing, push: (message) => void pushes.push(message) },
+      1,
+      {},
+    );
     watch.start(0);
     await clock.settle();
     unread = 1024 * 1024;

@@ -2,11 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { Timer } from '../../../../../raft/index.ts';
 import { Activity, type ControlNode } from '../../../../../src/node/index.ts';
 import { ClusterState, ShardMap, type Change } from '../../../../../src/state/index.ts';
-import { ChangeRing } from '../../../../../src/watch/index.ts';
+import { ChangeRing, FanOut } from '../../../../../src/watch/index.ts';
+import { CHANGES_PER_TURN } from '../../../../../src/watch/fan-out.ts';
+import { SharedPushes } from '../../../../../src/wire/broker/shared-pushes.ts';
 import { REPLAY_PER_TURN } from '../../../../../src/watch/replay.ts';
 import { noQuota } from '../../../../../src/access/quota.ts';
 import { Semaphore } from '../../../../../src/platform/semaphore.ts';
-import { BrokerWatch, CHANGES_AT_ONCE } from '../../../../../src/wire/broker/watch.ts';
+import { BrokerWatch } from '../../../../../src/wire/broker/watch.ts';
 import { ROWS_PER_NOTIFICATION, WATCH_METHODS } from '../../../../../src/wire/rpc/methods/watch.ts';
 import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { assignmentRow } from '../../../../support/rows.ts';
@@ -78,29 +80,30 @@ function nodeOf(ring: ChangeRing): ControlNode {
 }
 
 describe('a revision with many changes', () => {
-  it('is filtered in parts, one each turn, by each broker watch, and arrives whole and in order', async () => {
+  it('is filtered in parts, one each turn, once for all broker watches, and arrives whole and in order', async () => {
     const clock = new VirtualClock();
     const ring = new ChangeRing();
     const pushed: Pushed[] = [];
     const host = {
       ...{ gate: new Semaphore(1), node: nodeOf(ring), clock },
+      ...{ fanOut: new FanOut(ring, clock), shared: new SharedPushes() },
       push: (message: object) => void pushed.push(message),
       unreadBytes: () => 0,
       tooSlow: () => undefined,
     };
-    const watches = ['b1', 'b2'].map((broker, id) => new BrokerWatch(host, id, broker));
+    const watches = ['b1', 'b2'].map((broker, id) => new BrokerWatch(host, id, { broker }));
     for (const watch of watches) watch.start(0);
     await clock.run();
     const looked = new Looked();
     const count = 2 * ROWS_PER_NOTIFICATION + 500;
     ring.push({ revision: 1, changes: looked.changes(count) });
     ring.push({ revision: 2, changes: looked.changes(3) });
-    expect(looked.rows).toBeLessThanOrEqual(2 * 3);
     const perRow = 3;
+    expect(looked.rows).toBeLessThanOrEqual(perRow * CHANGES_PER_TURN);
     while (!clock.isIdle) {
       const before = looked.rows;
       await clock.turn();
-      expect(looked.rows - before).toBeLessThanOrEqual(perRow * watches.length * CHANGES_AT_ONCE);
+      expect(looked.rows - before).toBeLessThanOrEqual(perRow * CHANGES_PER_TURN);
     }
     expect(pushed.map(({ revision, more, changes }) => [revision, more, changes?.length])).toEqual([
       [1, true, 1_000],
@@ -244,7 +247,11 @@ describe.each(['admin', 'broker'])('a backlog of short revisions at a %s watch',
       const node = nodeOf(ring);
       if (surface === 'broker') {
         const host = { gate: new Semaphore(1), node, clock, push, unreadBytes: () => 0, tooSlow() {} };
-        new BrokerWatch(host, 1, null).start(0);
+        new BrokerWatch(
+          { ...host, fanOut: new FanOut(ring, clock), shared: new SharedPushes() },
+          1,
+          {},
+        ).start(0);
       } else {
         const notify = (_method: string, params: string): void => push(JSON.parse(params));
         const subscriber = { watches: new Map(), notify, bufferedBytes: () => 0, nextWatchId: () => 1 };
