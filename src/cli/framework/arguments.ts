@@ -46,7 +46,7 @@ export function parseList(text: string, before: readonly string[] = []): string[
   return [...before, ...text.split(',').map((item) => item.trim())];
 }
 
-/** For a list that stays text: `--endpoints a --endpoints b` is `--endpoints a,b`. */
+/** For a list that stays text: `--allowed-hosts a --allowed-hosts b` is `--allowed-hosts a,b`. */
 export function joinList(text: string, before?: string): string {
   return before === undefined || before === text ? text : `${before},${text}`;
 }

@@ -1,0 +1,92 @@
+// Repeated `--endpoints` have two uses: a script overrides a default with another cluster, or it lists the nodes of one
+// cluster. Only the nodes can say which it is. Cluster ids cannot: two clusters may have the same one.
+import { AdminClient, type AdminClientOptions } from '../../client/admin-client.ts';
+import { EvenkeelError } from '../../errors.ts';
+import { parseAddress } from '../../platform/net/address.ts';
+
+/** Longer than a node waits for the status of another member, ms. */
+const PROBE_MS = 3_000;
+
+/** The nodes of a cluster, as one of them sees them. */
+interface Group {
+  /** The ids of their data directories, which no other cluster has. */
+  readonly directories: readonly string[];
+  readonly members: readonly { readonly host: string; readonly isDown: boolean }[];
+}
+
+/** `forbidden`: the node accepts the credentials, but they may not list members, as those of a broker. */
+type Reply = Group | 'forbidden' | 'unauthenticated' | 'silent';
+
+/** One endpoint of the command line, and what it has replied. */
+export interface Probe {
+  readonly endpoint: string;
+  readonly isInLastFlag: boolean;
+  readonly reply: Reply;
+}
+
+/** Asks each endpoint once which cluster it belongs to. */
+export function probeEndpoints(
+  connection: AdminClientOptions & { readonly endpoints: readonly string[] },
+  lastFlag: readonly string[],
+): Promise<Probe[]> {
+  const probes = [...new Set(connection.endpoints)].map(async (endpoint) => {
+    const client = new AdminClient({ ...connection, endpoints: [endpoint], timeoutMs: PROBE_MS });
+    const reply = await groupOf(client).catch(replyOfFailure);
+    client.close();
+    return { endpoint, isInLastFlag: lastFlag.includes(endpoint), reply };
+  });
+  return Promise.all(probes);
+}
+
+async function groupOf(client: AdminClient): Promise<Group> {
+  const { items } = await client.call('member.list', { consistency: 'local' });
+  const { members } = await client.call('cluster.status', { consistency: 'local' });
+  return {
+    directories: items.map(({ directory }) => directory),
+    members: members.map(({ address, role }) => ({ host: hostOf(address), isDown: role === 'unreachable' })),
+  };
+}
+
+function replyOfFailure(error: unknown): Reply {
+  if (!(error instanceof EvenkeelError)) throw error;
+  if (error.code === 'permission_denied') return 'forbidden';
+  return error.code === 'unauthenticated' ? 'unauthenticated' : 'silent';
+}
+
+/**
+ * Returns the endpoints of the cluster that the last flag names. Those of the last flag come first, so they are dialed
+ * first even where the replies cannot tell the clusters apart. If no node answers, all endpoints count.
+ */
+export function endpointsOfLastCluster(probes: readonly Probe[]): string[] {
+  const last = probes.filter(({ isInLastFlag }) => isInLastFlag);
+  const earlier = probes.filter(({ isInLastFlag }) => !isInLastFlag);
+  const silent = probes.filter(({ reply }) => reply === 'silent');
+  const witness = [...earlier, ...last].findLast(({ reply }) => reply !== 'silent');
+  if (witness === undefined) return probes.map(({ endpoint }) => endpoint);
+  const isOneCluster = areDownMembers(silent, witness);
+  const belongs = ({ reply }: Probe): boolean => {
+    if (reply === 'silent') return isOneCluster;
+    return (witness.isInLastFlag || isOneCluster) && isSameCluster(reply, witness.reply);
+  };
+  return [...last, ...earlier.filter(belongs)].map(({ endpoint }) => endpoint);
+}
+
+function isSameCluster(a: Reply, b: Reply): boolean {
+  if (typeof a === 'string' || typeof b === 'string') return a === b;
+  return a.directories.some((directory) => b.directories.includes(directory));
+}
+
+/** Whether the witness misses a member for each silent endpoint. Members know only each other's peer addresses. */
+function areDownMembers(silent: readonly Probe[], { endpoint, reply }: Probe): boolean {
+  if (typeof reply === 'string') return reply === 'forbidden' || silent.length === 0;
+  const downHosts = reply.members.filter(({ isDown }) => isDown).map(({ host }) => host);
+  const clientsUsePeerHosts = reply.members.some(({ host }) => host === hostOf(endpoint));
+  return (
+    silent.length <= downHosts.length &&
+    (!clientsUsePeerHosts || silent.every((probe) => downHosts.includes(hostOf(probe.endpoint))))
+  );
+}
+
+function hostOf(address: string): string {
+  return parseAddress(address)?.host ?? address;
+}
