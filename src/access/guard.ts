@@ -32,7 +32,8 @@ export interface GuardOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly adminVerifier?: string;
+  /** Returns the present hash of the first admin token. */
+  readonly adminVerifier?: () => string;
   readonly verifyJwt?: JwtVerifier;
   readonly auditSink?: AuditSink;
   /** Stands for a caller that needs no login. By default such a caller may do everything. */

@@ -3,6 +3,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { Disk } from '../platform/disk/disk.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import { decodeLeniently } from '../platform/encoding/text-file.ts';
+import { unawaited } from '../platform/unawaited.ts';
 import type { GuardOptions } from './guard.ts';
 import { createJwtVerifier } from './jwt.ts';
 import type { AccessConfig } from './options.ts';
@@ -23,9 +24,29 @@ export async function prepareAccess(
   const { adminVerifierFile, jwt, auditLog } = config;
   return {
     config,
-    ...(adminVerifierFile !== null && { adminVerifier: await readVerifier(adminVerifierFile, around.disk) }),
+    ...(adminVerifierFile !== null && {
+      adminVerifier: await followVerifier(adminVerifierFile, around.disk),
+    }),
     ...(jwt !== null && { verifyJwt: await createJwtVerifier(jwt, around) }),
     ...(auditLog !== null && { auditSink: openAuditSink(auditLog) }),
+  };
+}
+
+/**
+ * Returns a function that gives the last valid content of the file. Each call also starts to read the file again, so
+ * that a new token needs no restart, and a disk that hangs delays no login.
+ */
+async function followVerifier(path: string, disk: Disk): Promise<() => string> {
+  let verifier = await readVerifier(path, disk);
+  let isReading = false;
+  const readAgain = async (): Promise<void> => {
+    isReading = true;
+    verifier = await readVerifier(path, disk).catch(() => verifier);
+    isReading = false;
+  };
+  return () => {
+    if (!isReading) unawaited(readAgain());
+    return verifier;
   };
 }
 

@@ -13,13 +13,13 @@ const DEADLINE_MS = 2_000;
 export class TokenKeeper {
   readonly #node: ControlNode;
   readonly #clock: Clock;
-  readonly #adminVerifier: string | null;
+  readonly #adminVerifier: (() => string) | null;
   /** Ids whose last use in the state is out of date. */
   readonly #used = new Set<string>();
   #lastCatchUp: Promise<unknown> = Promise.resolve();
   #nextCatchUp: Promise<void> | null = null;
 
-  constructor(node: ControlNode, clock: Clock, adminVerifier: string | null) {
+  constructor(node: ControlNode, clock: Clock, adminVerifier: (() => string) | null) {
     this.#node = node;
     this.#clock = clock;
     this.#adminVerifier = adminVerifier;
@@ -79,7 +79,7 @@ export class TokenKeeper {
   }
 
   async #addAdminToken(): Promise<void> {
-    const verifier = this.#adminVerifier ?? '';
+    const verifier = this.#adminVerifier?.() ?? '';
     const id = idOfVerifier(verifier);
     if (id === null || this.#node.state.tokens.has(id)) return;
     const token = {

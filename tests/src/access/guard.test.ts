@@ -194,3 +194,17 @@ it('a broker that registers again and again is refused for a while', async () =>
   await servers.advance(2_000);
   expect(await line.ask('register', registration('b1'))).toBe('ok');
 });
+
+it('a node takes over a new first admin token without a restart, and outlasts a damaged file', async () => {
+  const disk = servers.disk(follower).diskOf(servers.process(follower));
+  const write = (text: string) =>
+    servers.outcome(disk.replaceFile(access.adminVerifierFile, Buffer.from(text)));
+  const { tokens } = leader.running.node.state;
+  await write('half written');
+  await servers.advance(11_000);
+  expect(tokens.size).toBe(1);
+  const next = mintToken(random);
+  await write(next.verifier);
+  await servers.advance(11_000);
+  expect(tokens.get(next.id)).toMatchObject({ role: 'admin', verifier: next.verifier });
+});
