@@ -18,6 +18,11 @@ export class TrustAnchors {
     return this.#cas.some((ca) => !ca.checkIssued(ca) && this.#cas.some((parent) => hasSigned(parent, ca)));
   }
 
+  /** Whether a CA of the bundle has itself signed the certificate. */
+  hasIssuerOf(certificate: X509Certificate): boolean {
+    return this.#cas.some((ca) => hasSigned(ca, certificate));
+  }
+
   /**
    * The intermediates as TRUSTED CERTIFICATE blocks, at which OpenSSL ends a client's chain. `tls.Server` ignores
    * `allowPartialTrustChain`, so it needs these.

@@ -167,12 +167,16 @@ async function load({ directory, check, logger }: WatchedKeysOptions): Promise<L
         certificateProblem(code ?? message) ?? `fails: ${message}`,
     ));
   if (problem !== null) throw new EvenkeelError('invalid_argument', `${paths.cert} ${problem}`);
-  if (new TrustAnchors(keys.ca ?? '').hasChain) {
+  const anchors = new TrustAnchors(keys.ca ?? '');
+  const chain = [own, ...certificatesIn(keys.cert ?? '').slice(1)];
+  if (anchors.hasChain) {
     const text = `${paths.ca} has an intermediate CA and its issuer, so all CAs of that issuer can name members and admins`;
     logger.warn({}, `${text}: remove the issuer to trust only the intermediate`);
+  } else if (chain.length > 1 && !anchors.hasIssuerOf(own)) {
+    const text = `${paths.ca} has a CA above the intermediate that signed ${paths.cert}, so all CAs below it can name members and admins`;
+    logger.warn({}, `${text}: put the intermediate there instead`);
   }
   const cas = certificatesIn(keys.ca ?? '').sort(byExpiry);
-  const chain = [own, ...certificatesIn(keys.cert ?? '').slice(1)];
   const root = cas.findLast((ca) => chain.at(-1)?.checkIssued(ca));
   const [shortest = own] = [...chain, root ?? own].sort(byExpiry);
   return { keys, own, shortest, trusted: cas.map((ca) => ca.fingerprint256) };

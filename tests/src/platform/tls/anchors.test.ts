@@ -66,6 +66,11 @@ async function connect(server, client) {
 test.each([
   ['alone', ours.cert, []],
   ['and its root, and warns of that', root.cert + ours.cert, [expect.stringContaining('remove the issuer')]],
+  [
+    'below the root in ca.crt, and warns of that',
+    root.cert,
+    [expect.stringContaining('put the intermediate')],
+  ],
 ])('a node starts with an intermediate CA %s', async (_, ca, warnings) => {
   const { path: directory, remove } = await temporaryDirectory();
   onTestFinished(remove);
