@@ -1,9 +1,11 @@
 import { buildProgram, processEnvironment, runProgram } from './cli/index.ts';
 import { hardenProcess } from './platform/process/harden.ts';
+import { endOnUnhandledSignals } from './platform/process/signals.ts';
 
 /** Runs the command line of this process, and ends the process with its exit code. */
 export async function run(): Promise<never> {
   await hardenProcess();
+  if (process.pid === 1) endOnUnhandledSignals();
   const environment = processEnvironment();
   const program = buildProgram(environment, [
     {
