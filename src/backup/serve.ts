@@ -25,12 +25,14 @@ interface OpenBackup {
   /** The last chunk is kept, so that a retry gets it again. */
   last: { readonly number: number; readonly chunk: Promise<Chunk> } | null;
   isDone: boolean;
+  /** Whether the client says when it has stored the file. Otherwise the backup counts once it is sent. */
+  readonly willConfirm: boolean;
   timer: Timer | null;
 }
 
 /**
- * Serves `backup.begin` and `backup.read`. A backup is the state at its beginning: rows are immutable, so the node goes on
- * applying entries, and encodes one part per turn as the client asks for them.
+ * Serves `backup.begin`, `backup.read` and `backup.confirm`. A backup is the state at its beginning: rows are immutable, so
+ * the node goes on applying entries, and encodes one part per turn as the client asks for them.
  *
  * @returns a function that drops the open backups
  */
@@ -38,6 +40,7 @@ export function serveBackups(node: ControlNode, machine: Machine, clock: Clock):
   const open = new Map<number, OpenBackup>();
   // An id of an earlier process must not fit.
   let lastId = Math.floor(clock.wallNow());
+  let lastSentId: number | null = null;
   const drop = (id: number): void => {
     const timer = open.get(id)?.timer ?? null;
     if (timer !== null) clock.clearTimeout(timer);
@@ -48,7 +51,7 @@ export function serveBackups(node: ControlNode, machine: Machine, clock: Clock):
     backup.timer = clock.setTimeout(() => open.delete(id), IDLE_MS);
     open.set(id, backup);
   };
-  node.serve('backup.begin', async () => {
+  node.serve('backup.begin', async ({ willConfirm = false }) => {
     while (machine.isPartWay) await sleep(clock, PART_WAY_POLL_MS);
     if ([...open.values()].filter(({ isDone }) => !isDone).length >= MAX_OPEN_BACKUPS)
       throw new EvenkeelError(
@@ -68,6 +71,7 @@ export function serveBackups(node: ControlNode, machine: Machine, clock: Clock):
       parts: backupParts(header, machine.snapshotParts()),
       last: null,
       isDone: false,
+      willConfirm,
       timer: null,
     });
     return { backupId: lastId, revision: node.state.revision };
@@ -91,8 +95,20 @@ export function serveBackups(node: ControlNode, machine: Machine, clock: Clock):
     const chunk = Promise.resolve(last?.chunk).then(() => nextChunk(backup.parts, clock));
     backup.last = { number, chunk };
     backup.isDone = (await chunk).done;
-    if (backup.isDone) node.activity.lastBackupAtMs = clock.wallNow();
+    if (backup.isDone) lastSentId = backupId;
+    if (backup.isDone && !backup.willConfirm) node.activity.lastBackupAtMs = clock.wallNow();
     return chunk;
+  });
+  node.serve('backup.confirm', async ({ backupId }) => {
+    // Storing may take longer than a backup stays open.
+    const isWhole = open.get(backupId)?.isDone ?? backupId === lastSentId;
+    if (!isWhole)
+      throw new EvenkeelError(
+        'not_found',
+        `${node.nodeId} has not sent the last chunk of backup ${backupId}`,
+      );
+    node.activity.lastBackupAtMs = clock.wallNow();
+    return {};
   });
   return () => [...open.keys()].forEach(drop);
 }

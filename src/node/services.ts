@@ -115,13 +115,17 @@ export interface MemberServices {
   'node.keys': (params: NoParams) => Promise<{ readonly problems: readonly string[] }>;
   /** The member's release and cluster versions. It keeps `hold` unless it knows a later one. Not served by 0.1.0. */
   'node.version': (params: { readonly hold: Hold }) => Promise<Statement>;
-  /** Begins a backup of the member's applied state. */
-  'backup.begin': (params: NoParams) => Promise<{ readonly backupId: number; readonly revision: number }>;
+  /** Begins a backup of the member's applied state. With `willConfirm`, it counts only after `backup.confirm`. */
+  'backup.begin': (params: {
+    readonly willConfirm?: boolean;
+  }) => Promise<{ readonly backupId: number; readonly revision: number }>;
   /** `data` is base64. */
   'backup.read': (params: {
     readonly backupId: number;
     readonly chunk: number;
   }) => Promise<{ readonly data: string; readonly done: boolean }>;
+  /** The client has stored the backup. Not served by 0.2.0. */
+  'backup.confirm': (params: { readonly backupId: number }) => Promise<NoParams>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

@@ -33,7 +33,7 @@ it('the reads of a real cluster return exactly the documented fields', async () 
   ];
   for (const { name, kind, http, isDocument, params, answer } of RPC_METHODS) {
     // The chunks of a backup have tests of their own.
-    if (kind !== 'read' || http === null || isDocument || name === 'backup.read') continue;
+    if (kind !== 'read' || http === null || isDocument || /^backup\.(read|confirm)/.test(name)) continue;
     const given = examples.find((example) => params.safeParse(example).success);
     const result = await cluster.client.call(name as 'raft.status', given as never);
     const { revision, term, leaderId } = result;

@@ -9,7 +9,7 @@ import { printableLines } from './output/output.ts';
 import { openStandardOutput } from './output/standard-output.ts';
 
 /** The exit code if standard output cannot be written. */
-const OUTPUT_FAILED = 1;
+export const OUTPUT_FAILED = 1;
 
 /** All three ask for an orderly end. With no listener, SIGHUP would end the process at once, even under `nohup`. */
 const INTERRUPTS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -21,6 +21,8 @@ export interface CliEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Prints data to standard output. */
   readonly out: (data: string | Uint8Array) => void;
+  /** Resolves once all output has left this process, or is on disk if it goes to a file. */
+  readonly flush: () => Promise<void>;
   /** Prints messages to standard error. Control characters are escaped. */
   readonly note: (text: string) => void;
   /** Whether `out` is a terminal. */
@@ -41,13 +43,8 @@ export interface CliEnvironment {
   readonly onOutputLost: (callback: (code: string) => void) => void;
 }
 
-/** The environment of this process. */
-export interface ProcessEnvironment extends CliEnvironment {
-  /** Resolves once all output has left this process, or is on disk if it goes to a file. */
-  readonly flush: () => Promise<void>;
-}
-
-export function processEnvironment(): ProcessEnvironment {
+/** Returns the environment of this process. */
+export function processEnvironment(): CliEnvironment {
   let onLost: (code: string) => void = outputFailed;
   const output = openStandardOutput((code) => onLost(code));
   // A message that cannot be written must not end a command halfway.

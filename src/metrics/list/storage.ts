@@ -50,7 +50,7 @@ export const STORAGE_METRICS = [
   ),
   gauge(
     'backup_last_timestamp_seconds',
-    'When this node last served a whole backup. 0 if it has served none since it started',
+    'When a client last stored a backup from this node; for a client that does not confirm, when it was sent. 0 if there was none since the node started',
     ({ node }) => Math.floor(node.activity.lastBackupAtMs / 1_000),
   ),
   gauge('state_resources', 'Streams and caches', ({ node }) => node.state.resources.size),

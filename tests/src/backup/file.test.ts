@@ -43,6 +43,19 @@ describe('a backup', () => {
     await expect(read(0)).rejects.toMatchObject({ code: 'not_found' });
   });
 
+  it('counts only once a client that has promised to confirm it does so', async () => {
+    const ask = w.node.askMember.bind(w.node);
+    w.node.activity.lastBackupAtMs = 0;
+    const { backupId } = await w.outcome(ask('n1', 'backup.begin', { willConfirm: true }, 1_000));
+    const confirm = () => w.outcome(ask('n1', 'backup.confirm', { backupId }, 1_000));
+    await expect(confirm()).rejects.toMatchObject({ code: 'not_found' });
+    await w.outcome(ask('n1', 'backup.read', { backupId, chunk: 0 }, 1_000));
+    await w.advance(61_000);
+    expect(w.node.activity.lastBackupAtMs).toBe(0);
+    await confirm();
+    expect(w.node.activity.lastBackupAtMs).toBeGreaterThan(0);
+  });
+
   it('is refused if it is cut anywhere', () => {
     const codes = Array.from(file, (_, length) => codeOf(file.subarray(0, length)));
     expect(new Set(codes)).toEqual(new Set(['corrupt']));

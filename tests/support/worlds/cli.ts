@@ -34,6 +34,7 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
     clock: createSystemClock(),
     env: options.env ?? {},
     out: (text) => void (out += text),
+    flush: async () => {},
     note: (text) => void (note += text),
     terminal: false,
     size: () => ({ columns: 80, rows: 24 }),

@@ -1,14 +1,17 @@
+import { buffer } from 'node:stream/consumers';
 import { Option } from 'commander';
-import type { AdminClient } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
+import { parsePositive } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import type { CliEnvironment } from '../../framework/environment.ts';
+import { OUTPUT_FAILED, type CliEnvironment } from '../../framework/environment.ts';
 import { outputOption } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
-import { placeOf, readBackup } from './files.ts';
+import { CliExit } from '../../framework/run.ts';
+import { readBackup } from './files.ts';
+import { fromCluster, fromDirectory } from './sources.ts';
 
 /** A backup has the verifiers of tokens. */
 const FILE_MODE = 0o600;
@@ -16,12 +19,7 @@ const FILE_MODE = 0o600;
 interface BackupOptions {
   readonly local?: boolean;
   readonly dataDir?: string;
-}
-
-interface Source {
-  readonly member: string;
-  readonly revision: number;
-  readonly parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  readonly keep?: number;
 }
 
 /** Defines `backup FILE`, which is short for `backup create FILE`, and `backup verify FILE`. */
@@ -30,7 +28,16 @@ export function defineBackup(noun: CliCommand, environment: CliEnvironment): voi
   const create = noun
     .command('create <path>')
     .description('write a backup; - is standard output. The word `create` may be left out')
-    .example('backup create cluster.backup', 'backup create cluster.backup --data-dir /var/lib/evenkeel')
+    .example(
+      'backup create cluster.backup',
+      'backup create cluster.backup --data-dir /var/lib/evenkeel',
+      'backup create backups --keep 48',
+    )
+    .option(
+      '--keep <n>',
+      'the path is a folder: add a verified backup to it, and keep the latest n',
+      parsePositive,
+    )
     .option('--local', 'take the state of the node that answers, without a quorum; it may be behind')
     .addOption(
       new Option('--data-dir <dir>', 'read the directory of a stopped node instead').conflicts('local'),
@@ -68,11 +75,13 @@ export function defineBackup(noun: CliCommand, environment: CliEnvironment): voi
   });
 }
 
-async function writeBackup(session: Session, path: string, { local, dataDir }: BackupOptions): Promise<void> {
+async function writeBackup(session: Session, path: string, options: BackupOptions): Promise<void> {
   const { client, environment, format } = session;
+  const { local, dataDir, keep } = options;
+  if (path === '-' && keep !== undefined) throw new EvenkeelError('usage', '--keep needs a folder, not -');
   if (path === '-' && (environment.terminal || (format !== 'table' && format !== 'wide')))
     throw new EvenkeelError('usage', 'a backup is binary: with -, redirect standard output and leave out -o');
-  const { member, revision, parts } =
+  const { member, revision, parts, confirm } =
     dataDir === undefined
       ? await fromCluster(client, local === true)
       : await fromDirectory(dataDir, environment);
@@ -83,46 +92,35 @@ async function writeBackup(session: Session, path: string, { local, dataDir }: B
       yield part;
     }
   }
-  if (path === '-') for await (const part of counted()) environment.out(part);
+  let file: string | undefined;
+  if (keep !== undefined) {
+    const { storeInRotation } = await import('./rotation.ts');
+    file = await storeInRotation(await buffer(counted()), { folder: path, keep, mode: FILE_MODE });
+  } else if (path === '-') await writeToOutput(counted(), environment);
   else await writeWholeFile(path, counted(), FILE_MODE);
-  session.done(`backed up revision ${revision} of ${member}: ${bytesText(bytes)}`, {
+  await confirm().catch((error: unknown) => {
+    if (!(error instanceof EvenkeelError)) throw error;
+    environment.note(`warning: the backup is stored, but ${member} has not counted it: ${error.message}\n`);
+  });
+  const place = file === undefined ? '' : ` in ${file}`;
+  session.done(`backed up revision ${revision} of ${member}: ${bytesText(bytes)}${place}`, {
     member,
     revision,
     bytes,
+    ...(file !== undefined && { file }),
   });
 }
 
-async function fromCluster(client: AdminClient, isLocal: boolean): Promise<Source> {
-  const { checkedParts } = await import('../../../backup/index.ts');
-  const { member, backupId, revision } = await client
-    .call('backup.begin', { consistency: isLocal ? 'local' : 'linearizable' })
-    .catch(suggestLocal(isLocal));
-  async function* chunks(): AsyncGenerator<Uint8Array, void> {
-    for (let chunk = 0; ; chunk++) {
-      const { data, done } = await client.call('backup.read', {
-        member,
-        backupId,
-        chunk,
-        consistency: 'local',
-      });
-      yield Buffer.from(data, 'base64');
-      if (done) return;
-    }
+/** Other commands end quietly when their reader goes away. A backup that nobody has taken is a failure. */
+async function writeToOutput(parts: AsyncIterable<Uint8Array>, environment: CliEnvironment): Promise<void> {
+  let failure: string | undefined;
+  environment.onOutputLost((code) => (failure = code));
+  for await (const part of parts) {
+    if (failure !== undefined) break;
+    environment.out(part);
   }
-  return { member, revision, parts: checkedParts(chunks()) };
-}
-
-async function fromDirectory(directory: string, environment: CliEnvironment): Promise<Source> {
-  const { backupOfDirectory, decodeBackup } = await import('../../../backup/index.ts');
-  const file = await backupOfDirectory(await placeOf(directory, 'read', environment));
-  const { header, state } = decodeBackup(file, directory);
-  return { member: header.member, revision: state.revision, parts: [file] };
-}
-
-/** Returns a handler that adds the way out to the error of a read that has found no quorum. */
-export function suggestLocal(isLocal: boolean): (error: unknown) => never {
-  return (error) => {
-    if (isLocal || !(error instanceof EvenkeelError) || error.code !== 'no_leader') throw error;
-    throw new EvenkeelError(error.code, `${error.message}. Without a quorum, add --local`, error.data);
-  };
+  await environment.flush();
+  if (failure === undefined) return;
+  environment.note(`error: cannot write the output: ${failure}; the backup is not complete\n`);
+  throw new CliExit(OUTPUT_FAILED);
 }

@@ -11,7 +11,7 @@ import { clusterCommand, type Session } from '../../framework/cluster-command.ts
 import { yamlInPieces } from '../../framework/output/yaml.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
-import { suggestLocal } from '../backup/backup.ts';
+import { suggestLocal } from '../backup/sources.ts';
 import { durationText } from '../../../views/duration.ts';
 
 /** The most bytes that the brackets and keys of a part take. */

@@ -55,7 +55,13 @@ function streamOutput(onFailure: (code: string) => void): StandardOutput {
   process.stdout.on('error', (error) => onFailure(codeOf(error)));
   return {
     write: (text) => void process.stdout.write(text),
-    flush: () => new Promise((resolve) => process.stdout.write('', () => resolve())),
+    flush: () =>
+      new Promise((resolve) => {
+        process.stdout.write('', (error) => {
+          if (error) onFailure(codeOf(process.stdout.errored ?? error));
+          resolve();
+        });
+      }),
   };
 }
 

@@ -36,6 +36,7 @@ beforeAll(async () => {
   }));
   admin.node.serve('backup.begin', async () => ({ backupId: 1, revision: 5 }));
   admin.node.serve('backup.read', async () => ({ data: '', done: true }));
+  admin.node.serve('backup.confirm', async () => ({}));
   admin.node.serve('raft.snapshot', async () => ({ id: 'n1', index: 5 }));
   admin.node.serve('broker.contacts', async () => ({ nowMs: 0, brokers: [] }));
   admin.node.serve('cluster.concerns', async () => NO_CONCERNS);
@@ -160,6 +161,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   export: {},
   'backup.begin': {},
   'backup.read': { member: 'n1', backupId: 1, chunk: 0 },
+  'backup.confirm': { member: 'n1', backupId: 1 },
   'import.begin': {},
   'import.part': { importId: '1', part: 0 },
   'import.commit': { importId: '1', parts: 1, timeMs: 7, policy: DEFAULT_POLICY, overwrite: true },

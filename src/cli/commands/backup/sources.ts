@@ -1,0 +1,61 @@
+// Where `backup create` gets its bytes: from a running node, or from the directory of a stopped one.
+import type { AdminClient } from '../../../client/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { placeOf } from './files.ts';
+
+export interface Source {
+  readonly member: string;
+  readonly revision: number;
+  readonly parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /** Tells the node that the backup is stored, which moves the metric of its last backup. */
+  readonly confirm: () => Promise<void>;
+}
+
+export async function fromCluster(client: AdminClient, isLocal: boolean): Promise<Source> {
+  const { checkedParts } = await import('../../../backup/index.ts');
+  const { member, backupId, revision, willConfirm } = await begin(client, isLocal).catch(
+    suggestLocal(isLocal),
+  );
+  const backup = { member, backupId, consistency: 'local' } as const;
+  async function* chunks(): AsyncGenerator<Uint8Array, void> {
+    for (let chunk = 0; ; chunk++) {
+      const { data, done } = await client.call('backup.read', { ...backup, chunk });
+      yield Buffer.from(data, 'base64');
+      if (done) return;
+    }
+  }
+  const confirm = async (): Promise<void> => {
+    if (willConfirm) await client.call('backup.confirm', backup);
+  };
+  return { member, revision, parts: checkedParts(chunks()), confirm };
+}
+
+async function begin(
+  client: AdminClient,
+  isLocal: boolean,
+): Promise<{ member: string; backupId: number; revision: number; willConfirm: boolean }> {
+  const consistency = isLocal ? 'local' : 'linearizable';
+  try {
+    return { ...(await client.call('backup.begin', { consistency, willConfirm: true })), willConfirm: true };
+  } catch (error) {
+    // A node of 0.2.0 does not know that parameter.
+    if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') throw error;
+    return { ...(await client.call('backup.begin', { consistency })), willConfirm: false };
+  }
+}
+
+export async function fromDirectory(directory: string, environment: CliEnvironment): Promise<Source> {
+  const { backupOfDirectory, decodeBackup } = await import('../../../backup/index.ts');
+  const file = await backupOfDirectory(await placeOf(directory, 'read', environment));
+  const { header, state } = decodeBackup(file, directory);
+  return { member: header.member, revision: state.revision, parts: [file], confirm: async () => {} };
+}
+
+/** Returns a handler that adds the way out to the error of a read that has found no quorum. */
+export function suggestLocal(isLocal: boolean): (error: unknown) => never {
+  return (error) => {
+    if (isLocal || !(error instanceof EvenkeelError) || error.code !== 'no_leader') throw error;
+    throw new EvenkeelError(error.code, `${error.message}. Without a quorum, add --local`, error.data);
+  };
+}

@@ -1,0 +1,104 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeEach, expect, it } from 'vitest';
+import { restoredState } from '../../../../../src/apply/index.ts';
+import { backupParts, decodeBackup } from '../../../../../src/backup/file.ts';
+import { storeInRotation } from '../../../../../src/cli/commands/backup/rotation.ts';
+import { fromCluster } from '../../../../../src/cli/commands/backup/sources.ts';
+import type { AdminClient } from '../../../../../src/client/index.ts';
+import { EvenkeelError } from '../../../../../src/errors.ts';
+import { encodeSnapshot } from '../../../../../src/state/index.ts';
+import { temporaryDirectory } from '../../../../support/data-directories.ts';
+import { SecuredNodes } from '../../../../support/worlds/secured-nodes.ts';
+import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
+import { RestoredWorld } from '../../../backup/restored-world.ts';
+
+const nodes = await new SecuredNodes().start(1);
+const { activity } = nodes.nodes[0]!.node;
+const home = await temporaryDirectory();
+afterAll(() => Promise.all([nodes.stop(), home.remove()]));
+let folder: string;
+beforeEach(({ task }) => {
+  activity.lastBackupAtMs = 0;
+  folder = join(home.path, task.id);
+  mkdirSync(folder);
+});
+
+const env = { EVENKEEL_ENDPOINTS: nodes.address(), EVENKEEL_TOKEN: nodes.bootstrap.token };
+const backup = (args: string[], options: CliOptions = {}) => runCli(['backup', ...args], { env, ...options });
+const inFolder = () => readdirSync(folder).sort();
+const oldName = (day: number) => `1969120${day}T000000Z.backup`;
+
+it('a backup counts once it is stored, and not if the file cannot be written', async () => {
+  expect((await backup([join(folder, 'missing/file')])).code).toBe(3);
+  expect((await backup(['/dev/full'])).code).toBe(3);
+  expect(activity.lastBackupAtMs).toBe(0);
+  expect((await backup([join(folder, 'file')])).code).toBe(0);
+  expect(activity.lastBackupAtMs).toBeGreaterThan(0);
+});
+
+it('a backup to a pipe whose reader has gone fails, and does not count', async () => {
+  let onLost = (_code: string) => {};
+  const environment = {
+    onOutputLost: (callback: typeof onLost) => void (onLost = callback),
+    flush: async () => onLost('EPIPE'),
+  };
+  const { code, note } = await backup(['-'], { environment });
+  expect([code, note]).toEqual([1, 'error: cannot write the output: EPIPE; the backup is not complete\n']);
+  expect(activity.lastBackupAtMs).toBe(0);
+  expect((await backup(['-'])).code).toBe(0);
+  expect(activity.lastBackupAtMs).toBeGreaterThan(0);
+});
+
+it('a node that knows no confirmation gets none', async () => {
+  const calls: string[] = [];
+  const call = async (method: string, params: object) => {
+    calls.push(method);
+    if ('willConfirm' in params) throw new EvenkeelError('invalid_argument', 'unknown parameter');
+    return { member: 'n1', backupId: 1, revision: 5 };
+  };
+  const source = await fromCluster({ call } as unknown as AdminClient, false);
+  await source.confirm();
+  expect([source.revision, calls]).toEqual([5, ['backup.begin', 'backup.begin']]);
+});
+
+it('--keep deletes leftovers and the oldest backups, and nothing else', async () => {
+  const leftovers = [`${oldName(4)}.new`, `${oldName(5)}.0a1b2c3d.tmp`];
+  for (const name of [oldName(1), oldName(2), oldName(3), 'mine.backup', ...leftovers])
+    writeFileSync(join(folder, name), 'damaged');
+  const { file } = JSON.parse((await backup([folder, '--keep', '2', '-o', 'json'])).out);
+  expect(inFolder().map((name) => join(folder, name))).toEqual([
+    join(folder, oldName(3)),
+    file,
+    join(folder, 'mine.backup'),
+  ]);
+  expect(decodeBackup(readFileSync(file), file).header.member).toBe('n1');
+  expect(activity.lastBackupAtMs).toBeGreaterThan(0);
+});
+
+it.each([
+  ['-', '--keep needs a folder'],
+  [import.meta.filename, 'it is a file, and --keep needs a folder'],
+])('--keep refuses %s', async (path, message) => {
+  expect((await backup([path, '--keep', '1'])).note).toContain(message);
+});
+
+it('an empty cluster cannot push out the backups of the lost one, but its restored successor can', async () => {
+  const good = await (await RestoredWorld.start(['b1'])).backup();
+  writeFileSync(join(folder, oldName(1)), good);
+  const { code, note } = await backup([folder, '--keep', '1']);
+  expect([code, note]).toEqual([4, expect.stringContaining('is a backup of another cluster')]);
+  expect([inFolder(), activity.lastBackupAtMs]).toEqual([[oldName(1)], 0]);
+
+  const rotation = { folder, keep: 1, mode: 0o600 };
+  await expect(storeInRotation(good.subarray(0, -1), rotation)).rejects.toMatchObject({ code: 'corrupt' });
+  expect(inFolder()).toEqual([oldName(1)]);
+
+  const { header, state } = decodeBackup(good, 'the file');
+  const snapshot = encodeSnapshot(restoredState(state, header.createdAtMs, 'a backup'));
+  const stored = await storeInRotation(
+    Buffer.concat([...backupParts(header, [snapshot].values())]),
+    rotation,
+  );
+  expect(inFolder().map((name) => join(folder, name))).toEqual([stored]);
+});
