@@ -1,6 +1,6 @@
 // Repeated `--endpoints` have two uses: a script overrides a default with another cluster, or it lists the nodes of one
 // cluster. Only the nodes can say which it is. Cluster ids cannot: two clusters may have the same one.
-import { AdminClient, type AdminClientOptions } from '../../client/admin-client.ts';
+import { AdminClient, type AdminClientOptions } from '../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseAddress } from '../../platform/net/address.ts';
 
