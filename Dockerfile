@@ -1,6 +1,7 @@
 # syntax=docker/dockerfile:1
 # Where no engine runs, scripts/replay-image.ts carries out these steps.
-ARG BASE=node:24.16.0-bookworm-slim@sha256:2c87ef9bd3c6a3bd4b472b4bec2ce9d16354b0c574f736c476489d09f560a203
+# Pinned by tag. To pin a digest, build with --build-arg BASE=node:TAG@sha256:DIGEST.
+ARG BASE=node:24.21.0-bookworm-slim
 
 FROM ${BASE} AS build
 WORKDIR /build
@@ -31,7 +32,7 @@ RUN mkdir -p /image/bin \
 FROM ${BASE}
 LABEL org.opencontainers.image.title=evenkeel org.opencontainers.image.licenses=Apache-2.0
 ENV NODE_ENV=production PATH=/opt/evenkeel/bin:${PATH}
-# A share of the container's memory limit. The rest is for buffers, LevelDB and Node itself.
+# Each thread's heap may grow to this share of the container's memory limit. It does not limit their sum.
 ENV NODE_OPTIONS=--max-old-space-size-percentage=75
 COPY --from=build /image /opt/evenkeel
 WORKDIR /opt/evenkeel

@@ -14,6 +14,8 @@ x-container: &container
   <<: *confined
   image: evenkeel
   pull_policy: never
+  # A shell that is process 1 would ignore Ctrl-C and `docker compose stop`.
+  init: true
 
 # The image's health check is for nodes.
 x-task: &task

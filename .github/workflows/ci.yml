@@ -66,7 +66,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: docker compose up --detach --wait
       - name: The cluster becomes healthy
-        run: timeout 120 sh -c 'until docker compose run --rm -T cli cluster health; do sleep 2; done'
+        run: docker compose run --rm -T cli cluster health --wait-timeout 2m
       - name: The console is served
         run: |
           docker compose cp init:/etc/evenkeel/ca.crt .
@@ -79,11 +79,17 @@ jobs:
           until get 'datasources/proxy/uid/prometheus/api/v1/query?query=sum(up)' | grep -q '"3"'; do sleep 2; done
       - name: The heap follows the memory limit
         run: docker run --rm --memory 1g --entrypoint node evenkeel -e 'assert(v8.getHeapStatistics().heap_size_limit < 2 ** 30)'
+      - name: Warn if a newer Node is out
+        run: |
+          ours=$(docker run --rm --entrypoint node evenkeel --version)
+          latest=$(docker run --rm node:24-bookworm-slim node --version)
+          [ "$ours" = "$latest" ] || echo "::warning file=Dockerfile::The image has Node $ours, but $latest is out"
       - if: failure()
         run: docker compose logs
 
   deploy:
-    runs-on: ubuntu-latest
+    # Later images have no conda.
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
@@ -94,7 +100,7 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends prometheus
       - run: >-
           conda create --yes --prefix /tmp/tools --override-channels --channel conda-forge
-          actionlint docker-compose etcd kubernetes-client kubernetes-helm kubernetes-server
+          actionlint docker-compose etcd kubernetes-client kubernetes-helm kubernetes-server shellcheck
       - run: npm ci
       # The stand-ins for containers need root.
       - run: sudo env "PATH=/tmp/tools/bin:$PATH" npm run check:deploy

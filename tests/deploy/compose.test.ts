@@ -28,3 +28,8 @@ it('mounted files exist', () => {
   const mounts = Object.values(composeServices('*')).flatMap(({ volumes }) => volumes);
   expect(mounts.filter(({ type, source }) => type === 'bind' && !existsSync(source))).toEqual([]);
 });
+
+it('every container of the image has an init process, which passes signals on', () => {
+  const own = Object.values(composeServices('*')).filter(({ image }) => image === 'evenkeel');
+  expect(new Set(own.map(({ init }) => init))).toEqual(new Set([true]));
+});

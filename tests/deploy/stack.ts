@@ -30,6 +30,7 @@ export interface Service {
   readonly image: string;
   readonly build?: unknown;
   readonly pull_policy?: string;
+  readonly init?: boolean;
   readonly entrypoint: string[] | null;
   readonly command: string[] | null;
   readonly environment?: Record<string, string>;

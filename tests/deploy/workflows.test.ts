@@ -1,6 +1,22 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runTool } from './tools.ts';
+import { parse } from 'yaml';
+import { ROOT, runTool } from './tools.ts';
 
 it('actionlint accepts the workflows', () => {
   expect(runTool('actionlint', ['.github/workflows/ci.yml'])).toBe('');
+});
+
+it('a job that calls conda runs on an image that has it', () => {
+  const { jobs } = parse(readFileSync(join(ROOT, '.github/workflows/ci.yml'), 'utf8'));
+  const withConda = Object.values<Record<string, unknown>>(jobs).filter((job) =>
+    JSON.stringify(job).includes('"conda '),
+  );
+  expect(withConda.map((job) => job['runs-on'])).toEqual(['ubuntu-24.04']);
+});
+
+it('the base image has the security fixes of Node 24.17', () => {
+  const [, minor] = /^ARG BASE=node:24\.(\d+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? [];
+  expect(Number(minor)).toBeGreaterThanOrEqual(17);
 });
