@@ -1,5 +1,5 @@
+# Deprecated: use restore.sh, which verifies the backup before it deletes a volume, and renders this job from your values.
 # Makes the first volume of the Helm release `evenkeel` from a file of its backup job. It refuses a volume that has data.
-# docs/guides/kubernetes.md has the steps before and after it.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -45,6 +45,9 @@ spec:
           env:
             # A file in the folder `evenkeel` of the claim, such as 20270131T081700Z.backup. By default the job's newest.
             - { name: FILE, value: '' }
+          resources:
+            requests: { cpu: 250m, memory: 512Mi }
+            limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

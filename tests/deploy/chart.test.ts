@@ -1,13 +1,21 @@
 // What the chart makes of its values. These need Helm, but no cluster.
 import { X509Certificate } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { temporaryDirectory } from '../support/data-directories.ts';
+import type { Resource } from './kubernetes/control-plane.ts';
 import { runTool } from './tools.ts';
 
 /** Renders the chart. Helm reads a file's numbers as floats, as it does those of `--reuse-values`. */
 function render(values: object, release = 'evenkeel'): string {
   const input = JSON.stringify({ image: { repository: 'registry:5000/evenkeel' }, ...values });
-  return runTool('helm', ['template', release, 'deploy/helm/evenkeel', '--values', '-'], { input });
+  return runTool(
+    'helm',
+    ['template', release, 'deploy/helm/evenkeel', '--namespace', 'prod', '--values', '-'],
+    { input },
+  );
 }
 
 function find(manifests: string, kind: string, name: string) {
@@ -47,4 +55,87 @@ it('an IP address in tls.hosts is certified as an address', () => {
   const { spec } = find(render({ tls: { hosts, source: 'cert-manager' } }), 'Certificate', 'evenkeel-0');
   expect(spec.ipAddresses).toEqual(['127.0.0.1', '::1', '192.0.2.7']);
   expect(spec.dnsNames).not.toContain('192.0.2.7');
+});
+
+it('a parent chart may pass its condition', () => {
+  expect(render({ enabled: true })).toContain('kind: StatefulSet');
+});
+
+const BACKUP = { enabled: true, claimName: 'backups' };
+const MONITORING = { rules: true, serviceMonitor: true, openMetrics: true, job: 'ours' };
+
+it('with tls.caSecret, nothing trusts the ca.crt that cert-manager writes', () => {
+  const tls = { source: 'cert-manager', caSecret: 'intermediate' };
+  const manifests = render({ tls, backup: BACKUP, monitoring: MONITORING });
+  const sourcesOfCa = ({ template }: Resource) =>
+    template.spec.volumes
+      .flatMap(({ projected }: Resource) => projected?.sources ?? [])
+      .filter(({ secret }: Resource) => secret.items.some(({ key }: Resource) => key === 'ca.crt'))
+      .map(({ secret }: Resource) => secret.name);
+  expect(sourcesOfCa(find(manifests, 'StatefulSet', 'evenkeel').spec)).toEqual(Array(7).fill('intermediate'));
+  expect(sourcesOfCa(find(manifests, 'CronJob', 'evenkeel-backup').spec.jobTemplate.spec)).toEqual([
+    'intermediate',
+  ]);
+  const [{ tlsConfig }] = find(manifests, 'ServiceMonitor', 'evenkeel').spec.endpoints;
+  expect(tlsConfig.ca.secret.name).toBe('intermediate');
+});
+
+it.each(['check', 'load', 'join'])('the restore job %s runs wherever the nodes can', (step) => {
+  const manifests = render({
+    image: { repository: 'evenkeel', pullSecrets: ['registry'] },
+    nodeSelector: { disk: 'ssd' },
+    tolerations: [{ operator: 'Exists' }],
+    backup: BACKUP,
+    restore: { step },
+  });
+  const node = find(manifests, 'StatefulSet', 'evenkeel').spec.template.spec;
+  const { imagePullSecrets, nodeSelector, tolerations, securityContext } = node;
+  const [{ image, resources }] = node.containers;
+  expect(find(manifests, 'Job', `evenkeel-restore-${step}`).spec.template.spec).toMatchObject({
+    imagePullSecrets,
+    nodeSelector,
+    tolerations,
+    securityContext,
+    containers: [{ image, resources }],
+  });
+});
+
+it('shellcheck accepts the scripts of a restore', () => {
+  const scripts = ['deploy/kubernetes/restore.sh', 'deploy/helm/evenkeel/files/restore-job.sh'];
+  expect(runTool('shellcheck', scripts)).toBe('');
+});
+
+it('alerts have the namespace, and fire only for this cluster and for a backup job that fails', async () => {
+  const { spec } = find(render({ backup: BACKUP, monitoring: MONITORING }), 'PrometheusRule', 'evenkeel');
+  const rules = spec.groups.flatMap((group: Resource) => group.rules);
+  expect(new Set(rules.map(({ labels }: Resource) => labels.namespace))).toEqual(new Set(['prod']));
+
+  const times = (name: string, values: string) => ({
+    series: `kube_cronjob_status_last_${name}_time{namespace="prod",cronjob="evenkeel-backup"}`,
+    values,
+  });
+  const lost = (job: string) => ({ series: `evenkeel_raft_lost_members{job="${job}"}`, values: '1x90' });
+  const fires = (alert: string, count: number, ...series: object[]) => ({
+    interval: '1m',
+    input_series: series,
+    promql_expr_test: [
+      {
+        expr: `count(ALERTS{alertname=~"${alert}",alertstate="firing",namespace="prod"}) or vector(0)`,
+        eval_time: '80m',
+        exp_samples: [{ labels: '{}', value: count }],
+      },
+    ],
+  });
+  const { alert: memberLost } = rules.find(({ expr }: Resource) => expr.includes('raft_lost_members'));
+  const tests = [
+    fires(memberLost, 1, lost('ours'), lost('theirs')),
+    fires('.*JobFailing', 1, times('schedule', '9x90')),
+    fires('.*JobFailing', 1, times('schedule', '9x90'), times('successful', '5x90')),
+    fires('.*JobFailing', 0, times('schedule', '9x90'), times('successful', '10x90')),
+  ];
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  writeFileSync(join(path, 'rules.json'), JSON.stringify(spec));
+  writeFileSync(join(path, 'tests.json'), JSON.stringify({ rule_files: ['rules.json'], tests }));
+  expect(runTool('promtool', ['test', 'rules', join(path, 'tests.json')])).toContain('SUCCESS');
 });

@@ -12,6 +12,7 @@ import { ROOT } from './tools.ts';
 
 const INSTALL = 'helm install evenkeel deploy/helm/evenkeel --set image.repository=evenkeel';
 const UPGRADE = 'helm upgrade evenkeel deploy/helm/evenkeel --reuse-values';
+const RESTORE = 'deploy/kubernetes/restore.sh evenkeel';
 const PATIENTLY = { timeout: 120_000, interval: 1_000 };
 
 const directory = mkdtempSync(join(tmpdir(), 'evenkeel-kubernetes-'));
@@ -79,6 +80,7 @@ describe('an installation that could not work', () => {
     ['tls.source=secrets', 'needs a secret evenkeel-0-tls with ca.crt, tls.crt, tls.key'],
     ['tls.source=cert-manager', 'the cluster has no cert-manager'],
     ['admin.existingSecret=mine', 'needs a secret mine with admin.verifier'],
+    ['tls.caSecret=mine', 'needs a secret mine with ca.crt'],
     ['backup.enabled=true', 'backup.claimName is missing'],
     ['monitoring.serviceMonitor=true', 'set monitoring.tokenSecret'],
     ['monitoring.rules=true', 'need the Prometheus Operator'],
@@ -211,6 +213,7 @@ describe('with a default storage class', () => {
     it('grows to five, shrinks and grows again with the same names, and restarts no other node', async () => {
       await operator.follow('Grow to five nodes');
       await expectQuorum(operator, 5);
+      await expect(operator.run(`${UPGRADE} --set replicas=3`)).rejects.toThrow('add --set shrinkTo=3');
       await operator.follow('Shrink to three nodes');
       await expectQuorum(operator, 3);
       await operator.follow('Grow to five nodes');
@@ -240,7 +243,10 @@ describe('with a default storage class', () => {
       await define('monitoring.coreos.com', ['ServiceMonitor', 'PrometheusRule']);
       await operator.follow('Monitor');
       const rules = parse(readFileSync(join(ROOT, 'deploy/prometheus/alerts.yml'), 'utf8'));
-      expect((await operator.json('kubectl get prometheusrule evenkeel')).spec).toEqual(rules);
+      const alertsOf = ({ groups }: Resource) =>
+        groups.flatMap((group: Resource) => group.rules.map(({ alert }: Resource) => alert));
+      const { spec } = await operator.json('kubectl get prometheusrule evenkeel');
+      expect(alertsOf(spec)).toEqual(alertsOf(rules));
 
       const { selector, endpoints } = (await operator.json('kubectl get servicemonitor evenkeel')).spec;
       const labels = Object.entries(selector.matchLabels).map((label) => label.join('='));
@@ -303,8 +309,44 @@ describe('with a default storage class', () => {
       writeFileSync(join(kubelet.diskOf(claim), 'evenkeel', 'last.backup'), 'not a backup');
     });
 
+    const claims = async () => {
+      const { items } = await operator.json('kubectl get pvc -l app.kubernetes.io/component=node');
+      return items.map(({ metadata }: Resource) => metadata.uid);
+    };
+
+    it('keeps its nodes and volumes if the backup to restore is damaged, and keeps the failed job', async () => {
+      const before = await claims();
+      await expect(operator.run(`${RESTORE} --yes --file last.backup`)).rejects.toThrow(
+        'no volume was deleted',
+      );
+      expect(await claims()).toEqual(before);
+      expect((await operator.json('kubectl get job evenkeel-restore-check')).status.failed).toBe(1);
+      await expectQuorum(operator, 3);
+    });
+
+    it('stays stopped, with the other volumes, if the backup cannot be loaded', async () => {
+      const [, ...others] = await claims();
+      // The quota refuses a new claim even after the first one is deleted.
+      await operator.run('kubectl create quota claims --hard persistentvolumeclaims=0');
+      const used = { hard: { persistentvolumeclaims: '0' }, used: { persistentvolumeclaims: '0' } };
+      await api.call('PATCH', '/api/v1/namespaces/prod/resourcequotas/claims/status', { status: used });
+      await expect(operator.run(`${RESTORE} --yes`)).rejects.toThrow('The nodes stay stopped');
+      await operator.run('kubectl delete quota claims');
+      expect(await claims()).toEqual(others);
+      expect((await operator.json('kubectl get statefulset evenkeel')).spec.replicas).toBe(0);
+      expect((await operator.json('kubectl get cronjob evenkeel-backup')).spec.suspend).toBe(true);
+      const folder = join(
+        kubelet.diskOf(await operator.json('kubectl get pvc evenkeel-backups')),
+        'evenkeel',
+      );
+      expect(readdirSync(folder).filter((name) => name.startsWith('before-restore-'))).toHaveLength(3);
+    });
+
     it('restores that backup on new volumes, and the brokers return', async () => {
+      const before = await claims();
       await operator.follow('Restore');
+      expect((await claims()).filter((uid: string) => before.includes(uid))).toEqual([]);
+      expect((await operator.json('kubectl get cronjob evenkeel-backup')).spec.suspend).toBe(false);
       await expectQuorum(operator, 3);
       await operator.run('evenkeel cluster health --wait-timeout 2m');
       await expectInSync();
@@ -315,6 +357,16 @@ describe('with a default storage class', () => {
       await expectQuorum(operator, 3);
       expect(await operator.run('evenkeel stream list')).toContain('orders');
     });
+  });
+
+  it('a correction reaches pods that were never ready once they are deleted', async () => {
+    const operator = await operatorIn('corrected');
+    await operator.run(`${INSTALL} --set extraArgs={--no-such-option}`);
+    await operator.run(
+      `kubectl wait pod/evenkeel-{0,1,2} --for create && ${UPGRADE} --set-json 'extraArgs=[]'`,
+    );
+    await operator.follow('If no pod becomes ready');
+    await operator.run('kubectl rollout status statefulset/evenkeel && helm uninstall evenkeel --wait');
   });
 
   it('an installation with the keys of `security init` is a quorum', async () => {

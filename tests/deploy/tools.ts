@@ -21,6 +21,7 @@ const INSTALL = {
   nsenter: debian('util-linux'),
   prometheus: debian('prometheus'),
   promtool: debian('prometheus'),
+  shellcheck: condaForge('shellcheck'),
   'systemd-analyze': debian('systemd'),
   unshare: debian('util-linux'),
 };

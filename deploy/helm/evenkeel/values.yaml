@@ -11,6 +11,8 @@ image:
 
 # Three survive one failure, and five survive two. A change also needs `evenkeel member add` or `member remove`.
 replicas: 3
+# An upgrade that lowers `replicas` is refused unless this has the new number too. Remove the members first.
+shrinkTo: 0
 
 # The name of the StatefulSet by default. It is stored in the volumes, so it cannot change.
 clusterId: ''
@@ -34,6 +36,8 @@ tls:
   source: helm
   # Further DNS names or IPv4 addresses by which clients reach the nodes, such as a load balancer's.
   hosts: []
+  # A secret whose ca.crt the nodes trust instead of the one in POD-tls. Set it if the issuer is an intermediate CA.
+  caSecret: ''
   certManager:
     # A CA issuer for evenkeel alone, as { name, kind }. By default the chart makes one.
     issuerRef: {}
@@ -82,10 +86,19 @@ backup:
   # Required: the PersistentVolumeClaim that takes the files.
   claimName: ''
   schedule: '17 * * * *'
-  # The number of files to keep.
+  # The number of files to keep. The claim needs room for one more.
   keep: 48
   # A secret whose key `token` has the role admin. The first admin token by default.
   tokenSecret: ''
+
+# deploy/kubernetes/restore.sh sets these.
+restore:
+  # Stops all nodes, and suspends the backups.
+  stopNodes: false
+  # The job to render: check, load or join.
+  step: ''
+  # A file in the folder of the backups. The newest by default.
+  file: ''
 
 # Further options of `evenkeel serve`, such as --audit-log=-, and what they need.
 extraArgs: []

@@ -11,6 +11,16 @@
 {{ .Values.admin.existingSecret | default (printf "%s-admin" (include "evenkeel.name" .)) }}
 {{- end }}
 
+{{/* The secret whose ca.crt clients trust. */}}
+{{- define "evenkeel.caSecret" -}}
+{{ .Values.tls.caSecret | default (printf "%s-0-tls" (include "evenkeel.name" .)) }}
+{{- end }}
+
+{{/* Not empty while a restore keeps the nodes stopped. With --reuse-values, `restore` may be missing. */}}
+{{- define "evenkeel.isStopped" -}}
+{{ if (.Values.restore).stopNodes }}true{{ end }}
+{{- end }}
+
 {{/* The pods that have keys, with spaces between them. The first always has: clients take the CA from its secret. */}}
 {{- define "evenkeel.pods" -}}
 {{ range $i := until (max 1 .Values.replicas | int) }}{{ if $i }} {{ end }}{{ include "evenkeel.name" $ }}-{{ $i }}{{ end }}
@@ -63,7 +73,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 app.kubernetes.io/component: node
 {{- end }}
 
-{{/* What the pods of the nodes and of the backups share. */}}
+{{/* What the pods of the nodes and of the jobs share. */}}
 {{- define "evenkeel.podSettings" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
@@ -95,4 +105,33 @@ image: "{{ .Values.image.repository }}:{{ include "evenkeel.imageTag" . }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
 terminationMessagePolicy: FallbackToLogsOnError
+{{- end }}
+
+{{/* The variables of a job that calls the cluster. It mounts "evenkeel.clientKeys" at /etc/evenkeel. */}}
+{{- define "evenkeel.clientVariables" -}}
+- { name: EVENKEEL_CA, value: /etc/evenkeel/ca.crt }
+- { name: EVENKEEL_TOKEN_FILE, value: /etc/evenkeel/token }
+{{- end }}
+
+{{- define "evenkeel.clientKeys" -}}
+- name: keys
+  projected:
+    defaultMode: 288 # 0440
+    sources:
+      - secret:
+          name: {{ include "evenkeel.caSecret" . | quote }}
+          items: [{ key: ca.crt, path: ca.crt }]
+      - secret:
+          name: {{ .Values.backup.tokenSecret | default (include "evenkeel.adminSecret" .) | quote }}
+          items: [{ key: {{ empty .Values.backup.tokenSecret | ternary "admin.token" "token" }}, path: token }]
+{{- end }}
+
+{{/* The `spec` of a node's claim. */}}
+{{- define "evenkeel.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ quote . }}
+{{- end }}
+resources:
+  requests: { storage: {{ .Values.storage.size }} }
 {{- end }}

@@ -8,6 +8,9 @@ metadata:
   labels: {{- include "evenkeel.labels" $ | nindent 4 }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
+  {{- if include "evenkeel.isStopped" . }}
+  suspend: true
+  {{- end }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -25,25 +28,11 @@ spec:
           containers:
             - name: backup
               {{- include "evenkeel.containerSettings" . | nindent 14 }}
-              command:
-                - /bin/sh
-                - -ec
-                # Old files are deleted only after the new one has passed the check.
-                - |
-                  mkdir -p "$DIRECTORY"
-                  cd "$DIRECTORY"
-                  file=$(date -u +%Y%m%dT%H%M%SZ).backup
-                  evenkeel backup create "$file.new"
-                  evenkeel backup verify "$file.new"
-                  mv "$file.new" "$file"
-                  ls -r ????????T??????Z.backup | tail -n +{{ add1 .Values.backup.keep }} | xargs rm -f
-                  rm -f ????????T??????Z.backup.new*
+              args: [backup, create, /var/backups/{{ $name }}, '--keep={{ int .Values.backup.keep }}']
               env:
-                - { name: DIRECTORY, value: /var/backups/{{ $name }} }
                 - { name: EVENKEEL_ENDPOINTS, value: '{{ include "evenkeel.serviceHost" . }}:7401' }
-                - { name: EVENKEEL_CA, value: /etc/evenkeel/ca.crt }
-                - { name: EVENKEEL_TOKEN_FILE, value: /etc/evenkeel/token }
-              # The check loads the whole state.
+                {{- include "evenkeel.clientVariables" . | nindent 16 }}
+              # The check of the new backup loads the whole state.
               resources: {{- toYaml .Values.resources | nindent 16 }}
               volumeMounts:
                 - { name: backups, mountPath: /var/backups }
@@ -51,14 +40,5 @@ spec:
           volumes:
             - name: backups
               persistentVolumeClaim: { claimName: {{ quote .Values.backup.claimName }} }
-            - name: keys
-              projected:
-                defaultMode: 288 # 0440
-                sources:
-                  - secret:
-                      name: {{ $name }}-0-tls
-                      items: [{ key: ca.crt, path: ca.crt }]
-                  - secret:
-                      name: {{ .Values.backup.tokenSecret | default (include "evenkeel.adminSecret" .) | quote }}
-                      items: [{ key: {{ empty .Values.backup.tokenSecret | ternary "admin.token" "token" }}, path: token }]
+            {{- include "evenkeel.clientKeys" . | nindent 12 }}
 {{- end }}

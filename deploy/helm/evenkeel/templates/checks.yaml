@@ -1,4 +1,4 @@
-{{- /* Renders nothing. It stops an installation whose pods could never start. */}}
+{{- /* Renders nothing. It stops an installation whose pods could never start, or that would cost the quorum. */}}
 {{- $name := include "evenkeel.name" . }}
 {{- $namespace := .Release.Namespace }}
 
@@ -20,7 +20,7 @@
 {{- if gt (len $name) 45 }}
   {{- fail (printf "the name %s has more than 45 characters: choose a shorter release name" $name) }}
 {{- end }}
-{{- if and .Values.backup.enabled (not .Values.backup.claimName) }}
+{{- if and (or .Values.backup.enabled (.Values.restore).step) (not .Values.backup.claimName) }}
   {{- fail "backup.claimName is missing: name the PersistentVolumeClaim that takes the backups" }}
 {{- end }}
 {{- with .Values.monitoring }}
@@ -38,15 +38,28 @@
     {{- fail "monitoring.serviceMonitor and monitoring.rules need the Prometheus Operator, which the cluster lacks" }}
   {{- end }}
 
+  {{- /* Unlike the StatefulSet, this list keeps its length while a restore has stopped the nodes. */}}
+  {{- $before := dig "data" "members" "" (lookup "v1" "ConfigMap" $namespace (printf "%s-members" $name)) | splitList "," | len }}
+  {{- $replicas := int .Values.replicas }}
+  {{- if and (gt $replicas 0) (lt $replicas $before) (ne $replicas (int .Values.shrinkTo)) }}
+    {{- fail (printf "replicas would fall from %d to %d, but members without a pod still count towards the quorum. Keep replicas=%d, or run `evenkeel member remove` for them and add --set shrinkTo=%d" $before $replicas $before $replicas) }}
+  {{- end }}
+
   {{- $needed := dict }}
+  {{- with .Values.tls.caSecret }}
+    {{- $_ := set $needed . (list "ca.crt") }}
+  {{- end }}
   {{- if eq .Values.tls.source "secrets" }}
     {{- range splitList " " (include "evenkeel.pods" .) }}
-      {{- $_ := set $needed (printf "%s-tls" .) (list "ca.crt" "tls.crt" "tls.key") }}
+      {{- $_ := set $needed (printf "%s-tls" .) (empty $.Values.tls.caSecret | ternary (list "ca.crt" "tls.crt" "tls.key") (list "tls.crt" "tls.key")) }}
     {{- end }}
   {{- end }}
   {{- with .Values.admin.existingSecret }}
     {{- $isForBackups := and $.Values.backup.enabled (not $.Values.backup.tokenSecret) }}
     {{- $_ := set $needed . (ternary (list "admin.verifier" "admin.token") (list "admin.verifier") $isForBackups) }}
+  {{- end }}
+  {{- if and .Values.backup.enabled .Values.backup.tokenSecret }}
+    {{- $_ := set $needed .Values.backup.tokenSecret (append (get $needed .Values.backup.tokenSecret | default list) "token") }}
   {{- end }}
   {{- range $secret, $keys := $needed }}
     {{- $data := (lookup "v1" "Secret" $namespace $secret).data | default dict }}

@@ -25,9 +25,9 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "evenkeel.labels" . | nindent 4 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ if include "evenkeel.isStopped" . }}0{{ else }}{{ .Values.replicas }}{{ end }}
   serviceName: {{ $name }}-peers
-  # No pod is ready without a quorum, so none may wait for another.
+  # No pod is ready without a quorum, so none may wait for another to start. An update still replaces one at a time.
   podManagementPolicy: Parallel
   # Lets clients return to a restarted node before the next one stops.
   minReadySeconds: 5
@@ -129,9 +129,14 @@ spec:
                   name: {{ $pod }}-tls
                   optional: {{ gt $i 0 }}
                   items:
-                    {{- range list "ca.crt" "tls.crt" "tls.key" }}
+                    {{- range $.Values.tls.caSecret | empty | ternary (list "ca.crt" "tls.crt" "tls.key") (list "tls.crt" "tls.key") }}
                     - { key: {{ . }}, path: {{ $pod }}/{{ . }} }
                     {{- end }}
+              {{- with $.Values.tls.caSecret }}
+              - secret:
+                  name: {{ quote . }}
+                  items: [{ key: ca.crt, path: {{ $pod }}/ca.crt }]
+              {{- end }}
               {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
@@ -141,10 +146,4 @@ spec:
       kind: PersistentVolumeClaim
       metadata:
         name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: { storage: {{ .Values.storage.size }} }
+      spec: {{- include "evenkeel.claimSpec" . | nindent 8 }}
