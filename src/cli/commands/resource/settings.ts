@@ -40,7 +40,7 @@ export function withSettings(command: CliCommand): CliCommand {
     .option(
       '--leader-zones <zones>',
       "zones for its leaders, the first choice first; or any, or default (the cluster's policy)",
-      joinList,
+      collectLeaderZones,
     );
   const constraints = [
     new Option('--require <key=value>', 'only brokers with this label; repeatable').argParser(collectOnce),
@@ -90,6 +90,11 @@ export function constraintsText({ brokers = {}, notBrokers = {}, zones, notZones
     notZones && `not in ${notZones.join(',')}`,
   ];
   return parts.filter(Boolean).join(', ');
+}
+
+/** Zones add up. `any` and `default` are no zones, so they override an earlier flag, and a later flag overrides them. */
+function collectLeaderZones(text: string, before?: string): string {
+  return [text, before].some((each) => each === 'any' || each === 'default') ? text : joinList(text, before);
 }
 
 function leaderZonesIn(text: string): string[] | null {
