@@ -97,6 +97,8 @@ export interface ExplainAnswer {
     readonly generation: number;
     readonly leaderOffset: number;
     readonly followers: object;
+    /** Cluster time. Absent if the Raft leader runs release 0.2.0 or older. */
+    readonly reportedAtMs?: number;
   } | null;
   /** While no copy in sync serves: the records of the other copies, as their own brokers report them. */
   readonly copies?: Readonly<Record<string, number>>;

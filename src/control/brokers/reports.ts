@@ -20,6 +20,8 @@ interface ShardOffsets {
   generation: number;
   leaderOffset: number;
   followers: Readonly<Record<string, number>>;
+  /** Cluster time. A leader reports only while a shard moves or lacks a copy, so this can be long ago. */
+  reportedAtMs: number;
   /** The move whose progress is tracked, as `broker#incarnation@startedAtMs`; `null` without a move. */
   destination: string | null;
   destinationOffset: number;
@@ -75,6 +77,7 @@ export class ReportBook {
       followers: Object.fromEntries(
         Object.entries(report.followers).filter(([id]) => row.replicas.includes(id)),
       ),
+      reportedAtMs: options.nowMs,
       destination,
       destinationOffset,
       progressAtMs: rose ? options.nowMs : known.progressAtMs,

@@ -47,5 +47,6 @@ export async function conditionChecks(
       name,
       ok: name === 'stopping',
       detail: firstLines(found[name], MAX_NAMED).join('; '),
+      ...(name === 'appends' && { shards: count }),
     }));
 }

@@ -125,7 +125,8 @@ function leadersCheck(
         : `start the brokers that have their copies: ${firstOf(missing)}`,
     );
   }
-  return { name, ok: unserved === 0 && longest === null, detail: parts.join('; ') };
+  const shards = unserved + Math.min(handingOver, concerns?.stuck.count ?? 0);
+  return { name, ok: unserved === 0 && longest === null, detail: parts.join('; '), shards };
 }
 
 function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string, Load>): Finding {
@@ -136,7 +137,7 @@ function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string,
   if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
   if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');
-  return { name, ok: false, detail: parts.join('; ') };
+  return { name, ok: false, detail: parts.join('; '), shards: short };
 }
 
 function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): BrokerRow[] {

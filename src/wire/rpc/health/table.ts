@@ -79,6 +79,8 @@ export interface Finding {
   readonly ok: boolean;
   readonly unknown?: true;
   readonly detail: string;
+  /** How many shards a failed check is about. */
+  readonly shards?: number;
   /** Replaces the guide of the table. */
   readonly guide?: string;
   /** Replaces the command of the table. People copy it, so it must hold no free text of a user. */
@@ -90,6 +92,11 @@ export const checkSchema = z.object({
   ok: z.boolean().describe('whether it passed'),
   unknown: z.literal(true).optional().describe('present if this node cannot tell; `ok` is false then'),
   detail: z.string().describe('for people: the finding, and what to do'),
+  shards: z
+    .int()
+    .min(0)
+    .optional()
+    .describe('how many shards are affected, if `leaders`, `appends` or `copies` fails'),
   severity: z
     .enum(SEVERITIES)
     .describe(
@@ -104,7 +111,7 @@ export type HealthCheck = z.output<typeof checkSchema>;
 
 /** Adds the table's row to a finding. The detail of a failed check ends with its guide. */
 export function asCheck(finding: Finding): HealthCheck {
-  const { name, ok, unknown, detail } = finding;
+  const { name, ok, unknown, detail, shards } = finding;
   const row = CHECKS[name];
   const guide = finding.guide ?? (unknown ? 'troubleshooting' : row.guide);
   return {
@@ -112,6 +119,7 @@ export function asCheck(finding: Finding): HealthCheck {
     ok,
     ...(unknown && { unknown }),
     detail: ok ? detail : `${detail} (docs/guides/${guide}.md)`,
+    ...(!ok && shards !== undefined && { shards }),
     severity: row.severity,
     guide,
     command: finding.command ?? row.command,
