@@ -4,6 +4,7 @@
  *     node service.js w1
  *
  * `POST /KEY` adds one to a counter, and `GET /KEY` reads it. A directory that all workers share stands in for a database.
+ * Files cannot refuse the late write of a paused worker: ../fenced-counter.ts shows how a database does.
  */
 import { once } from 'node:events';
 import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
@@ -11,14 +12,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { joinCluster } from 'evenkeel/client';
+import { EvenkeelError, joinCluster } from 'evenkeel/client';
 
 const [id = 'w1', directory = join(tmpdir(), 'evenkeel-counters')] = process.argv.slice(2);
 mkdirSync(directory, { recursive: true });
 const fileOf = (shard: number): string => join(directory, `${shard}.log`);
-
-/** The counters of each shard that this worker owns. */
-const shards = new Map<number, Map<string, number>>();
 
 const server = createServer().listen(0, '127.0.0.1');
 await once(server, 'listening');
@@ -27,34 +25,39 @@ const worker = await joinCluster({
   id,
   address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   resources: { counters: { shards: 16 } },
-  onShard({ shard, epoch, signal }) {
+  // What this returns is the shard's state.
+  onActivate({ shard, epoch }) {
     const counters = new Map<string, number>();
     const keys = readFileSync(fileOf(shard), { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
     for (const key of keys) counters.set(key, (counters.get(key) ?? 0) + 1);
-    shards.set(shard, counters);
     console.log(`${id} owns shard ${shard} at epoch ${epoch}`);
-    signal.addEventListener('abort', () => {
-      shards.delete(shard);
-      console.log(`${id} gave up shard ${shard}`);
-    });
+    return counters;
   },
+  onDeactivate: ({ shard }) => console.log(`${id} gave up shard ${shard}`),
 });
 console.log(`${id} has joined`);
 
+function count(key: string, isIncrement: boolean): Promise<number> {
+  return worker.run('counters', key, ({ shard, state: counters }) => {
+    if (isIncrement) {
+      appendFileSync(fileOf(shard), `${key}\n`);
+      counters.set(key, (counters.get(key) ?? 0) + 1);
+    }
+    return counters.get(key) ?? 0;
+  });
+}
+
 server.on('request', (request, response) => {
-  const key = request.url?.slice(1) ?? '';
-  const owned = worker.owns('counters', key);
-  const counters = owned && shards.get(owned.shard);
-  // 421 tells the router to look for the owner.
-  if (!owned || !counters) return void response.writeHead(421).end();
-  if (request.method === 'POST') {
-    // A real database would also get `owned.epoch`, and refuse the write of an earlier owner.
-    appendFileSync(fileOf(owned.shard), `${key}\n`);
-    counters.set(key, (counters.get(key) ?? 0) + 1);
-  }
-  response.end(String(counters.get(key) ?? 0));
+  count(request.url?.slice(1) ?? '', request.method === 'POST').then(
+    (value) => response.end(String(value)),
+    // 421 tells the router to look for the owner.
+    (error) =>
+      response.writeHead(error instanceof EvenkeelError && error.code === 'unavailable' ? 421 : 500).end(),
+  );
 });
 
 // Keep answering until the shards are handed over.
-const stop = (): void => void worker.close().then(() => server.close());
+const stop = (): void => void worker.close();
 process.once('SIGINT', stop).once('SIGTERM', stop);
+if ((await worker.stopped) !== null) process.exitCode = 1;
+server.close();

@@ -13,6 +13,7 @@ import {
   wholeNumber,
   type Rules,
 } from '../connecting/option-checks.ts';
+import type { WorkerEvent } from './monitor.ts';
 
 /** A shard that a worker owns. */
 export interface OwnedShard<Name extends string = string> {
@@ -26,8 +27,13 @@ export interface OwnedShard<Name extends string = string> {
   readonly signal: AbortSignal;
 }
 
+/** A shard with the state that `onActivate` has returned for it. */
+export interface ActiveShard<Name extends string = string, State = undefined> extends OwnedShard<Name> {
+  readonly state: State;
+}
+
 /** What `joinCluster` takes. */
-export interface WorkerOptions<Name extends string = string> extends ConnectionOptions {
+export interface WorkerOptions<Name extends string = string, State = undefined> extends ConnectionOptions {
   /** Names this worker among the brokers of the cluster. No two running processes may share it. */
   readonly id: string;
   /** Where routers reach this worker, in any form, such as `http://10.0.0.7:8080`. */
@@ -35,14 +41,26 @@ export interface WorkerOptions<Name extends string = string> extends ConnectionO
   /** The resources to work on, by name: `jobs`, or `cache:sessions`. Missing ones are created. */
   readonly resources: Readonly<Record<Name, { readonly shards: number }>>;
   /**
+   * Called first for each shard that the worker gets. It loads the shard and returns its state, which `run` and the other
+   * handlers get. Requests wait for it. If it throws, it is called again as `onShard` is.
+   */
+  readonly onActivate?: ((shard: OwnedShard<NoInfer<Name>>) => State | Promise<State>) | undefined;
+  /**
    * Called for each shard that the worker gets. It may work until the signal aborts, and a hand-over waits for it. If it
    * returns earlier, the worker still owns the shard. If it throws, it is called again after a pause, and after three
-   * failures the shard goes to another worker.
+   * failures the worker asks the cluster to move the shard.
    */
-  readonly onShard?: ((shard: OwnedShard<NoInfer<Name>>) => unknown) | undefined;
+  readonly onShard?: ((shard: ActiveShard<NoInfer<Name>, NoInfer<State>>) => unknown) | undefined;
+  /**
+   * Called last for each activated shard, once `onShard` and the requests have returned. A hand-over waits for it. Its
+   * `signal` aborts when another worker may own the shard: then free the state, but do not save it.
+   */
+  readonly onDeactivate?: ((shard: ActiveShard<NoInfer<Name>, NoInfer<State>>) => unknown) | undefined;
+  /** Gets each change of the worker's state, and of the shards that it owns. */
+  readonly onEvent?: ((event: WorkerEvent<NoInfer<Name>>) => void) | undefined;
   /** Gets failed handlers, refusals and lost leases. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
-  /** How long a hand-over waits for a handler, ms; 5,000 by default. Keep it below `fenceTimeoutMs` of the policy. */
+  /** How long a hand-over waits for the handlers and requests of a shard, ms; 5,000 by default. Keep it below `fenceTimeoutMs` of the policy. */
   readonly handOverMs?: number | undefined;
   /** How long joining may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
@@ -58,11 +76,19 @@ export interface WorkerOptions<Name extends string = string> extends ConnectionO
   readonly random?: Random | undefined;
 }
 
+export type ShardHandlers<Name extends string, State> = Pick<
+  WorkerOptions<Name, State>,
+  'onActivate' | 'onShard' | 'onDeactivate'
+>;
+
 const RULES: Rules<WorkerOptions> = {
   id: required(TEXT),
   address: TEXT,
   resources: required({ ...OBJECT, expected: 'an object such as { jobs: { shards: 64 } }' }),
+  onActivate: FUNCTION,
   onShard: FUNCTION,
+  onDeactivate: FUNCTION,
+  onEvent: FUNCTION,
   onError: FUNCTION,
   handOverMs: wholeNumber(0, 60_000),
   timeoutMs: DURATION,
@@ -82,7 +108,9 @@ export interface WorkerResource<Name extends string = string> extends ReturnType
 }
 
 /** Checks the options, and returns their resources. Throws `invalid_argument`. */
-export function checkedResources<Name extends string>(options: WorkerOptions<Name>): WorkerResource<Name>[] {
+export function checkedResources<Name extends string, State>(
+  options: WorkerOptions<Name, State>,
+): WorkerResource<Name>[] {
   checkOptions('joinCluster', options, RULES);
   const { min, max } = resourceSettings.shards;
   const resources = (Object.keys(options.resources) as Name[]).map((given) => {

@@ -7,7 +7,14 @@ import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { connectingOf, type Connecting } from '../connecting/connection-options.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
-import { checkedResources, type OwnedShard, type WorkerOptions, type WorkerResource } from './options.ts';
+import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
+import {
+  checkedResources,
+  type ActiveShard,
+  type OwnedShard,
+  type WorkerOptions,
+  type WorkerResource,
+} from './options.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Standing } from './shards.ts';
 
@@ -16,33 +23,51 @@ const DEFAULT_JOIN_MS = 10_000;
 const DEFAULT_HAND_OVER_MS = 5_000;
 /** Signals abort when this part of the lease is left. */
 const LEASE_RESERVE = 1 / 8;
+/** A timer that is this late shows that the process did not run, ms. */
+const BLOCKED_MS = 250;
 /** Refusals that may pass while a worker joins: the process before it has just ended, or the cluster has just started. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(['broker_connected', 'upgrade_required']);
 
+/**
+ * joining → member → closing → quiescing → stopped. Each phase may also lead straight to `stopped`, which is final.
+ *
+ * - `joining`: until the first lease. A refusal that will not pass ends `join`; in later phases it is only reported.
+ * - `closing`: the cluster moves the shards away, and the worker serves those that are left.
+ * - `quiescing`: the worker ends the shards that nobody has taken, before it gives its lease up.
+ */
+type Phase =
+  | { readonly name: 'joining'; resolve(): void; reject(error: unknown): void }
+  | { readonly name: 'member' | 'closing' | 'quiescing' | 'stopped' };
+
 /** A worker's membership of the cluster. It decides from its registration and lease whether shards may be served. */
-export class WorkerSession<Name extends string> {
-  readonly #options: WorkerOptions<Name>;
+export class WorkerSession<Name extends string, State> {
+  /** Resolves when the worker has stopped: with `null` after `close`, else with the cause. */
+  readonly stopped: Promise<EvenkeelError | null>;
+  readonly #options: WorkerOptions<Name, State>;
   readonly #resources: readonly WorkerResource<Name>[];
   readonly #connecting: Connecting;
   readonly #client: BrokerClient;
-  readonly #shards: WorkerShards<Name>;
+  readonly #shards: WorkerShards<Name, State>;
+  readonly #monitor: WorkerMonitor<Name>;
   readonly #loads: LoadReporter;
   /** A worker that measures nothing must not report that its shards are idle. */
   #measuresLoad = false;
-  /** Settles `join`; `null` afterwards. */
-  #joining: { resolve(): void; reject(error: unknown): void } | null = null;
+  readonly #joined: Promise<void>;
+  #phase: Phase = { name: 'stopped' };
+  #onStopped: (cause: EvenkeelError | null) => void = () => {};
   /** Set while enough of the lease is left to serve. */
   readonly #leaseTimer: ResettableTimer;
   /** What has gone wrong since the last heartbeat. */
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
-  #isQuiescing = false;
-  #isStopped = false;
 
-  constructor(options: WorkerOptions<Name>) {
+  constructor(options: WorkerOptions<Name, State>) {
     this.#options = options;
     this.#resources = checkedResources(options);
     this.#connecting = connectingOf(options);
+    this.#monitor = new WorkerMonitor(options);
+    this.#joined = new Promise((resolve, reject) => (this.#phase = { name: 'joining', resolve, reject }));
+    this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
     this.#leaseTimer = new ResettableTimer(this.#connecting.clock);
     this.#client = new BrokerClient({
       ...this.#connecting,
@@ -72,40 +97,58 @@ export class WorkerSession<Name extends string> {
       client: this.#client,
       clock: this.#connecting.clock,
       handOverMs: options.handOverMs ?? DEFAULT_HAND_OVER_MS,
-      onShard: options.onShard ?? (() => {}),
-      onError: (error) => this.#report(error),
+      handlers: options,
+      monitor: this.#monitor,
+      onLeaseOver: () => this.#update([]),
     });
     this.#loads = new LoadReporter({
       clock: this.#connecting.clock,
       served: () => this.#shards.measured(),
       send: (loads) => this.#client.reportLoads(loads),
-      onRefused: (error) => this.#report(error),
+      onRefused: (error) => this.#monitor.report(error),
     });
+  }
+
+  get state(): WorkerState {
+    const { name } = this.#phase;
+    if (name === 'member') return this.#standing() === 'serving' ? 'serving' : 'withoutLease';
+    return name === 'quiescing' ? 'closing' : name;
   }
 
   /** Resolves once the worker is registered and has a lease. If it rejects, the worker has stopped. */
   async join(): Promise<void> {
     const { id, timeoutMs = DEFAULT_JOIN_MS } = this.#options;
-    const joined = new Promise<void>((resolve, reject) => (this.#joining = { resolve, reject }));
     this.#client.start();
     try {
-      await within(this.#connecting.clock, timeoutMs, joined, () => {
+      await within(this.#connecting.clock, timeoutMs, this.#joined, () => {
         const { code = 'unreachable', message = 'no node has answered', data } = this.#trouble ?? {};
         const late = `worker ${id} could not join within ${timeoutMs} ms: ${message}`;
         return Promise.reject(new EvenkeelError(code, late, data));
       });
     } catch (error) {
-      this.#stop();
+      this.stop();
       throw error;
-    } finally {
-      this.#joining = null;
     }
   }
 
   owns(resource: Name, key: string): OwnedShard<Name> | null {
-    const owned = this.#shards.owned(resource, key);
+    const ownership = this.#shards.ownershipOf(resource, key);
     // Timers run late after a pause of the process, so only the clock can tell.
-    return owned !== null && this.#client.hasLease() ? owned : null;
+    return ownership !== null && this.#client.hasLease() ? ownership.shard : null;
+  }
+
+  async run<T>(
+    resource: Name,
+    key: string,
+    work: (shard: ActiveShard<Name, State>) => T | Promise<T>,
+  ): Promise<T> {
+    if (typeof work !== 'function')
+      throw new EvenkeelError('invalid_argument', `run: the work must be a function, not ${typeof work}`);
+    const outcome = await this.#shards.ownershipOf(resource, key)?.run(work);
+    if (outcome) return outcome.value;
+    this.#monitor.requestRefused();
+    const message = `worker ${this.#options.id} does not own this key of ${resource} now: send the request to its owner`;
+    throw new EvenkeelError('unavailable', message, { reason: 'not_owner' });
   }
 
   addLoad(resource: Name, key: string, amount: number): void {
@@ -116,70 +159,96 @@ export class WorkerSession<Name extends string> {
         `addLoad: the amount must be a finite number, 0 or more, not ${given}`,
       );
     }
-    const owned = this.#shards.owned(resource, key);
+    const ownership = this.#shards.ownershipOf(resource, key);
     this.#measuresLoad = true;
-    if (owned !== null) this.#loads.add(owned, amount);
+    if (ownership !== null) this.#loads.add(ownership, amount);
   }
 
   shards(): OwnedShard<Name>[] {
     return this.#client.hasLease() ? this.#shards.list() : [];
   }
 
+  metrics(): WorkerMetric[] {
+    return this.#monitor.metrics({
+      has_lease: Number(this.#client.hasLease()),
+      shards: this.shards().length,
+    });
+  }
+
   async close(timeoutMs: number | undefined): Promise<void> {
-    const { handOverMs = DEFAULT_HAND_OVER_MS } = this.#options;
-    const quiesce = (): boolean => {
-      this.#isQuiescing = true;
-      this.#update([]);
-      return this.#shards.isIdle;
-    };
-    try {
-      // The runners end the wait for a handler themselves, and report it.
-      if (!this.#isStopped)
-        await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: handOverMs + 100 });
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-      this.#report(error);
-    } finally {
-      this.#stop();
-    }
+    if (this.#phase.name !== 'stopped') await this.#leave(timeoutMs);
     await this.#shards.idle();
   }
 
-  #stop(): void {
-    this.#isStopped = true;
+  /** Stops at once, without a word to the cluster. */
+  stop(cause: EvenkeelError | null = null): void {
     this.#leaseTimer.clear();
     this.#client.stop();
-    this.#update('all');
     this.#loads.close();
+    this.#enter('stopped');
+    this.#onStopped(cause);
+  }
+
+  async #leave(timeoutMs: number | undefined): Promise<void> {
+    const { handOverMs = DEFAULT_HAND_OVER_MS } = this.#options;
+    const quiesce = (): boolean => {
+      this.#enter('quiescing');
+      return this.#shards.isIdle;
+    };
+    this.#enter('closing');
+    try {
+      // Each shard ends the wait for its work itself, and reports it.
+      await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: handOverMs + 100 });
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      this.#monitor.report(error);
+    } finally {
+      this.stop();
+    }
+  }
+
+  #enter(name: 'closing' | 'quiescing' | 'stopped'): void {
+    if (this.#phase.name === 'stopped') return;
+    this.#phase = { name };
+    this.#update([]);
   }
 
   #standing(): Standing {
     const { view, incarnation, isViewCurrent, leaseLeftMs } = this.#client;
     const isCurrent = isViewCurrent && view.brokers.get(this.#options.id)?.incarnation === incarnation;
-    if (!isCurrent || this.#isStopped) return 'outdated';
-    return this.#leaseTimer.isSet && leaseLeftMs > 0 && !this.#isQuiescing ? 'serving' : 'paused';
+    if (!isCurrent || this.#phase.name === 'stopped') return 'outdated';
+    if (!this.#leaseTimer.isSet || leaseLeftMs <= 0) return 'withoutLease';
+    return this.#phase.name === 'quiescing' ? 'quiescing' : 'serving';
   }
 
   #update(shards: readonly string[] | 'all'): void {
     const standing = this.#standing();
+    if (standing === 'serving' && this.#phase.name === 'joining') {
+      this.#phase.resolve();
+      this.#phase = { name: 'member' };
+    }
+    this.#monitor.stateIs(this.state);
     this.#shards.update(standing, shards);
-    if (standing === 'serving') this.#joining?.resolve();
   }
 
   #renewed(leaseMs: number): void {
     const usableMs = this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE;
     if (usableMs <= 0) return;
+    const dueAtMs = this.#connecting.clock.now() + usableMs;
     this.#trouble = null;
-    this.#leaseTimer.set(() => this.#expiring(), usableMs);
+    this.#leaseTimer.set(() => this.#expiring(this.#connecting.clock.now() - dueAtMs), usableMs);
     this.#update([]);
   }
 
-  #expiring(): void {
+  #expiring(lateMs: number): void {
     this.#update([]);
-    if (this.#isQuiescing) return;
-    const why = this.#trouble?.message ?? 'no heartbeat was answered in time';
+    if (this.#phase.name === 'quiescing') return;
+    const why =
+      lateMs >= BLOCKED_MS
+        ? 'the process was paused, or some code has blocked its event loop'
+        : (this.#trouble?.message ?? 'no heartbeat was answered in time');
     const message = `the lease was not renewed, so the worker has stopped its shards and keeps trying: ${why}`;
-    this.#report(new EvenkeelError('unreachable', message));
+    this.#monitor.report(new EvenkeelError('unreachable', message));
   }
 
   #refused(error: EvenkeelError): void {
@@ -193,7 +262,8 @@ export class WorkerSession<Name extends string> {
     this.#isCreating = true;
     try {
       for (const resource of this.#resources)
-        if (keys.includes(resource.key) && !this.#isStopped) await createResource(this.#connecting, resource);
+        if (keys.includes(resource.key) && this.#phase.name !== 'stopped')
+          await createResource(this.#connecting, resource);
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       this.#failed(error);
@@ -204,32 +274,28 @@ export class WorkerSession<Name extends string> {
 
   /** Ends `join` if waiting does not help. Later, the client keeps trying, and each cause is reported once. */
   #failed(error: EvenkeelError): void {
-    const isNew = error.message !== this.#trouble?.message;
+    const isNew = this.#trouble === null || causeOf(error) !== causeOf(this.#trouble);
     this.#trouble = error;
-    if (this.#joining === null) {
-      if (isNew && !this.#isStopped) this.#report(error);
-    } else if (!error.retriable && !PASSING.has(error.code)) this.#joining.reject(error);
+    if (this.#phase.name === 'joining') {
+      if (!error.retriable && !PASSING.has(error.code)) this.#phase.reject(error);
+    } else if (isNew && this.#phase.name !== 'stopped') this.#monitor.report(error);
   }
 
   #replaced(): void {
     const message = `another process has joined as ${this.#options.id}, so this worker has stopped for good`;
-    this.#failed(new EvenkeelError('stale_incarnation', message));
-    this.#stop();
-  }
-
-  /** Calls back in a task of its own, so that a callback that throws leaves no step of the worker half done. */
-  #report(error: EvenkeelError): void {
-    const { id, onError } = this.#options;
-    const print = (): void => {
-      const stack = error.cause instanceof Error ? `${error.cause.stack}\n` : '';
-      process.stderr.write(`evenkeel: worker ${id}: ${error.message}\n${stack}`);
-    };
-    queueMicrotask(() => (onError ?? print)(error));
+    const error = new EvenkeelError('stale_incarnation', message);
+    this.#failed(error);
+    this.stop(error);
   }
 }
 
+/** A message may count down, such as the time for which a worker stays evicted. The cause is still the same. */
+function causeOf({ code, message }: EvenkeelError): string {
+  return code === 'evicted' ? code : message;
+}
+
 function registrationOf(
-  { id, address, zone, weight, labels }: Omit<WorkerOptions, 'resources' | 'onShard'>,
+  { id, address, zone, weight, labels }: Pick<WorkerOptions, 'id' | 'address' | 'zone' | 'weight' | 'labels'>,
   resources: readonly WorkerResource[],
 ): Registration {
   const named = resources.flatMap(({ key, shards }) => Object.entries(workerLabel(key, shards)));

@@ -6,46 +6,51 @@ import { shardOf } from '../keys.ts';
 import type { MeasuredShard } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
-import { ShardRunner, type RunnerHost } from './shard-runner.ts';
+import type { Ownership, OwnershipHost } from './ownership.ts';
+import { ShardRunner } from './shard-runner.ts';
+import { StartQueue } from './start-queue.ts';
 
-interface ShardsOptions<Name extends string> extends Pick<
-  RunnerHost<Name>,
-  'clock' | 'handOverMs' | 'onShard' | 'onError'
-> {
+interface ShardsOptions<Name extends string, State> extends Omit<OwnershipHost<Name, State>, 'confirmLease'> {
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
   readonly client: BrokerClient;
+  /** The lease has turned out to be over. The callback must change the standing. */
+  readonly onLeaseOver: () => void;
 }
 
 /** What the worker may do with the rows of its view. */
 export type Standing =
   /** Nothing: they may be meant for an earlier registration. */
   | 'outdated'
-  /** Confirm and drain them, but run no handler. */
-  | 'paused'
+  /** Confirm and drain them, and interrupt all work: the lease is over, or about to be. */
+  | 'withoutLease'
+  /** Confirm and drain them, and let the work under way finish. */
+  | 'quiescing'
   | 'serving';
 
 /** A resource with the runners of the shards that the worker has led, by number. */
-interface Table<Name extends string> extends WorkerResource<Name> {
-  readonly runners: Map<number, ShardRunner<Name>>;
+interface Table<Name extends string, State> extends WorkerResource<Name> {
+  readonly runners: Map<number, ShardRunner<Name, State>>;
 }
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
-export class WorkerShards<Name extends string> {
-  readonly #options: ShardsOptions<Name>;
+export class WorkerShards<Name extends string, State> {
+  readonly #options: ShardsOptions<Name, State>;
   /** By name as given, and by key. */
-  readonly #tables = new Map<string, Table<Name>>();
+  readonly #tables = new Map<string, Table<Name, State>>();
   /** By the id of the shard. */
-  readonly #runners = new Map<string, ShardRunner<Name>>();
+  readonly #runners = new Map<string, ShardRunner<Name, State>>();
   readonly #confirmations: SendQueue;
   readonly #drains: SendQueue;
   readonly #releases: SendQueue;
+  readonly #starts: StartQueue;
   #standing: Standing = 'outdated';
   #onIdle = (): void => {};
 
-  constructor(options: ShardsOptions<Name>) {
+  constructor(options: ShardsOptions<Name, State>) {
     const { clock, client } = options;
     this.#options = options;
+    this.#starts = new StartQueue(clock);
     for (const resource of options.resources) {
       const table = { ...resource, runners: new Map() };
       this.#tables.set(resource.given, table).set(resource.key, table);
@@ -62,9 +67,9 @@ export class WorkerShards<Name extends string> {
     );
   }
 
-  /** Whether no handler is waited for. */
+  /** Whether no handler or request is waited for. */
   get isIdle(): boolean {
-    return [...this.#runners.values()].every(({ isIdle }) => isIdle);
+    return this.#options.monitor.openOwnerships === 0;
   }
 
   /** Resolves once `isIdle` holds. For one caller. */
@@ -78,21 +83,23 @@ export class WorkerShards<Name extends string> {
   }
 
   /** The ownership of a key. The caller checks the lease. */
-  owned(resource: string, key: string): OwnedShard<Name> | null {
+  ownershipOf(resource: string, key: string): Ownership<Name, State> | null {
     const table = this.#tables.get(resource);
     if (table === undefined) {
       const known = this.#options.resources.map(({ given }) => given).join(', ');
       throw new EvenkeelError('invalid_argument', `this worker works on ${known}, not on ${resource}`);
     }
-    return table.runners.get(shardOf(key, table.shards))?.owned ?? null;
+    return table.runners.get(shardOf(key, table.shards))?.ownership ?? null;
   }
 
   list(): OwnedShard<Name>[] {
-    return [...this.#runners.values()].flatMap(({ owned }) => owned ?? []);
+    return [...this.#runners.values()].flatMap(({ ownership }) => ownership?.shard ?? []);
   }
 
   measured(): MeasuredShard[] {
-    return [...this.#runners].flatMap(([shard, { owned }]) => (owned ? { shard, leadership: owned } : []));
+    return [...this.#runners].flatMap(([shard, { ownership }]) =>
+      ownership ? { shard, leadership: ownership } : [],
+    );
   }
 
   /** Acts on the rows of these shards, or on all rows. A new standing concerns all. */
@@ -111,7 +118,8 @@ export class WorkerShards<Name extends string> {
 
   #follow(id: string): void {
     const row = this.#led(id);
-    if (row?.state === 'active' && this.#standing === 'serving') this.#runnerOf(row)?.serve(row.epoch);
+    if (row === undefined || this.#standing === 'withoutLease') this.#runners.get(id)?.interrupt();
+    else if (row.state === 'active' && this.#standing === 'serving') this.#runnerOf(row)?.serve(row.epoch);
     else this.#runners.get(id)?.serve(null);
     if (row?.state === 'assigning') this.#confirmations.add(id);
     if (row?.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
@@ -130,7 +138,7 @@ export class WorkerShards<Name extends string> {
 
   #confirmLease(): boolean {
     const hasLease = this.#options.client.hasLease();
-    if (!hasLease) this.update('paused', []);
+    if (!hasLease) this.#options.onLeaseOver();
     return hasLease;
   }
 
@@ -139,7 +147,7 @@ export class WorkerShards<Name extends string> {
   }
 
   /** Has none for a resource that the worker does not name. Such a shard is from an earlier process, and moves away. */
-  #runnerOf({ shard: id, name = id }: WatchedAssignment): ShardRunner<Name> | undefined {
+  #runnerOf({ shard: id, name = id }: WatchedAssignment): ShardRunner<Name, State> | undefined {
     const { resource, number } = splitShard(name);
     const table = this.#tables.get(resource);
     if (table === undefined) return undefined;
@@ -147,6 +155,7 @@ export class WorkerShards<Name extends string> {
       this.#runners.get(id) ??
       new ShardRunner(table.given, number, {
         ...this.#options,
+        inOwnTurn: (start) => this.#starts.add(start),
         confirmLease: () => this.#confirmLease(),
         onIdle: () => {
           if (this.#led(id)?.state === 'draining') this.#drains.add(id);

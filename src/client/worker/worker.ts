@@ -1,11 +1,32 @@
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
+import type { EvenkeelError } from '../../errors.ts';
 import { checkOptions, wholeNumber } from '../connecting/option-checks.ts';
-import type { OwnedShard, WorkerOptions } from './options.ts';
+import type { WorkerMetric, WorkerState } from './monitor.ts';
+import type { ActiveShard, OwnedShard, WorkerOptions } from './options.ts';
 import { WorkerSession } from './session.ts';
 
 /** A process that owns some shards of its resources. `joinCluster` returns it. */
-export interface Worker<Name extends string = string> {
+export interface Worker<Name extends string = string, State = undefined> {
   readonly id: string;
+  /** What the worker is doing at this moment. A readiness probe should pass only in `serving`. */
+  readonly state: WorkerState;
+  /**
+   * Resolves when the worker has stopped for good: with `null` after `close`, or with `stale_incarnation` if another process
+   * has replaced it. A replaced process should exit.
+   */
+  readonly stopped: Promise<EvenkeelError | null>;
+  /**
+   * Runs `work` on the shard of a key, if this worker owns it, and returns the result. The call first waits for
+   * `onActivate`, and a hand-over waits for the call. Calls run concurrently, also those of one key.
+   *
+   * @param work gets the shard with its `state` and `epoch`. Its `signal` does not abort when a hand-over begins, but only
+   *   when another worker may own the shard: the lease is ending, or `handOverMs` has passed.
+   * @throws {EvenkeelError} `unavailable` with `data.reason === 'not_owner'`, without a call of `work`, if the worker does not
+   *   own the shard. Answer such a request with status 421.
+   * @example
+   * const count = await worker.run('counters', key, ({ state }) => state.get(key));
+   */
+  run<T>(resource: Name, key: string, work: (shard: ActiveShard<Name, State>) => T | Promise<T>): Promise<T>;
   /**
    * Returns the shard of a key if this worker owns it now, else `null`. It does no I/O, and never returns a shard on two
    * workers at once. The answer holds for this moment: ask again after an `await`, or fence the write with `epoch`.
@@ -21,8 +42,10 @@ export interface Worker<Name extends string = string> {
   addLoad(resource: Name, key: string, amount?: number): void;
   /** Returns all shards that this worker owns now. */
   shards(): OwnedShard<Name>[];
+  /** Returns the worker's counters and gauges: always the same ones, in the same order. */
+  metrics(): WorkerMetric[];
   /**
-   * Hands the shards over to the other workers, waits for the handlers, and leaves the cluster. Keep answering requests
+   * Hands the shards over to the other workers, waits for the handlers and requests, and leaves the cluster. Keep answering requests
    * until it resolves, which it does even if the cluster is out of reach.
    *
    * @param options `timeoutMs`: how long the hand-overs may take, 20,000 ms by default.
@@ -46,15 +69,31 @@ export interface Worker<Name extends string = string> {
  * });
  * process.once('SIGTERM', () => worker.close());
  */
-export async function joinCluster<Name extends string>(options: WorkerOptions<Name>): Promise<Worker<Name>> {
+export async function joinCluster<Name extends string, State = undefined>(
+  options: WorkerOptions<Name, State>,
+): Promise<Worker<Name, State>> {
   const session = new WorkerSession(options);
   await session.join();
+  return workerOf(options.id, session);
+}
+
+/** Returns the public face of a session that has joined. */
+export function workerOf<Name extends string, State>(
+  id: string,
+  session: WorkerSession<Name, State>,
+): Worker<Name, State> {
   let closing: Promise<void> | undefined;
   return {
-    id: options.id,
+    id,
+    get state() {
+      return session.state;
+    },
+    stopped: session.stopped,
+    run: (resource, key, work) => session.run(resource, key, work),
     owns: (resource, key) => session.owns(resource, key),
     addLoad: (resource, key, amount = 1) => session.addLoad(resource, key, amount),
     shards: () => session.shards(),
+    metrics: () => session.metrics(),
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
       await (closing ??= session.close(how.timeoutMs));

@@ -30,7 +30,7 @@ export class ServiceWorld extends ServerWorld {
   call: AdminClient['call'] = (method, ...params) => this.outcome(this.admin.call(method, ...params));
 
   /** Joins a worker, by default of `jobs` with 8 shards. */
-  async worker(id: string, options: Partial<WorkerOptions> = {}) {
+  async worker<State = undefined>(id: string, options: Partial<WorkerOptions<string, State>> = {}) {
     const process = this.process(id);
     const errors: EvenkeelError[] = [];
     const worker = await this.outcome(
@@ -43,12 +43,15 @@ export class ServiceWorld extends ServerWorld {
         ...options,
       }),
     );
-    return { ...worker, process, errors };
+    return Object.assign(worker, { process, errors });
   }
 
   /** Joins workers, and waits until they share the shards equally. */
-  async workers<const Ids extends string[]>(ids: Ids, options: Partial<WorkerOptions> = {}) {
-    const workers: Awaited<ReturnType<ServiceWorld['worker']>>[] = [];
+  async workers<const Ids extends string[], State = undefined>(
+    ids: Ids,
+    options: Partial<WorkerOptions<string, State>> = {},
+  ) {
+    const workers: Awaited<ReturnType<typeof this.worker<State>>>[] = [];
     for (const id of ids) workers.push(await this.worker(id, options));
     const total = Object.values(options.resources ?? { jobs: { shards: 8 } }).reduce(
       (n, r) => n + r.shards,

@@ -1,0 +1,161 @@
+import { EvenkeelError } from '../../errors.ts';
+
+/**
+ * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster` resolves after it.
+ * - `serving`: the worker is a member with a lease, whether or not it owns a shard.
+ * - `withoutLease`: the cluster is out of reach or refuses the worker. The worker owns nothing, and keeps trying.
+ * - `closing`: `close` is handing the shards over.
+ * - `stopped`: the worker has closed, or another process has replaced it. This state is final.
+ */
+export type WorkerState = 'joining' | 'serving' | 'withoutLease' | 'closing' | 'stopped';
+
+/** What `onEvent` gets. Each `acquired` is followed by one `released`, with an `activated` between them if the shard got that far. */
+export type WorkerEvent<Name extends string = string> =
+  | { readonly type: 'state'; readonly state: WorkerState; readonly previous: WorkerState }
+  | { readonly type: 'acquired'; readonly resource: Name; readonly shard: number; readonly epoch: number }
+  | {
+      readonly type: 'activated' | 'released';
+      readonly resource: Name;
+      readonly shard: number;
+      readonly epoch: number;
+      /** How long `onActivate` took; or how long the handlers and requests took to finish. */
+      readonly durationMs: number;
+    };
+
+/** One figure of a worker. `name` and `help` follow the conventions of Prometheus. */
+export interface WorkerMetric {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge';
+  readonly value: number;
+}
+
+/** By name, without its prefix. The name of a counter ends in `_total`. */
+const HELP = {
+  has_lease: '1 while the worker may serve shards, else 0',
+  shards: 'Shards that the worker owns',
+  requests_in_flight: 'Calls of run that are under way',
+  requests_total: 'Calls of run that began their work',
+  requests_refused_total: 'Calls of run for a shard that the worker did not own',
+  shards_acquired_total: 'Times that the worker began to own a shard',
+  shards_released_total: 'Times that the worker was done with a shard',
+  handler_failures_total: 'Errors thrown by onActivate, onShard or onDeactivate',
+  hand_over_timeouts_total: 'Times that a shard stopped waiting for its work after handOverMs',
+  leases_lost_total: 'Times that the worker lost its lease',
+} as const;
+
+type Gauges = Record<'has_lease' | 'shards', number>;
+
+interface ShardAt<Name> {
+  readonly resource: Name;
+  readonly shard: number;
+  readonly epoch: number;
+}
+
+interface MonitorOptions<Name extends string> {
+  readonly id: string;
+  readonly onError?: ((error: EvenkeelError) => void) | undefined;
+  readonly onEvent?: ((event: WorkerEvent<Name>) => void) | undefined;
+}
+
+/**
+ * Tells the program what its worker does, through errors, events and counts. It calls back in a task of its own, so that a
+ * callback that throws leaves no step of the worker half done.
+ */
+export class WorkerMonitor<Name extends string> {
+  readonly #options: MonitorOptions<Name>;
+  readonly #counts: Record<Exclude<keyof typeof HELP, keyof Gauges>, number> = {
+    requests_in_flight: 0,
+    requests_total: 0,
+    requests_refused_total: 0,
+    shards_acquired_total: 0,
+    shards_released_total: 0,
+    handler_failures_total: 0,
+    hand_over_timeouts_total: 0,
+    leases_lost_total: 0,
+  };
+  #state: WorkerState = 'joining';
+
+  constructor(options: MonitorOptions<Name>) {
+    this.#options = options;
+  }
+
+  /** How many ownerships have begun and not ended. */
+  get openOwnerships(): number {
+    return this.#counts.shards_acquired_total - this.#counts.shards_released_total;
+  }
+
+  metrics(gauges: Gauges): WorkerMetric[] {
+    const values = { ...gauges, ...this.#counts };
+    return (Object.keys(HELP) as (keyof typeof HELP)[]).map((name) => ({
+      name: `evenkeel_worker_${name}`,
+      help: HELP[name],
+      type: name.endsWith('_total') ? 'counter' : 'gauge',
+      value: values[name],
+    }));
+  }
+
+  /** Takes the present state, and tells of it if it is new. */
+  stateIs(state: WorkerState): void {
+    const previous = this.#state;
+    if (state === previous) return;
+    this.#state = state;
+    if (state === 'withoutLease') this.#counts.leases_lost_total++;
+    this.#emit({ type: 'state', state, previous });
+  }
+
+  acquired({ resource, shard, epoch }: ShardAt<Name>): void {
+    this.#counts.shards_acquired_total++;
+    this.#emit({ type: 'acquired', resource, shard, epoch });
+  }
+
+  activated({ resource, shard, epoch }: ShardAt<Name>, durationMs: number): void {
+    this.#emit({ type: 'activated', resource, shard, epoch, durationMs });
+  }
+
+  released({ resource, shard, epoch }: ShardAt<Name>, durationMs: number): void {
+    this.#counts.shards_released_total++;
+    this.#emit({ type: 'released', resource, shard, epoch, durationMs });
+  }
+
+  requestBegan(): void {
+    this.#counts.requests_total++;
+    this.#counts.requests_in_flight++;
+  }
+
+  requestEnded(): void {
+    this.#counts.requests_in_flight--;
+  }
+
+  requestRefused(): void {
+    this.#counts.requests_refused_total++;
+  }
+
+  handlerFailed({ resource, shard }: Omit<ShardAt<Name>, 'epoch'>, what: string, cause: unknown): void {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    const message = `the handler of ${resource}/${shard} ${what}: ${why}`;
+    const error = new EvenkeelError('internal', message, { resource, shard });
+    if (cause !== undefined) error.cause = cause;
+    this.#counts.handler_failures_total++;
+    this.report(error);
+  }
+
+  handOverTimedOut(error: EvenkeelError): void {
+    this.#counts.hand_over_timeouts_total++;
+    this.report(error);
+  }
+
+  report(error: EvenkeelError): void {
+    const { id, onError } = this.#options;
+    const print = (): void => {
+      const stack = error.cause instanceof Error ? `${error.cause.stack}\n` : '';
+      process.stderr.write(`evenkeel: worker ${id}: ${error.message}\n${stack}`);
+    };
+    queueMicrotask(() => (onError ?? print)(error));
+  }
+
+  #emit(event: WorkerEvent<Name>): void {
+    const { onEvent } = this.#options;
+    if (onEvent !== undefined) queueMicrotask(() => onEvent(event));
+  }
+}

@@ -1,0 +1,190 @@
+import { setMaxListeners } from 'node:events';
+import { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { WorkerMonitor } from './monitor.ts';
+import type { ActiveShard, OwnedShard, ShardHandlers } from './options.ts';
+
+export interface OwnershipHost<Name extends string, State> {
+  readonly clock: Clock;
+  readonly handOverMs: number;
+  readonly handlers: ShardHandlers<Name, State>;
+  readonly monitor: WorkerMonitor<Name>;
+  /** Returns whether the lease holds. If it does not, the host interrupts every ownership. */
+  readonly confirmLease: () => boolean;
+}
+
+interface OwnershipEvents {
+  /** `onActivate` or `onShard` has thrown before the end. The ownership is now ending. */
+  readonly onFailed: (cause: unknown, ranMs: number) => void;
+  /** The phase is `ended`. */
+  readonly onEnded: () => void;
+}
+
+/**
+ * - `activating`: `onActivate` runs, and requests wait for it.
+ * - `active`: `onShard` and requests run.
+ * - `ending`: the shard's signal has aborted. The handlers and the requests under way finish, and then `onDeactivate` runs.
+ * - `ended`: all of that is done, or has had `handOverMs`. Only now may the shard get its next owner.
+ *
+ * Invariants: the phase only advances; a request begins only in `active`, with a valid lease; the limit is set exactly in `ending`.
+ */
+type Phase = 'activating' | 'active' | 'ending' | 'ended';
+
+/** One unbroken time in which this worker owns a shard, with the handlers and requests that belong to it. */
+export class Ownership<Name extends string, State> {
+  /** What `owns` returns. It gets its `state` from `onActivate`. */
+  readonly shard: OwnedShard<Name>;
+  readonly #host: OwnershipHost<Name, State>;
+  readonly #events: OwnershipEvents;
+  /** Aborts when the phase becomes `ending`. */
+  readonly #owning = new AbortController();
+  /** Aborts when another worker may own the shard. Requests and `onDeactivate` get it, so that a hand-over lets them finish. */
+  readonly #exclusive = new AbortController();
+  readonly #limit: ResettableTimer;
+  /** Requests that wait for the end of `activating`. */
+  readonly #waiting: (() => void)[] = [];
+  #phase: Phase = 'activating';
+  /** The handlers and requests that have not returned. */
+  #tasks = 0;
+  #needsDeactivation = false;
+  #endingAtMs = 0;
+
+  constructor(
+    shard: Omit<OwnedShard<Name>, 'signal'>,
+    host: OwnershipHost<Name, State>,
+    events: OwnershipEvents,
+  ) {
+    this.shard = { ...shard, signal: this.#owning.signal };
+    this.#host = host;
+    this.#events = events;
+    this.#limit = new ResettableTimer(host.clock);
+  }
+
+  get isOwned(): boolean {
+    return this.#phase === 'activating' || this.#phase === 'active';
+  }
+
+  get isActive(): boolean {
+    return this.#phase === 'active';
+  }
+
+  start(): void {
+    this.#tasks++;
+    unawaited(this.#runHandlers());
+  }
+
+  /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
+  async run<T>(work: (shard: ActiveShard<Name, State>) => T | Promise<T>): Promise<{ value: T } | null> {
+    if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (!this.isActive || !this.#host.confirmLease()) return null;
+    const { monitor } = this.#host;
+    const { signal } = this.#exclusive;
+    // Any number of requests may listen.
+    setMaxListeners(0, signal);
+    this.#tasks++;
+    monitor.requestBegan();
+    try {
+      return { value: await work({ ...this.#active, signal }) };
+    } finally {
+      monitor.requestEnded();
+      this.#taskEnded();
+    }
+  }
+
+  /** Ends the ownership in order: `owns` and `run` refuse the shard from now on, and the work under way may finish. */
+  end(): void {
+    if (!this.isOwned) return;
+    this.#enter('ending');
+    this.#endingAtMs = this.#host.clock.now();
+    this.#limit.set(() => this.#stopWaiting(), this.#host.handOverMs);
+    // The listeners of the signal come before `onDeactivate`.
+    this.#tasks++;
+    this.#owning.abort();
+    this.#taskEnded();
+  }
+
+  /** Ends the ownership, and tells the work under way that another worker may own the shard at any moment. */
+  interrupt(): void {
+    // A listener of either signal must find that the shard is not owned.
+    this.#tasks++;
+    this.end();
+    this.#exclusive.abort();
+    this.#taskEnded();
+  }
+
+  get #active(): ActiveShard<Name, State> {
+    return this.shard as ActiveShard<Name, State>;
+  }
+
+  #enter(phase: Phase): void {
+    this.#phase = phase;
+    for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  async #runHandlers(): Promise<void> {
+    const { clock, handlers, monitor, confirmLease } = this.#host;
+    const startedAtMs = clock.now();
+    try {
+      if (handlers.onActivate !== undefined)
+        Object.assign(this.shard, { state: await handlers.onActivate(this.shard) });
+      this.#needsDeactivation = true;
+      if (this.isOwned && confirmLease()) {
+        this.#enter('active');
+        monitor.activated(this.shard, clock.now() - startedAtMs);
+        await handlers.onShard?.(this.#active);
+      }
+    } catch (cause) {
+      if (this.isOwned) {
+        this.end();
+        this.#events.onFailed(cause, clock.now() - startedAtMs);
+      } else this.#failedWhileEnding(cause);
+    }
+    this.#taskEnded();
+  }
+
+  #taskEnded(): void {
+    if (--this.#tasks > 0 || this.isOwned) return;
+    if (this.#needsDeactivation && this.#host.handlers.onDeactivate !== undefined)
+      unawaited(this.#deactivate());
+    else this.#finish();
+  }
+
+  async #deactivate(): Promise<void> {
+    this.#needsDeactivation = false;
+    this.#tasks++;
+    // After a pause of the process, the timer that notices the end of the lease may not have run yet.
+    this.#host.confirmLease();
+    try {
+      await this.#host.handlers.onDeactivate?.({ ...this.#active, signal: this.#exclusive.signal });
+    } catch (cause) {
+      this.#failedWhileEnding(cause);
+    }
+    this.#taskEnded();
+  }
+
+  #failedWhileEnding(cause: unknown): void {
+    if (cause instanceof Error && cause.name === 'AbortError') return;
+    this.#host.monitor.handlerFailed(this.shard, 'failed while it stopped', cause);
+  }
+
+  #stopWaiting(): void {
+    const { handOverMs, monitor } = this.#host;
+    const { resource, shard } = this.shard;
+    const message =
+      `a handler or request of ${resource}/${shard} has not returned ${handOverMs} ms after its signal aborted; ` +
+      'the shard no longer waits for it';
+    monitor.handOverTimedOut(new EvenkeelError('deadline_exceeded', message, { resource, shard }));
+    this.#finish();
+  }
+
+  #finish(): void {
+    if (this.#phase === 'ended') return;
+    this.#enter('ended');
+    this.#limit.clear();
+    this.#exclusive.abort();
+    this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#endingAtMs);
+    this.#events.onEnded();
+  }
+}
