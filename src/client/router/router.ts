@@ -46,8 +46,8 @@ export interface Router {
   route(resource: string, key: string): Target | null;
   /**
    * Calls `attempt` with the target of a key, and returns its result. It tries again, at the newest target, if that one
-   * does not own the shard: `attempt` returns a `Response` with status 421, throws an error with the `code`
-   * `unavailable`, or cannot connect. Any other error ends the call.
+   * does not own the shard: `attempt` returns or throws an HTTP response whose `status` or `statusCode` is 421, throws an
+   * error with the `code` `unavailable`, or cannot connect. Any other error ends the call.
    *
    * @throws {EvenkeelError} `not_found` if the resource does not exist; `deadline_exceeded` after `timeoutMs`, with
    *   `data.outcome === 'unknown'` if the request may have taken effect.

@@ -1,6 +1,8 @@
 import { EvenkeelError, noResource } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { discard, hasCode, misdirected } from './answers.ts';
 import type { RouteWatch } from './route-watch.ts';
 import type { Target } from './routes.ts';
 
@@ -10,8 +12,6 @@ const DEFAULT_SEND_MS = 15_000;
 const BACKOFF = { firstMs: 5, maxMs: 250 };
 /** After this long without success, the view may be out of date. */
 const SUSPECT_MS = 1_000;
-/** Misdirected Request. */
-const NOT_THE_OWNER = 421;
 /** Errors of a connection that never opened, so that the request was not sent. */
 const NOT_SENT = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'UND_ERR_CONNECT_TIMEOUT'];
 /** Errors of a connection that broke. The request may have taken effect. */
@@ -110,11 +110,11 @@ export class Sending {
         controller.abort();
         return { why: `${target.leader} has not answered`, isUncertain: true };
       }
-      if (!(outcome.value instanceof Response) || outcome.value.status !== NOT_THE_OWNER) return outcome;
-      // An unread body would keep its connection.
-      outcome.value.body?.cancel().catch(() => {});
-      return { why: `${target.leader} does not serve its shard`, isUncertain: false };
+      return notTheOwner(outcome.value, target) ?? outcome;
     } catch (cause) {
+      const refusal = notTheOwner(cause, target);
+      if (refusal !== null) return refusal;
+      if (target.address === '' && hasCode(cause, ['ERR_INVALID_URL'])) throw noAddress(target, cause);
       const isRefused = hasCode(cause, ['unavailable', ...NOT_SENT]);
       if (!isRefused && !(idempotent && hasCode(cause, BROKEN))) throw cause;
       return { why: `${target.leader}: ${String(cause)}`, isUncertain: !isRefused, cause };
@@ -163,9 +163,15 @@ interface Failure {
   readonly cause?: unknown;
 }
 
-/** Looks at the error and at its cause, where `fetch` puts the error of the socket. */
-function hasCode(error: unknown, codes: readonly string[]): boolean {
-  return [error, error instanceof Error && error.cause].some(
-    (each) => each instanceof Object && 'code' in each && codes.includes(String(each.code)),
-  );
+/** Returns the failure if an attempt has returned or thrown status 421. */
+function notTheOwner(outcome: unknown, { leader }: Target): Failure | null {
+  const response = misdirected(outcome);
+  if (response === null) return null;
+  unawaited(discard(response));
+  return { why: `${leader} does not serve its shard`, isUncertain: false };
+}
+
+function noAddress({ leader }: Target, cause: unknown): EvenkeelError {
+  const message = `${leader} owns the key, but has registered no address: give joinCluster the option address`;
+  return Object.assign(new EvenkeelError('invalid_argument', message), { cause });
 }

@@ -139,6 +139,14 @@ describe('send', () => {
     expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
   });
 
+  it('names a worker that has no address', async () => {
+    const world = await ServiceWorld.start();
+    await world.workers(['w1'], { address: undefined });
+    const router = await world.router();
+    const sent = router.send('jobs', 'a', ({ address }) => new Request(`${address}/a`));
+    await expect(world.outcome(sent)).rejects.toThrow('w1 owns the key, but has registered no address');
+  });
+
   it('says why it ends', async () => {
     const { world, router, key } = await service();
     const refuse = () => Promise.reject(new EvenkeelError('unavailable', 'not mine'));

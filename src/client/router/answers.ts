@@ -1,0 +1,45 @@
+/** Misdirected Request. */
+const NOT_THE_OWNER = 421;
+
+/** Reads a property of a value of which nothing is known. */
+function fieldOf(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
+}
+
+/**
+ * Returns the HTTP response with status 421 that an attempt has returned or thrown, or `null`. `fetch` and axios call the
+ * status `status`; `node:http`, undici and got call it `statusCode`. Clients that throw put the response into the error.
+ */
+export function misdirected(outcome: unknown): unknown {
+  const candidates = outcome instanceof Error ? [fieldOf(outcome, 'response'), outcome] : [outcome];
+  const has421 = (each: unknown): boolean =>
+    fieldOf(each, 'status') === NOT_THE_OWNER || fieldOf(each, 'statusCode') === NOT_THE_OWNER;
+  return candidates.find(has421) ?? null;
+}
+
+/** Drops the body of a response, which would keep its connection while it is unread. */
+export async function discard(response: unknown): Promise<void> {
+  const body = fieldOf(response, 'body');
+  // A web stream; undici's body; a stream of Node; the response of `node:http`, which is its own body.
+  const ways = [
+    [body, 'cancel'],
+    [body, 'dump'],
+    [body, 'resume'],
+    [response, 'resume'],
+  ] as const;
+  for (const [stream, name] of ways) {
+    const method = fieldOf(stream, name);
+    if (typeof method !== 'function') continue;
+    try {
+      await method.call(stream);
+    } catch {
+      // The attempt has read the body itself.
+    }
+    return;
+  }
+}
+
+/** Looks at the error and at its cause, where `fetch` puts the error of the socket. */
+export function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return [error, fieldOf(error, 'cause')].some((each) => codes.includes(String(fieldOf(each, 'code'))));
+}
