@@ -1,8 +1,10 @@
 // Builds the binary. Node takes longer to find, link and compile hundreds of modules than to run them, so this joins
-// the program and its packages into a few files. The library keeps the files that tsc has written.
+// the program and its packages into a few files. The library keeps the files that tsc has written, apart from one.
 import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { builtinModules } from 'node:module';
 import { join, relative, sep } from 'node:path';
 import { build } from 'rolldown';
+import { esmExternalRequirePlugin } from 'rolldown/plugins';
 
 const SOURCES = join(import.meta.dirname, '..', 'src');
 const BUILT = join(import.meta.dirname, '..', 'dist', 'src');
@@ -60,6 +62,20 @@ const [{ output }] = await build([
       dynamicImportInCjs: false,
       strict: true,
       comments: false,
+    },
+  },
+  // `ws` as an ES module, so that a program can bundle the client as one. Its optional native code is left out.
+  {
+    input: join(SOURCES, 'platform', 'net', 'ws.ts'),
+    platform: 'neutral',
+    transform: {
+      define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
+    },
+    plugins: [esmExternalRequirePlugin({ external: builtinModules })],
+    output: {
+      file: join(BUILT, 'platform', 'net', 'ws.js'),
+      comments: false,
+      postBanner: '// The package ws. Its licence is in ../../bundle/LICENSES.txt.',
     },
   },
   ...ALONE.map((entry) => ({

@@ -1,4 +1,5 @@
-import { createRequire } from 'node:module';
+// Not by name: the banner that many bundles begin with declares `createRequire` too.
+import * as modules from 'node:module';
 import type * as Yaml from 'yaml';
 import { EvenkeelError } from '../../errors.ts';
 import { keyProblem } from './strict-json.ts';
@@ -14,7 +15,7 @@ const MAX_ALIASES = 10_000;
 
 /** Loads the `yaml` package at its first use, which most commands and every node never reach. */
 export function yamlPackage(): typeof Yaml {
-  const require = createRequire(import.meta.url);
+  const require = modules.createRequire(import.meta.url);
   return require('yaml') as typeof Yaml;
 }
 

@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
-import { WebSocket } from 'ws';
 import { EvenkeelError } from '../../errors.ts';
 import { describeCertificate } from './handshake.ts';
 import type { ConnectOptions, Connection, DialTls } from './net.ts';
 import { reasonOf } from './refusal.ts';
 import { createSharedLookup } from './shared-lookup.ts';
 import { certificateProblem, contextOf } from '../tls/tls.ts';
+import { WebSocket } from './ws.ts';
 import { WebSocketConnection } from './ws-connection.ts';
 
 const lookup = createSharedLookup();

@@ -1,7 +1,6 @@
 import { createServer as createHttpServer, type IncomingMessage, type Server as HttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { WebSocketServer } from 'ws';
 import { EvenkeelError } from '../../errors.ts';
 import { parseAddress } from './address.ts';
 import { BROWSER_HEADERS, isForKnownHost, isFromForeignPage } from './browser-rules.ts';
@@ -10,6 +9,7 @@ import { ReadTurns } from './limits/read-turns.ts';
 import { refuseRequest, refuseSocket } from './refusal.ts';
 import { SocketGate, type Restriction } from './limits/socket-gate.ts';
 import { CLOSE_GRACE_MS, WebSocketConnection } from './ws-connection.ts';
+import { WebSocketServer } from './ws.ts';
 import { CLOSE } from './close-codes.ts';
 
 /** The head of a request or upgrade: its size in bytes, and how long a client may take to send it, ms. */
