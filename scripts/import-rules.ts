@@ -28,6 +28,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   metrics: 'platform raft state command node access views control placement wire version',
   cli: 'errors backup platform raft placement protocol state watch command apply log node access control views cluster-file kafka wire client broker upgrade version',
   console: 'errors platform placement protocol views cluster-file',
+  testing: 'errors platform client config server',
   sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control client broker config server',
 };
 
@@ -114,6 +115,9 @@ function mayImport(room: string, other: string, isType: boolean): boolean {
   return allowed.split(' ').includes(other);
 }
 
+/** A test cluster is a second face of the SDK, and stops a worker in ways that the public one does not offer. */
+const INSIDERS: Readonly<Record<string, string>> = { testing: 'client' };
+
 function problemOf(path: string, specifier: string, isType: boolean): string | null {
   const room = roomOf(path);
   if (!specifier.startsWith('.')) {
@@ -127,7 +131,7 @@ function problemOf(path: string, specifier: string, isType: boolean): string | n
     return `${room} may not import ${other}: data flows one way (ARCHITECTURE.md)`;
   }
   const isFile = target === `src/${other}.ts`;
-  const isFace = isFile || WITHOUT_FACE.includes(other) || FACE.test(target);
+  const isFace = isFile || INSIDERS[room] === other || WITHOUT_FACE.includes(other) || FACE.test(target);
   return isFace || LIGHT.includes(target) ? null : `import ${other} by its index.ts, its public face`;
 }
 

@@ -27,7 +27,7 @@ export const RETIRED: readonly Retired[] = [
   },
   { pattern: /\b[Ww]hoever\b/, instead: 'the caller, the client: name the actor' },
   {
-    pattern: /(?<!promises? ha(?:s|ve) )\bsettled\b/i,
+    pattern: /(?<!promises? ha(?:s|ve) )\bsettled\b(?!\()/i,
     instead: 'balanced, resolved, flushed',
     inProse: true,
   },
