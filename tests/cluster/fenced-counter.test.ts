@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { PGlite } from '@electric-sql/pglite';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { createTables, startCounters, type Database } from '../../examples/fenced-counter.ts';
+import { startTestCluster, type TestCluster } from '../../src/testing/index.ts';
+import { Latch } from '../support/fakes/scripted-net.ts';
+
+let postgres: PGlite;
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  postgres = new PGlite();
+  await createTables(postgres);
+});
+afterAll(() => postgres.close());
+beforeEach(() => postgres.exec('TRUNCATE owners, counters'));
+afterEach(() => cluster.close());
+
+/** PostgreSQL behind a network on which the writes of counts wait for something. */
+const withSlowWrites = (wait: () => Promise<unknown>): Database => ({
+  async query(sql, values) {
+    if (sql.includes('INTO counters')) await wait();
+    return postgres.query(sql, values);
+  },
+});
+
+it('the fenced counter gives out no number twice through ten hand-overs with slow writes', async () => {
+  cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 60_000 });
+  const database = withSlowWrites(() => sleep(60));
+  const services = {
+    w1: await startCounters('w1', database, cluster.join),
+    w2: await startCounters('w2', database, cluster.join),
+  };
+  const router = await cluster.router();
+  const numbers: number[] = [];
+  const running = new AbortController();
+  const clients = [0, 20, 40].map(async (delayMs) => {
+    await sleep(delayMs);
+    while (!running.signal.aborted)
+      numbers.push(
+        await router.send('numbers', 'a', ({ leader }) => services[leader as 'w1' | 'w2'].next('a')),
+      );
+  });
+  for (let moves = 0; moves < 10; moves++) {
+    await cluster.move('numbers', 'a', moves % 2 === 0 ? 'w1' : 'w2');
+    for (const before = numbers.length; numbers.length < before + 4;) await sleep(10);
+  }
+  running.abort();
+  await Promise.all(clients);
+  expect(new Set(numbers).size).toBe(numbers.length);
+  const { rows } = await postgres.query('SELECT count FROM counters');
+  expect(rows).toEqual([{ count: Math.max(...numbers) }]);
+});
+
+it('the fenced counter refuses an old write that lands before the first write of the new owner', async () => {
+  cluster = await startTestCluster({ leaseMs: 3_000, timeoutMs: 60_000 });
+  const network = new Latch();
+  const old = await startCounters(
+    'w1',
+    withSlowWrites(() => network.pass()),
+    cluster.join,
+  );
+  await cluster.settled();
+  expect(await old.next('a')).toBe(1);
+  network.block();
+  const late = old.next('a');
+  cluster.kill('w1');
+  const successor = await startCounters('w2', postgres, cluster.join);
+  await cluster.settled();
+  network.release();
+  await expect(late).rejects.toThrow('has a new owner');
+  expect(await successor.next('a')).toBe(2);
+});
