@@ -3,13 +3,23 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
+import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts, rpc, until } from '../support/processes/cluster.ts';
 import { dependencies, installed, pack, type Packed } from '../support/processes/packed.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const TSC = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
-const EXAMPLES = ['plan', 'node', 'broker', 'admin', 'memory-broker', 'counter/service', 'counter/client'];
+const EXAMPLES = [
+  'plan',
+  'node',
+  'broker',
+  'admin',
+  'memory-broker',
+  'counter/service',
+  'counter/client',
+  'fenced-counter',
+];
 
 let directory: string;
 let packed: Packed;
@@ -100,6 +110,45 @@ describe('one part of the package', () => {
     expect(node(alone, '--input-type=module', '-e', script)).toBe('true\n');
   });
 });
+
+it.each([
+  ['esm', 'mjs', ''],
+  [
+    'esm',
+    'banner.mjs',
+    "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);",
+  ],
+  ['cjs', 'cjs', ''],
+] as const)(
+  'a worker that esbuild has bundled as %s (.%s) joins a test cluster',
+  (format, extension, banner) => {
+    const program = `
+    import { joinCluster } from 'evenkeel/client';
+    joinCluster({ id: 'w1', resources: { jobs: { shards: 2 } } }).then((worker) => {
+      console.log(worker.state);
+      return worker.close();
+    });`;
+    // Outside the project, where no package can be found.
+    const outfile = join(directory, `bundled.${extension}`);
+    const stdin = { contents: program, resolveDir: project };
+    buildSync({
+      stdin,
+      outfile,
+      format,
+      bundle: true,
+      platform: 'node',
+      banner: { js: banner },
+      logLevel: 'error',
+    });
+    const test = `
+    import { spawn } from 'node:child_process';
+    import { startTestCluster } from 'evenkeel/testing';
+    const cluster = await startTestCluster({ leaseMs: 10_000 });
+    const env = { EVENKEEL_ENDPOINTS: cluster.endpoints };
+    spawn(process.execPath, [process.argv[1]], { env, stdio: 'inherit' }).on('exit', () => cluster.close());`;
+    expect(node(project, '--input-type=module', '-e', test, outfile)).toBe('serving\n');
+  },
+);
 
 describe('the examples', () => {
   const running: ChildProcess[] = [];
