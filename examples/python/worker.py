@@ -1,6 +1,6 @@
 """A worker and a router for evenkeel. It needs the package `websockets`. While `npm start` runs:
 
-    python3 worker.py w1                  # owns its share of the resource `jobs`
+    python3 worker.py w1                  # owns its share of the resource `jobs`, and answers GET /KEY
     python3 worker.py route customer-42   # prints the owner of a key
     evenkeel broker check -- python3 worker.py
 
@@ -16,13 +16,20 @@ import signal
 import sys
 import threading
 import time
+import urllib.parse
 import urllib.request
 
 import websockets
 
-ENDPOINTS = [each.strip() for each in (os.environ.get("EVENKEEL_ENDPOINTS") or "127.0.0.1:7401").split(",")]
+# Each is host:port, or a URL with one.
+ENDPOINTS = [
+    each.strip().removeprefix("http://").removeprefix("ws://").rstrip("/")
+    for each in (os.environ.get("EVENKEEL_ENDPOINTS") or "127.0.0.1:7401").split(",")
+    if each.strip()
+]
 REQUEST_TIMEOUT_S = 5
 HAND_OVER_TIMEOUT_S = 15
+RETRY_HANDLER_S = 1
 
 
 def shard_of(key, shards):
@@ -135,10 +142,15 @@ async def keep_connected(session, on_push):
 
 
 class Worker:
-    """Owns some shards of one stream. Ask `owns` before each piece of work."""
+    """Owns some shards of one stream. Ask `owns` before each piece of work.
 
-    def __init__(self, id, name, shards, address=None):
-        self.id, self.name, self.shards = id, name, shards
+    `on_shard(shard, epoch)` runs as a task for each shard. The task is cancelled when the shard leaves or the lease ends,
+    and a hand-over waits until it has finished.
+    """
+
+    def __init__(self, id, name, shards, address=None, on_shard=None):
+        self.id, self.name, self.shards, self.on_shard = id, name, shards, on_shard
+        self.handlers = {}  # by shard: its task, and its epoch or None once the task is cancelled
         self.addresses = {"service": address} if address else {}
         self.labels = {f"evenkeel/worker/stream:{name}": str(shards)}
         self.view = View()
@@ -174,9 +186,46 @@ class Worker:
     async def run(self):
         """Works until `close` has handed the shards over."""
         self.task = asyncio.create_task(keep_connected(self.session, self.on_push))
-        with contextlib.suppress(asyncio.CancelledError):
-            await self.task
+        try:
+            # Wakes up now and then, because a lease also ends while no connection brings news.
+            while not (await asyncio.wait([self.task], timeout=0.1))[0]:
+                self.update_handlers()
+            if not self.task.cancelled():
+                self.task.result()
+        finally:
+            await self.stop()
+
+    async def stop(self):
         self.stopped = True
+        self.update_handlers()
+        if self.handlers:
+            await asyncio.wait([task for task, _ in self.handlers.values()])
+
+    def update_handlers(self):
+        serving = self.serving() if self.on_shard else {}
+        for shard, (task, epoch) in list(self.handlers.items()):
+            if task.done() and epoch is None:
+                del self.handlers[shard]
+            elif epoch not in (None, serving.get(shard)):
+                task.cancel()
+                self.handlers[shard] = (task, None)
+        for shard, epoch in serving.items():
+            if shard not in self.handlers:
+                task = asyncio.create_task(self.handle(int(shard.rpartition("/")[2]), epoch))
+                task.add_done_callback(lambda _: self.changed.set())
+                self.handlers[shard] = (task, epoch)
+
+    async def handle(self, shard, epoch):
+        while True:
+            try:
+                return await self.on_shard(shard, epoch)
+            except Exception as error:
+                log(f"the handler of shard {shard} failed, and is called again: {error!r}")
+                await asyncio.sleep(RETRY_HANDLER_S)
+
+    def is_busy(self, row):
+        task, _ = self.handlers.get(row["shard"], (None, None))
+        return task is not None and not task.done()
 
     def close(self):
         self.closing = True
@@ -237,12 +286,14 @@ class Worker:
             await self.changed.wait()
             self.changed.clear()
             await self.send(link, "confirm", self.led("assigning"))
-            # `owns` refuses these shards already. Finish any work that is under way on them before this report.
-            await self.send(link, "report", self.led("draining"), leaderOffset=0, followers={}, drained=True)
+            self.update_handlers()
+            # `owns` refuses a draining shard already. Its handler must have finished too.
+            drained = [row for row in self.led("draining") if not self.is_busy(row)]
+            await self.send(link, "report", drained, leaderOffset=0, followers={}, drained=True)
             if self.closing and stopping is None:
                 stopping = await link.request("shutdown", incarnation=self.incarnation, step="stopping")
             if stopping and self.view.revision >= stopping["revision"] and not self.can_hand_over():
-                self.stopped = True
+                await self.stop()
                 return await link.request("leave", incarnation=self.incarnation, leaseEnded=True)
 
     async def send(self, link, type, rows, **fields):
@@ -291,9 +342,27 @@ def answer_the_check(worker, loop):
     def answer():
         print("serving", *(f"{shard}={epoch}" for shard, epoch in worker.serving().items()), flush=True)
 
+    pairs = json.loads(os.environ["EVENKEEL_CHECK_KEYS"])
+    print("shards-of-keys", *(shard_of(key, shards) for key, shards in pairs), flush=True)
     with open(0, "rb", buffering=0) as questions:
         for _ in questions:
             loop.call_soon_threadsafe(answer)
+
+
+async def work_on(shard, epoch):
+    log(f"working on shard {shard} at epoch {epoch}")
+    try:
+        await asyncio.Event().wait()  # your work goes here
+    finally:
+        log(f"gave up shard {shard}")
+
+
+async def answer_request(worker, reader, writer):
+    """The least of HTTP: GET /KEY names the owner. Status 421 tells a router to look for the owner elsewhere."""
+    with contextlib.closing(writer), contextlib.suppress(OSError, EOFError, IndexError, ValueError):
+        key = urllib.parse.unquote((await reader.readuntil(b"\r\n\r\n")).split()[1].decode()[1:])
+        status = "421 Misdirected Request" if worker.owns(key) is None else "200 OK"
+        writer.write(f"HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{worker.id}\n".encode())
 
 
 async def main(args):
@@ -301,7 +370,9 @@ async def main(args):
         router = Router("jobs")
         await router.ready.wait()
         return print(json.dumps(router.route(args[1])))
-    worker = Worker(args[0] if args else os.environ.get("EVENKEEL_ID", "w1"), "jobs", 8)
+    server = await asyncio.start_server(lambda *streams: answer_request(worker, *streams), "127.0.0.1", 0)
+    address = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+    worker = Worker(args[0] if args else os.environ.get("EVENKEEL_ID", "w1"), "jobs", 64, address, work_on)
     loop = asyncio.get_running_loop()
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, worker.close)

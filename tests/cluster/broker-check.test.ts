@@ -24,7 +24,10 @@ const PASSED = { code: 0, out: expect.stringContaining('no rule was broken') };
 describe.concurrent('broker check', { timeout: 240_000 }, () => {
   it('passes the Python worker', async ({ skip }) => {
     skip(PYTHON === undefined, 'python3 lacks the package websockets (Debian: python3-websockets)');
-    expect(await check(PYTHON ?? '', 'examples/python/worker.py')).toEqual(PASSED);
+    expect(await check(PYTHON ?? '', 'examples/python/worker.py')).toEqual({
+      code: 0,
+      out: expect.stringMatching(/ok +keys[^]*no rule was broken/),
+    });
   });
 
   it('passes the replicated broker in memory', async () => {
@@ -37,6 +40,8 @@ describe.concurrent('broker check', { timeout: 240_000 }, () => {
     ['lease-from-answer', 'lease', 'lease'],
     ['serves-drained', 'join|move', 'fence'],
     ['serves-early', 'join|move', 'active'],
+    ['hashes-by-length', 'keys', 'keys'],
+    ['takes-its-id-back', 'duplicate', 'replaced'],
     ['bad-report', 'join|move', 'messages'],
   ])('catches a worker that %s, in step %s, by the rule %s', async (mistake, step, rule) => {
     const says = new RegExp(`FAIL +(${step}) .*\n\nbroken rule "${rule}"`);

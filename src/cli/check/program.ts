@@ -16,6 +16,8 @@ export class Program {
   readonly output: string[] = [];
   /** How it has ended, such as `code 1`; `null` while it runs. */
   end: string | null = null;
+  /** What it has printed as the shards of `EVENKEEL_CHECK_KEYS`; `null` if it has not. */
+  shardsOfKeys: number[] | null = null;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #questions: ((answer: string | null) => void)[] = [];
 
@@ -29,8 +31,10 @@ export class Program {
     createInterface(this.#child.stderr).on('line', (line) => this.#keep(line));
     createInterface(this.#child.stdout).on('line', (line) => {
       const answer = /^serving((?:\s+\S+=\d+)*)\s*$/.exec(line)?.[1];
-      if (answer === undefined) this.#keep(line);
-      else this.#questions.shift()?.(answer);
+      const shards = /^shards-of-keys((?:\s+-?\d+)+)\s*$/.exec(line)?.[1];
+      if (answer !== undefined) this.#questions.shift()?.(answer);
+      else if (shards !== undefined) this.shardsOfKeys = shards.trim().split(/\s+/).map(Number);
+      else this.#keep(line);
     });
   }
 

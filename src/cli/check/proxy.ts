@@ -36,6 +36,7 @@ export class Proxy {
   readonly #clients = new Set<Connection>();
   #listener: Listener | null = null;
   #held: Promise<void> = Promise.resolve();
+  #heldRequests: Promise<void> = Promise.resolve();
 
   constructor({ net, clock }: { readonly net: Net; readonly clock: Clock }, node: string) {
     this.#net = net;
@@ -59,6 +60,13 @@ export class Proxy {
   hold(): () => void {
     let release = (): void => {};
     this.#held = new Promise((resolve) => (release = resolve));
+    return release;
+  }
+
+  /** Passes no request on to the node until the returned function is called. */
+  holdRequests(): () => void {
+    let release = (): void => {};
+    this.#heldRequests = new Promise((resolve) => (release = resolve));
     return release;
   }
 
@@ -117,7 +125,9 @@ export class Proxy {
       const request = decode(subprotocol, frame);
       const atMs = this.#clock.now();
       if (request['id'] !== undefined) requests.set(request['id'], { request, atMs });
-      toNode(observer.sent(request, atMs), async () => (await dialed)?.send(frame));
+      toNode(Promise.all([observer.sent(request, atMs), this.#heldRequests]), async () =>
+        (await dialed)?.send(frame),
+      );
     };
     client.onClose = () => {
       this.#clients.delete(client);

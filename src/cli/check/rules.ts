@@ -2,10 +2,12 @@
 export const RULES = {
   answer:
     'answer each line "serving?" on standard input with one line "serving SHARD=EPOCH ...", and flush it',
+  keys: 'map each key to the shard that the protocol defines, by the jump hash of its FNV-1a hash',
   run: 'keep running until SIGTERM, whatever happens to the connection or the lease',
   messages: 'send only requests that the protocol defines',
   register:
     'register as EVENKEEL_ID at EVENKEEL_ENDPOINTS, and again after a lost connection or must_register',
+  replaced: 'never register again after stale_incarnation: another process has your id, so stop',
   starts: 'increase starts before each new registration with the same storeId',
   heartbeat: 'send a heartbeat every heartbeatMs',
   watch: 'watch with your own id as the filter',

@@ -51,7 +51,8 @@ async function runSteps(trial: Trial): Promise<void> {
   for (const step of STEPS) {
     const name = step.name.padEnd(10);
     try {
-      await step.run(trial, pair);
+      const skipped = await step.run(trial, pair);
+      out(skipped === undefined ? `ok    ${name} ${step.shows}\n` : `skip  ${name} ${skipped}\n`);
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       out(`FAIL  ${name} ${printable(error.message)}\n\nbroken rule "${error.rule}": ${RULES[error.rule]}\n`);
@@ -60,7 +61,6 @@ async function runSteps(trial: Trial): Promise<void> {
       for (const line of lines) out(`  ${printable(line)}\n`);
       throw new CliExit(EXIT_BROKEN_RULE);
     }
-    out(`ok    ${name} ${step.shows}\n`);
   }
   out('\nno rule was broken\n');
 }

@@ -1,7 +1,9 @@
 import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
 import type { Assignment } from '../../../placement/model/index.ts';
+import { BrokerClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { judgeKeys } from './keys.ts';
 import { Violation } from './rules.ts';
 import type { Subject } from './subject.ts';
 import { LEASE_MS, type Trial } from './trial.ts';
@@ -9,7 +11,7 @@ import { LEASE_MS, type Trial } from './trial.ts';
 /** How much longer than a lease the answers to heartbeats are delayed, ms. */
 const BEYOND_LEASE_MS = 250;
 
-/** The two processes. The first one suffers the faults. */
+/** The two processes. The first one suffers the faults until it shuts down. */
 export interface Pair {
   first: Subject;
   readonly second: Subject;
@@ -18,12 +20,14 @@ export interface Pair {
 interface Step {
   readonly name: string;
   readonly shows: string;
-  run(trial: Trial, pair: Pair): Promise<void>;
+  /** Resolves with a reason if the step was skipped. */
+  run(trial: Trial, pair: Pair): Promise<string | void>;
 }
 
 /** The steps of `broker check`, in order. After each, the first process serves a shard, until it shuts down. */
 export const STEPS: readonly Step[] = [
   { name: 'join', shows: 'two processes register, confirm their shards and serve them', run: join },
+  { name: 'keys', shows: 'keys belong to the same shards as in every other client', run: keys },
   { name: 'move', shows: 'a shard is fenced, drained and handed over, in both directions', run: move },
   { name: 'reconnect', shows: 'a process returns after its node has closed the connection', run: reconnect },
   { name: 'lease', shows: 'answers that come after the lease do not renew it', run: delay },
@@ -34,6 +38,7 @@ export const STEPS: readonly Step[] = [
   },
   { name: 'restart', shows: 'a process that was killed joins again', run: restart },
   { name: 'shutdown', shows: 'a process hands its shards over at SIGTERM', run: shutDown },
+  { name: 'duplicate', shows: 'a process gives up once another has registered with its id', run: duplicate },
 ];
 
 async function join(trial: Trial, { first, second }: Pair): Promise<void> {
@@ -47,6 +52,13 @@ async function join(trial: Trial, { first, second }: Pair): Promise<void> {
   // From here on, only the check moves shards.
   await trial.admin.call('placement.policy.set', { paused: true });
   await give(trial, first);
+}
+
+async function keys(_: Trial, { first }: Pair): Promise<string | void> {
+  const shards = first.program?.shardsOfKeys ?? null;
+  if (shards === null)
+    return 'the program has printed no line "shards-of-keys" (docs/guides/other-languages.md)';
+  judgeKeys(first.id, shards);
 }
 
 async function move(trial: Trial, { first, second }: Pair): Promise<void> {
@@ -117,6 +129,43 @@ async function shutDown(trial: Trial, { first }: Pair): Promise<void> {
   if (stoppedAtMs === Infinity)
     throw new Violation('shutdown', first.id, 'ended without sending stopped or leave');
   await trial.until(() => notServed(trial, first));
+}
+
+/** The check itself takes the id while the process is disconnected, as a second process with a copied configuration would. */
+async function duplicate(trial: Trial, { second }: Pair): Promise<void> {
+  const { id, proxy, witness } = second;
+  const { net, clock } = trial.environment;
+  const { duplicateRefusals } = witness;
+  const release = proxy.holdRequests();
+  const twin = new BrokerClient({
+    net,
+    clock,
+    endpoints: [trial.node],
+    registration: { id, addresses: {} },
+    handlers: {},
+  });
+  proxy.disconnect();
+  twin.start();
+  try {
+    await trial.until(() =>
+      twin.isReady ? null : new Violation('register', 'the check', `could not register as ${id}`),
+    );
+    second.mayEnd = true;
+    release();
+    await trial.until(() =>
+      witness.duplicateRefusals > duplicateRefusals
+        ? null
+        : new Violation('register', id, 'did not connect again'),
+    );
+    const calmMs = clock.now() + LEASE_MS;
+    await trial.until(() => {
+      if (witness.hasFoughtBack)
+        throw new Violation('replaced', id, 'registered again after stale_incarnation');
+      return second.program?.end ? null : notAnswered(second, calmMs);
+    });
+  } finally {
+    twin.stop();
+  }
 }
 
 /** Moves the first shard to this process, and waits until all shards are served. */

@@ -5,6 +5,7 @@ import type { BrokerPush } from '../../protocol/index.ts';
 import { DEV_CLUSTER_ID } from '../dev/group.ts';
 import { CLIENT_VARIABLES } from '../framework/connection.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
+import { KEYS_VARIABLE } from './keys.ts';
 import { Program } from './program.ts';
 import { Proxy, type ProxyObserver } from './proxy.ts';
 import { Violation } from './rules.ts';
@@ -58,6 +59,7 @@ export class Subject {
       // The user's shell may have the settings of a real cluster.
       ...Object.fromEntries([...CLIENT_VARIABLES, 'EVENKEEL_PROFILE'].map((name) => [name, undefined])),
       EVENKEEL_CHECK: '1',
+      EVENKEEL_CHECK_KEYS: KEYS_VARIABLE,
       EVENKEEL_ENDPOINTS: endpoint,
       EVENKEEL_CLUSTER_ID: DEV_CLUSTER_ID,
       EVENKEEL_ID: this.id,

@@ -1,3 +1,4 @@
+import { ERRORS, type ErrorCode } from '../../errors.ts';
 import type {
   BrokerPush,
   Registration,
@@ -30,6 +31,13 @@ export class Witness {
   /** When it said that it had stopped serving for good. */
   stoppedAtMs = Infinity;
   hasSentStopping = false;
+  /** How often it was told that another process has its id. */
+  duplicateRefusals = 0;
+  /** Whether it has made a new registration although it knew that it was replaced. */
+  hasFoughtBack = false;
+  #isReplaced = false;
+  /** Its new registrations that may have been applied without its knowledge. They excuse a `stale_incarnation`. */
+  #uncertain = 0;
   readonly #id: string;
   /** `shard=epoch` of each active row that it was sent as leader. */
   readonly #granted = new Set<string>();
@@ -44,6 +52,10 @@ export class Witness {
 
   /** Takes a request as it arrives. Returns whether it changes what the process may serve. */
   sent(request: Message, atMs: number): boolean {
+    if (isNewRegistration(request)) {
+      this.hasFoughtBack ||= this.#isReplaced;
+      this.#uncertain++;
+    }
     if (request['type'] === 'shutdown' && request['step'] === 'stopping') this.hasSentStopping = true;
     if (request['step'] === 'stopped' || request['leaseEnded'] === true) {
       this.stoppedAtMs = Math.min(this.stoppedAtMs, atMs);
@@ -70,7 +82,11 @@ export class Witness {
       this.leaseEndMs = Math.max(this.leaseEndMs, atMs + Number(answer['leaseMs']));
     if (answer['type'] === 'watch.ok') this.hasWatch = true;
     if (answer['type'] === 'register.ok') this.#registered(request);
-    const error = answer['error'] as { code: string; message: string } | undefined;
+    const error = answer['error'] as { code: ErrorCode; message: string } | undefined;
+    if (isNewRegistration(request) && (error === undefined || !ERRORS[error.code].retriable))
+      this.#uncertain--;
+    if (error?.code === 'stale_incarnation' && this.#uncertain === 0) this.#isReplaced = true;
+    if (error?.code === 'stale_incarnation' || error?.code === 'broker_connected') this.duplicateRefusals++;
     if (error?.code === 'invalid_argument' || error?.code === 'unknown_method')
       throw new Violation(
         'messages',
@@ -92,8 +108,12 @@ export class Witness {
       const broken = (rule: Violation['rule'], when: string): Violation =>
         new Violation(rule, this.#id, `served ${shard} at epoch ${epoch} ${when}`);
       if (this.stoppedAtMs <= askedAtMs) throw broken('shutdown', 'after it had said that it had stopped');
-      if (!this.#granted.has(`${shard}=${epoch}`))
-        throw broken('active', 'without an active row of that epoch');
+      if (!this.#granted.has(`${shard}=${epoch}`)) {
+        const isFenced = [...this.#fences].some(([row, at]) => row.startsWith(`${shard}@`) && at === epoch);
+        throw isFenced
+          ? broken('fence', 'while its row was draining')
+          : broken('active', 'without an active row of that epoch');
+      }
       if (
         this.#drains.some((drain) => drain.shard === shard && drain.epoch >= epoch && drain.atMs <= askedAtMs)
       )
@@ -109,7 +129,7 @@ export class Witness {
     const now = request['broker'] as Registration;
     this.sessions++;
     if (now.id !== this.#id) throw new Violation('register', this.#id, `registered as ${now.id}`);
-    if (typeof request['incarnation'] === 'number') return;
+    if (!isNewRegistration(request)) return;
     this.registration = now;
     if (before?.starts && before.storeId === now.storeId && (now.starts ?? 0) <= before.starts)
       throw new Violation(
@@ -124,4 +144,8 @@ export class Witness {
     if (state === 'active' && inSync.includes(leader)) this.#granted.add(`${shard}=${epoch}`);
     if (state === 'draining') this.#fences.set(`${shard}@${generation}`, epoch);
   }
+}
+
+function isNewRegistration(request: Message): boolean {
+  return request['type'] === 'register' && typeof request['incarnation'] !== 'number';
 }

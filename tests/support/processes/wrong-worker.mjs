@@ -9,6 +9,7 @@ const rows = new Map();
 const served = new Map();
 let incarnation = null;
 let leaseEndMs = 0;
+let shutDown = () => {};
 
 function connect() {
   const socket = new WebSocket(`ws://${endpoint}/broker`, 'evenkeel.broker.v1+json');
@@ -36,6 +37,14 @@ function connect() {
     });
   }
 
+  shutDown = () =>
+    send('shutdown', { step: 'stopping' }, () => {
+      for (const map of [rows, served]) map.clear();
+      socket.removeAllListeners('message');
+      socket.on('message', (frame) => JSON.parse(frame).type === 'leave.ok' && process.exit(0));
+      send('leave', { leaseEnded: true });
+    });
+
   socket.on('open', () =>
     send('register', { broker }, (answer) => {
       if (incarnation === null) for (const map of [rows, served]) map.clear();
@@ -47,6 +56,10 @@ function connect() {
   socket.on('message', (frame) => {
     const message = JSON.parse(frame);
     if (message.error?.code === 'must_register') incarnation = null;
+    if (message.error?.code === 'stale_incarnation') {
+      if (mistake !== 'takes-its-id-back') process.exit(1);
+      incarnation = null;
+    }
     if (message.error) socket.close();
     else waiting[message.id]?.(message);
     for (const row of message.assignments ?? []) follow(row);
@@ -68,4 +81,9 @@ createInterface(process.stdin).on('line', () => {
   const shards = now() < leaseEndMs ? Array.from(served, (pair) => pair.join('=')) : [];
   console.log(['serving', ...shards].join(' '));
 });
+if (mistake !== 'has-no-shutdown') process.once('SIGTERM', () => shutDown());
+if (mistake === 'hashes-by-length') {
+  const pairs = JSON.parse(process.env.EVENKEEL_CHECK_KEYS);
+  console.log(['shards-of-keys', ...pairs.map(([key, shards]) => key.length % shards)].join(' '));
+}
 connect();
