@@ -1,10 +1,11 @@
 import { EvenkeelError } from '../errors.ts';
+import { counted } from '../platform/text/counted.ts';
 import { brokersToPlanOn, type BrokerOptions } from './brokers.ts';
 import { MAX_PARTITIONS, type Listing, type Note, type RackPolicy, type Replicas } from './model.ts';
 import { fixedRows } from './plan/arrange.ts';
 import { orderFollowers } from './plan/followers.ts';
 import { place } from './plan/planner.ts';
-import { counted, invalid } from './words.ts';
+import { brokersText, invalid } from './words.ts';
 
 export interface AssignOptions extends BrokerOptions {
   readonly partitions: number;
@@ -31,8 +32,12 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
   if (partitions > MAX_PARTITIONS)
     throw new EvenkeelError('limit_exceeded', `a topic may have at most ${MAX_PARTITIONS} partitions`);
   const brokers = brokersToPlanOn(listing, options);
-  if (factor > brokers.targets.length)
-    throw invalid(`${factor} replicas do not fit on ${counted(brokers.targets.length, 'live broker')}`);
+  const sound = brokers.targets.length - brokers.broken.size;
+  if (factor > sound) {
+    const but =
+      brokers.broken.size === 0 ? '' : `, not counting the broken ${brokersText([...brokers.broken.keys()])}`;
+    throw invalid(`${factor} replicas do not fit on ${counted(sound, 'live broker')}${but}`);
+  }
   const existing = listing.topics.flatMap((topic) => topic.partitions);
   const fresh = Array.from({ length: partitions }, () => ({ group: 'new', factor, replicas: [] }));
   const placed = place([...fresh, ...fixedRows(existing, brokers)], brokers, zonePolicy);

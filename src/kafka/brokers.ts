@@ -9,6 +9,9 @@ export interface BrokerOptions {
   readonly racks?: Racks | 'none' | undefined;
   readonly add?: Racks | undefined;
   readonly remove?: readonly number[] | undefined;
+  readonly demote?: readonly number[] | undefined;
+  /** The brokers with a log directory that reports an error. */
+  readonly failedDisks?: ReadonlySet<number> | undefined;
 }
 
 /** The brokers of a cluster, before and after a plan. */
@@ -16,8 +19,12 @@ export interface Brokers {
   /** Those that run, or will before the plan does. */
   readonly live: ReadonlySet<number>;
   readonly removed: ReadonlySet<number>;
-  /** The live brokers that stay, ascending. They share the leaders and the copies. */
+  /** They keep their replicas, and are to lead nothing. */
+  readonly demoted: ReadonlySet<number>;
+  /** The live brokers that are neither removed nor demoted, ascending. They share the leaders and the copies. */
   readonly targets: readonly number[];
+  /** The targets that the input shows as broken, each with the sign of that. They get no new copy or leadership. */
+  readonly broken: ReadonlyMap<number, string>;
   /** Empty if there are no racks. Otherwise every target has one. */
   readonly racks: ReadonlyMap<number, string>;
   /** What shows that the other brokers are not live, such as `not live in brokers.txt`. */
@@ -37,7 +44,8 @@ interface Seen {
  * @throws EvenkeelError `invalid_argument`
  */
 export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Brokers {
-  if (options.list === undefined && options.racks === undefined) {
+  const makesCopies = (options.demote ?? []).length === 0;
+  if (makesCopies && options.list === undefined && options.racks === undefined) {
     throw invalid(
       'the racks are unknown, and a plan without them could put all replicas of a partition on one rack. Give the output of kafka-broker-api-versions with --brokers, or --racks 1=a,2=b, or --no-racks',
     );
@@ -52,24 +60,31 @@ export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Broke
  * @throws EvenkeelError `invalid_argument` if the options contradict each other, or only some brokers have racks
  */
 export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
-  const { list, add = new Map<number, string | null>(), remove = [] } = options;
+  const { list, add = new Map<number, string | null>(), remove = [], demote = [] } = options;
   const { withReplicas, silent } = seenIn(listing);
   const named = options.racks === undefined || options.racks === 'none' ? [] : [...options.racks.keys()];
   const reported = list?.live ?? listing.liveBrokers;
   const running = new Set(reported ?? [...[...withReplicas].filter((id) => !silent.includes(id)), ...named]);
   const live = new Set([...running, ...add.keys()]);
   const isUnknown = (id: number): boolean => !live.has(id) && !withReplicas.has(id) && !list?.racks.has(id);
-  for (const id of remove) {
-    if (add.has(id)) throw invalid(`broker ${id} is in both --add and --remove`);
-    if (isUnknown(id))
+  const both = remove.find((id) => add.has(id));
+  if (both !== undefined) throw invalid(`broker ${both} is in both --add and --remove`);
+  for (const [flag, ids] of Object.entries({ '--remove': remove, '--demote': demote })) {
+    const id = ids.find(isUnknown);
+    if (id !== undefined)
       throw invalid(
-        `--remove names broker ${id}, which is unknown: the cluster has ${brokersText(ascending(live))}`,
+        `${flag} names broker ${id}, which is unknown: the cluster has ${brokersText(ascending(live))}`,
       );
   }
   const stranger = named.find(isUnknown);
   if (stranger !== undefined)
     throw invalid(`--racks names broker ${stranger}, which is not live: name a new broker with --add`);
-  const targets = ascending(live).filter((id) => !remove.includes(id));
+  const targets = ascending(live).filter((id) => !remove.includes(id) && !demote.includes(id));
+  const broken = brokenAmong(targets, [
+    ['a log directory has failed', [...(options.failedDisks ?? [])]],
+    ['a replica is offline', listing.withOfflineReplicas ?? []],
+    ['no replica is in sync', silent],
+  ]);
   const unconfirmed = reported === null ? silent.filter((id) => targets.includes(id)) : [];
   const unstarted = reported === null ? [] : ascending(add.keys()).filter((id) => !running.has(id));
   const source = list?.source ?? 'the output of kcat';
@@ -77,11 +92,18 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
   return {
     live,
     removed: new Set(remove),
+    demoted: new Set(demote),
     targets,
+    broken,
     racks,
     whyNotLive: reported === null ? 'in no Isr, and perhaps down' : `not live in ${source}`,
     notes: [
       ...noteOn('maybe_down', 'these brokers count as live, but are in no Isr', unconfirmed),
+      ...[...broken].map(([id, sign]): Note => ({
+        code: 'broker_broken',
+        detail: `broker ${id} looks broken (${sign}), so a plan gives it no new replica or leadership. Mend it, or empty it with --remove ${id}`,
+        names: [String(id)],
+      })),
       ...noteOn('not_started', `start these brokers first, which are not live in ${source}`, unstarted),
       ...noteOn(
         'new_rack',
@@ -90,6 +112,18 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
       ),
     ],
   };
+}
+
+function brokenAmong(
+  targets: readonly number[],
+  signs: readonly (readonly [sign: string, ids: readonly number[]])[],
+): Map<number, string> {
+  return new Map(
+    targets.flatMap((id) => {
+      const [sign] = signs.find(([, ids]) => ids.includes(id)) ?? [];
+      return sign === undefined ? [] : [[id, sign] as const];
+    }),
+  );
 }
 
 /** A mistyped rack would put two replicas on one real rack, and count as no violation. */

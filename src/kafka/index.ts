@@ -1,10 +1,10 @@
 export { assignTopic } from './assign.ts';
-export { brokersOf, type BrokerOptions } from './brokers.ts';
+export { type BrokerOptions } from './brokers.ts';
 export { readBrokers } from './input/brokers.ts';
 export { readLoads } from './input/loads.ts';
 export { readLogDirs } from './input/log-dirs.ts';
 export { readTopics } from './input/topics.ts';
-export { levelsOf, type BrokerLevels, type Levels, type RackViolation, type TopicLevels } from './levels.ts';
+export type { RackViolation } from './levels.ts';
 export {
   MAX_BROKER_ID,
   nameOf,
@@ -17,9 +17,17 @@ export {
   type Sizes,
 } from './model.ts';
 export { writePlan } from './output/directory.ts';
-export { DEFAULT_THROTTLE_BYTES, filesOf } from './output/files.ts';
-export { DEFAULT_MOVES_PER_BROKER } from './plan/batches.ts';
+export { filesOf, MOST_STEPS_WITH_FILES } from './output/files.ts';
+export { DEFAULT_BYTES_PER_BROKER, DEFAULT_MOVES_PER_BROKER } from './plan/batches.ts';
 export { DEFAULT_LOAD_TOLERANCE } from './plan/load.ts';
 export { planReassignment, type PlanOptions } from './plan/plan.ts';
 export { ONLY } from './plan/scope.ts';
 export { summaryOf, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
+export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';
+export type { RunEvent, RunOptions } from './run/context.ts';
+export { DEFAULT_STALL_TIMEOUT_MS, Run } from './run/run.ts';
+export { readStoredPlan } from './run/stored-plan.ts';
+export { findTools } from './run/tools.ts';
+export type { RunResult } from './run/verdict.ts';
+export { openWorkspace } from './run/workspace.ts';
+export { DEFAULT_THROTTLE_BYTES, rollbackOf, type Step, type Steps } from './steps.ts';

@@ -128,7 +128,7 @@ function countsOf(partitions: readonly Partition[]): Record<'leaders' | 'copies'
   return { leaders, copies };
 }
 
-function spreadOf(counts: ReadonlyMap<number, number>, among: readonly number[]): number {
+export function spreadOf(counts: ReadonlyMap<number, number>, among: readonly number[]): number {
   const all = among.map((id) => counts.get(id) ?? 0);
   return all.length === 0 ? 0 : Math.max(...all) - Math.min(...all);
 }

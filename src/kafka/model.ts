@@ -12,12 +12,16 @@ export interface Partition {
 
 export interface Topic {
   readonly name: string;
+  /** Its `TopicId`, if the listing shows that. A topic that is created again gets another. */
+  readonly id: string | null;
   /** By number, without gaps. */
   readonly partitions: readonly Partition[];
   /** Why no plan may touch it, such as `has observers`; else `null`. */
   readonly leftAlone: string | null;
   /** Its `min.insync.replicas`, if the listing shows that. */
   readonly minInSync: number | null;
+  /** By name of the setting: its lists of throttled replicas, such as `0:1,0:2` or `*`. */
+  readonly throttled: ReadonlyMap<string, string>;
 }
 
 /** Something that the operator should know. The code is stable, and `names` is whole where `detail` is cut. */
@@ -42,7 +46,17 @@ export interface Note {
     | 'loads_missing'
     | 'loads_unknown'
     | 'hot_partition'
-    | 'load_uneven';
+    | 'load_uneven'
+    | 'maybe_partial'
+    | 'broker_broken'
+    | 'no_match'
+    | 'fewer_replicas'
+    | 'not_demoted'
+    | 'not_elected'
+    | 'topic_gone'
+    | 'changed'
+    | 'blocked'
+    | 'throttle_left';
   readonly detail: string;
   /** The topics, partitions or brokers that it is about. */
   readonly names: readonly string[];
@@ -53,6 +67,10 @@ export interface Listing {
   readonly topics: readonly Topic[];
   /** The live brokers, if the format lists them too. */
   readonly liveBrokers: readonly number[] | null;
+  /** The brokers that have an offline replica, if the format shows that. */
+  readonly withOfflineReplicas?: readonly number[];
+  /** Whether the tool was asked about all topics, if the text shows that. */
+  readonly isWhole?: boolean;
   readonly notes: readonly Note[];
 }
 
@@ -69,6 +87,7 @@ export type Loads = ReadonlyMap<string, number>;
 export const RACK_POLICIES = ['zone', 'broker'] as const;
 export type RackPolicy = (typeof RACK_POLICIES)[number];
 
+export const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
 /** The most partitions of one topic. */
 export const MAX_PARTITIONS = 100_000;
 /** Broker ids are Java's `int`. */

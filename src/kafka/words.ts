@@ -9,11 +9,6 @@ export function listed(names: readonly (string | number)[]): string {
   return names.length > MOST_LISTED ? `${shown} and ${names.length - MOST_LISTED} more` : shown;
 }
 
-/** Returns `1 copy`, `2 copies`. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`;
-}
-
 /** Returns `broker 4` or `brokers 4, 5`. */
 export function brokersText(ids: readonly number[]): string {
   return `${ids.length === 1 ? 'broker' : 'brokers'} ${listed(ids)}`;

@@ -1,9 +1,9 @@
-import { nameOf, type Listing, type Partition } from '../model.ts';
+import { nameOf, type Listing, type Partition, type Topic } from '../model.ts';
 import { invalid, noteOn } from '../words.ts';
-import { ID_LIST, idsOf, type Paste } from './paste.ts';
+import { ID_LIST, idsOf, Paste } from './paste.ts';
 import { TopicBuilder } from './topic-builder.ts';
 
-const HEADER = /\bTopic:\s*(\S+)\s+(?:TopicId:\s*\S+\s+)?PartitionCount:\s*(\d+)(.*)/;
+const HEADER = /\bTopic:\s*(\S+)\s+(?:TopicId:\s*(\S+)\s+)?PartitionCount:\s*(\d+)(.*)/;
 const ROW = new RegExp(
   String.raw`\bTopic:\s*(\S+)\s+Partition:\s*(\d+)\s+Leader:\s*(none|-1|\d+)\s+Replicas:\s*(${ID_LIST})\s+Isr:\s*(${ID_LIST})?(?!\s*[\d,])(.*)`,
 );
@@ -15,6 +15,10 @@ const LEFT_ALONE: readonly (readonly [RegExp, string])[] = [
   [/\b(?:Live)?Observers:\s*\d|"observers":\s*\[\s*\{/, 'has observers'],
   [/confluent\.placement\.constraints=\{/, 'has placement constraints'],
 ];
+const OFFLINE = new RegExp(String.raw`\bOffline:[ \t]*(${ID_LIST})`);
+const THROTTLED = /\b((?:leader|follower)\.replication\.throttled\.replicas)=(\*|\d+:\d+(?: *, *\d+:\d+)*|)/g;
+/** The command line, which a paste may include. */
+const ASKS_FOR_SOME = /\bkafka-topics\b.*\s--(?:topic|topic-id|exclude-internal|topics-with-overrides)\b/;
 
 export function isDescribe({ text }: Paste): boolean {
   return /\bTopic:\s*\S+\s+(?:TopicId|PartitionCount|Partition):/.test(text);
@@ -22,7 +26,42 @@ export function isDescribe({ text }: Paste): boolean {
 
 /** Reads `kafka-topics --describe` of Kafka 0.10 to 4.x and of Confluent. */
 export function readDescribe(paste: Paste): Listing {
+  const { builder, offline } = readLines(paste, (partition, place) => {
+    throw invalid(
+      `${place}: a reassignment of ${nameOf(partition)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`,
+    );
+  });
+  const topics = builder.build();
+  const uncounted = builder.uncounted();
+  if (uncounted.length === topics.length && topics.every(({ partitions }) => partitions.every(isTroubled))) {
+    throw invalid(
+      `${paste.source} is filtered: it has no header lines, and only partitions that lack a replica or a leader. Describe the topics without --under-replicated-partitions and the like`,
+    );
+  }
+  const text = 'without a header line it is unknown whether all partitions of these topics are listed';
+  return {
+    topics,
+    liveBrokers: null,
+    withOfflineReplicas: [...offline],
+    ...(ASKS_FOR_SOME.test(paste.text) && { isWhole: false }),
+    notes: noteOn('maybe_cut', text, uncounted),
+  };
+}
+
+/** Reads what the tool prints during a run. Reassignments may be in flight then, and a cluster may have no topic. */
+export function readLiveDescribe(text: string, source: string): Topic[] {
+  if (text.trim() === '') return [];
+  const paste = new Paste(text, source);
+  if (!isDescribe(paste)) throw paste.unrecognised('a description of topics');
+  return readLines(paste, () => {}).builder.build();
+}
+
+function readLines(
+  paste: Paste,
+  onInFlight: (partition: Partition, place: string) => void,
+): { builder: TopicBuilder; offline: Set<number> } {
   const builder = new TopicBuilder(paste.source);
+  const offline = new Set<number>();
   let topic: string | undefined;
   let last: Partition | undefined;
   for (const { line, place } of paste.lines()) {
@@ -35,32 +74,25 @@ export function readDescribe(paste: Paste): Listing {
       builder.add(last, place);
     } else if (header !== null) {
       topic = header[1]!;
-      builder.topic(topic, place).count = Number(header[2]);
     } else if (BEGINS_ROW.test(line)) {
       throw invalid(
         `${place} is cut or wrapped: a row needs Topic, Partition, Leader, Replicas and Isr on one line. Save the output to a file in place of copying it`,
       );
     }
-    const rest = row?.[6] ?? header?.[3] ?? line;
-    if (topic === undefined || rest === '') continue;
-    if (last !== undefined && IN_FLIGHT.test(rest)) {
-      throw invalid(
-        `${place}: a reassignment of ${nameOf(last)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`,
-      );
-    }
+    const rest = row?.[6] ?? header?.[4] ?? line;
+    if (topic === undefined || (rest === '' && header === null)) continue;
+    if (last !== undefined && IN_FLIGHT.test(rest)) onInFlight(last, place);
+    for (const id of idsOf(OFFLINE.exec(rest)?.[1])) offline.add(id);
     const draft = builder.topic(topic, place);
     draft.leftAlone ??= LEFT_ALONE.find(([sign]) => sign.test(rest))?.[1] ?? null;
-    if (header !== null) draft.minInSync = Number(/\bmin\.insync\.replicas=(\d+)/.exec(rest)?.[1]) || null;
+    if (header === null) continue;
+    draft.id = header[2] ?? null;
+    draft.count = Number(header[3]);
+    draft.minInSync = Number(/\bmin\.insync\.replicas=(\d+)/.exec(rest)?.[1]) || null;
+    for (const [, key = '', list = ''] of rest.matchAll(THROTTLED))
+      draft.throttled.set(key, list.replaceAll(' ', ''));
   }
-  const topics = builder.build();
-  const uncounted = builder.uncounted();
-  if (uncounted.length === topics.length && topics.every(({ partitions }) => partitions.every(isTroubled))) {
-    throw invalid(
-      `${paste.source} is filtered: it has no header lines, and only partitions that lack a replica or a leader. Describe the topics without --under-replicated-partitions and the like`,
-    );
-  }
-  const text = 'without a header line it is unknown whether all partitions of these topics are listed';
-  return { topics, liveBrokers: null, notes: noteOn('maybe_cut', text, uncounted) };
+  return { builder, offline };
 }
 
 function partitionOf(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {

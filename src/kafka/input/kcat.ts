@@ -5,6 +5,7 @@ import { ID_LIST, idsOf, type Paste } from './paste.ts';
 import { TopicBuilder } from './topic-builder.ts';
 
 const BROKER = /^\s*broker (\d+) at \S/;
+const QUERY = /^\s*Metadata for (.+?) \(from broker /m;
 const COUNT = /^\s*(\d+) (brokers|topics):\s*$/;
 const TOPIC = /\btopic "([^"]*)" with (\d+) partitions:(.*)/;
 const ROW = new RegExp(
@@ -14,6 +15,7 @@ const ROW = new RegExp(
 const id = z.int().min(0);
 const ids = z.array(z.object({ id }).transform((each) => each.id));
 const DOCUMENT = z.object({
+  query: z.object({ topic: z.string() }).optional(),
   brokers: ids,
   topics: z.array(
     z.object({
@@ -63,7 +65,8 @@ export function readKcatText(paste: Paste): Listing {
     const count = stated.get(what) ?? 0;
     if (found < count) throw invalid(`${paste.source} is cut: it has ${found} of ${count} ${what}`);
   }
-  return listing;
+  const query = QUERY.exec(paste.text)?.[1];
+  return query === undefined ? listing : { ...listing, isWhole: query === 'all topics' };
 }
 
 /** Reads `kcat -L -J`. */
@@ -71,8 +74,10 @@ export function readKcatJson(paste: Paste): Listing {
   const { source } = paste;
   const builder = new TopicBuilder(source);
   const live = new Set<number>();
+  const queries: string[] = [];
   for (const { value } of paste.documents('topics')) {
-    const { brokers, topics } = paste.checked(DOCUMENT, value, 'output of kcat -L -J');
+    const { query, brokers, topics } = paste.checked(DOCUMENT, value, 'output of kcat -L -J');
+    if (query !== undefined) queries.push(query.topic);
     for (const broker of brokers) live.add(broker);
     for (const { topic, error, partitions } of topics) {
       if (partitions.length === 0) throw unlisted(source, topic, error);
@@ -80,7 +85,7 @@ export function readKcatJson(paste: Paste): Listing {
         builder.add({ topic, partition, replicas, state: stateOf(leader, isrs) }, source);
     }
   }
-  return listingOf(builder, [...live]);
+  return { ...listingOf(builder, [...live]), ...(queries.length > 0 && { isWhole: queries.includes('*') }) };
 }
 
 function stateOf(leader: number, isr: readonly number[]): Partition['state'] {

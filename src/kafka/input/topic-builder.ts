@@ -1,16 +1,24 @@
 import { compareStrings } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { isSameOrder, MAX_BROKER_ID, MAX_PARTITIONS, nameOf, type Partition, type Topic } from '../model.ts';
+import {
+  isSameOrder,
+  MAX_BROKER_ID,
+  MAX_PARTITIONS,
+  nameOf,
+  TOPIC_NAME,
+  type Partition,
+  type Topic,
+} from '../model.ts';
 import { invalid, listed } from '../words.ts';
-
-const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
 
 /** What a listing has said about a topic so far. */
 interface Draft {
   /** The number of partitions that its header states. */
   count: number | null;
+  id: string | null;
   leftAlone: string | null;
   minInSync: number | null;
+  readonly throttled: Map<string, string>;
   readonly partitions: Map<number, Partition>;
 }
 
@@ -30,7 +38,14 @@ export class TopicBuilder {
       const rule = 'Kafka allows 1 to 249 letters, digits, ".", "_" and "-"';
       throw invalid(`${place}: ${JSON.stringify(name.slice(0, 80))} is not a topic name: ${rule}`);
     }
-    const draft: Draft = { count: null, leftAlone: null, minInSync: null, partitions: new Map() };
+    const draft: Draft = {
+      count: null,
+      id: null,
+      leftAlone: null,
+      minInSync: null,
+      throttled: new Map(),
+      partitions: new Map(),
+    };
     this.#drafts.set(name, draft);
     return draft;
   }
@@ -64,9 +79,11 @@ export class TopicBuilder {
       .sort(([a], [b]) => compareStrings(a, b))
       .map(([name, draft]) => ({
         name,
+        id: draft.id,
         partitions: this.#whole(name, draft),
         leftAlone: draft.leftAlone,
         minInSync: draft.minInSync,
+        throttled: draft.throttled,
       }));
   }
 

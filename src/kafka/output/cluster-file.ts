@@ -9,7 +9,7 @@ import { idProblem } from '../../command/names.ts';
 import { ascending, groupBy } from '../model.ts';
 import { DEFAULT_LOAD_TOLERANCE, measuresOf } from '../plan/load.ts';
 import type { Plan } from '../plan/plan.ts';
-import { brokerOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
+import { brokerOf, cordonOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
 
 /** Leaves room for a number within the 128 characters of a name. */
 const MAX_STEM_CHARS = 120;
@@ -54,6 +54,7 @@ export function clusterFileOf(plan: Plan): object {
     const rack = brokers.racks.get(id);
     return {
       ...brokerOf(id, rack === undefined ? null : zoneNames.get(rack)!, brokers.removed.has(id)),
+      ...cordonOf(id, brokers),
       ...(rack !== undefined && { labels: { 'kafka.rack': rack } }),
       ...(!brokers.live.has(id) && { lifecycle: 'down', downSinceMs: 0 }),
     };

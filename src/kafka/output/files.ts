@@ -1,100 +1,85 @@
-import { bytesText } from '../../platform/text/byte-sizes.ts';
 import type { Partition, Replicas } from '../model.ts';
 import { inChunks } from '../plan/batches.ts';
-import { costOf, lacksSize, type Change } from '../plan/change.ts';
 import type { Plan } from '../plan/plan.ts';
-import { counted } from '../words.ts';
+import { DEFAULT_THROTTLE_BYTES, reversed, type Move, type Step, type Steps } from '../steps.ts';
 import { clusterFileOf } from './cluster-file.ts';
-import { scriptOf, type ScriptStep } from './script.ts';
+import { electionJson, listsJson, reassignmentJson } from './json.ts';
+import { PLAN_JSON, planJson } from './plan-file.ts';
+import { scriptOf, type Launcher } from './script.ts';
 
-export const DEFAULT_THROTTLE_BYTES = 50_000_000;
+/** A batch has four files of its own, so a longer plan gets them only on request. */
+export const MOST_STEPS_WITH_FILES = 25;
 
 /** Matches the name of every file that a plan may have. */
 export const PLAN_FILE =
-  /^(?:(?:final|cluster|elect-\d+|batch-\d+(?:-rollback)?(?:-elect)?)\.json|(?:run|rollback)\.sh)$/;
+  /^(?:(?:plan|final|cluster|elect-\d+|batch-\d+(?:-rollback)?(?:-elect)?)\.json|(?:run|rollback)\.sh)$/;
+
+export interface FileOptions {
+  /** A second, for each broker. */
+  readonly throttleBytes?: number | undefined;
+  /** Whether every step gets files for Kafka's tools, however long the plan is. */
+  readonly batchFiles?: boolean | undefined;
+  readonly launcher?: Launcher | undefined;
+}
 
 /**
  * Returns the text of each file by its name, with `run.sh` last. Kafka refuses an empty reassignment, so a plan
  * without changes has no `final.json`.
- * @param throttleBytes a second, for each broker
  */
-export function filesOf(plan: Plan, throttleBytes = DEFAULT_THROTTLE_BYTES): Map<string, string> {
-  const { batches, changes, sizes } = plan;
-  const files = new Map([['cluster.json', listsJson(clusterFileOf(plan))]]);
-  if (changes.length > 0) files.set('final.json', reassignmentJson(changes));
-  const numbered = (i: number): string =>
-    String(i + 1).padStart(Math.max(3, String(batches.length).length), '0');
-  const stepOf = (i: number, own: readonly Change[], suffix: '' | '-rollback'): ScriptStep => {
-    const stem = `batch-${numbered(i)}${suffix}`;
-    files.set(`${stem}.json`, reassignmentJson(own));
-    files.set(`${stem}-elect.json`, electionJson(own.map(({ partition }) => partition)));
-    const { partitions, copies, bytes } = costOf(own, sizes);
-    const isThrottled = copies > 0 && (suffix === '-rollback' || batches[i]!.kind !== 'restore');
-    const atLeast = own.some((change) => lacksSize(change, sizes)) ? 'at least ' : '';
-    const facts = [
-      counted(partitions, 'partition'),
-      counted(copies, 'copy', 'copies'),
-      ...(bytes === null || copies === 0 ? [] : [atLeast + bytesText(bytes)]),
-      ...(copies > 0 && !isThrottled ? ['no throttle, because a broker is down'] : []),
-    ];
-    return {
-      name: String(i + 1),
-      title: `${suffix === '' ? 'batch' : 'rollback of batch'} ${i + 1} of ${batches.length}: ${facts.join(', ')}`,
-      reassignment: { file: `${stem}.json`, partitions, isThrottled },
-      electionFile: `${stem}-elect.json`,
-    };
+export function filesOf(plan: Plan, options: FileOptions = {}): Map<string, string> {
+  const { throttleBytes = DEFAULT_THROTTLE_BYTES, batchFiles = false, launcher } = options;
+  const stored: Steps = {
+    throttleBytes,
+    removed: [...plan.brokers.removed].sort((a, b) => a - b),
+    demoted: [...plan.brokers.demoted].sort((a, b) => a - b),
+    steps: stepsOf(plan),
+    topics: new Map(plan.listing.topics.map(({ name, id }) => [name, id])),
   };
-  const elections = inChunks(plan.elections).map((partitions, i): ScriptStep => {
-    const electionFile = `elect-${numbered(i)}.json`;
-    files.set(electionFile, electionJson(partitions));
-    const title = `preferred leaders of ${counted(partitions.length, 'partition')} whose replicas stay`;
-    return { name: `elect-${i + 1}`, title, reassignment: null, electionFile };
-  });
-  const forward = [...elections, ...batches.map((batch, i) => stepOf(i, batch.changes, ''))];
-  const back = batches.map((batch, i) => stepOf(i, batch.changes.map(reversed), '-rollback')).reverse();
-  const scripts = [
-    {
-      file: 'rollback.sh',
-      steps: back,
-      purpose: 'Restores the replicas from before the plan, the last batch first.',
-    },
-    {
-      file: 'run.sh',
-      steps: forward,
-      purpose: 'Runs the plan. Each batch is reassigned, verified, and then elected.',
-    },
-  ];
-  for (const { file, steps, purpose } of scripts)
-    if (steps.length > 0) files.set(file, scriptOf(steps, { file, purpose, throttleBytes }));
+  const { steps } = stored;
+  const files = new Map([
+    ['cluster.json', listsJson(clusterFileOf(plan))],
+    [PLAN_JSON, planJson(stored)],
+    ...(batchFiles || steps.length <= MOST_STEPS_WITH_FILES ? stepFilesOf(steps) : []),
+  ]);
+  if (plan.changes.length > 0) {
+    files.set('final.json', reassignmentJson(plan.changes.map(({ partition, to }) => moveOf(partition, to))));
+    files.set('rollback.sh', scriptOf('rollback.sh', launcher));
+  }
+  if (steps.length > 0) files.set('run.sh', scriptOf('run.sh', launcher));
   return files;
 }
 
-function reversed({ partition, to }: Change): Change {
-  return { partition: { ...partition, replicas: to }, to: partition.replicas };
+/** Elections take no time, so only the repairs go before them. */
+function stepsOf({ batches, elections }: Plan): Step[] {
+  const reassigning = batches.map(({ kind, changes }, i): Step => ({
+    name: String(i + 1),
+    kind,
+    moves: changes.map(({ partition, to }) => moveOf(partition, to)),
+  }));
+  const electing = inChunks(elections).map((partitions, i): Step => ({
+    name: `elect-${i + 1}`,
+    kind: 'election',
+    moves: partitions.map((partition) => moveOf(partition, partition.replicas)),
+  }));
+  return reassigning.toSpliced(batches.findLastIndex(({ need }) => need === 'repair') + 1, 0, ...electing);
 }
 
-/** Without `log_dirs`, a replica that stays keeps its directory, and the broker chooses one for a new replica. */
-function reassignmentJson(changes: readonly Change[]): string {
-  const rowOf = ({ topic, partition }: Partition, replicas: Replicas): object => ({
-    topic,
-    partition,
-    replicas,
+function moveOf({ topic, partition, replicas }: Partition, to: Replicas): Move {
+  return { topic, partition, from: replicas, to };
+}
+
+/** The files with which an operator runs the steps by hand. An election file names every partition of its batch. */
+function stepFilesOf(steps: readonly Step[]): (readonly [name: string, text: string])[] {
+  const digits = Math.max(3, String(steps.filter(({ kind }) => kind !== 'election').length).length);
+  return steps.flatMap(({ name, kind, moves }): [string, string][] => {
+    const number = name.replace('elect-', '').padStart(digits, '0');
+    const election = electionJson(moves);
+    if (kind === 'election') return [[`elect-${number}.json`, election]];
+    return [
+      [`batch-${number}.json`, reassignmentJson(moves)],
+      [`batch-${number}-elect.json`, election],
+      [`batch-${number}-rollback.json`, reassignmentJson(moves.map(reversed))],
+      [`batch-${number}-rollback-elect.json`, election],
+    ];
   });
-  return listsJson({ version: 1, partitions: changes.map(({ partition, to }) => rowOf(partition, to)) });
-}
-
-/** It names every partition of its batch, since leaders may change meanwhile. Kafka skips those that need no election. */
-function electionJson(partitions: readonly Partition[]): string {
-  return listsJson({ partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) });
-}
-
-/** JSON with a line for each item of a list, which suits `grep` and `diff`. */
-function listsJson(document: object): string {
-  const fields = Object.entries(document).map(([key, value]: [string, unknown]) => {
-    const text = Array.isArray(value)
-      ? `[\n${value.map((item) => JSON.stringify(item)).join(',\n')}\n]`
-      : JSON.stringify(value);
-    return `"${key}":${text}`;
-  });
-  return `{${fields.join(',')}}\n`;
 }

@@ -1,139 +1,35 @@
-/** One reassignment with its election, or an election alone. File names need no quotes. */
-export interface ScriptStep {
-  /** What the second argument of the script calls it. */
-  readonly name: string;
-  readonly title: string;
-  readonly reassignment: {
-    readonly file: string;
-    readonly partitions: number;
-    readonly isThrottled: boolean;
-  } | null;
-  readonly electionFile: string;
-}
-
-/** `--verify` exits with 0 whatever it finds, so only its words tell whether the next step may start. */
-const FUNCTIONS = String.raw`# Apache Kafka's tools end in .sh, and Confluent's do not.
-tool() {
-  name=$bin$1
-  shift
-  if command -v "$name.sh" >/dev/null 2>&1; then name=$name.sh; fi
-  "$name" --bootstrap-server "$server" "$@"
-}
-
-need() {
-  if command -v "$bin$1.sh" >/dev/null 2>&1 || command -v "$bin$1" >/dev/null 2>&1; then return; fi
-  echo "cannot find $bin$1: set KAFKA_BIN to the directory of Kafka's tools. Nothing was changed." >&2
-  exit 127
-}
-
-reassign() {
-  file=$1
-  shift
-  if [ -n "$config" ]; then set -- "$@" --command-config "$config"; fi
-  tool kafka-reassign-partitions --reassignment-json-file "$plan/$file" "$@"
-}
-
-# verify FILE N: waits until all N partitions have arrived. The last --verify also removes the throttle.
-verify() {
-  misses=0
-  while :; do
-    report=$(reassign "$1" --verify) || report="--verify failed: $report"
-    arrived=$(printf '%s\n' "$report" | grep -c '^Reassignment of partition .* is complete') || true
-    echo "$arrived of $2 partitions have arrived"
-    if [ "$arrived" -eq "$2" ]; then break; fi
-    case $report in
-      *'still in progress'*) misses=0 ;;
-      *) misses=$((misses + 1)) ;;
-    esac
-    # A broker may learn of the change a moment late.
-    if [ "$misses" -ge 5 ]; then
-      printf '%s\n' "$report" >&2
-      return 1
-    fi
-    sleep "$pause"
-  done
-  case $report in
-    *'Clearing broker-level throttles'*) ;;
-    *) echo "warning: another reassignment runs, so throttles stay. Run --verify with $1 once it has ended" >&2 ;;
-  esac
-}
-
-# A new order of replicas moves no leader. An election does.
-elect() {
-  set -- --election-type preferred --path-to-json-file "$plan/$1"
-  if [ -n "$config" ]; then set -- "$@" --admin.config "$config"; fi
-  tries=1
-  until tool kafka-leader-election "$@"; do
-    if [ "$tries" -ge 3 ]; then return 1; fi
-    tries=$((tries + 1))
-    sleep "$pause"
-  done
-}
-
-step() {
-  if [ -n "$only" ] && [ "$only" != "$1" ]; then return 1; fi
-  current=$1
-  echo "== $2"
-}
-
-stopped() {
-  if [ -z "$current" ]; then return; fi
-  echo "stopped in step $current. Kafka goes on with a reassignment that has started, and keeps its throttle." >&2
-  echo "Run this script again once kafka-reassign-partitions --list shows none: finished steps change nothing." >&2
-}
-`;
+/** The Node binary and the entry file of the evenkeel that makes a plan. */
+export type Launcher = readonly [node: string, main: string];
 
 /**
- * Returns a POSIX shell script that runs the steps in order, and stops at the first that fails. It has no text of the
- * input: topic names are only in the JSON files.
+ * Returns `run.sh` or `rollback.sh`, which call `evenkeel kafka run`. They prefer the evenkeel that made the plan, since
+ * one that was started through npx is not on the PATH.
  */
-export function scriptOf(
-  steps: readonly ScriptStep[],
-  { file, purpose, throttleBytes }: { file: string; purpose: string; throttleBytes: number },
-): string {
+export function scriptOf(file: 'run.sh' | 'rollback.sh', launcher: Launcher | undefined): string {
+  const isRollback = file === 'rollback.sh';
+  const [node, main] = launcher?.map((path) => `'${path.replaceAll("'", String.raw`'\''`)}'`) ?? [];
+  const own = `if [ -x ${node} ] && [ -f ${main} ]; then exec ${node} ${main} "$@"; fi\n`;
   return `#!/bin/sh
-# ${purpose}
+# ${isRollback ? 'Puts back the replicas from before the plan, the last batch first.' : 'Runs the plan.'} Run it again to resume.
 #
-#   sh ${file} HOST:PORT        runs every step
-#   sh ${file} HOST:PORT STEP   runs one, such as ${steps[0]?.name}
+#   sh ${file} HOST:PORT [STEP] [options of evenkeel kafka run]
 #
 # KAFKA_BIN       the directory of Kafka's tools (2.6 or later), if they are not on the PATH
 # COMMAND_CONFIG  a properties file for the admin client, as for TLS or SASL
-# THROTTLE        bytes a second that each broker may spend on copies
-# POLL_SECONDS    the pause between two runs of --verify
+# THROTTLE        what each broker may spend on copies in a second, such as 50MB
+# POLL_SECONDS    the pause between two looks at the cluster
 set -eu
 server=\${1:?give the bootstrap server as HOST:PORT}
-only=\${2:-}
-bin=\${KAFKA_BIN:+$KAFKA_BIN/}
-config=\${COMMAND_CONFIG:-}
-throttle=\${THROTTLE:-${throttleBytes}}
-pause=\${POLL_SECONDS:-5}
-plan=$(dirname -- "$0")
-current=
+shift
+case \${1--} in
+  '') shift ;;
+  -*) ;;
+  *) set -- --step "$@" ;;
+esac
+set -- kafka run --bootstrap-server "$server"${isRollback ? ' --rollback' : ''} "$@" -- "$(dirname -- "$0")"
 
-${FUNCTIONS}
-need kafka-reassign-partitions
-need kafka-leader-election
-trap stopped EXIT
-trap 'exit 130' INT TERM
-
-${steps.map(stepText).join('\n')}
-if [ -z "$current" ]; then
-  echo "there is no step $only" >&2
-  exit 2
-fi
-current=
-echo done
+${launcher === undefined ? '' : own}if command -v evenkeel >/dev/null 2>&1; then exec evenkeel "$@"; fi
+echo 'cannot find evenkeel, which runs the plan: install it on this machine. Nothing was changed.' >&2
+exit 127
 `;
-}
-
-function stepText({ name, title, reassignment, electionFile }: ScriptStep): string {
-  const commands =
-    reassignment === null
-      ? []
-      : [
-          `reassign ${reassignment.file} --execute${reassignment.isThrottled ? ' --throttle "$throttle"' : ''}`,
-          `verify ${reassignment.file} ${reassignment.partitions}`,
-        ];
-  return `if step ${name} '${title}'; then\n  ${[...commands, `elect ${electionFile}`].join('\n  ')}\nfi\n`;
 }

@@ -47,18 +47,23 @@ export function arrange(
   const others = movable.size === all.length ? [] : all.filter((partition) => !movable.has(partition));
   const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)), measured);
   const setting = { brokers, policy, fixed };
-  const start = [...movable.values()].map((factor, i) =>
-    withMeasures(rowOf(partitions[i]!, factor), measuresOf(partitions[i]!, measured)),
+  const demotes = brokers.demoted.size > 0;
+  const start = [...movable].map(([partition, factor]) =>
+    withMeasures(
+      demotes ? demotedRowOf(partition, brokers, only === 'leaders') : rowOf(partition, factor),
+      measuresOf(partition, measured),
+    ),
   );
-  const placed = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved }[only ?? 'all'](
-    start,
-    setting,
-  );
+  const ways = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved };
+  const placed = ways[demotes ? 'leaders' : (only ?? 'all')](start, setting);
   const { loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = measured;
   const replicas =
     loads === undefined ? placed.replicas : levelLoad(start, placed.replicas, { ...setting, loadTolerance });
   return {
-    places: partitions.map((partition, i) => ({ partition, to: replicas[i]! })),
+    places: partitions.map((partition, i) => ({
+      partition,
+      to: demotes ? ledBy(replicas[i]![0]!, partition.replicas) : replicas[i]!,
+    })),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
   };
@@ -99,6 +104,13 @@ function rowOf({ topic, replicas, state }: Partition, factor: number): Row {
   if (state === null || factor >= replicas.length) return { group: topic, factor, replicas };
   const inSync = replicas.filter((id, i) => i === 0 || state.isr.includes(id));
   return { group: topic, factor, replicas, inSync };
+}
+
+/** Offers only the replicas that can lead at once. A demoted leader stays in front, so that none of them is the favourite. */
+function demotedRowOf({ topic, replicas, state }: Partition, { demoted }: Brokers, levelsAll: boolean): Row {
+  const able = replicas.filter((id, i) => (demoted.has(id) ? i === 0 : (state?.isr.includes(id) ?? true)));
+  const stays = !levelsAll && able[0] === replicas[0] && !demoted.has(replicas[0]!);
+  return { group: topic, factor: 1, replicas: able, ...(stays && { pin: FIXED }) };
 }
 
 /** Lays the rows out until nothing moves, so that planning again from the result finds nothing. */

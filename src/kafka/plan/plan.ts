@@ -11,7 +11,7 @@ import {
 } from '../model.ts';
 import { invalid } from '../words.ts';
 import { arrange, type Arrangement } from './arrange.ts';
-import { batchesOf, DEFAULT_MOVES_PER_BROKER, type Batch } from './batches.ts';
+import { batchesOf, type Batch, type BatchLimits } from './batches.ts';
 import type { Change } from './change.ts';
 import { orderFollowers } from './followers.ts';
 import { checkLoads, type Measured } from './load.ts';
@@ -20,12 +20,11 @@ import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
 /** A larger cluster is not planned a second time for the price of the other zone policy. */
 const MOST_PARTITIONS_TO_COMPARE = 50_000;
 
-export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured {
+export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured, BatchLimits {
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
   /** Whether a partition may change for the order of its followers alone. */
   readonly reorderFollowers?: boolean | undefined;
-  readonly maxMovesPerBroker?: number | undefined;
 }
 
 /** The way from a listing to a level cluster. */
@@ -50,19 +49,23 @@ export interface Plan extends Pick<Arrangement, 'leastLeaderChanges' | 'leastCop
  * @throws EvenkeelError `invalid_argument`, with the cause, if there is no safe plan
  */
 export function planReassignment(listing: Listing, options: PlanOptions): Plan {
-  const { zonePolicy: policy = 'zone', only, maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER } = options;
+  const { zonePolicy: policy = 'zone', only } = options;
   const brokers = brokersToPlanOn(listing, options);
   const scope = scopeOf(listing.topics, brokers, options);
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const { sizes, loads, loadTolerance } = options;
   if (loads !== undefined && only === 'remove')
     throw invalid('--only remove changes nothing else, so it cannot level --load: make two plans');
+  if (brokers.demoted.size > 0 && loads !== undefined && only !== 'leaders')
+    throw invalid('--demote changes no other leader, so it cannot level --load: add --only leaders');
+  if (brokers.demoted.size > 0 && options.add !== undefined)
+    throw invalid('--demote copies nothing, so it cannot fill the brokers of --add: make two plans');
   if (loads !== undefined) checkLoads(all, loads);
   const arrangement = arrange(all, scope, { brokers, policy, only, sizes, loads, loadTolerance });
-  const changes = withOrderedFollowers(all, arrangement, options.reorderFollowers === true);
+  const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
   const changed = new Set(changes.map(({ partition }) => partition));
   const other = policy === 'zone' ? 'broker' : 'zone';
-  const hasTrade = only !== 'leaders' && hasUnevenRacks(brokers);
+  const hasTrade = only !== 'leaders' && brokers.demoted.size === 0 && hasUnevenRacks(brokers);
   return {
     listing,
     brokers,
@@ -72,7 +75,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     loads,
     loadTolerance,
     changes,
-    batches: batchesOf(changes, brokers, maxMovesPerBroker),
+    batches: batchesOf(changes, brokers, options),
     elections: [...scope.movable.keys()].filter((each) => needsElection(each) && !changed.has(each)),
     leastLeaderChanges: arrangement.leastLeaderChanges,
     leastCopies: arrangement.leastCopies,
@@ -104,10 +107,17 @@ function changesOf({ places }: Arrangement): Change[] {
 function withOrderedFollowers(
   all: readonly Partition[],
   arrangement: Arrangement,
+  { demoted }: Brokers,
   reordersAll: boolean,
 ): Change[] {
-  const places = reordersAll ? arrangement.places.map(withKeptOrder) : changesOf(arrangement);
-  const free = places.map(({ partition, to }) => ({ partition, to: to.slice() }));
+  const isDemoted = (id: number): boolean => demoted.has(id);
+  // A demoted broker comes last, so that a failover elects it only if no other replica can lead.
+  const hasDemotedEarly = ({ to }: Change): boolean =>
+    to.some((id, i) => isDemoted(id) && !isDemoted(to[i + 1] ?? id));
+  const places = arrangement.places
+    .map(withKeptOrder)
+    .filter((place) => reordersAll || isChange(place) || hasDemotedEarly(place));
+  const free = places.map(({ partition, to }) => ({ partition, to: to.filter((id) => !isDemoted(id)) }));
   const fixed: Replicas[] = [];
   // Both lists are in the order of the listing.
   let next = 0;
@@ -119,6 +129,7 @@ function withOrderedFollowers(
     free.map(({ to }) => to),
     fixed,
   );
+  for (const { partition, to } of free) to.push(...partition.replicas.filter(isDemoted));
   return free.filter(isChange);
 }
 

@@ -103,7 +103,10 @@ function inputOf(
   }
   const snapshot: PlacementSnapshot = {
     nowMs: 0,
-    brokers: [...ids].map((id) => brokerOf(id, brokers.racks.get(id) ?? null, !brokers.targets.includes(id))),
+    brokers: [...ids].map((id) => ({
+      ...brokerOf(id, brokers.racks.get(id) ?? null, !brokers.targets.includes(id)),
+      ...cordonOf(id, brokers),
+    })),
     resources,
     assignments,
     policy: { ...DEFAULT_POLICY, zonePolicy: zonePolicyOf(policy, brokers) },
@@ -139,6 +142,12 @@ export function brokerOf(id: number, zone: string | null, drain: boolean): Broke
     registeredAtMs: 0,
     downSinceMs: null,
   };
+}
+
+/** A cordoned broker keeps what it has, and gets nothing more. */
+export function cordonOf(id: number, { broken }: Brokers): Pick<Broker, 'cordon'> {
+  const reason = broken.get(id);
+  return reason === undefined ? {} : { cordon: { untilMs: Number.MAX_SAFE_INTEGER, reason } };
 }
 
 function assignmentOf(shard: string, replicas: Replicas, inSync: Replicas): Assignment {

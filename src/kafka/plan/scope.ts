@@ -1,6 +1,7 @@
+import { counted } from '../../platform/text/counted.ts';
 import type { Brokers } from '../brokers.ts';
-import { ascending, groupBy, nameOf, type Note, type Partition, type Topic } from '../model.ts';
-import { brokersText, counted, invalid, noteOn } from '../words.ts';
+import { ascending, groupBy, nameOf, without, type Note, type Partition, type Topic } from '../model.ts';
+import { brokersText, invalid, noteOn } from '../words.ts';
 
 /** `leaders`: no copy at all. `remove`: only the copies that the removed brokers have. */
 export const ONLY = ['leaders', 'remove'] as const;
@@ -31,8 +32,9 @@ export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeO
   checkOptions(options, brokers);
   const chosen = chosenTopics(all, options);
   const topics = chosen.filter(({ leftAlone }) => leftAlone === null);
-  const { live, removed } = brokers;
+  const { live, removed, demoted } = brokers;
   const { only, replicationFactor } = options;
+  const makesCopies = only !== 'leaders' && demoted.size === 0;
   const movable = new Map<Partition, number>();
   const offline: Partition[] = [];
   const outOfSync: Partition[] = [];
@@ -43,21 +45,28 @@ export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeO
       const { replicas, state } = partition;
       const isr = state?.isr ?? replicas;
       const size = replicationFactor ?? replicas.length;
-      const mustChange = size !== replicas.length || replicas.some((id) => removed.has(id));
+      const isDemoted = demoted.has(replicas[0]!) || demoted.has(state?.leader ?? -1);
+      const mustChange = isDemoted || size !== replicas.length || replicas.some((id) => removed.has(id));
       const lags = isr !== replicas && replicas.some((id) => !removed.has(id) && !isr.includes(id));
       const isOnDownBroker = replicas.some((id) => !removed.has(id) && !live.has(id));
       if (only === 'remove' && !mustChange) continue;
+      if (demoted.size > 0 && only === undefined && !replicas.some((id) => demoted.has(id))) continue;
       if (state?.leader === null || !isr.some((id) => live.has(id))) offline.push(partition);
-      else if (isOnDownBroker && only !== 'leaders') throw brokerDown(partition, brokers);
+      else if (isOnDownBroker && makesCopies) throw brokerDown(partition, brokers);
       else if (isOnDownBroker || (lags && !mustChange)) outOfSync.push(partition);
-      else {
-        if (size > brokers.targets.length) throw tooFewBrokers(partition, size, brokers);
+      else if (isr.some((id) => !demoted.has(id))) {
+        if (makesCopies) checkRoom(partition, size, brokers);
         if (lags) awaitsSync.push(partition);
         movable.set(partition, size);
       }
     }
   }
   const notes = [
+    ...noteOn(
+      'no_match',
+      '--exclude takes * for any text, and no topic matches',
+      (options.exclude ?? []).filter((pattern) => !all.some(({ name }) => matches(pattern, name))),
+    ),
     ...leftAloneNotes(chosen),
     ...noteOn(
       'offline',
@@ -83,7 +92,11 @@ export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeO
   return { topics, movable, notes };
 }
 
-function checkOptions({ only, replicationFactor }: ScopeOptions, { removed }: Brokers): void {
+function checkOptions({ only, replicationFactor }: ScopeOptions, { removed, demoted }: Brokers): void {
+  if (demoted.size > 0 && (removed.size > 0 || replicationFactor !== undefined))
+    throw invalid(
+      '--demote copies nothing, so it cannot remove a broker or change the replication factor: make two plans',
+    );
   if (only !== undefined && replicationFactor !== undefined)
     throw invalid(`--only ${only} cannot change the replication factor: make two plans`);
   if (only === 'leaders' && removed.size > 0)
@@ -96,7 +109,9 @@ function chosenTopics(topics: readonly Topic[], { include, exclude = [] }: Scope
     new Set(
       patterns.flatMap((pattern) => {
         const found = topics.filter(({ name }) => matches(pattern, name));
-        if (found.length > 0) return found;
+        // A standing exclusion such as `__*` need not match in every cluster.
+        const isOptional = flag === '--exclude' && /^[\w.-]*\*[\w.*-]*$/.test(pattern);
+        if (found.length > 0 || isOptional) return found;
         const rule = 'It takes names, in which * stands for any text, and no regular expressions';
         throw invalid(`${flag} ${JSON.stringify(pattern)} matches no topic. ${rule}`);
       }),
@@ -135,9 +150,14 @@ function brokerDown(partition: Partition, { live, removed, whyNotLive }: Brokers
   );
 }
 
-function tooFewBrokers(partition: Partition, size: number, { targets }: Brokers): Error {
-  return invalid(
-    `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${targets.length} would be left. Use --add, or a lower --replication-factor`,
+function checkRoom(partition: Partition, size: number, { targets, broken }: Brokers): void {
+  if (size <= targets.length - broken.size) return;
+  const barred = without([...broken.keys()], partition.replicas);
+  const left = targets.length - barred.length;
+  if (size <= left) return;
+  const why = barred.length === 0 ? '' : `, not counting the broken ${brokersText(barred)}`;
+  throw invalid(
+    `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor`,
   );
 }
 

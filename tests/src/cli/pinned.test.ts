@@ -29,6 +29,7 @@ const SUCCEED_ELSEWHERE = [
   'broker run',
   'broker check',
   'broker undrop',
+  'kafka run',
   'recover',
   'doctor',
 ];

@@ -2,6 +2,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { defineLevels } from './levels.ts';
 import { definePlan } from './plan.ts';
+import { defineRun } from './run.ts';
 import { assignTopic, type RackPolicy } from '../../../kafka/index.ts';
 import { parsePositive } from '../../framework/arguments.ts';
 import { outputOption } from '../../framework/output/output.ts';
@@ -9,16 +10,18 @@ import { print } from '../../framework/output/print.ts';
 import {
   addBrokerOptions,
   addChangeOptions,
+  logDirsOption,
   noteLines,
   readInputs,
   topicsOption,
   zonePolicyOption,
 } from './inputs.ts';
 
-/** Defines `kafka`, which works on the output of Kafka's tools and connects to nothing (`docs/guides/kafka.md`). */
+/** Defines `kafka`, which plans from the output of Kafka's tools, and runs a plan through them (`docs/guides/kafka.md`). */
 export function defineKafka(kafka: CliCommand, environment: CliEnvironment): void {
   defineLevels(kafka.command('levels'), environment);
   definePlan(kafka.command('plan'), environment);
+  defineRun(kafka.command('run'), environment);
   defineAssign(kafka.command('assign'), environment);
 }
 
@@ -36,6 +39,7 @@ function defineAssign(command: CliCommand, environment: CliEnvironment): void {
     .requiredOption('--replication-factor <n>', 'the number of replicas of each', parsePositive)
     .addOption(topicsOption());
   addChangeOptions(addBrokerOptions(command))
+    .addOption(logDirsOption())
     .addOption(zonePolicyOption())
     .addOption(outputOption())
     .action(async ({ partitions, replicationFactor, zonePolicy }: AssignOptions) => {

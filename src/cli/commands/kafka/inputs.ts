@@ -14,6 +14,7 @@ import {
   type Sizes,
 } from '../../../kafka/index.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
+import { parseBytes } from '../../../platform/text/byte-sizes.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 
@@ -34,6 +35,9 @@ export interface Inputs extends BrokerOptions {
   readonly loads: Loads | undefined;
 }
 
+/** Below this a copy hardly moves, and the number was probably meant as megabytes. */
+const MIN_THROTTLE_BYTES = 1_024;
+
 const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };
 
 export function topicsOption(): Option {
@@ -45,6 +49,10 @@ export function topicsOption(): Option {
 
 export function logDirsOption(): Option {
   return new Option('--log-dirs <path>', 'output of kafka-log-dirs --describe: the sizes of partitions');
+}
+
+export function loadOption(): Option {
+  return new Option('--load <path>', 'CSV of topic, partition and rate: the load on leaders');
 }
 
 export function zonePolicyOption(): Option {
@@ -82,10 +90,14 @@ export async function readInputs(command: CliCommand, environment: CliEnvironmen
     command.error('error: only one file can be standard input');
   const read = async <T>(path: string | undefined, reader: (text: string, source: string) => T) =>
     path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
+  const listing = (await read(topics, readTopics)) ?? NO_TOPICS;
+  const list = await read(brokers, readBrokers);
+  const directories = await read(logDirs, readLogDirs);
   return {
-    listing: (await read(topics, readTopics)) ?? NO_TOPICS,
-    list: await read(brokers, readBrokers),
-    sizes: await read(logDirs, readLogDirs),
+    listing,
+    list,
+    sizes: directories?.sizes,
+    failedDisks: directories?.failed,
     loads: await read(load, readLoads),
     racks: racks === false ? 'none' : racks,
     add,
@@ -112,7 +124,7 @@ function parseId(text: string): number {
   throw new InvalidArgumentError(`A broker id is a whole number, and ${JSON.stringify(text)} is not.`);
 }
 
-function parseIds(text: string, before: readonly number[] = []): number[] {
+export function parseIds(text: string, before: readonly number[] = []): number[] {
   return [...before, ...parseItems(text).map(parseId)];
 }
 
@@ -135,4 +147,12 @@ function parseRacks(text: string, before?: Racks): Racks {
   const racks = parseBrokers(text, before);
   if ([...racks.values()].includes(null)) throw new InvalidArgumentError('It must be like 1=a,2=b.');
   return racks;
+}
+
+export function parseThrottle(text: string): number {
+  const bytes = parseBytes(text.replace(/\/s$/i, ''));
+  if (bytes !== null && bytes >= MIN_THROTTLE_BYTES) return bytes;
+  throw new InvalidArgumentError(
+    'It must be a size like 50MB, and at least 1KiB. A plain number means bytes.',
+  );
 }

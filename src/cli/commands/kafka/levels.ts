@@ -1,18 +1,25 @@
+import { loadText } from '../../../../placement/layout/index.ts';
 import {
-  brokersOf,
-  levelsOf,
   nameOf,
-  type BrokerLevels,
-  type Levels,
+  reportOn,
+  type BrokerReport,
   type RackViolation,
-  type TopicLevels,
+  type Report,
+  type TopicReport,
 } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, table, type Column } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
-import { addBrokerOptions, logDirsOption, noteLines, readInputs, topicsOption } from './inputs.ts';
+import {
+  addBrokerOptions,
+  loadOption,
+  logDirsOption,
+  noteLines,
+  readInputs,
+  topicsOption,
+} from './inputs.ts';
 
 /** More brokers get their columns, and more violations their rows, only with `-o wide`. */
 const MOST_SHOWN = { brokers: 12, violations: 10 };
@@ -27,65 +34,86 @@ export function defineLevels(command: CliCommand, environment: CliEnvironment): 
     .addOption(topicsOption().makeOptionMandatory());
   addBrokerOptions(command)
     .addOption(logDirsOption())
+    .addOption(loadOption())
     .addOption(outputOption('wide'))
     .action(async () => {
-      const { listing, sizes, ...options } = await readInputs(command, environment);
-      const brokers = brokersOf(listing, options);
-      const partitions = listing.topics.flatMap((topic) => topic.partitions);
-      const levels = levelsOf(partitions, brokers, { sizes });
-      const notes = [...listing.notes, ...brokers.notes];
+      const { listing, ...options } = await readInputs(command, environment);
+      const report = reportOn(listing, options);
+      const { whyNotLive: _text, ...data } = report;
       print(command, environment, {
-        data: { ...levels, topics: levels.topics.map(topicData), notes },
-        text: (wide) => [levelsText(levels, brokers.whyNotLive, wide), ...noteLines(notes)].join('\n'),
+        data: { ...data, topics: report.topics.map(topicData) },
+        text: (wide) => reportText(report, wide),
       });
     });
 }
 
-function topicData(topic: TopicLevels): object {
+function topicData(topic: TopicReport): object {
   return { ...topic, leaders: Object.fromEntries(topic.leaders), copies: Object.fromEntries(topic.copies) };
 }
 
-function levelsText(levels: Levels, whyNotLive: string, wide: boolean): string {
-  const { topics, leaderSpread, copySpread, leaderSpreadAfterFailure } = levels;
-  const uneven = topics.filter((topic) => topic.leaderSpread > 1).length;
-  const hasColumns = wide || levels.brokers.length <= MOST_SHOWN.brokers;
+function reportText(report: Report, wide: boolean): string {
+  const { topics, brokers, leaderSpread, copySpread, leaderSpreadAfterFailure, loadRatio } = report;
+  const hasColumns = wide || brokers.length <= MOST_SHOWN.brokers;
   return [
     hasColumns
       ? 'preferred leaders/copies on each broker. A spread is the most minus the fewest.'
       : 'A spread is the most on one broker minus the fewest; -o wide shows each broker.',
-    table(topicColumns(levels, hasColumns), topics),
+    table(topicColumns(report, hasColumns), topics),
     '',
-    table(brokerColumns(levels.brokers, whyNotLive), levels.brokers),
+    table(brokerColumns(report), brokers),
     '',
-    `topics with uneven leaders: ${uneven} of ${topics.length}`,
+    `topics with uneven leaders: ${unevenText(report)}`,
     `spread of all leaders: ${leaderSpread}, and ${leaderSpreadAfterFailure} after the worst failure of a broker; of all copies: ${copySpread}`,
-    ...violationLines(levels.rackViolations, wide),
+    ...(loadRatio === undefined ? [] : [`highest load divided by the bound: ${loadRatio.toFixed(2)}`]),
+    ...violationLines(report.rackViolations, wide),
+    ...noteLines(report.notes),
   ].join('\n');
 }
 
-function topicColumns({ brokers }: Levels, hasBrokers: boolean): Column<TopicLevels>[] {
-  const ofBroker = ({ id }: BrokerLevels): Column<TopicLevels> => ({
+/** A topic is uneven by its preferred leaders or by its present ones. Small topics can be uneven only together. */
+function unevenText({ topics, brokers }: Report): string {
+  const uneven = topics.filter((topic) => Math.max(topic.leaderSpread, topic.leadingNowSpread ?? 0) > 1);
+  const counts = brokers
+    .filter(({ live }) => live)
+    .map(({ id, leaders, leadingNow }) => ({ id, led: leadingNow ?? leaders }));
+  const [most, ...others] = counts.sort((a, b) => b.led - a.led);
+  const fewest = others.at(-1);
+  if (uneven.length > 0 || most === undefined || fewest === undefined || most.led - fewest.led <= 1)
+    return `${uneven.length} of ${topics.length}`;
+  return `none by itself, but of all partitions broker ${most.id} leads ${most.led} and broker ${fewest.id} leads ${fewest.led}`;
+}
+
+function topicColumns({ topics, brokers }: Report, hasBrokers: boolean): Column<TopicReport>[] {
+  const ofBroker = ({ id }: BrokerReport): Column<TopicReport> => ({
     name: String(id),
     cell: ({ leaders, copies }) => `${leaders.get(id) ?? 0}/${copies.get(id) ?? 0}`,
   });
+  const differsNow = topics.some(
+    (topic) => (topic.leadingNowSpread ?? topic.leaderSpread) !== topic.leaderSpread,
+  );
+  const now: Column<TopicReport> = { name: 'SPREAD NOW', cell: ({ leadingNowSpread }) => leadingNowSpread };
   return [
     { name: 'TOPIC', cell: ({ topic }) => topic },
     { name: 'PARTITIONS', cell: ({ partitions }) => partitions },
     { name: 'LEADER SPREAD', cell: ({ leaderSpread }) => leaderSpread },
+    ...(differsNow ? [now] : []),
     { name: 'COPY SPREAD', cell: ({ copySpread }) => copySpread },
     ...(hasBrokers ? brokers.map(ofBroker) : []),
   ];
 }
 
 /** A column that no broker has a value for is left out. */
-function brokerColumns(brokers: readonly BrokerLevels[], whyNotLive: string): Column<BrokerLevels>[] {
-  const columns: Column<BrokerLevels>[] = [
+function brokerColumns({ brokers, whyNotLive }: Report): Column<BrokerReport>[] {
+  const rateText = (load: number | null = null): string | null => (load === null ? null : loadText(load));
+  const columns: Column<BrokerReport>[] = [
     { name: 'BROKER', cell: ({ id }) => String(id) },
     { name: 'RACK', cell: ({ rack }) => rack },
     { name: 'PREFERRED LEADERS', cell: ({ leaders }) => leaders },
     { name: 'LEADS NOW', cell: ({ leadingNow }) => leadingNow },
     { name: 'COPIES', cell: ({ copies }) => copies },
     { name: 'SIZE', cell: ({ bytes }) => (bytes === null ? null : bytesText(bytes)) },
+    { name: 'PREFERRED LOAD', cell: ({ load }) => rateText(load) },
+    { name: 'LOAD NOW', cell: ({ loadNow }) => rateText(loadNow) },
     { name: 'STATE', cell: ({ live }) => (live ? null : whyNotLive) },
   ];
   return columns.filter((column) => brokers.some((row) => column.cell(row) !== null));

@@ -1,10 +1,13 @@
+import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, Option } from 'commander';
 import { policyFields } from '../../../../placement/model/index.ts';
 import {
+  DEFAULT_BYTES_PER_BROKER,
   DEFAULT_LOAD_TOLERANCE,
   DEFAULT_MOVES_PER_BROKER,
   DEFAULT_THROTTLE_BYTES,
   filesOf,
+  MOST_STEPS_WITH_FILES,
   ONLY,
   planReassignment,
   summaryOf,
@@ -20,20 +23,24 @@ import { print } from '../../framework/output/print.ts';
 import {
   addBrokerOptions,
   addChangeOptions,
+  loadOption,
   logDirsOption,
+  parseIds,
   parseItems,
+  parseThrottle,
   readInputs,
   topicsOption,
   zonePolicyOption,
 } from './inputs.ts';
 import { summaryText } from './summary-text.ts';
 
-/** Below this a copy hardly moves, and the number was probably meant as megabytes. */
-const MIN_THROTTLE_BYTES = 1_024;
+/** The file that `run.sh` starts. */
+const MAIN = fileURLToPath(new URL('../../../main.js', import.meta.url));
 
 interface Options extends Omit<PlanOptions, 'racks'> {
   readonly out?: string;
   readonly throttle?: number;
+  readonly batchFiles?: boolean;
 }
 
 export function definePlan(command: CliCommand, environment: CliEnvironment): void {
@@ -45,8 +52,9 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     )
     .addOption(topicsOption().makeOptionMandatory());
   addChangeOptions(addBrokerOptions(command))
+    .option('--demote <id,…>', 'brokers that are to lead nothing; copies nothing', parseIds)
     .addOption(logDirsOption())
-    .option('--load <path>', 'CSV of topic, partition and rate, to level the load of leaders too')
+    .addOption(loadOption())
     .option(
       '--load-tolerance <percent>',
       `how far a broker's load may be above the bound (${DEFAULT_LOAD_TOLERANCE})`,
@@ -69,19 +77,33 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       parsePositive,
     )
     .option(
+      '--max-bytes-per-broker <size>',
+      `the most that a broker sends and receives in one batch, with --log-dirs (${DEFAULT_BYTES_PER_BROKER / 1e9}GB)`,
+      parseSize,
+    )
+    .option(
       '--throttle <size>',
       `what a broker may spend on copies in a second (${DEFAULT_THROTTLE_BYTES / 1e6}MB)`,
       parseThrottle,
     )
     .option('--out <dir>', 'write the reassignment files and their scripts to this directory')
+    .option(
+      '--batch-files',
+      `write files for each batch even if the plan has more than ${MOST_STEPS_WITH_FILES} steps`,
+    )
     .addOption(outputOption())
-    .action(async ({ out, throttle, ...options }: Options) => {
+    .action(async ({ out, throttle, batchFiles, ...options }: Options) => {
       const { listing, ...inputs } = await readInputs(command, environment);
       if (options.loadTolerance !== undefined && inputs.loads === undefined)
         command.error('error: --load-tolerance needs --load');
+      if (options.maxBytesPerBroker !== undefined && inputs.sizes === undefined)
+        command.error('error: --max-bytes-per-broker needs --log-dirs');
       const plan = planReassignment(listing, { ...options, ...inputs });
       const summary = summaryOf(plan);
-      const files = out === undefined ? new Map<string, string>() : filesOf(plan, throttle);
+      const files =
+        out === undefined
+          ? new Map<string, string>()
+          : filesOf(plan, { throttleBytes: throttle, batchFiles, launcher: [process.execPath, MAIN] });
       if (out !== undefined) writePlan(out, files);
       print(command, environment, {
         data: { ...summary, files: [...files.keys()].sort() },
@@ -97,10 +119,8 @@ function parseTolerance(text: string): number {
   throw new InvalidArgumentError(`It must be a whole number of percent, from 0 to ${max}.`);
 }
 
-function parseThrottle(text: string): number {
-  const bytes = parseBytes(text.replace(/\/s$/i, ''));
-  if (bytes !== null && bytes >= MIN_THROTTLE_BYTES) return bytes;
-  throw new InvalidArgumentError(
-    'It must be a size like 50MB, and at least 1KiB. A plain number means bytes.',
-  );
+function parseSize(text: string): number {
+  const bytes = parseBytes(text);
+  if (bytes !== null) return bytes;
+  throw new InvalidArgumentError('It must be a size like 500GB. A plain number means bytes.');
 }

@@ -1,8 +1,8 @@
-import { join } from 'node:path';
 import { loadText } from '../../../../placement/layout/index.ts';
 import type { BrokerSummary, Figures, Price, Summary } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
-import { counted, shellWord, table, type Column } from '../../framework/output/output.ts';
+import { counted } from '../../../platform/text/counted.ts';
+import { shellWord, table, type Column } from '../../framework/output/output.ts';
 import { noteLines } from './inputs.ts';
 
 const FIGURES: readonly (readonly [string, keyof Figures])[] = [
@@ -30,8 +30,10 @@ const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   { name: 'LOAD', cell: ({ before, after }) => changeText(rateText(before.load), rateText(after.load)) },
   {
     name: 'STATE',
-    cell: ({ live, removed }) =>
-      [...(live ? [] : ['not live']), ...(removed ? ['removed'] : [])].join(', ') || null,
+    cell: ({ live, removed, demoted }) =>
+      [...(live ? [] : ['not live']), ...(removed ? ['removed'] : []), ...(demoted ? ['demoted'] : [])].join(
+        ', ',
+      ) || null,
   },
 ];
 
@@ -119,12 +121,9 @@ function costLines({ after, changes, lowerBound, batches, elections, notes }: Su
 function nextText({ changes, elections }: Summary, out: string | undefined): string {
   if (changes.partitions + elections === 0) return '';
   if (out === undefined) return 'Add --out DIR to write the files.';
-  const run = (file: string): string => {
-    const path = join(out, file);
-    return `sh ${shellWord(path.startsWith('-') ? `./${path}` : path)} HOST:PORT`;
-  };
+  const run = `evenkeel kafka run ${shellWord(out.startsWith('-') ? `./${out}` : out)} --bootstrap-server HOST:PORT`;
   return [
-    `To run the plan:  ${run('run.sh')}`,
-    ...(changes.partitions === 0 ? [] : [`To undo it:       ${run('rollback.sh')}`]),
+    `To run the plan:  ${run}`,
+    ...(changes.partitions === 0 ? [] : [`To undo it:       ${run} --rollback`]),
   ].join('\n');
 }

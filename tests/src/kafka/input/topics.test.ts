@@ -73,6 +73,8 @@ describe('readTopics', () => {
       expect(read(paste(text)).topics).toEqual([
         {
           name: 'a.b-1',
+          id: text.includes('TopicId') ? '-x_Y' : null,
+          throttled: new Map(),
           leftAlone: null,
           minInSync: null,
           partitions: [

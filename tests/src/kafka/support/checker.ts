@@ -70,17 +70,38 @@ function elected(state: State, files: Files, name: string): State {
   });
 }
 
-/** Runs the steps of a script. Returns the state after each, beginning with the start. */
-function run(start: State, files: Files, script: string): State[] {
+/** Runs the steps of a plan from their own files. Returns the state after each, beginning with the start. */
+function run(start: State, files: Files, suffix: '' | '-rollback'): State[] {
+  const { steps, moves } = JSON.parse(files.get('plan.json')!) as {
+    steps: { name: string; kind: string }[];
+    moves: (Omit<Entry, 'replicas'> & { step: string; from: number[]; to: number[] })[];
+  };
   const states = [start];
-  for (const [, body = ''] of (files.get(script) ?? '').matchAll(/^if step .*\n((?: {2}.*\n)+)fi$/gm)) {
-    const step = /^(?: {2}reassign (\S+) --execute(.*)\n {2}verify \1 (\d+)\n)? {2}elect (\S+)\n$/.exec(body);
-    const [, file, , count, election] = step!;
+  for (const { name, kind } of suffix === '' ? steps : steps.toReversed()) {
+    const number = name.replace('elect-', '').padStart(3, '0');
     const before = states.at(-1)!;
-    if (file !== undefined) expect(Number(count)).toBe(entries(files, file, before).size);
-    states.push(elected(file === undefined ? before : reassigned(before, files, file), files, election!));
+    if (kind === 'election') {
+      if (suffix === '') states.push(elected(before, files, `elect-${number}.json`));
+      continue;
+    }
+    const stem = `batch-${number}${suffix}`;
+    expect(
+      [...entries(files, `${stem}.json`, before).values()].map((entry) => [keyOf(entry), entry.replicas]),
+    ).toEqual(
+      moves
+        .filter(({ step }) => step === name)
+        .map((move) => [keyOf(move), suffix === '' ? move.to : move.from]),
+    );
+    states.push(elected(reassigned(before, files, `${stem}.json`), files, `${stem}-elect.json`));
   }
   return states;
+}
+
+/** The live brokers that have replicas, but none in sync. */
+export function brokenOf({ partitions, live, remove }: Request): number[] {
+  const active = partitions.flatMap(({ leader, isr }) => (leader === null ? [] : isr));
+  const used = partitions.flatMap(({ replicas }) => replicas);
+  return lacking([...live.keys()], [...remove, ...active]).filter((id) => used.includes(id));
 }
 
 function isMovable({ topic, replicas, leader, isr }: TestPartition, request: Request): boolean {
@@ -90,12 +111,16 @@ function isMovable({ topic, replicas, leader, isr }: TestPartition, request: Req
   return only !== 'remove' && replicas.every((id) => isr.includes(id) && live.has(id));
 }
 
-function checkPartition(from: TestPartition, to: TestPartition, request: Request): void {
+function checkPartition(from: TestPartition, to: TestPartition, request: Request, broken: number[]): void {
   const { live, remove, only } = request;
   const name = keyOf(from);
   if (!isMovable(from, request)) return expect(to, name).toEqual(from);
   const targets = lacking([...live.keys()], remove);
   expect(lacking(to.replicas, targets), `${name} is on a broker that is not live, or is removed`).toEqual([]);
+  expect(
+    lacking(to.replicas, from.replicas).filter((id) => broken.includes(id)),
+    `${name} gets a broken broker`,
+  ).toEqual([]);
   expect(to.replicas.length, name).toBe(request.replicationFactor ?? from.replicas.length);
   expect(to.leader, `${name} is not led by its preferred leader`).toBe(to.replicas[0]);
   const gone = lacking(from.replicas, to.replicas);
@@ -105,7 +130,7 @@ function checkPartition(from: TestPartition, to: TestPartition, request: Request
   if (isSame && !request.reorderFollowers) expect(to.replicas, name).toEqual(from.replicas);
   if (request.zonePolicy === 'broker') return;
   const racks = (ids: readonly number[]) => new Set(ids.map((id) => live.get(id) ?? id)).size;
-  const possible = Math.min(racks(targets), to.replicas.length);
+  const possible = Math.min(racks(lacking(targets, broken)), to.replicas.length);
   const before = racks(from.replicas.filter((id) => live.has(id)));
   expect(racks(to.replicas), `racks of ${name}`).toBeGreaterThanOrEqual(
     only === undefined ? possible : Math.min(before, possible),
@@ -113,14 +138,14 @@ function checkPartition(from: TestPartition, to: TestPartition, request: Request
 }
 
 /** Leaders are as level as possible if no chain of hand-overs leads to a broker that has two fewer. */
-function checkLeaders(start: State, end: State, request: Request): void {
-  const targets = lacking([...request.live.keys()], request.remove);
+function checkLeaders(start: State, end: State, request: Request, broken: number[]): void {
+  const targets = lacking([...request.live.keys()], [...request.remove, ...broken]);
   for (const name of new Set(start.map(({ topic }) => topic))) {
     const own = end.flatMap(({ topic, replicas }, i) => {
       const stays = request.only === 'remove' && !request.remove.includes(start[i]!.replicas[0]!);
       if (stays) expect(replicas[0]).toBe(start[i]!.replicas[0]);
       const isFree = !stays && isMovable(start[i]!, request);
-      const choices = !isFree ? [] : request.only === undefined ? targets : replicas;
+      const choices = !isFree ? [] : request.only === undefined ? targets : lacking(replicas, broken);
       return topic === name ? [{ leader: replicas[0], choices }] : [];
     });
     const count = (id: number) => own.filter(({ leader }) => leader === id).length;
@@ -135,13 +160,25 @@ function checkLeaders(start: State, end: State, request: Request): void {
   }
 }
 
-function checkBatches(states: readonly State[], { maxMovesPerBroker }: Request): void {
-  let hasCopied = false;
+/** 0 for a repair, 1 for a drain, and 2 for levelling. */
+function needOf(from: TestPartition, to: TestPartition, { live, remove }: Request): number {
+  const isLost = (id: number) => !live.has(id) || (remove.includes(id) && !from.isr.includes(id));
+  if (from.replicas.some(isLost) || to.replicas.length > from.replicas.length) return 0;
+  return from.replicas.some((id) => remove.includes(id)) ? 1 : 2;
+}
+
+function checkBatches(states: readonly State[], request: Request): void {
+  const { maxMovesPerBroker } = request;
+  const needs = states
+    .slice(1)
+    .flatMap((after, step) =>
+      states[step]!.flatMap((from, i) =>
+        from.replicas.join() === after[i]!.replicas.join() ? [] : [needOf(from, after[i]!, request)],
+      ),
+    );
+  expect(needs, 'the batches are not in the order of need').toEqual(needs.toSorted((a, b) => a - b));
   states.slice(1).forEach((after, step) => {
     const before = states[step]!;
-    const { copies } = distance(before, after);
-    if (copies === 0) return expect(hasCopied, 'a batch without copies comes late').toBe(false);
-    hasCopied = true;
     const involved = after.flatMap(({ replicas }, i) => {
       const old = before[i]!;
       const gained = lacking(replicas, old.replicas);
@@ -157,16 +194,18 @@ function checkBatches(states: readonly State[], { maxMovesPerBroker }: Request):
 /** Checks a plan, and returns the states that it passes through, from the start to the end. */
 export function checkPlan(request: Request, files: Files): State[] {
   const start = request.partitions;
-  const states = run(start, files, 'run.sh');
+  const states = run(start, files, '');
   const end = states.at(-1)!;
-  start.forEach((from, i) => checkPartition(from, end[i]!, request));
-  checkLeaders(start, end, request);
+  const broken = brokenOf(request);
+  start.forEach((from, i) => checkPartition(from, end[i]!, request, broken));
+  checkLeaders(start, end, request, broken);
   checkBatches(states, request);
   expect(replicasOf(files.has('final.json') ? reassigned(start, files, 'final.json') : start)).toEqual(
     replicasOf(end),
   );
-  const back = run(end, files, 'rollback.sh');
-  back.forEach((state, i) => expect(replicasOf(state)).toEqual(replicasOf(states.at(-1 - i)!)));
+  const back = run(end, files, '-rollback');
+  const distinct = (all: State[]) => [...new Set(all.map((state) => replicasOf(state).join(' ')))];
+  expect(distinct(back)).toEqual(distinct(states).reverse());
   back.at(-1)!.forEach(({ replicas, leader }, i) => {
     expect(replicas).toEqual(start[i]!.replicas);
     if (replicas.join() !== end[i]!.replicas.join()) expect(leader).toBe(replicas[0]);

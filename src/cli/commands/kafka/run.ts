@@ -1,0 +1,160 @@
+import { InvalidArgumentError, Option } from 'commander';
+import { EvenkeelError } from '../../../errors.ts';
+import {
+  DEFAULT_STALL_TIMEOUT_MS,
+  findTools,
+  openWorkspace,
+  readStoredPlan,
+  rollbackOf,
+  Run,
+  type RunOptions,
+  type Steps,
+} from '../../../kafka/index.ts';
+import { exactDuration, parseDurationMs } from '../../../platform/text/durations.ts';
+import { parseDuration } from '../../framework/arguments.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { outputOption, type View } from '../../framework/output/output.ts';
+import { print } from '../../framework/output/print.ts';
+import { ProgressLine } from '../../framework/output/progress.ts';
+import { parseThrottle } from './inputs.ts';
+import { cancelText, eventText, resultText } from './run-text.ts';
+
+interface Options extends Pick<RunOptions, 'step' | 'keepGoing' | 'additional'> {
+  readonly bootstrapServer: string;
+  readonly kafkaBin?: string;
+  readonly commandConfig?: string;
+  readonly throttle?: number;
+  readonly poll?: number;
+  readonly stallTimeout?: number;
+  readonly rollback?: boolean;
+  readonly cancel?: boolean;
+}
+
+export function defineRun(command: CliCommand, environment: CliEnvironment): void {
+  command
+    .description("run a plan with Kafka's tools; run it again to resume, or to change the throttle")
+    .example(
+      'kafka run plan/ --bootstrap-server kafka-1:9092',
+      'kafka run plan/ --bootstrap-server kafka-1:9092 --throttle 200MB',
+      'kafka run plan/ --bootstrap-server kafka-1:9092 --rollback',
+    )
+    .argument('<dir>', 'the directory that kafka plan --out has written')
+    .requiredOption('--bootstrap-server <host:port>', 'a broker of the Kafka cluster')
+    .option('--kafka-bin <dir>', "the directory of Kafka's tools, if they are not on the PATH (KAFKA_BIN)")
+    .option('--command-config <path>', 'properties for the tools, as for TLS or SASL (COMMAND_CONFIG)')
+    .option(
+      '--throttle <size>',
+      'what a broker may spend on copies in a second (THROTTLE, or that of the plan)',
+      parseThrottle,
+    )
+    .option('--rollback', 'put back the replicas from before the plan')
+    .addOption(
+      new Option(
+        '--cancel',
+        'cancel the batch in flight and remove the throttle; finished batches stay',
+      ).conflicts(['step', 'throttle']),
+    )
+    .option('--step <name>', 'run only this step, such as 3 or elect-1')
+    .option('--keep-going', 'skip partitions that have changed or cannot start, in place of stopping')
+    .option('--additional', "start batches even while somebody else's reassignment is in flight")
+    .option(
+      '--stall-timeout <duration>',
+      `stop when a batch has got no further for this long (${exactDuration(DEFAULT_STALL_TIMEOUT_MS)})`,
+      parseDuration,
+    )
+    .option(
+      '--poll <duration>',
+      'the pause between looks at the cluster (POLL_SECONDS, or 1s to 30s)',
+      parsePause,
+    )
+    .addOption(outputOption())
+    .action(async (directory: string, options: Options) => {
+      const stored = await readStoredPlan(directory);
+      const plan = options.rollback === true ? rollbackOf(stored) : stored;
+      print(
+        command,
+        environment,
+        await run(plan, directory, withVariables(options, environment), environment),
+      );
+    });
+}
+
+async function run(
+  plan: Steps,
+  directory: string,
+  options: Options,
+  environment: CliEnvironment,
+): Promise<View> {
+  const { throttle: throttleBytes, poll: pollMs, stallTimeout = DEFAULT_STALL_TIMEOUT_MS } = options;
+  const tools = findTools({ ...options, env: environment.env });
+  const workspace = openWorkspace(directory);
+  const line = new ProgressLine(environment);
+  const { signal, release } = untilInterrupted(environment);
+  try {
+    const job = new Run(
+      plan,
+      { ...options, throttleBytes, pollMs, stallTimeoutMs: stallTimeout },
+      {
+        tools,
+        workspace,
+        signal,
+        clock: environment.clock,
+        tell: (event) => line[event.type === 'progress' ? 'update' : 'note'](eventText(event, plan)),
+      },
+    );
+    if (options.cancel === true) {
+      const result = await job.cancel();
+      return { data: result, text: () => cancelText(result) };
+    }
+    const result = await job.finish();
+    return { data: result, text: () => resultText(result) };
+  } finally {
+    line.update('');
+    release();
+    workspace.close();
+  }
+}
+
+/** The variables of `run.sh` stand in for the options that are not given. */
+function withVariables(options: Options, { env }: CliEnvironment): Options {
+  const read = <T>(key: keyof Options, name: string, parse: (text: string) => T): Partial<Options> => {
+    const text = env[name] ?? '';
+    try {
+      return options[key] !== undefined || text === '' ? {} : { [key]: parse(text) };
+    } catch (error) {
+      throw new EvenkeelError('usage', `${name}=${text} is invalid. ${(error as Error).message}`);
+    }
+  };
+  return {
+    ...options,
+    ...read('kafkaBin', 'KAFKA_BIN', String),
+    ...read('commandConfig', 'COMMAND_CONFIG', String),
+    ...read('throttle', 'THROTTLE', parseThrottle),
+    ...read('poll', 'POLL_SECONDS', parsePause),
+  };
+}
+
+/** Reads a duration, or a plain number of seconds. */
+function parsePause(text: string): number {
+  const ms = parseDurationMs(/^[\d.]+$/.test(text) ? `${text}s` : text);
+  if (ms === null) throw new InvalidArgumentError('It must be a number of seconds, or a duration like 10s.');
+  return ms;
+}
+
+/** Node undoes what `nohup` has set, so a run whose output is no terminal ignores SIGHUP by itself. */
+function untilInterrupted({ onInterrupt, terminal }: CliEnvironment): {
+  signal: AbortSignal;
+  release: () => void;
+} {
+  const controller = new AbortController();
+  const listen = (): (() => void) =>
+    onInterrupt((name) => {
+      const previous = stop;
+      if (name === 'SIGHUP' && !terminal) stop = listen();
+      else controller.abort(new EvenkeelError('refused', 'interrupted before the end of the plan'));
+      previous();
+    });
+  let stop = listen();
+  return { signal: controller.signal, release: () => stop() };
+}

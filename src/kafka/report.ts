@@ -1,0 +1,103 @@
+import { brokersOf, type BrokerOptions } from './brokers.ts';
+import { levelsOf, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
+import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
+import { checkLoads, loadOf, type Measured } from './plan/load.ts';
+import { noteOn } from './words.ts';
+
+export interface TopicReport extends TopicLevels {
+  /** The spread of the partitions that the brokers lead at this moment; `null` if the listing does not tell. */
+  readonly leadingNowSpread: number | null;
+}
+
+export interface BrokerReport extends BrokerLevels {
+  /** With loads: that of the partitions that it is the preferred leader of, and of those that it leads now. */
+  readonly load?: number;
+  readonly loadNow?: number | null;
+}
+
+/** How level a cluster is, and what else its listing shows that needs attention. */
+export interface Report extends Levels {
+  readonly topics: readonly TopicReport[];
+  readonly brokers: readonly BrokerReport[];
+  /** With loads: that of the busiest preferred leader, divided by its bound. */
+  readonly loadRatio?: number;
+  readonly notes: readonly Note[];
+  /** What shows that a broker is not live. */
+  readonly whyNotLive: string;
+}
+
+/** @throws EvenkeelError `invalid_argument` */
+export function reportOn(listing: Listing, options: BrokerOptions & Measured): Report {
+  const { sizes, loads } = options;
+  const brokers = brokersOf(listing, options);
+  const partitions = listing.topics.flatMap((topic) => topic.partitions);
+  if (loads !== undefined) checkLoads(partitions, loads);
+  const levels = levelsOf(partitions, brokers, { sizes });
+  const load = loadOf(partitions, brokers.targets, options);
+  const loadNow = loads === undefined ? null : sumByLeader(partitions, loads);
+  const spreads = new Map(
+    listing.topics.map(({ name, partitions: own }) => {
+      const counts = sumByLeader(own);
+      return [name, counts && spreadOf(counts, brokers.targets)];
+    }),
+  );
+  const worstOf = ({ leaderSpread, leadingNowSpread }: TopicReport): number =>
+    Math.max(leaderSpread, leadingNowSpread ?? 0);
+  return {
+    ...levels,
+    topics: levels.topics
+      .map((topic) => ({ ...topic, leadingNowSpread: spreads.get(topic.topic) ?? null }))
+      .sort((a, b) => worstOf(b) - worstOf(a)),
+    brokers: levels.brokers.map((row) => ({
+      ...row,
+      ...(load && { load: load.byBroker.get(row.id) ?? 0, loadNow: loadNow && (loadNow.get(row.id) ?? 0) }),
+    })),
+    ...(load && { loadRatio: load.ratio }),
+    notes: [
+      ...listing.notes,
+      ...noteOn('maybe_partial', 'the listing is not of all topics, only of', partialTopics(listing)),
+      ...brokers.notes,
+      ...stateNotes(partitions),
+      ...(load?.notes.filter(({ code }) => code !== 'load_uneven') ?? []),
+    ],
+    whyNotLive: brokers.whyNotLive,
+  };
+}
+
+function partialTopics({ isWhole, topics }: Listing): string[] {
+  return isWhole === false ? topics.map(({ name }) => name) : [];
+}
+
+/** By broker: the number of the partitions that it leads now, or their load. `null` if the listing has no leaders. */
+function sumByLeader(partitions: readonly Partition[], loads?: Loads): Map<number, number> | null {
+  const sums = new Map<number, number>();
+  for (const partition of partitions) {
+    if (partition.state === null) return null;
+    const { leader } = partition.state;
+    if (leader !== null) add(sums, leader, loads === undefined ? 1 : (loads.get(nameOf(partition)) ?? 0));
+  }
+  return sums;
+}
+
+function stateNotes(partitions: readonly Partition[]): Note[] {
+  const offline: string[] = [];
+  const lagging: string[] = [];
+  const unelected: string[] = [];
+  for (const partition of partitions) {
+    const { replicas, state } = partition;
+    if (state === null) continue;
+    if (state.leader === null) offline.push(nameOf(partition));
+    else if (state.isr.length < replicas.length) lagging.push(nameOf(partition));
+    if (state.leader !== null && state.leader !== replicas[0]) unelected.push(nameOf(partition));
+  }
+  const of = (names: readonly string[]): string => `${names.length} of ${partitions.length} partitions`;
+  return [
+    ...noteOn('offline', `${of(offline)} are offline, and nobody can read or write them`, offline),
+    ...noteOn('out_of_sync', `${of(lagging)} have a replica that is out of sync`, lagging),
+    ...noteOn(
+      'not_elected',
+      `${of(unelected)} are not led by their preferred leader. An election mends that without a copy, once that replica is in sync`,
+      unelected,
+    ),
+  ];
+}

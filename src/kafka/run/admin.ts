@@ -1,0 +1,218 @@
+import { EvenkeelError } from '../../errors.ts';
+import { readLiveDescribe } from '../input/describe.ts';
+import { readLogDirs, type LogDirs } from '../input/log-dirs.ts';
+import { ID_LIST, idsOf } from '../input/paste.ts';
+import { without, type Topic } from '../model.ts';
+import { electionJson, reassignmentJson } from '../output/json.ts';
+import type { Move } from '../steps.ts';
+import type { Cluster, Rates, Reassignment } from './cluster.ts';
+import type { Tool, ToolResult, Tools } from './tools.ts';
+import type { Workspace } from './workspace.ts';
+
+/** Up to this size, describing a whole cluster takes little longer than starting the tool. */
+const MOST_PARTITIONS_TO_DESCRIBE = 2_000;
+/** Windows allows 8,191 characters in a line, which Kafka's class path shares. */
+const MAX_LIST_CHARS = process.platform === 'win32' ? 2_000 : 100_000;
+const MAX_REASON_CHARS = 300;
+
+const IN_FLIGHT = new RegExp(
+  String.raw`^([\w.-]+-\d+): replicas: (${ID_LIST})\.(?: adding: (${ID_LIST})\.)?(?: removing: (${ID_LIST})\.)?`,
+  'gm',
+);
+const CONFIGS_HEADER = /^(?:Dynamic configs for broker (\d+)|Default configs for .*) are:/;
+const RATE =
+  /^\s+((?:\w+\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second))=(\S*)/;
+
+/** A tool has failed, or has printed something else than it should. Another try may succeed. */
+export class ToolFailure extends EvenkeelError {
+  constructor(call: string, reason: string) {
+    super('unavailable', `${call} failed: ${reason}`);
+  }
+}
+
+/** A broker or a topic, as `kafka-configs` names it. */
+export interface Entity {
+  readonly type: 'brokers' | 'topics';
+  readonly name: string;
+}
+
+/** The calls to Kafka's tools that a run makes. Each throws `ToolFailure`, or the reason of an aborted signal. */
+export class Admin {
+  readonly #tools: Tools;
+  readonly #workspace: Workspace;
+  readonly #signal: AbortSignal | undefined;
+  #isLarge = false;
+
+  constructor(tools: Tools, workspace: Workspace, signal?: AbortSignal) {
+    this.#tools = tools;
+    this.#workspace = workspace;
+    this.#signal = signal;
+  }
+
+  /**
+   * Reads the cluster. The reassignments come first: a partition that is not in flight then has its final replicas.
+   * @param wanted the topics that matter; default: all
+   */
+  async look(wanted?: readonly string[]): Promise<Cluster> {
+    const moving = await this.#reassignments();
+    const brokers = this.#tools.has('kafka-configs') ? await this.#brokers() : null;
+    const some = wanted === undefined || !this.#isLarge ? null : await this.#someTopics(wanted);
+    return { moving, brokers, topics: some ?? (await this.#allTopics()) };
+  }
+
+  /** Returns the sizes of replicas; `null` if the tool is missing or fails, since they only serve to show progress. */
+  async logDirs(topics: readonly string[]): Promise<LogDirs | null> {
+    if (!this.#tools.has('kafka-log-dirs')) return null;
+    const list = topics.join();
+    const filter = list !== '' && list.length <= MAX_LIST_CHARS ? ['--topic-list', list] : [];
+    return this.#read('kafka-log-dirs', ['--describe', ...filter], readLogDirs).catch(unlessToolFailure);
+  }
+
+  /** Starts the moves, or submits those in flight again. A throttle overwrites the settings of their topics and brokers. */
+  async execute(
+    moves: readonly Move[],
+    {
+      isAdditional,
+      throttleBytes,
+    }: { readonly isAdditional: boolean; readonly throttleBytes: number | null },
+  ): Promise<void> {
+    await this.#reassign('--execute', moves, [
+      ...(isAdditional ? ['--additional'] : []),
+      ...(throttleBytes === null ? [] : ['--throttle', String(throttleBytes)]),
+    ]);
+  }
+
+  async cancel(moves: readonly Move[]): Promise<void> {
+    await this.#reassign('--cancel', moves, ['--preserve-throttles']);
+  }
+
+  /** Unless a reassignment is in flight, deletes the throttles of **every** broker, and of the topics of the moves. */
+  async clearThrottles(moves: readonly Omit<Move, 'from'>[]): Promise<void> {
+    await this.#reassign('--verify', moves, []);
+  }
+
+  async elect(moves: readonly Move[]): Promise<void> {
+    const file = this.#workspace.request(electionJson(moves));
+    await this.#call('kafka-leader-election', ['--election-type', 'preferred', '--path-to-json-file', file]);
+  }
+
+  /** Sets each setting of the entity, or deletes it if its value is `null`. */
+  async alter({ type, name }: Entity, settings: ReadonlyMap<string, string | null>): Promise<void> {
+    const entries = [...settings];
+    const added = entries.flatMap(([key, value]) =>
+      value === null ? [] : [`${key}=${value.includes(',') ? `[${value}]` : value}`],
+    );
+    const deleted = entries.flatMap(([key, value]) => (value === null ? [key] : []));
+    await this.#call('kafka-configs', [
+      '--alter',
+      ...['--entity-type', type, '--entity-name', name],
+      ...(added.length === 0 ? [] : ['--add-config', added.join()]),
+      ...(deleted.length === 0 ? [] : ['--delete-config', deleted.join()]),
+    ]);
+  }
+
+  #reassignments(): Promise<Map<string, Reassignment>> {
+    return this.#read('kafka-reassign-partitions', ['--list'], (text, source) => {
+      const moving = new Map<string, Reassignment>();
+      for (const [, name = '', all, adding, removing] of text.matchAll(IN_FLIGHT)) {
+        const replicas = idsOf(all);
+        moving.set(name, {
+          origin: without(replicas, idsOf(adding)),
+          target: without(replicas, idsOf(removing)),
+        });
+      }
+      if (moving.size > 0 || text.includes('No partition reassignments found')) return moving;
+      throw new ToolFailure(source, 'its output neither lists a reassignment nor says that there is none');
+    });
+  }
+
+  /** Without an entity name, the tool describes each live broker, and then the defaults. */
+  #brokers(): Promise<Map<number, Rates>> {
+    return this.#read('kafka-configs', ['--describe', '--entity-type', 'brokers'], (text, source) => {
+      const brokers = new Map<number, Rates>();
+      let rates = new Map<string, string | null>();
+      for (const line of text.split('\n')) {
+        const header = CONFIGS_HEADER.exec(line);
+        if (header !== null) rates = new Map();
+        if (header?.[1] !== undefined) brokers.set(Number(header[1]), rates);
+        const [, key, value = ''] = RATE.exec(line) ?? [];
+        if (key !== undefined) rates.set(key, value === 'null' ? null : value);
+      }
+      if (brokers.size > 0) return brokers;
+      throw new ToolFailure(source, 'its output names no broker');
+    });
+  }
+
+  async #allTopics(): Promise<Map<string, Topic>> {
+    const topics = await this.#describe([]);
+    const count = [...topics.values()].reduce((sum, { partitions }) => sum + partitions.length, 0);
+    this.#isLarge = count > MOST_PARTITIONS_TO_DESCRIBE;
+    return topics;
+  }
+
+  /** Returns `null` unless it finds them all: only a listing of all topics shows that one is gone. */
+  async #someTopics(wanted: readonly string[]): Promise<Map<string, Topic> | null> {
+    const pattern = wanted.join('|').replaceAll('.', '[.]');
+    if (pattern === '' || pattern.length > MAX_LIST_CHARS) return null;
+    const topics = await this.#describe(['--topic', pattern]).catch(unlessToolFailure);
+    return wanted.every((name) => topics?.has(name)) ? topics : null;
+  }
+
+  async #describe(filter: readonly string[]): Promise<Map<string, Topic>> {
+    const topics = await this.#read('kafka-topics', ['--describe', ...filter], readLiveDescribe);
+    return new Map(topics.map((topic) => [topic.name, topic]));
+  }
+
+  async #reassign(
+    action: string,
+    moves: readonly Omit<Move, 'from'>[],
+    more: readonly string[],
+  ): Promise<void> {
+    const file = this.#workspace.request(reassignmentJson(moves));
+    await this.#call('kafka-reassign-partitions', [action, '--reassignment-json-file', file, ...more]);
+  }
+
+  async #read<T>(
+    tool: Tool,
+    args: readonly string[],
+    reader: (text: string, source: string) => T,
+  ): Promise<T> {
+    const text = await this.#call(tool, args);
+    try {
+      return reader(text, `${tool} ${args[0]}`);
+    } catch (error) {
+      if (error instanceof ToolFailure || !(error instanceof EvenkeelError)) throw error;
+      throw new ToolFailure(`reading ${tool}`, error.message);
+    }
+  }
+
+  async #call(tool: Tool, args: readonly string[]): Promise<string> {
+    this.#signal?.throwIfAborted();
+    const result = await this.#tools.run(tool, args, this.#signal);
+    this.#signal?.throwIfAborted();
+    if (result.isOk) return result.stdout;
+    throw new ToolFailure(tool === 'kafka-leader-election' ? tool : `${tool} ${args[0]}`, reasonOf(result));
+  }
+}
+
+/** For `catch`: turns the failure of a tool into `null`. */
+export function unlessToolFailure(error: unknown): null {
+  if (error instanceof ToolFailure) return null;
+  throw error;
+}
+
+/** The tools print their errors on either stream, among log lines, JSON and stack traces. */
+function reasonOf({ stdout, stderr }: ToolResult): string {
+  const lines = `${stdout}\n${stderr}`
+    .split(/\r?\n/)
+    .filter((line) => !/^(?:\s*$|\s+at |\s+\.\.\. |\{|SLF4J|\[[^\]]*\] (?:WARN|INFO))/.test(line));
+  const at = lines.findIndex((line) => /^Error|Exception|not a recognized option/.test(line));
+  const first = lines[at];
+  // Some messages are only a heading for the lines below.
+  const isHeading = first !== undefined && /(?::|with args '.*')$/.test(first);
+  const reason = first === undefined ? lines.slice(-2) : lines.slice(at, at + (isHeading ? 2 : 1));
+  const text = reason.join(' ').replace(/^Error while executing config command with args '.*?' /, '');
+  return (
+    text.replaceAll(/\b(?:[a-z]+\.){2,}(?=[A-Z])/g, '').slice(0, MAX_REASON_CHARS) || 'it printed no reason'
+  );
+}

@@ -1,0 +1,56 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { Move, Step, Steps } from '../steps.ts';
+import type { Admin } from './admin.ts';
+import type { ByteMeter, Progress } from './progress.ts';
+import type { Throttles } from './throttles.ts';
+
+/** What the operator asks of a run. */
+export interface RunOptions {
+  /** The name of the only step to run. */
+  readonly step?: string | undefined;
+  /** Default: that of the plan. */
+  readonly throttleBytes?: number | undefined;
+  /** Default: short at first, and longer as a batch goes on. */
+  readonly pollMs?: number | undefined;
+  /** How long a batch may get no further before the run stops. */
+  readonly stallTimeoutMs: number;
+  /** Whether to skip the partitions that have changed or cannot start, in place of stopping. */
+  readonly keepGoing?: boolean | undefined;
+  /** Whether a batch may start while somebody else's reassignment is in flight. */
+  readonly additional?: boolean | undefined;
+}
+
+/** What a run tells the operator as it goes. */
+export type RunEvent =
+  | {
+      readonly type: 'step';
+      readonly step: Step;
+      readonly isRejoined: boolean;
+      /** The partitions that it starts or rejoins. */
+      readonly partitions: number;
+      /** `null` if it has no throttle. */
+      readonly throttleBytes: number | null;
+    }
+  | ({ readonly type: 'progress'; readonly step: Step; readonly arrived: number } & Progress)
+  | { readonly type: 'note'; readonly text: string };
+
+/** What has become of a partition. `found`: it was at its target before the run. */
+export type Outcome = 'moved' | 'found' | 'gone' | 'changed' | 'blocked';
+
+/** What the steps of one run share. */
+export interface Context {
+  readonly plan: Steps;
+  readonly options: RunOptions;
+  readonly clock: Clock;
+  readonly admin: Admin;
+  readonly throttles: Throttles;
+  readonly meter: ByteMeter;
+  readonly outcomes: Map<Move, Outcome>;
+  readonly tell: (event: RunEvent) => void;
+  /** Tells a note, unless it has been told before. */
+  readonly noteOnce: (text: string) => void;
+  /** Whether the run has started or rejoined a batch. Until then the operator is at hand, and no obstacle is waited for. */
+  hasBegun: boolean;
+  /** Whether a reassignment of this plan was in flight when the run last knew. */
+  isInFlight: boolean;
+}

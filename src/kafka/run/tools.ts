@@ -1,0 +1,118 @@
+import { spawn } from 'node:child_process';
+import { accessSync, constants, statSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { EvenkeelError } from '../../errors.ts';
+import { invalid } from '../words.ts';
+
+const NEEDED = ['kafka-topics', 'kafka-reassign-partitions', 'kafka-leader-election'] as const;
+/** A run does without these, and says what it then cannot do. */
+const OPTIONAL = ['kafka-configs', 'kafka-log-dirs'] as const;
+export type Tool = (typeof NEEDED)[number] | (typeof OPTIONAL)[number];
+
+/** The tools give up by themselves after a minute without an answer. This limit is for one that hangs. */
+const TOOL_TIMEOUT_MS = 10 * 60_000;
+const IS_WINDOWS = process.platform === 'win32';
+
+export interface ToolResult {
+  readonly isOk: boolean;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Kafka's command-line tools, for one cluster. */
+export interface Tools {
+  has(tool: Tool): boolean;
+  /** Runs a tool to its end, or until the signal ends it. It never rejects. */
+  run(tool: Tool, args: readonly string[], signal?: AbortSignal): Promise<ToolResult>;
+}
+
+export interface ToolOptions {
+  readonly bootstrapServer: string;
+  /** The directory of the tools, or of the Kafka installation. Default: the PATH. */
+  readonly kafkaBin?: string | undefined;
+  readonly commandConfig?: string | undefined;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/**
+ * Finds the tools of Apache Kafka, which end in `.sh` or `.bat`, or those of Confluent.
+ * @throws EvenkeelError `not_found`
+ */
+export function findTools({ bootstrapServer, kafkaBin, commandConfig, env }: ToolOptions): Tools {
+  const directories =
+    kafkaBin === undefined
+      ? (env['PATH'] ?? '').split(delimiter).filter((each) => each !== '')
+      : ['.', 'bin', 'windows', 'bin/windows'].map((each) => resolve(kafkaBin, each));
+  const endings = IS_WINDOWS ? ['.bat', '.cmd'] : ['.sh', ''];
+  const paths = new Map(
+    [...NEEDED, ...OPTIONAL].map((tool) => {
+      const places = directories.flatMap((each) => endings.map((ending) => join(each, tool + ending)));
+      return [tool, places.find(isProgram)];
+    }),
+  );
+  const missing = NEEDED.find((tool) => paths.get(tool) === undefined);
+  if (missing !== undefined) {
+    throw new EvenkeelError(
+      'not_found',
+      `cannot find ${missing} in ${kafkaBin ?? 'the PATH'}: give the directory of Kafka's tools with --kafka-bin or KAFKA_BIN. Nothing was changed`,
+    );
+  }
+  return {
+    has: (tool) => paths.get(tool) !== undefined,
+    run(tool, args, signal) {
+      const flag = tool === 'kafka-leader-election' ? '--admin.config' : '--command-config';
+      const config = commandConfig === undefined ? [] : [flag, commandConfig];
+      const words = [paths.get(tool)!, '--bootstrap-server', bootstrapServer, ...args, ...config];
+      return runProgram(words, env, signal);
+    },
+  };
+}
+
+function isProgram(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Returns the line for `cmd.exe`, without which Windows runs no batch file.
+ * @throws EvenkeelError `invalid_argument` for a character that quotes do not protect there
+ */
+export function windowsCommandLine(words: readonly string[]): string {
+  const unsafe = words.find((word) => /["%\r\n]/.test(word));
+  if (unsafe !== undefined) throw invalid(`Windows cannot pass ${unsafe} to a tool: it contains " or %`);
+  return words.map((word) => (/^[\w.:-]+$/.test(word) ? word : `"${word}"`)).join(' ');
+}
+
+function runProgram(
+  words: readonly string[],
+  env: ToolOptions['env'],
+  signal: AbortSignal | undefined,
+): Promise<ToolResult> {
+  const [command = '', ...args] = IS_WINDOWS ? [windowsCommandLine(words)] : words;
+  const child = spawn(command, args, {
+    env,
+    signal,
+    shell: IS_WINDOWS,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: TOOL_TIMEOUT_MS,
+  });
+  let stdout = '';
+  let stderr = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
+  return new Promise((settle) => {
+    // A wrapper that is killed may leave a child that keeps the pipes open.
+    const abandon = (why: string): void => {
+      child.stdout.destroy();
+      child.stderr.destroy();
+      settle({ isOk: false, stdout: '', stderr: why });
+    };
+    child.on('error', (error) => abandon(error.message));
+    child.once('exit', (_code, by) => by !== null && abandon(`it was ended by ${by}`));
+    child.once('close', (code) => settle({ isOk: code === 0, stdout, stderr }));
+  });
+}

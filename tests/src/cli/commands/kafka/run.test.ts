@@ -1,0 +1,115 @@
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { writePlan } from '../../../../../src/kafka/index.ts';
+import { windowsCommandLine } from '../../../../../src/kafka/run/tools.ts';
+import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
+import { describeText, topic } from '../../../kafka/support/clusters.ts';
+import { on, planOf } from '../../../kafka/support/plans.ts';
+
+/** All of Kafka's tools, for a cluster that goes through the listings `0`, `1` and `2`. */
+const TOOL = String.raw`#!/bin/sh
+IFS='|'; echo "$(basename "$0")|$*" >>"$HOME/calls"
+case $0$* in
+  *--list*) echo 'No partition reassignments found.' ;;
+  *kafka-topics*) cat "$HOME/0" ;;
+  *--execute*) cp "$HOME/1" "$HOME/0" ;;
+  *--election-type*) cp "$HOME/2" "$HOME/0" ;;
+esac
+`;
+const BEFORE = topic('t', '3,1');
+const AFTER = topic('t', '2,1');
+
+let home = '';
+const at = (...names: string[]) => join(home, ...names);
+const calls = () => readFileSync(at('calls'), 'utf8').replaceAll(home, '').split('\n').slice(0, -1);
+
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), 'evenkeel-kafka-'));
+  mkdirSync(at('kafka home', 'bin'), { recursive: true });
+  for (const name of ['kafka-topics.sh', 'kafka-reassign-partitions.sh', 'kafka-leader-election'])
+    writeFileSync(at('kafka home', 'bin', name), TOOL, { mode: 0o755 });
+  [BEFORE, [{ ...AFTER[0]!, leader: 1 }], AFTER].forEach((each, i) =>
+    writeFileSync(at(String(i)), describeText(each)),
+  );
+  writeFileSync(at('calls'), '');
+  const { files } = planOf([...BEFORE, ...topic('u', '1')], { ...on('---'), remove: [3] });
+  writePlan(at('plan'), files);
+});
+afterEach(() => rmSync(home, { recursive: true }));
+
+function run(args: string[] = [], { env, ...options }: CliOptions = {}) {
+  return runCli(['kafka', 'run', at('plan'), '--bootstrap-server', 'k:1', ...args], {
+    env: { PATH: process.env['PATH']!, HOME: home, KAFKA_BIN: at('kafka home'), POLL_SECONDS: '0', ...env },
+    ...options,
+  });
+}
+
+describe('kafka run', () => {
+  it("calls Kafka's tools with the properties and the throttle, and leaves no file behind", async () => {
+    const { code, out } = await run([], { env: { COMMAND_CONFIG: 'my *.conf', THROTTLE: '5MB' } });
+    expect([code, out]).toEqual([0, 'broker 3 has no replica left in any topic\ndone: 1 partition moved\n']);
+    expect(calls().filter((call) => call.includes('.json'))).toEqual([
+      'kafka-reassign-partitions.sh|--bootstrap-server|k:1|--execute|--reassignment-json-file|/plan/request.json|--throttle|5000000|--command-config|my *.conf',
+      'kafka-reassign-partitions.sh|--bootstrap-server|k:1|--verify|--reassignment-json-file|/plan/request.json|--command-config|my *.conf',
+      'kafka-leader-election|--bootstrap-server|k:1|--election-type|preferred|--path-to-json-file|/plan/request.json|--admin.config|my *.conf',
+    ]);
+    expect(
+      ['run.lock', 'request.json', 'throttles.json'].filter((name) => existsSync(at('plan', name))),
+    ).toEqual([]);
+  });
+
+  it('runs a directory of release 0.2.0', async () => {
+    rmSync(at('plan'), { recursive: true });
+    cpSync(join(import.meta.dirname, 'plan-of-0.2.0'), at('plan'), { recursive: true });
+    const { out } = await run(['-o', 'json']);
+    expect(JSON.parse(out)).toMatchObject({ moved: 1, emptied: [3] });
+    expect(calls().join()).toContain('--throttle|20000000');
+  });
+
+  it.each([
+    ['SIGINT', false, 4],
+    ['SIGHUP', true, 4],
+    ['SIGHUP', false, 0],
+  ])('after %s, with a terminal %s, exits with %i', async (signal, terminal, code) => {
+    let isSent = false;
+    const onInterrupt = (callback: (name: string) => void) => {
+      if (!isSent) queueMicrotask(() => callback(signal));
+      isSent = true;
+      return () => {};
+    };
+    expect(await run([], { environment: { terminal, onInterrupt } })).toMatchObject({ code });
+    expect(existsSync(at('plan', 'run.lock'))).toBe(false);
+  });
+
+  const edit = (name: string, from: string, to: string) => () =>
+    writeFileSync(at('plan', name), readFileSync(at('plan', name), 'utf8').replace(from, to));
+
+  it.each<[string, () => void]>([
+    ['cannot find kafka-topics in', () => rmSync(at('kafka home', 'bin', 'kafka-topics.sh'))],
+    ['has no plan', () => rmSync(at('plan'), { recursive: true })],
+    ['has no plan.json', () => rmSync(at('plan', 'plan.json'))],
+    ['which a newer release wrote', edit('plan.json', '"format":1', '"format":2')],
+    ['moves[0].to: a broker is listed twice', edit('plan.json', '"to":[2,1]', '"to":[2,2]')],
+    ['batch-001.json differs from step 1', edit('batch-001.json', '[2,1]', '[1,2]')],
+    ['is running this plan', () => writeFileSync(at('plan', 'run.lock'), `${process.ppid} ${hostname()}\n`)],
+  ])('calls nothing, and says: %s', async (message, spoil) => {
+    spoil();
+    expect([(await run()).note, calls()]).toEqual([expect.stringContaining(message), []]);
+  });
+
+  it('names a variable that it cannot read', async () => {
+    expect(await run([], { env: { THROTTLE: 'fast' } })).toMatchObject({
+      code: 2,
+      note: expect.stringContaining('THROTTLE=fast is invalid. It must be a size like 50MB'),
+    });
+  });
+});
+
+it('a command line for Windows quotes what cmd.exe would act on, and refuses what it cannot quote', () => {
+  expect(windowsCommandLine(['C:\\my kafka\\t.bat', '--topic', 'a|b', 'k=[0:1,0:2]'])).toBe(
+    '"C:\\my kafka\\t.bat" --topic "a|b" "k=[0:1,0:2]"',
+  );
+  expect(() => windowsCommandLine(['%PATH%'])).toThrow('Windows cannot pass %PATH%');
+});

@@ -1,0 +1,170 @@
+// A Kafka cluster in memory, with the rules of its controller. `fake-tools.ts` puts the command-line tools in front.
+import type { TestPartition } from './clusters.ts';
+
+export const LEADER_RATE = 'leader.replication.throttled.rate';
+export const FOLLOWER_RATE = 'follower.replication.throttled.rate';
+export const LOG_DIR_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second';
+export const LEADER_LIST = 'leader.replication.throttled.replicas';
+export const FOLLOWER_LIST = 'follower.replication.throttled.replicas';
+
+export const PARTITION_BYTES = 1_000_000;
+
+export interface FakePartition {
+  readonly name: string;
+  readonly topic: string;
+  readonly partition: number;
+  replicas: number[];
+  isr: number[];
+  leader: number | null;
+  adding: number[];
+  removing: number[];
+  /** By broker: the bytes that its replica lacks. */
+  readonly behind: Map<number, number>;
+}
+
+interface FakeTopic {
+  id: string;
+  readonly configs: Map<string, string>;
+  readonly partitions: FakePartition[];
+}
+
+interface FakeBroker {
+  isLive: boolean;
+  hasFailedDisk: boolean;
+  readonly configs: Map<string, string>;
+}
+
+export const lacking = (a: readonly number[], b: readonly number[]) => a.filter((id) => !b.includes(id));
+export const isMoving = ({ adding, removing }: FakePartition) => adding.length + removing.length > 0;
+
+export class FakeKafka {
+  /** 3 has ZooKeeper's controller, and 4 has KRaft's. */
+  readonly major: 3 | 4;
+  readonly brokers = new Map<number, FakeBroker>();
+  readonly topics = new Map<string, FakeTopic>();
+  /** What a replica fetches in one tick. */
+  bytesPerTick = PARTITION_BYTES / 4;
+  /** The partitions that have lost records, by an unclean election. */
+  readonly truncated: string[] = [];
+  /** The partitions of which a new replica has fetched without a throttle. */
+  readonly unthrottled = new Set<string>();
+
+  constructor(ids: Iterable<number>, partitions: readonly TestPartition[], major: 3 | 4 = 4) {
+    this.major = major;
+    for (const id of ids) this.brokers.set(id, { isLive: true, hasFailedDisk: false, configs: new Map() });
+    for (const { topic, partition, replicas, isr, leader } of partitions) {
+      if (!this.topics.has(topic))
+        this.topics.set(topic, { id: `id-of-${this.topics.size}`, configs: new Map(), partitions: [] });
+      const state = {
+        replicas: [...replicas],
+        isr: [...isr],
+        leader,
+        adding: [],
+        removing: [],
+        behind: new Map(),
+      };
+      this.topics.get(topic)!.partitions.push({ name: `${topic}-${partition}`, topic, partition, ...state });
+    }
+  }
+
+  get partitions(): FakePartition[] {
+    return [...this.topics.values()].flatMap((topic) => topic.partitions);
+  }
+
+  get live(): number[] {
+    return [...this.brokers].flatMap(([id, { isLive }]) => (isLive ? [id] : []));
+  }
+
+  /** Every setting of a broker or topic, as `brokers 1 key=value`. */
+  get settings(): string[] {
+    const of = (type: string, entities: Iterable<[string | number, { configs: Map<string, string> }]>) =>
+      [...entities].flatMap(([name, { configs }]) =>
+        [...configs].map(([key, value]) => `${type} ${name} ${key}=${value}`),
+      );
+    return [...of('brokers', this.brokers), ...of('topics', this.topics)].sort();
+  }
+
+  partition(name: string): FakePartition {
+    return this.partitions.find((each) => each.name === name)!;
+  }
+
+  /** The list becomes the target, followed by the replicas that leave. */
+  reassign(partition: FakePartition, target: readonly number[]): void {
+    const origin = lacking(partition.replicas, partition.adding);
+    const removing = lacking(origin, target);
+    partition.removing = this.major === 4 ? removing.sort((a, b) => a - b) : removing;
+    partition.adding = lacking(target, origin);
+    for (const id of lacking(target, partition.replicas)) partition.behind.set(id, PARTITION_BYTES);
+    partition.replicas = [...target, ...partition.removing];
+    partition.isr = partition.isr.filter((id) => partition.replicas.includes(id));
+    this.#complete(partition);
+  }
+
+  /** It does not bring back the old order. This cluster allows unclean elections, so it never refuses. */
+  cancel(partition: FakePartition): void {
+    partition.replicas = lacking(partition.replicas, partition.adding);
+    partition.isr = lacking(partition.isr, partition.adding);
+    if (partition.isr.length === 0) {
+      this.truncated.push(partition.name);
+      partition.isr = [partition.replicas[0]!];
+    }
+    partition.adding = [];
+    partition.removing = [];
+    this.#elect(partition);
+  }
+
+  /** The last replica in sync stays in the Isr. */
+  stop(id: number): void {
+    this.brokers.get(id)!.isLive = false;
+    for (const partition of this.partitions) {
+      if (partition.isr.length > 1) partition.isr = lacking(partition.isr, [id]);
+      this.#elect(partition);
+    }
+  }
+
+  start(id: number): void {
+    this.brokers.get(id)!.isLive = true;
+    for (const partition of this.partitions) this.#elect(partition);
+  }
+
+  /** Lets replicas fetch. */
+  tick(): void {
+    for (const partition of this.partitions) {
+      if (partition.leader === null) continue;
+      for (const id of lacking(partition.replicas, partition.isr)) {
+        const { isLive, hasFailedDisk } = this.brokers.get(id)!;
+        if (!isLive || hasFailedDisk) continue;
+        if (partition.adding.includes(id) && !this.#isThrottled(partition, id))
+          this.unthrottled.add(partition.name);
+        const left = Math.max(0, (partition.behind.get(id) ?? 0) - this.bytesPerTick);
+        partition.behind.set(id, left);
+        if (left === 0) partition.isr.push(id);
+      }
+      this.#complete(partition);
+    }
+  }
+
+  #isThrottled({ topic, partition }: FakePartition, id: number): boolean {
+    const entries = this.topics.get(topic)!.configs.get(FOLLOWER_LIST)?.split(',') ?? [];
+    const isListed = entries.includes('*') || entries.includes(`${partition}:${id}`);
+    return isListed && this.brokers.get(id)!.configs.has(FOLLOWER_RATE);
+  }
+
+  /** ZooKeeper's controller waits for the whole target. KRaft waits for the new replicas, and keeps one in sync. */
+  #complete(partition: FakePartition): void {
+    if (!isMoving(partition)) return;
+    const target = lacking(partition.replicas, partition.removing);
+    const isr = lacking(partition.isr, partition.removing);
+    if (isr.length === 0 || lacking(this.major === 3 ? target : partition.adding, isr).length > 0) return;
+    Object.assign(partition, { replicas: target, isr, adding: [], removing: [] });
+    this.#elect(partition);
+  }
+
+  /** The leader stays while it can. */
+  #elect(partition: FakePartition): void {
+    const able = partition.replicas.filter(
+      (id) => partition.isr.includes(id) && this.brokers.get(id)!.isLive,
+    );
+    partition.leader = able.find((id) => id === partition.leader) ?? able[0] ?? null;
+  }
+}

@@ -1,0 +1,116 @@
+import { EvenkeelError } from '../../../../src/errors.ts';
+import {
+  rollbackOf,
+  Run,
+  type PlanOptions,
+  type RunEvent,
+  type RunOptions,
+  type Steps,
+} from '../../../../src/kafka/index.ts';
+import { readPlanJson } from '../../../../src/kafka/output/plan-file.ts';
+import type { Tools } from '../../../../src/kafka/run/tools.ts';
+import type { Workspace } from '../../../../src/kafka/run/workspace.ts';
+import type { Clock } from '../../../../src/platform/clock.ts';
+import type { FakeKafka } from './fake-kafka.ts';
+import { ToolCall } from './fake-tools.ts';
+import { planOf } from './plans.ts';
+
+/** No test needs this many, so a run that makes them does not end. */
+const MOST_CALLS = 5_000;
+const CALL_MS = 2_000;
+
+type Result = ReturnType<ToolCall['run']>;
+type Options = Partial<RunOptions> & { readonly rollback?: boolean };
+
+/** A plan for a fake cluster, with the directory and the machine that run it. Time passes only in tools and pauses. */
+export class Operator {
+  readonly kafka: FakeKafka;
+  readonly plan: Steps;
+  readonly calls: ToolCall[] = [];
+  readonly events: RunEvent[] = [];
+  readonly missing = new Set<string>();
+  /** Makes each call of a tool. A test replaces it, to act before or after the call. */
+  around: (call: ToolCall) => Result = (call) => call.run();
+  claims: string | null = null;
+  #request = '';
+  #nowMs = 0;
+  #controller = new AbortController();
+
+  constructor(kafka: FakeKafka, options: PlanOptions) {
+    this.kafka = kafka;
+    const listing = new ToolCall(kafka, 'kafka-topics', ['--describe'], String).run().stdout;
+    const list = { source: 'brokers.txt', live: kafka.live, racks: new Map() };
+    this.plan = readPlanJson(planOf(listing, { list, ...options }).files.get('plan.json')!, 'plan.json');
+  }
+
+  get moves() {
+    return this.plan.steps.flatMap((step) => step.moves);
+  }
+
+  get notes(): string {
+    return this.events.map((event) => (event.type === 'note' ? `${event.text}\n` : '')).join('');
+  }
+
+  callsOf(action: string): ToolCall[] {
+    return this.calls.filter((call) => call.action.endsWith(action));
+  }
+
+  /** Acts once, right after the next call with this action. */
+  after(action: string, act: () => void): void {
+    const { around } = this;
+    let isDue = true;
+    this.around = (call) => {
+      const result = around(call);
+      if (isDue && call.action.endsWith(action)) {
+        isDue = false;
+        act();
+      }
+      return result;
+    };
+  }
+
+  interrupt(): void {
+    this.#controller.abort(new EvenkeelError('refused', 'interrupted'));
+  }
+
+  finish(options: Options = {}) {
+    return this.#run(options).finish();
+  }
+
+  cancel() {
+    return this.#run({}).cancel();
+  }
+
+  #run({ rollback, ...options }: Options): Run {
+    this.#controller = new AbortController();
+    const tools: Tools = {
+      has: (tool) => !this.missing.has(tool),
+      run: async (tool, args) => {
+        const call = new ToolCall(this.kafka, tool, args, () => this.#request);
+        if (this.calls.push(call) > MOST_CALLS) throw new Error(`the run does not end:\n${this.notes}`);
+        this.#nowMs += CALL_MS;
+        return this.around(call);
+      },
+    };
+    const workspace: Workspace = {
+      request: (json) => ((this.#request = json), 'request.json'),
+      readClaims: () => (this.claims === null ? null : { text: this.claims, source: 'throttles.json' }),
+      writeClaims: async (text) => void (this.claims = text),
+    };
+    const clock = {
+      now: () => this.#nowMs,
+      clearTimeout() {},
+      setTimeout: (callback: () => void, ms: number) => {
+        this.#nowMs += ms;
+        this.kafka.tick();
+        queueMicrotask(callback);
+        return {};
+      },
+    } as unknown as Clock;
+    return new Run(
+      rollback === true ? rollbackOf(this.plan) : this.plan,
+      { stallTimeoutMs: 300_000, ...options },
+      { tools, workspace, clock, signal: this.#controller.signal, tell: (event) => this.events.push(event) },
+    );
+  }
+}
