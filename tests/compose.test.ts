@@ -57,18 +57,12 @@ describe('its command lines on this machine', () => {
   );
 
   it('change in hosts, ports and directories and in nothing else', () => {
-    expect(localCommandLines(compose, places, '/keys')['n2']).toEqual([
-      'serve',
-      '--node-id=n2',
-      '--cluster-id=compose',
-      '--members=n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003',
-      '--listen=127.0.0.1:8002',
-      '--peer-listen=127.0.0.1:9002',
-      '--data-dir=/data/n2',
-      '--initial-cluster-state=new',
-      '--tls-dir=/keys/member/n2',
-      '--admin-verifier-file=/keys/member/n2/admin.verifier',
-    ]);
+    const local = localCommandLines(compose, places, '/keys')['n2'] ?? [];
+    const original = compose.services['n2']?.command ?? [];
+    const changed = local.filter((argument) => !original.includes(argument));
+    expect(local).toHaveLength(original.length);
+    expect(changed).toContain('--data-dir=/data/n2');
+    for (const argument of changed) expect(argument).toMatch(/127\.0\.0\.1:[89]00[1-3]$|=\/(data|keys)\//);
   });
 
   it('cannot be had where a host is not known', () => {

@@ -8,9 +8,9 @@ export const MAX_CALLS = 2_048;
 export const MAX_CALLS_PER_CLIENT = 1_024;
 /** Further calls for clients with fewer than `FEW_CALLS` running, so that a flood does not shut them out. */
 export const RESERVE_FOR_QUIET = 256;
-const FEW_CALLS = 4;
+export const FEW_CALLS = 4;
 /** Further calls beyond these, for the methods by which an operator learns what is wrong and moves the leader. */
-const RESERVE_FOR_HEALTH = 64;
+export const RESERVE_FOR_HEALTH = 64;
 const HEALTH_METHODS = /^(?:cluster|raft)\./;
 
 /** One WebSocket, or one HTTP request. */

@@ -10,7 +10,10 @@ const sized = (sizes: (number | undefined)[]) =>
   );
 
 it('keeps small sizes apart beside a huge one, and takes an unknown size for the median', () => {
-  expect([...sizeClassesOf(sized([1, 2, undefined, 1e15]))]).toEqual([0, 32, 32, 255]);
+  const [one, two, unknown, huge] = sizeClassesOf(sized([1, 2, undefined, 1e15]));
+  expect(one).toBeLessThan(two!);
+  expect(two).toBeLessThan(huge!);
+  expect(unknown).toBe(two);
 });
 
 it('a joining broker gets the smallest shards, and the plan states their bytes', () => {

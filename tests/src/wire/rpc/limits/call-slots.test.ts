@@ -1,6 +1,13 @@
 import { expect, it } from 'vitest';
 import { noQuota } from '../../../../../src/access/quota.ts';
-import { CallSlots, type Client } from '../../../../../src/wire/rpc/limits/call-slots.ts';
+import {
+  CallSlots,
+  FEW_CALLS,
+  MAX_CALLS_PER_CLIENT,
+  RESERVE_FOR_HEALTH,
+  RESERVE_FOR_QUIET,
+  type Client,
+} from '../../../../../src/wire/rpc/limits/call-slots.ts';
 
 const newClient = (): Client => ({ authorization: { quota: noQuota() }, subscriber: null }) as Client;
 
@@ -22,14 +29,18 @@ it('a connection runs 1,024 calls at once, each time', () => {
   }
 });
 
-it('a full node runs four calls of each quiet client up to 256, and then 64 that ask about the cluster', () => {
+it('a full node runs a few calls of each quiet client from one reserve, and calls about the cluster from another', () => {
   const slots = new CallSlots();
   const ofOneClient = (client: Client): number => fill(slots, () => client).length;
-  expect([newClient(), newClient(), newClient()].map(ofOneClient)).toEqual([1_024, 1_024, 4]);
-  expect(fill(slots, newClient)).toHaveLength(252);
+  expect([newClient(), newClient(), newClient()].map(ofOneClient)).toEqual([
+    MAX_CALLS_PER_CLIENT,
+    MAX_CALLS_PER_CLIENT,
+    FEW_CALLS,
+  ]);
+  expect(fill(slots, newClient)).toHaveLength(RESERVE_FOR_QUIET - FEW_CALLS);
   expect(fill(slots, newClient, 'my.cluster.status')).toHaveLength(0);
   slots.take(newClient(), 'raft.transfer');
-  expect(fill(slots, newClient, 'cluster.health')).toHaveLength(63);
+  expect(fill(slots, newClient, 'cluster.health')).toHaveLength(RESERVE_FOR_HEALTH - 1);
 });
 
 it('a call that the quota of its principal refuses takes no slot', () => {
