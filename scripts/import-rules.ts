@@ -58,24 +58,13 @@ export function layers(): string[][] {
 const PACKAGE_FREE = ['raft', 'placement', 'watch', 'apply'];
 
 /** A room's public face is its `index.ts`. In these each file is its own, so that a program carries only what it uses. */
-const WITHOUT_FACE = ['platform'];
+const WITHOUT_FACE = ['src/platform/', 'src/upgrade/', 'src/views/', 'placement/model/'];
 
 /** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. So has the client's kit. */
 const FACE = /^(raft|sim|src\/[^/]+|src\/client\/kit|placement(\/[^/]+)?)\/index\.ts$/;
 
 /** Small files that may be imported past their room's face, so that a short command does not load the whole room. */
 const LIGHT = [
-  'placement/model/broker/broker.ts',
-  'placement/model/broker/eligibility.ts',
-  'placement/model/broker/modes.ts',
-  'placement/model/fields/names.ts',
-  'placement/model/broker/overrides.ts',
-  'placement/model/layout/plan.ts',
-  'placement/model/policy.ts',
-  'placement/model/resource/resource.ts',
-  'placement/model/broker/shutdown.ts',
-  'placement/model/broker/workers.ts',
-  'placement/model/layout/stop.ts',
   'src/client/admin/admin-client.ts',
   'src/client/admin/admin-watch.ts',
   'src/client/connecting/connection-options.ts',
@@ -83,12 +72,6 @@ const LIGHT = [
   'src/client/connecting/settings.ts',
   'src/protocol/admin.ts',
   'src/command/names.ts',
-  'src/upgrade/3a7cf9e/broker-directory.ts',
-  'src/upgrade/3a7cf9e/entry.ts',
-  'src/upgrade/3a7cf9e/peer.ts',
-  'src/views/broker-modes.ts',
-  'src/views/causes.ts',
-  'src/views/duration.ts',
 ];
 
 const IMPORT =
@@ -131,7 +114,11 @@ function problemOf(path: string, specifier: string, isType: boolean): string | n
     return `${room} may not import ${other}: data flows one way (ARCHITECTURE.md)`;
   }
   const isFile = target === `src/${other}.ts`;
-  const isFace = isFile || INSIDERS[room] === other || WITHOUT_FACE.includes(other) || FACE.test(target);
+  const isFace =
+    isFile ||
+    INSIDERS[room] === other ||
+    WITHOUT_FACE.some((folder) => target.startsWith(folder)) ||
+    FACE.test(target);
   return isFace || LIGHT.includes(target) ? null : `import ${other} by its index.ts, its public face`;
 }
 

@@ -24,6 +24,7 @@ export * from './shard/assignment.ts';
 export * from './shard/failures.ts';
 export * from './shard/home.ts';
 export * from './shard/measures.ts';
+export * from './shard/newest.ts';
 export * from './shard/route.ts';
 export * from './shard/row.ts';
 export * from './shard/step.ts';

@@ -6,7 +6,7 @@ import { servedBefore } from './row.ts';
 
 /** Makes a copy the leader of a shard and its only copy in sync, at a new epoch. The other copies follow it. */
 export function adoptShard(state: ClusterState, command: CommandOf<'adoptShard'>): Outcome {
-  const { shard, broker, incarnation, expectedGeneration, loss } = command;
+  const { shard, broker, incarnation, expectedGeneration, loss, copy } = command;
   const problem = adoptionProblem(state, command);
   if (problem !== null) return refuse(problem.code, problem.message);
   const row = state.assignments.get(shard) as AssignmentRow;
@@ -28,6 +28,7 @@ export function adoptShard(state: ClusterState, command: CommandOf<'adoptShard'>
     drained: false,
     stagedIncarnation: null,
     served: servedBefore(row),
+    ...(copy !== undefined && { resumed: { epoch: generation, ...copy } }),
     decision: {
       step: 'promote',
       reason: 'operator',

@@ -2,6 +2,7 @@ import {
   clusterProblems,
   COMMITTED_ROW_BYTES,
   endedModeProblem,
+  EVIDENCE_SINCE,
   MAX_KEPT_COUNTER,
   protectionRefusal,
   SHARD_BYTES,
@@ -25,7 +26,7 @@ import {
 import { bytesOf, type ClusterState, type ImportPart } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
-import { newCreatedRevision } from './resource.ts';
+import { evidenceOf, newCreatedRevision } from './resource.ts';
 
 type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
@@ -167,9 +168,9 @@ function* putResources(state: ClusterState, { resources }: Rows): Sliced<void> {
   const createdFloor = highest(resources.map(({ createdRevision = 0 }) => createdRevision));
   if (createdFloor > (state.origin.createdFloor ?? 0)) state.noteOrigin({ createdFloor });
   for (const resource of resources) {
-    const { createdRevision = newCreatedRevision(state) } =
-      state.resources.get(resourceKey(resource)) ?? resource;
-    state.putResource({ ...resource, createdRevision });
+    const known = state.resources.get(resourceKey(resource));
+    const { createdRevision = newCreatedRevision(state) } = resource;
+    state.putResource({ ...resource, ...(known === undefined ? { createdRevision } : evidenceOf(known)) });
     yield;
   }
 }
@@ -207,7 +208,12 @@ function* putAssignments(
       served: 'leader',
       decision: null,
     } as const;
-    state.putAssignment(withMeasures(home === undefined ? imported : { ...imported, home }, row));
+    const stored = withMeasures(home === undefined ? imported : { ...imported, home }, row);
+    // The row begins one epoch after its newest copy, and no copy of that epoch is longer.
+    const resumed = { epoch: imported.epoch, lastEpoch: Math.max(0, row.epoch - 1), end: MAX_KEPT_COUNTER };
+    state.putAssignment(
+      isRecovery && state.clusterVersion >= EVIDENCE_SINCE ? { ...stored, resumed } : stored,
+    );
   }
 }
 

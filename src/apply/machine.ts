@@ -29,7 +29,8 @@ import { registerBroker, removeBroker, setDrain, setLifecycle } from './brokers/
 import { endModes, overrideBroker, setMode } from './brokers/modes.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
-import { resumeShards, takeInventory } from './restore/inventory.ts';
+import { takeInventory } from './restore/inventory.ts';
+import { resumeShards } from './restore/waiting.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
 import { setMeasures } from './measures.ts';
 import { done, type Outcome, type Sliced } from './outcome.ts';

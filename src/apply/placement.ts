@@ -82,8 +82,10 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
     served: servedAfter(current, next),
     decision: LATER_STEPS.includes(row.step) ? (current?.decision ?? null) : decision,
   };
+  const isAfterAbandonment = current === undefined && resource.abandoned === true;
+  const resumed = isAfterAbandonment ? { epoch: next.epoch, lastEpoch: 0, end: 0 } : current?.resumed;
   // V8 is several times slower at spreading a row and adding to it.
-  state.putAssignment(Object.assign({}, next, stored));
+  state.putAssignment(Object.assign({}, next, stored, resumed && { resumed }));
   return { shard, result: 'accepted', detail: '' };
 }
 

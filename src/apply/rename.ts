@@ -1,6 +1,6 @@
 import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
-import { isForWorkers, namedResource, type Command } from '../command/index.ts';
-import { bytesOf, type ClusterState } from '../state/index.ts';
+import { awaitedProblem, isForWorkers, namedResource, type Command } from '../command/index.ts';
+import { bytesOf, type ClusterState, type ResourceRow } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 
@@ -16,12 +16,21 @@ export function* renameResource(
   if ('code' in before) return refuse(before.code, before.message);
   if (isForWorkers(before))
     return refuse('refused', `${resourceKey(before)} is for workers, which know it by this name`);
+  const awaited = awaitedProblem(state);
+  if (awaited !== null) return refuse('refused', awaited);
   const after = renamed(before, command.to);
   const key = resourceKey(after);
   if (state.resources.has(key)) return refuse('already_exists', `${key} already exists: choose another name`);
   const longer = namesBytes(key, after.id) - namesBytes(resourceKey(before), before.id);
   const refusal = growthProblem(state, key, longer * (before.shards + 1));
   if (refusal !== null) return refusal;
+  yield* moveToName(state, before, command.to);
+  return done({ resource: key });
+}
+
+/** Writes a resource and its rows under a name that is free. */
+export function* moveToName(state: ClusterState, before: ResourceRow, name: string): Sliced<void> {
+  const after = renamed(before, name);
   // A step or a report for an earlier shard of this name may still be on its way. Its generation must not fit.
   const generation = state.maxGeneration + 1;
   state.putResource(after, before);
@@ -33,8 +42,7 @@ export function* renameResource(
     }
     yield;
   }
-  state.setStops(stopsRenamed(state.stops, { from: resourceKey(before), to: key }));
-  return done({ resource: key });
+  state.setStops(stopsRenamed(state.stops, { from: resourceKey(before), to: resourceKey(after) }));
 }
 
 function namesBytes(key: string, resourceId: string | undefined): number {

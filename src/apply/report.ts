@@ -35,12 +35,15 @@ export function* confirm(state: ClusterState, command: CommandOf<'confirm'>): Sl
   return done(results);
 }
 
-/** Writes what a broker's process says about itself: that it is stopping, or how its disk is. */
+/** Writes what a broker's process says about itself: that it is stopping, how its disk is, or which copies it keeps aside. */
 export function setCondition(state: ClusterState, command: CommandOf<'setCondition'>): Outcome {
   const refusal = notServing(state, command);
   const row = state.brokers.get(command.broker);
-  if (refusal === null && row !== undefined) state.putBroker(withCondition(row, command));
-  return refusal ?? done({});
+  if (refusal !== null || row === undefined) return refusal ?? done({});
+  const { kept: before, ...rest } = withCondition(row, command);
+  const kept = command.kept ?? before;
+  state.putBroker(kept === undefined || kept.copies === 0 ? rest : { ...rest, kept });
+  return done({});
 }
 
 /** Refuses a message unless it comes from the newest incarnation of a broker that is neither down nor left. */

@@ -7,8 +7,11 @@ import {
   type Resource,
 } from '../../placement/model/index.ts';
 import {
+  awaitedProblem,
   countChanges,
+  EVIDENCE_SINCE,
   firstOf,
+  isForWorkers,
   keyOfChange,
   notAShard,
   parseShard,
@@ -29,6 +32,8 @@ const RESOURCE_KEYS = Object.keys(resourceFields) as (keyof Resource)[];
 export function* changeResources(state: ClusterState, command: ResourceCommand): Sliced<Outcome> {
   const changes = yield* resourceChanges(state, command);
   if ('code' in changes) return refuse(changes.code, changes.message);
+  const awaited = changes.some(addsShards) ? awaitedProblem(state) : null;
+  if (awaited !== null) return refuse('refused', awaited);
   let bytes = 0;
   for (const [i, change] of changes.entries()) {
     if (i > 0) yield;
@@ -43,6 +48,10 @@ export function* changeResources(state: ClusterState, command: ResourceCommand):
   }
   if (command.type === 'deleteResource') return done({ shards: changes[0]?.before?.shards });
   return done('unchangedSince' in command ? countChanges(changes) : { resource: keys[0] });
+}
+
+function addsShards({ before, after }: ResourceChange): boolean {
+  return after !== null && !isForWorkers(after) && after.shards > (before?.shards ?? 0);
 }
 
 function growthOf({ before, after }: ResourceChange): number {
@@ -75,16 +84,30 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       });
       return;
     case 'alter':
-      state.putResource({ createdRevision: before.createdRevision, ...after });
+      state.putResource({ ...evidenceOf(before), ...after });
       if (after.minInSync !== before.minInSync) yield* resend(state, before);
       return;
     case 'delete':
-      for (let number = 0; number < before.shards; number++) {
-        state.deleteAssignment(shardKey(before, number));
-        yield;
-      }
-      state.deleteResource(resourceKey(before));
+      yield* removeResource(state, before);
   }
+}
+
+/** Deletes a resource and its rows. */
+export function* removeResource(state: ClusterState, resource: Resource): Sliced<void> {
+  for (let number = 0; number < resource.shards; number++) {
+    state.deleteAssignment(shardKey(resource, number));
+    yield;
+  }
+  state.deleteResource(resourceKey(resource));
+}
+
+/** Returns the fields of a row that say where its records come from. No change of its settings touches them. */
+export function evidenceOf({
+  createdRevision,
+  namedAt,
+  abandoned,
+}: ResourceRow): Pick<ResourceRow, 'createdRevision' | 'namedAt' | 'abandoned'> {
+  return { createdRevision, ...(namedAt !== undefined && { namedAt }), ...(abandoned && { abandoned }) };
 }
 
 /** Returns a `createdRevision` that no earlier resource had, not even in a cluster that this one has recovered. */
@@ -118,6 +141,9 @@ export function abandonShard(state: ClusterState, command: CommandOf<'abandonSha
       `${shard}: broker ${serving} has a copy in sync, so the shard need not be abandoned`,
     );
   }
+  const resource = resourceOf(state, shard);
+  if (state.clusterVersion >= EVIDENCE_SINCE && resource?.durable === true && resource.abandoned !== true)
+    state.putResource({ ...resource, abandoned: true });
   state.deleteAssignment(shard);
   return done({ shard });
 }

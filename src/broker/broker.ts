@@ -1,13 +1,23 @@
 import { ReplicatedBroker, type ReplicatedBrokerOptions } from '../client/kit/index.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import { seed } from './seed.ts';
 import { DirectoryStorage, type DirectoryStorageOptions } from './store/directory-storage.ts';
 
 /** How one reference broker runs: its registration, its addresses, its data directory and what it runs on. */
 export interface ReferenceBrokerOptions
-  extends Omit<ReplicatedBrokerOptions, 'storage' | 'dataApi'>, DirectoryStorageOptions {}
+  extends Omit<ReplicatedBrokerOptions, 'storage' | 'dataApi' | 'onOpenedEmpty'>, DirectoryStorageOptions {
+  /** Records appended to a shard that opens empty, so that a demonstration has something to copy; 0 for none. */
+  readonly seedRecords: number;
+}
 
 /** The reference broker: the kit for replicated brokers, with its records in a data directory. */
 export class ReferenceBroker extends ReplicatedBroker {
   constructor(options: ReferenceBrokerOptions) {
-    super({ ...options, storage: new DirectoryStorage(options), dataApi: true });
+    super({
+      ...options,
+      storage: new DirectoryStorage(options),
+      dataApi: true,
+      onOpenedEmpty: (opened) => unawaited(seed(opened, options.seedRecords)),
+    });
   }
 }

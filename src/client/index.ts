@@ -59,10 +59,11 @@ export type { Attempt, SendOptions } from './router/send.ts';
 export { startBroker, type Broker } from './kit/start-broker.ts';
 export type { BrokerOptions } from './kit/options.ts';
 export type { Appended, ReadResult } from './kit/data-api.ts';
-export type { BrokerLog } from './kit/replicated-broker.ts';
+export type { BrokerLog } from './kit/broker-options.ts';
 export type {
   Awaitable,
   BrokerStorage,
+  DroppedLog,
   EpochStarts,
   FoundLog,
   LogId,

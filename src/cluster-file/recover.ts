@@ -1,4 +1,5 @@
 import {
+  chooseNewest,
   compareStrings,
   isServing,
   resourceId,
@@ -32,7 +33,7 @@ interface Found {
 }
 
 /**
- * Corrects an export of any age by what the stopped brokers have (docs/guides/backup.md).
+ * Corrects an export of any age by what the stopped brokers have (docs/guides/recovery.md).
  *
  * @param lost the brokers of the file whose directories are gone
  * @throws EvenkeelError `invalid_argument` if the reports are incomplete or of two clusters, or if the file has no shard
@@ -73,25 +74,15 @@ export function recoverCluster(
   return { ...file, brokers: [...brokers.values()], resources, assignments: [...rows.values()], recovers };
 }
 
-/**
- * Each leader began with every acknowledged record, so the log with the latest epoch, and then the longest, has them all
- * (as in Raft, section 5.4.1). Only copies equal to it count as in sync.
- */
-function rowOf(copies: readonly Copy[], wanted: number, led: string | undefined): Omit<Assignment, 'shard'> {
-  const kept = [...copies]
-    .sort(
-      (a, b) =>
-        furthestFirst(a, b) ||
-        Number(b.broker === led) - Number(a.broker === led) ||
-        compareStrings(a.broker, b.broker),
-    )
-    .slice(0, wanted);
-  const best = kept[0] as Copy;
+function rowOf(copies: readonly Copy[], count: number, led: string | undefined): Omit<Assignment, 'shard'> {
+  const chosen = chooseNewest(copies, { count, leader: led });
+  if (chosen === null) throw new Error('a shard was found without a copy');
+  const { best, replicas, inSync } = chosen;
   const epoch = best.lastEpoch + 1;
   return {
     leader: best.broker,
-    replicas: kept.map(({ broker }) => broker),
-    inSync: kept.filter((copy) => furthestFirst(best, copy) === 0).map(({ broker }) => broker),
+    replicas,
+    inSync,
     generation: epoch,
     epoch,
     state: 'assigning',
@@ -122,10 +113,6 @@ function withoutLost(row: Assignment, lost: ReadonlySet<string>): Assignment {
     failedMoves: 0,
     move: null,
   };
-}
-
-function furthestFirst(a: Copy, b: Copy): number {
-  return b.lastEpoch - a.lastEpoch || b.end - a.end;
 }
 
 /** By the id of the resource. A broker that was down may still have logs of a creation that an operator has deleted. */
@@ -176,7 +163,7 @@ function lineageOf(reports: readonly StoreReport[]): number {
   if (other === undefined) return first?.content.lineage ?? 0;
   throw invalid(
     `brokers ${first?.id} and ${other.id} last belonged to different clusters: check that each report is of the right directory. ` +
-      'If one never joined after an earlier recovery, it may have the last copy of a record: see docs/guides/backup.md',
+      'If one never joined after an earlier recovery, it may have the last copy of a record: see docs/guides/recovery.md',
   );
 }
 

@@ -34,5 +34,5 @@ export { evictionProblem } from './eviction.ts';
 export { pauseProblem, stopsProblem } from './stops.ts';
 export { ADOPTED, adoptionProblem } from './adoption.ts';
 export { firstOf } from '../platform/text/lists.ts';
-export { awaitedBrokers, FOUND, isAwaited, MAX_INVENTORY_ITEMS, RESTORED, waitsForDisks } from './restore.ts';
+export * from './restore.ts';
 export { isForWorkers } from './worker-resources.ts';

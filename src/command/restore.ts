@@ -1,26 +1,64 @@
-import { isServing, type Broker } from '../../placement/model/index.ts';
+import { hasWorkerLabel, isServing, type Broker } from '../../placement/model/index.ts';
+import { firstOf } from '../platform/text/lists.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
 
-/** The `rule` of the decision by which a shard waits for the brokers' disks: the backup had its row, or had none. */
+/** The cluster version from which shards remember where they went on, and a restore judges brokers by what they have seen. */
+export const EVIDENCE_SINCE = 4;
+
+// The `rule` of the decision by which a shard waits for the brokers' disks.
+/** The backup had its row. */
 export const RESTORED = 'restored';
+/** A broker has shown its resource. */
 export const FOUND = 'found';
+/** Only the state knows its resource, which no broker had. */
+export const UNPLACED = 'unplaced';
+const WAITING_RULES: ReadonlySet<string | undefined> = new Set([RESTORED, FOUND, UNPLACED]);
+
 /** The most items of each list in one part of an inventory, and the most shards that one entry resumes. */
 export const MAX_INVENTORY_ITEMS = 1_000;
 
 /** Whether no copy may lead the shard yet, because a restore has left open which one is the newest. */
 export function waitsForDisks({ inSync, decision }: AssignmentRow): boolean {
-  return inSync.length === 0 && (decision?.rule === RESTORED || decision?.rule === FOUND);
+  return inSync.length === 0 && WAITING_RULES.has(decision?.rule);
+}
+
+/** Whether the broker can have records. A worker has no disk. */
+export function keepsRecords({ labels }: Pick<Broker, 'labels'>): boolean {
+  return !hasWorkerLabel(labels);
+}
+
+/** Whether the cluster knows a broker that can have records. */
+export function knowsDisks({ brokers }: Pick<StateView, 'brokers'>): boolean {
+  for (const broker of brokers.values()) if (keepsRecords(broker)) return true;
+  return false;
 }
 
 /** Whether a broker has not registered since the restore, and no operator has given it up. */
-export function isAwaited(broker: Broker & Pick<BrokerRow, 'imported'>): boolean {
+export function isAbsent(broker: Broker & Pick<BrokerRow, 'imported'>): boolean {
   return broker.imported && (isServing(broker) || broker.lifecycle === 'down');
 }
 
 /** Returns the brokers that may have a newer copy of any shard than those reported so far, sorted. */
-export function awaitedBrokers({ brokers }: Pick<StateView, 'brokers'>): string[] {
-  return [...brokers.values()]
-    .filter(isAwaited)
+export function awaitedBrokers(state: Pick<StateView, 'brokers' | 'clusterVersion'>): string[] {
+  const awaitsWorkers = state.clusterVersion < EVIDENCE_SINCE;
+  return [...state.brokers.values()]
+    .filter((broker) => isAbsent(broker) && (awaitsWorkers || keepsRecords(broker)))
     .map(({ id }) => id)
     .sort();
+}
+
+/**
+ * Returns why no name may be given and no shard added now, or `null`. An awaited broker may have a stream of that name, or
+ * records of that shard, and the new one would hide them.
+ */
+export function awaitedProblem(
+  state: Pick<StateView, 'brokers' | 'clusterVersion' | 'origin'>,
+): string | null {
+  if (state.origin.restore === undefined || state.clusterVersion < EVIDENCE_SINCE) return null;
+  const awaited = awaitedBrokers(state);
+  if (awaited.length === 0) return null;
+  return (
+    `since the restore, the cluster waits for ${firstOf(awaited)}, which may have newer streams than the backup. Until then ` +
+    'no resource can be created, enlarged or renamed: start each broker, or run `evenkeel broker evict` if its disk is lost'
+  );
 }

@@ -24,10 +24,12 @@ import {
   layoutPartFields,
   importedBrokerFields,
   importedResourceFields,
+  keptFields,
   tokenFields,
 } from '../state/index.ts';
 import { CLUSTER_VERSIONS } from '../version.ts';
 import type { RequestRef } from './proposal.ts';
+import { EVIDENCE_SINCE } from './restore.ts';
 import { since } from './since.ts';
 export type { CommandResult } from '../state/index.ts';
 
@@ -123,8 +125,9 @@ const resumedFields = {
   expectedGeneration: counter,
   replicas: { type: 'list', of: broker },
   inSync: { type: 'list', of: broker },
-  /** How many the leader has, for people. */
+  /** How many the leader has, and the epoch of the last. */
   records: counter,
+  lastEpoch: { ...counter, optional: true, since: EVIDENCE_SINCE },
 } as const satisfies FieldTable;
 
 const SINGLE_COMMANDS = {
@@ -152,6 +155,7 @@ const SINGLE_COMMANDS = {
     incarnation: counter,
     stopping: { ...flag, optional: true },
     disk: { type: 'oneOf', of: DISK_HEALTHS, optional: true },
+    kept: { type: 'record', of: keptFields, optional: true, since: EVIDENCE_SINCE },
   },
   evictBroker: {
     broker,
@@ -233,12 +237,18 @@ const SINGLE_COMMANDS = {
     expectedGeneration: counter,
     /** What is lost, for people. */
     loss: text,
+    /** Where the copy ends; 0 and 0 if that is not known. */
+    copy: { type: 'record', of: { lastEpoch: counter, end: counter }, optional: true, since: EVIDENCE_SINCE },
   }),
   /** One part of what a broker has from before a restore (`Inventory`). */
   takeInventory: since(2, {
     broker,
     /** It has returned without its records. */
     isEmpty: flag,
+    /** The backup has seen all that the broker has seen. */
+    isBehind: { ...flag, optional: true, since: EVIDENCE_SINCE },
+    /** The newest revision that the broker has seen. */
+    seenRevision: { ...counter, optional: true, since: EVIDENCE_SINCE },
     brokers: { type: 'list', of: broker },
     resources: { type: 'list', of: { type: 'record', of: inventoryResourceFields } },
     copies: {

@@ -299,6 +299,13 @@ function inventoryProblem(part: Extract<Command, { type: 'takeInventory' }>): Pr
         ? invalid(`${quote(id)} is not the id of a resource`)
         : null,
     ) ??
+    firstProblem(resources, ({ id, resourceRevision }) =>
+      tooMany(
+        `resourceRevision of ${quote(id)}`,
+        part.seenRevision === undefined ? 0 : resourceRevision,
+        limits.MAX_KEPT_COUNTER,
+      ),
+    ) ??
     firstProblem(copies, ({ shard, lastEpoch }) =>
       lastEpoch > limits.MAX_KEPT_COUNTER ? invalid(`${quote(shard)}: epoch ${lastEpoch} is too high`) : null,
     )

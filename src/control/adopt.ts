@@ -1,9 +1,17 @@
-import type { Assignment } from '../../placement/model/index.ts';
-import { adoptionProblem, requirementOf, versionRefusal } from '../command/index.ts';
+import { isAhead, isServing } from '../../placement/model/index.ts';
+import { adoptionProblem, EVIDENCE_SINCE, requirementOf, versionRefusal } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
-import type { AssignmentRow, BrokerRow } from '../state/index.ts';
+import { counted } from '../platform/text/counted.ts';
+import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
+import type { ReportedCopy } from './brokers/recovery.ts';
 import type { LeaderTerm } from './leader-term.ts';
+
+type Copies = ReadonlyMap<string, ReportedCopy>;
+
+/** Brokers report their copies with each heartbeat. One that has not after this many ticks (four a heartbeat) never will. */
+const REPORT_TICKS = 10;
+const NO_RECORDS = { lastEpoch: 0, end: 0 };
 
 /** Makes a copy that is not in sync the leader of a shard that no copy in sync can serve, and says what that loses. */
 export async function adopt(
@@ -13,28 +21,22 @@ export async function adopt(
 ): Promise<AdoptAnswer> {
   const { shard, from, dryRun, request, by } = params;
   const { state } = node;
-  const problem = adoptionProblem(state, { shard, broker: from });
-  if (problem !== null) throw new EvenkeelError(problem.code, problem.message);
-  const row = state.assignments.get(shard) as AssignmentRow;
+  let row = adoptableRow(state, params);
+  for (let tick = 0; tick < REPORT_TICKS && lacksReport(leaderTerm, state, row); tick++) {
+    await leaderTerm.sleep(leaderTerm.liveness.tickMs);
+    row = adoptableRow(state, params);
+  }
   const { incarnation } = state.brokers.get(from) as BrokerRow;
-  const { generation } = row;
-  if ((params.expectedGeneration ?? generation) !== generation)
-    throw new EvenkeelError(
-      'stale',
-      `${shard} is at generation ${generation}, not ${params.expectedGeneration}`,
-    );
   // The last leader must have no lease any more, as for an abandonment.
   const refused = await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);
-  if (leaderTerm.nowMs() < leaderTerm.oldLeasesEndMs)
-    throw new EvenkeelError(
-      'unavailable',
-      'a broker may still serve on a lease from before the restore; retry',
-    );
-  const copies = leaderTerm.reports.copies(row);
+  const copies = leaderTerm.recovery.copies(row);
+  refuseLesserCopy(leaderTerm, state, params, copies);
+  const { generation } = row;
+  const { lastEpoch, end } = copies.get(from) ?? NO_RECORDS;
   const leaderRecords = leaderTerm.reports.offsets(shard)?.leaderOffset ?? null;
   const loss = lossText(row, from, copies, leaderRecords);
-  const answer = { shard, from, generation, records: copies.get(from) ?? null, leaderRecords, loss };
+  const answer = { shard, from, generation, records: copies.get(from)?.end ?? null, leaderRecords, loss };
   const command = {
     type: 'adoptShard',
     shard,
@@ -42,6 +44,7 @@ export async function adopt(
     incarnation,
     expectedGeneration: generation,
     loss,
+    ...(state.clusterVersion >= EVIDENCE_SINCE && { copy: { lastEpoch, end } }),
   } as const;
   const tooEarly = versionRefusal(requirementOf(command), state.clusterVersion);
   if (tooEarly !== null) throw tooEarly;
@@ -50,22 +53,62 @@ export async function adopt(
   return { ...answer, revision, written: true };
 }
 
+function adoptableRow(state: StateView, { shard, from, expectedGeneration }: AdoptParams): AssignmentRow {
+  const problem = adoptionProblem(state, { shard, broker: from });
+  if (problem !== null) throw new EvenkeelError(problem.code, problem.message);
+  const row = state.assignments.get(shard) as AssignmentRow;
+  if ((expectedGeneration ?? row.generation) === row.generation) return row;
+  throw new EvenkeelError('stale', `${shard} is at generation ${row.generation}, not ${expectedGeneration}`);
+}
+
+function isConnected({ liveness }: LeaderTerm, state: StateView, id: string): boolean {
+  const broker = state.brokers.get(id);
+  return broker !== undefined && isServing(broker) && liveness.sessionLives(broker);
+}
+
+function lacksReport(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRow): boolean {
+  const copies = leaderTerm.recovery.copies(row);
+  return row.replicas.some((id) => !copies.has(id) && isConnected(leaderTerm, state, id));
+}
+
+/** Throws if the copy of a connected broker would lose less. A copy whose end is not known counts as empty. */
+function refuseLesserCopy(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { shard, from }: AdoptParams,
+  copies: Copies,
+): void {
+  const own = copies.get(from);
+  let best: ReportedCopy | undefined;
+  for (const copy of copies.values())
+    if (isAhead(copy, best ?? own ?? NO_RECORDS) && isConnected(leaderTerm, state, copy.broker)) best = copy;
+  if (best === undefined) return;
+  const has = own === undefined || own.isSetAside ? `${from} has no copy in use` : `${from} has ${own.end}`;
+  throw new EvenkeelError(
+    'refused',
+    `${best.broker} is connected and has a newer copy of ${shard}, with ${counted(best.end, 'record')}, while ${has}: ` +
+      `adopt that copy with --from ${best.broker}, or stop ${best.broker} first if you want the other`,
+  );
+}
+
 function lossText(
-  { replicas }: Assignment,
+  { replicas }: AssignmentRow,
   from: string,
-  copies: ReadonlyMap<string, number>,
+  copies: Copies,
   leaderRecords: number | null,
 ): string {
-  const records = copies.get(from);
-  const longer = [...copies].filter(([, end]) => end > (records ?? 0));
-  const others = longer.map(([id, end]) => `; ${id} has ${end}`).join('');
+  const own = copies.get(from);
+  const longer = [...copies.values()].filter(({ end }) => end > (own?.end ?? 0));
+  const others = longer.map(({ broker, end }) => `; ${broker} has ${end}`).join('');
   if (!replicas.includes(from))
     return `${from} has no copy in use: all records are lost, except those of a copy that it has set aside${others}`;
-  if (records === undefined)
+  if (own === undefined)
     return `every record that ${from} lacks is lost, and how many it has is unknown${others}`;
+  if (own.isSetAside)
+    return `${from} takes back the copy that it has set aside, and all later records are lost${others}`;
   const count =
-    leaderRecords !== null && leaderRecords > records
-      ? `at least ${leaderRecords - records} of ${leaderRecords}`
+    leaderRecords !== null && leaderRecords > own.end
+      ? `at least ${leaderRecords - own.end} of ${leaderRecords}`
       : 'their number is unknown';
-  return `${from} keeps ${records} ${records === 1 ? 'record' : 'records'}, and all later ones are lost (${count})${others}`;
+  return `${from} keeps ${counted(own.end, 'record')}, and all later ones are lost (${count})${others}`;
 }

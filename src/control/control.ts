@@ -1,3 +1,4 @@
+import { knowsDisks } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { disconnected, heartbeat, inventory, register, shutdown } from './brokers/session-service.ts';
 import { leave } from './brokers/leave.ts';
@@ -105,7 +106,9 @@ export class Control {
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));
     node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params, this.#options.log));
     node.serve('broker.shutdown', (params) => shutdown(this.leaderTerm(), state, params));
-    node.serve('broker.refused', async () => this.leaderTerm().refusedBrokers.list());
+    node.serve('broker.refused', async () =>
+      this.leaderTerm().refusedBrokers.list({ forGood: !knowsDisks(state) }),
+    );
     node.serve('broker.disconnected', async (params) => {
       disconnected(this.leaderTerm(), params);
       return {};

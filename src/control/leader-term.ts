@@ -17,7 +17,7 @@ import { ReportBook } from './brokers/reports.ts';
 import { RestartLoops } from './brokers/restart-loops.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
-import { oldLeasesEndMs, Recovery } from './brokers/recovery.ts';
+import { Recovery } from './brokers/recovery.ts';
 import { RefusedBrokers } from './brokers/refused-brokers.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
 
@@ -113,11 +113,6 @@ export class LeaderTerm {
   /** Cluster time in whole ms, as rows store it. */
   nowMs(): number {
     return Math.floor(this.#options.node.clusterTimeMs());
-  }
-
-  /** Until when a broker may serve on a lease from before a restore, cluster time in ms. */
-  get oldLeasesEndMs(): number {
-    return oldLeasesEndMs(this.#options.node.state, this.#options.timings);
   }
 
   start(): void {

@@ -182,7 +182,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
   const answer = await leaderTerm.passes.ask('explain', shard);
   if (answer === null) throw notFound('shard', shard);
   const row = state.assignments.get(shard);
-  const copies = row === undefined ? [] : [...leaderTerm.reports.copies(row)];
+  const copies = row === undefined ? [] : [...leaderTerm.recovery.copies(row).values()];
   return {
     revision: state.revision,
     shard,
@@ -191,7 +191,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     place: answer.place,
     moves: answer.moves,
     offsets: leaderTerm.reports.offsets(shard),
-    ...(copies.length > 0 && { copies: Object.fromEntries(copies) }),
+    ...(copies.length > 0 && { copies: Object.fromEntries(copies.map(({ broker, end }) => [broker, end])) }),
     next: answer.next.map(({ step, role, from, to, reason, why }) => ({ step, role, from, to, reason, why })),
     waiting: answer.waiting.map(({ reason, detail }) => ({ reason, detail })),
   };

@@ -1,8 +1,10 @@
 import type { BrokerRegistration, DiskHealth, Lifecycle } from '../../placement/model/index.ts';
 import type {
   CopyReportMessage,
+  DiscardMessage,
   HistoryPosition,
   Inventory,
+  KeptMessage,
   LoadReportMessage,
   ShardResult,
 } from '../protocol/index.ts';
@@ -41,6 +43,8 @@ export interface InventoryParams extends Inventory {
   readonly broker: string;
   readonly storeId: string;
   readonly lineage: number | null;
+  /** The newest position that the broker has seen in that lineage. */
+  readonly seen?: HistoryPosition;
 }
 
 /** A broker that was refused because the cluster does not know its records. */
@@ -48,6 +52,8 @@ export interface RefusedBroker {
   readonly broker: string;
   /** Completes a sentence that begins with the broker. */
   readonly why: string;
+  /** `data.reason` of the refusal. A leader of release 0.2.0 does not tell it. */
+  readonly reason?: string;
 }
 
 export interface RegisterAnswer {
@@ -89,6 +95,8 @@ export interface ReportParams extends SessionParams {
   readonly shards: readonly ShardReportParams[];
   readonly copies?: readonly CopyReportMessage[];
   readonly loads?: readonly LoadReportMessage[];
+  readonly discards?: readonly DiscardMessage[];
+  readonly kept?: KeptMessage;
 }
 
 export interface ConfirmParams extends SessionParams {
@@ -117,7 +125,7 @@ export interface BrokerServices {
   'broker.register': (params: RegisterParams) => Promise<RegisterAnswer>;
   'broker.inventory': (params: InventoryParams) => Promise<{ readonly keep: readonly string[] }>;
   'broker.heartbeat': (params: SessionParams) => Promise<HeartbeatAnswer>;
-  'broker.report': (params: ReportParams) => Promise<ShardResults>;
+  'broker.report': (params: ReportParams) => Promise<ShardResults & { readonly keep?: readonly string[] }>;
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;
   'broker.shutdown': (params: ShutdownParams) => Promise<{ readonly revision: number }>;

@@ -33,6 +33,8 @@ export interface WatchedBroker extends Broker {
   readonly addresses: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   readonly storeId: string | null;
+  /** The copies that it keeps aside, as it last reported them. */
+  readonly kept?: KeptMessage;
 }
 
 /**
@@ -125,6 +127,28 @@ export interface CopyReportMessage {
   readonly setAside?: true;
 }
 
+/** A copy that a broker is about to cut or drop, in a `report`. The answer says whether the broker must keep it aside. */
+export interface DiscardMessage {
+  readonly shard: string;
+  readonly resourceRevision: number;
+  /** The epoch of its last record, and the offset after that. */
+  readonly lastEpoch: number;
+  readonly end: number;
+}
+
+/** The most ids in `KeptMessage.shards`. */
+export const MAX_KEPT_SHARDS = 16;
+
+/** The copies that a broker keeps aside, in a `report`. Health lists them until the broker reports none. */
+export interface KeptMessage {
+  readonly copies: number;
+  readonly records: number;
+  /** The ids of the first few. */
+  readonly shards: readonly string[];
+  /** The broker's storage does not say whether it still has them. */
+  readonly unlisted?: boolean;
+}
+
 /** The traffic and size of a shard, in a `report` of its leader. */
 export interface LoadReportMessage {
   readonly shard: string;
@@ -138,7 +162,7 @@ export interface LoadReportMessage {
 export interface InventoryResource {
   /** The key in the ids of its shards, such as `stream:orders`. */
   readonly id: string;
-  /** Its present key, if that differs. */
+  /** Its present key. Absent: it is the id, or the broker does not know it. */
   readonly name?: string;
   readonly resourceRevision: number;
   readonly shards: number;
@@ -188,8 +212,11 @@ export interface BrokerAnswers {
   };
   readonly watch: { readonly watchId: number; readonly revision: number };
   readonly unwatch: Readonly<Record<string, never>>;
-  readonly report: { readonly results: readonly { readonly shard: string; readonly result: ShardResult }[] };
-  readonly confirm: BrokerAnswers['report'];
+  readonly report: BrokerAnswers['confirm'] & {
+    /** The shards of `discards` whose copies the broker must keep aside. */
+    readonly keep?: readonly string[];
+  };
+  readonly confirm: { readonly results: readonly { readonly shard: string; readonly result: ShardResult }[] };
   readonly resolve: {
     readonly shard: string;
     /** The `shard` of its row in a watch. No rename changes it. */

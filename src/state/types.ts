@@ -25,6 +25,20 @@ const { addresses, labels, storeId, starts } = registrationFields;
 // A stored row always has labels, after its addresses. The order of fields is part of the state hash.
 const { labels: _optional, ...plannerFields } = brokerFields;
 
+/** The copies that a broker keeps aside, because their shards may lack acknowledged records that they have. */
+export const keptFields = {
+  copies: { type: 'counter' },
+  records: { type: 'counter' },
+  shards: { type: 'list', of: { type: 'text' }, meaning: 'the ids of the first few' },
+  unlisted: {
+    type: 'boolean',
+    optional: true,
+    meaning: 'its storage does not say whether it still has them',
+  },
+} as const satisfies FieldTable;
+
+export interface KeptCopies extends RowOf<typeof keptFields> {}
+
 /**
  * The fields of a broker's row in the replicated state: the planner's fields, and those that only clients and
  * registrations need. `storeId` and `starts` come from the last registration. Both are `null` if that registration
@@ -41,6 +55,7 @@ export const brokerRowFields = {
     meaning:
       'it came with an import and has not registered since: its first registration keeps what the file gave it',
   },
+  kept: { type: 'record', of: keptFields, optional: true, meaning: 'the copies that it keeps aside' },
   revision,
 } as const satisfies FieldTable;
 
@@ -51,6 +66,17 @@ export const resourceRowFields = {
   createdRevision: {
     type: 'counter',
     meaning: 'log index of the entry that created it, plus `origin.createdFloor`',
+  },
+  namedAt: {
+    type: 'counter',
+    optional: true,
+    meaning:
+      'after a restore: the latest revision of an earlier cluster at which it is known to have had its name',
+  },
+  abandoned: {
+    type: 'boolean',
+    optional: true,
+    meaning: 'a shard of it was abandoned, so a shard that is placed may have older records somewhere',
   },
   revision,
 } as const satisfies FieldTable;
@@ -79,12 +105,19 @@ export interface ImportedResource extends RowOf<typeof importedResourceFields> {
 
 /** The last restore of the cluster, from a backup or from one node. */
 const restoreFields = {
-  lineage: { type: 'counter', meaning: 'the lineage of the cluster that it replaced' },
-  knownUpTo: { type: 'counter', meaning: 'the backup knew every resource up to this `createdRevision`' },
+  lineage: {
+    type: 'counter',
+    meaning: 'the lineage of the cluster that it replaced',
+  },
+  knownUpTo: {
+    type: 'counter',
+    meaning: 'the backup knew every resource up to this `createdRevision`; 0 if it knew no disk',
+  },
   floor: {
     type: 'counter',
     meaning: 'the counters of the old cluster are below this, and the new ones begin here',
   },
+  revision: { type: 'counter', optional: true, meaning: 'the revision of the backup' },
   atMs: { type: 'counter', meaning: 'cluster time' },
   lost: { type: 'list', of: { type: 'id' }, meaning: 'the brokers that have returned without their records' },
 } as const satisfies FieldTable;
@@ -121,6 +154,16 @@ const decisionFields = {
 
 export interface Decision extends RowOf<typeof decisionFields> {}
 
+/** Where a shard last went on from a log that may lack acknowledged records. */
+const resumedFields = {
+  epoch: { type: 'counter', meaning: 'the first epoch since then' },
+  lastEpoch: {
+    type: 'counter',
+    meaning: "the epoch of that log's last record; 0 if it was empty or is not known",
+  },
+  end: { type: 'counter', meaning: 'the offset after that record' },
+} as const satisfies FieldTable;
+
 export const assignmentRowFields = {
   ...assignmentFields,
   resourceId: {
@@ -145,6 +188,12 @@ export const assignmentRowFields = {
     of: decisionFields,
     nullable: true,
     meaning: 'the decision that last placed, promoted or moved it; `null`: imported',
+  },
+  resumed: {
+    type: 'record',
+    of: resumedFields,
+    optional: true,
+    meaning: 'its last adoption, abandonment, restore or rebuild from an export',
   },
   revision,
 } as const satisfies FieldTable;

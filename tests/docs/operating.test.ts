@@ -12,7 +12,7 @@ function linesOf(page: string, words: string): string[] {
 
 const [serve = ''] = linesOf('docs/guides/deploy.md', 'evenkeel serve');
 const [drain = '', remove = ''] = linesOf('docs/guides/brokers.md', 'broker remove');
-const copy = linesOf('docs/guides/backup.md', 'old:7401');
+const copy = linesOf('docs/guides/recovery.md', 'old:7401');
 const ports = await freePorts(8);
 const client = (n: number): string => `127.0.0.1:${ports[n - 1]}`;
 const peer = (n: number): string => `127.0.0.1:${ports[n + 3]}`;
@@ -58,7 +58,7 @@ it('the commands of docs/guides/brokers.md remove a broker from a secured cluste
   expect(await run('evenkeel broker list')).not.toContain('b2');
 });
 
-it('the commands of docs/guides/backup.md copy a secured cluster to another', async () => {
+it('the commands of docs/guides/recovery.md copy a secured cluster to another', async () => {
   await run('evenkeel stream create orders --shards 2');
   for (const line of copy) await run(line.replace('old:7401', client(1)).replace('new:7401', client(4)));
   expect(await run(`evenkeel resource list --endpoints ${client(4)}`)).toContain('orders');

@@ -63,6 +63,7 @@ export function* registerBroker(
       ...modesOf(before),
       ...dampingOnReturn(before, state.timeMs, policyOfLog(state.policy)),
     }),
+    ...(store !== 'other' && before?.kept !== undefined && { kept: before.kept }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',
     drain,

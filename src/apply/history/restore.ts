@@ -1,6 +1,6 @@
 import { assignmentWithId } from '../../state/index.ts';
 import type { AppliedCommand, Fact } from './fact.ts';
-import { rowChanges } from './rows.ts';
+import { renameFacts, rowChanges } from './rows.ts';
 
 /** Records the resources that a broker has brought back, and its copies that came too late. */
 export function* inventoryFacts({
@@ -10,8 +10,14 @@ export function* inventoryFacts({
   state,
 }: AppliedCommand<'takeInventory'>): Iterable<Fact> {
   const brokers = [command.broker];
-  const ofResources = changes.filter(({ kind }) => kind === 'resource' || kind === 'resourceRemoved');
-  for (const fact of rowChanges({ changes: ofResources, state }))
+  const ofResources = changes.flatMap((change): Fact[] => {
+    if (change.kind === 'resourceRemoved' && change.renamedTo !== undefined) return [];
+    if (change.kind === 'resource' && change.previous && change.previous.name !== change.resource.name)
+      return renameFacts(change.previous, change.resource.name);
+    const isOfResource = change.kind === 'resource' || change.kind === 'resourceRemoved';
+    return isOfResource ? [...rowChanges({ changes: [change], state })] : [];
+  });
+  for (const fact of ofResources)
     yield { ...fact, because: ['given', `found on ${command.broker} after the restore`] };
   for (const id of (value as { readonly keep: readonly string[] }).keep) {
     const shard = assignmentWithId(state, id)?.shard ?? id;

@@ -1,23 +1,38 @@
+import { splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
 import {
-  shardKey,
-  splitShard,
-  withMeasures,
-  withoutCondition,
-  type Assignment,
-} from '../../../placement/model/index.ts';
-import { FOUND, MAX_KEPT_COUNTER, RESTORED } from '../../command/index.ts';
+  keepsRecords,
+  knowsDisks,
+  MAX_KEPT_COUNTER,
+  RESTORED,
+  UNPLACED,
+  waitsForDisks,
+} from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { ClusterState, type AssignmentRow, type BrokerRow, type ResourceRow } from '../../state/index.ts';
+import { ClusterState, type AssignmentRow, type BrokerRow } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
-import type { Sliced } from '../outcome.ts';
+import { holdUnplaced, waitingRow } from './waiting.ts';
+
+/** No cluster counts this fast. It is twice the rate of release 0.2.0, whose restores could begin ahead of their clock. */
+const COUNTS_PER_MS = 200;
+/** The least jump. It covers what a cluster counts while two clocks that agree differ. */
+const LEAST_JUMP = 1e5;
+/** A clock that is this far behind the last event of the state is wrong, and the counters jump by `BLIND_JUMP`. */
+const CLOCK_SKEW_MS = 10_000;
+const BLIND_JUMP = 1e12;
 
 /**
- * Counters continue from this multiple of the wall time, so they also pass those of an earlier restore from the same
- * backup. No cluster counts that fast.
+ * Returns where the counters of a restored cluster begin. That is a multiple of the wall time, so each restore begins above
+ * all earlier ones, whichever backups they had. Counters that are ahead of the clock advance with it.
  */
-const COUNTS_PER_MS = 100;
-/** The least jump, in case the clock is wrong. */
-const LEAST_JUMP = 1e12;
+function floorOf(old: ClusterState, wallMs: number): number {
+  const { header, origin } = old;
+  const incarnations = [...old.brokers.values()].map(({ incarnation }) => incarnation);
+  const lastCreated = old.appliedIndex + (origin.createdFloor ?? 0);
+  const highest = Math.max(lastCreated, old.maxGeneration, header.incarnationFloor, ...incarnations);
+  const sinceMs = wallMs - (old.history.list().at(-1)?.wallMs ?? wallMs);
+  const jump = sinceMs < -CLOCK_SKEW_MS ? BLIND_JUMP : LEAST_JUMP + Math.max(0, sinceMs) * COUNTS_PER_MS;
+  return Math.max(wallMs * COUNTS_PER_MS, highest + jump);
+}
 
 /**
  * Returns the state with which a new group continues an old one. Revisions, generations, epochs, incarnations and session
@@ -30,15 +45,11 @@ const LEAST_JUMP = 1e12;
  */
 export function restoredState(old: ClusterState, wallMs: number, source: string): ClusterState {
   const { header, origin } = old;
-  const lastCreated = old.appliedIndex + (origin.createdFloor ?? 0);
-  // A broker that has not returned since an earlier restore may have resources that its backup lacked.
-  const isUnfinished = [...old.brokers.values()].some(({ imported }) => imported);
-  const knownUpTo = (isUnfinished ? origin.restore?.knownUpTo : undefined) ?? lastCreated;
-  const incarnations = [...old.brokers.values()].map(({ incarnation }) => incarnation);
-  const highest = Math.max(lastCreated, old.maxGeneration, header.incarnationFloor, ...incarnations);
-  const floor = Math.max(highest + LEAST_JUMP, wallMs * COUNTS_PER_MS);
+  const floor = floorOf(old, wallMs);
   if (floor > MAX_KEPT_COUNTER)
     throw new EvenkeelError('limit_exceeded', `a restore takes counters up to ${MAX_KEPT_COUNTER}`);
+  // A state that knows no disk may have formed by accident. Its numbers say nothing about any broker.
+  const knownUpTo = knowsDisks(old) ? old.appliedIndex + (origin.createdFloor ?? 0) : 0;
   const state = new ClusterState();
   state.loadHeader({
     ...header,
@@ -50,19 +61,35 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
     events: [],
     origin: {
       lineage: Math.max(wallMs, (origin.lineage ?? 0) + 1),
-      restore: { lineage: origin.lineage ?? 0, knownUpTo, floor, atMs: old.timeMs, lost: [] },
+      restore: {
+        lineage: origin.lineage ?? 0,
+        knownUpTo,
+        floor,
+        revision: old.revision,
+        atMs: old.timeMs,
+        lost: [],
+      },
     },
   });
   for (const row of old.tokens.values()) state.tokenTable.put(row.id, row);
   for (const row of old.history.list()) state.history.add(row);
-  for (const row of old.resources.values()) state.loadResource(row);
+  // The name of a resource that still waits for an earlier restore is only as new as it was then.
+  const inUse = new Set(
+    old.assignments.list().flatMap((row) => (waitsForDisks(row) ? [] : splitShard(row.shard).resource)),
+  );
+  for (const [key, row] of old.resources)
+    state.loadResource(inUse.has(key) ? { ...row, namedAt: old.revision } : row);
   const inSync = new Set(old.assignments.list().flatMap((row) => row.inSync));
   for (const row of old.brokers.values()) state.loadBroker(expected(row, floor, inSync.has(row.id)));
   state.begin(floor, old.timeMs);
   for (const row of old.assignments.list()) state.putAssignment(reopened(state, row));
-  const [anyBroker] = [...state.brokers.keys()].sort();
+  const [anyBroker] = [...state.brokers.values()]
+    .filter(keepsRecords)
+    .map(({ id }) => id)
+    .sort();
   if (anyBroker !== undefined)
-    for (const resource of state.resources.values()) Array.from(holdUnplaced(state, resource, anyBroker));
+    for (const resource of state.resources.values())
+      Array.from(holdUnplaced(state, resource, anyBroker, UNPLACED));
   state.noteEvent({ event: 'imported' });
   state.markRevision();
   state.history.add({
@@ -93,44 +120,8 @@ function expected(row: BrokerRow, floor: number, hasCopyInSync: boolean): Broker
 }
 
 function reopened(state: ClusterState, row: AssignmentRow): Omit<AssignmentRow, 'revision'> {
-  const waiting = withMeasures(waitingRow(state, { ...row, generation: state.maxGeneration }, RESTORED), row);
+  const rule = (waitsForDisks(row) && row.decision?.rule) || RESTORED;
+  const waiting = withMeasures(waitingRow(state, { ...row, generation: state.maxGeneration }, rule), row);
   const resource = state.resources.get(splitShard(row.shard).resource);
   return resource?.durable === false ? { ...waiting, inSync: row.inSync, decision: null } : waiting;
-}
-
-/** Gives each shard of a durable resource that has no row one that waits, or the planner would place it empty. */
-export function* holdUnplaced(state: ClusterState, resource: ResourceRow, broker: string): Sliced<void> {
-  if (!resource.durable) return;
-  const generation = state.maxGeneration + 1;
-  for (let number = 0; number < resource.shards; number++) {
-    const shard = shardKey(resource, number);
-    if (!state.assignments.has(shard))
-      state.putAssignment(
-        waitingRow(state, { shard, leader: broker, replicas: [broker], generation }, FOUND),
-      );
-    yield;
-  }
-}
-
-function waitingRow(
-  state: ClusterState,
-  { shard, leader, replicas, generation }: Pick<Assignment, 'shard' | 'leader' | 'replicas' | 'generation'>,
-  rule: string,
-): Omit<AssignmentRow, 'revision'> {
-  const detail = 'after a restore, it waits until the brokers have said which copy is the newest';
-  return {
-    shard,
-    leader,
-    replicas,
-    inSync: [],
-    generation,
-    epoch: generation,
-    state: 'assigning',
-    failedMoves: 0,
-    move: null,
-    drained: false,
-    stagedIncarnation: null,
-    served: 'before',
-    decision: { step: 'place', reason: 'restore', rule, detail, revision: state.appliedIndex },
-  };
 }

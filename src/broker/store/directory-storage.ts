@@ -15,6 +15,7 @@ import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { SyncTimes } from '../../platform/disk/sync-times.ts';
 import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
 import { DiskJudge } from './disk-health.ts';
+import type { DroppedLog } from './record-store.ts';
 
 const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
 
@@ -23,7 +24,7 @@ export interface DirectoryStorageOptions extends StoreOwner {
   readonly dataDir: string;
   /** How long a copy that the cluster has taken away stays on disk before it is deleted, ms. A day by default. */
   readonly keepDroppedMs?: number | undefined;
-  /** Deletes the copies that it has set aside for good after a restore. */
+  /** Deletes the copies that it keeps for good at its start. Those that it sets aside later stay. */
   readonly deleteKept?: boolean | undefined;
   readonly clock: Clock;
   readonly log: BrokerLog;
@@ -36,6 +37,8 @@ export class DirectoryStorage implements BrokerStorage {
   readonly #reads: SyncTimes;
   readonly #judge = new DiskJudge();
   #opened: BrokerDirectory | null = null;
+  /** The kept copies that the operator has asked to delete. */
+  #released: DroppedLog[] = [];
 
   constructor(options: DirectoryStorageOptions) {
     this.#options = options;
@@ -50,6 +53,7 @@ export class DirectoryStorage implements BrokerStorage {
     const { records } = this.#opened;
     records.wallNow = () => clock.wallNow();
     records.onFailure = fail;
+    if (this.#options.deleteKept === true) this.#released = records.dropped.filter(({ kept }) => kept);
     return records.found;
   }
 
@@ -77,7 +81,7 @@ export class DirectoryStorage implements BrokerStorage {
     this.#directory.records.see(JSON.parse(text) as StoredPosition);
   }
 
-  get dropped(): readonly LogId[] {
+  get dropped(): readonly DroppedLog[] {
     return this.#directory.records.dropped;
   }
 
@@ -85,9 +89,14 @@ export class DirectoryStorage implements BrokerStorage {
     return this.#directory.records.restore(id);
   }
 
-  upkeep(): Promise<void> {
-    const { clock, deleteKept, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
-    return this.#directory.records.purge(clock.wallNow() - keepDroppedMs, deleteKept);
+  async upkeep(): Promise<void> {
+    const { clock, log, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
+    const { records } = this.#directory;
+    const released = this.#released.splice(0);
+    for (const { shard, end } of released)
+      log.warn({ shard, records: end }, 'deleting a kept copy, as asked');
+    await records.deleteDropped(released);
+    await records.purge(clock.wallNow() - keepDroppedMs);
   }
 
   health(): DiskHealth {

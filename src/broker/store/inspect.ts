@@ -1,7 +1,8 @@
+import type { LogPosition } from '../../../placement/model/index.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
-import { epochBefore, type LogPosition } from '../../client/kit/index.ts';
+import { epochBefore } from '../../client/kit/index.ts';
 import type { DroppedLog } from './record-store.ts';
 import { parseIdentity, type IdentityRecord } from './identity.ts';
 

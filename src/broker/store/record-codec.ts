@@ -17,6 +17,8 @@ export interface ShardMeta {
    * that does not know this field deletes the log as it would have done at once.
    */
   readonly dropped?: { readonly shard: string; readonly atMs: number };
+  /** It was kept for good, is back in use, and has taken no record since. A release that does not know this field ignores it. */
+  readonly wasKept?: true;
 }
 
 const META = 'm'.charCodeAt(0);

@@ -1,5 +1,6 @@
+import type { LogPosition } from '../../../placement/model/index.ts';
 import type { KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
-import type { FoundLog, LogId, LogPosition, LogStorage, StoredPosition } from '../../client/kit/index.ts';
+import type { FoundLog, LogId, LogStorage, StoredPosition, StoredRecord } from '../../client/kit/index.ts';
 import {
   decodeMeta,
   decodePosition,
@@ -22,13 +23,17 @@ const KEPT_FOR_GOOD = 8.64e15;
 
 /** A log that the broker no longer serves or copies, and has not deleted yet. */
 export interface DroppedLog extends LogPosition {
+  /** Its number in this store. */
+  readonly id: number;
   readonly shard: string;
   readonly resourceRevision: number;
   /** Ms since 1970. */
   readonly droppedAtMs: number;
+  /** Only an operator deletes it. */
+  readonly kept: boolean;
 }
 
-type DroppedMeta = Required<ShardMeta>;
+type DroppedMeta = ShardMeta & Required<Pick<ShardMeta, 'dropped'>>;
 
 interface Waiting {
   readonly operations: readonly StoreOperation[];
@@ -38,7 +43,7 @@ interface Waiting {
 
 /**
  * The records of every shard that this broker has a copy of, in one store. Appends that arrive during a synced write
- * share the next one. A log that is no longer wanted is set aside whole, and only `purge` deletes it.
+ * share the next one. A log that is no longer wanted is set aside whole, and deleted only later.
  *
  * The first failure ends the store: it writes nothing more, and rejects everything that waits. A store that went on after
  * a failed write could acknowledge records that are gone when it is opened again: LevelDB stops reading its log at the
@@ -108,12 +113,14 @@ export class RecordStore {
 
   /** The logs that are set aside, the oldest first. */
   get dropped(): DroppedLog[] {
-    return Array.from(this.#dropped.values(), ({ dropped, resourceRevision, epochs, end }) => ({
+    return Array.from(this.#dropped.values(), ({ id, dropped, resourceRevision, epochs, end }) => ({
+      id,
       shard: dropped.shard,
       resourceRevision,
       lastEpoch: epochs.at(-1)?.[0] ?? 0,
       end,
       droppedAtMs: dropped.atMs,
+      kept: dropped.atMs === KEPT_FOR_GOOD,
     }));
   }
 
@@ -144,21 +151,34 @@ export class RecordStore {
     );
     if (found === undefined) return null;
     this.#dropped.delete(found.id);
-    const { dropped: _dropped, ...rest } = found;
-    const meta = { ...rest, shard };
+    const { dropped, ...rest } = found;
+    const meta: ShardMeta = { ...rest, shard, ...(dropped.atMs === KEPT_FOR_GOOD && { wasKept: true }) };
     await this.#write([{ type: 'put', key: metaKey(meta.id), value: encodeMeta(meta) }]);
     return this.#adopt(meta);
   }
 
-  /** Deletes the logs that were set aside at or before that time, ms since 1970, and with `deleteKept` those kept for good. */
-  async purge(untilMs: number, deleteKept = false): Promise<void> {
-    for (const meta of this.#dropped.values()) {
-      const { atMs } = meta.dropped;
-      if (atMs === KEPT_FOR_GOOD ? !deleteKept : atMs > untilMs) continue;
-      this.#dropped.delete(meta.id);
+  /** Returns up to `limit` records of a log that is set aside, from an offset on. */
+  async readDropped({ id }: DroppedLog, from: number, limit: number): Promise<readonly StoredRecord[]> {
+    const meta = this.#dropped.get(id);
+    const count = Math.min(limit, (meta?.end ?? 0) - from);
+    if (meta === undefined || count <= 0) return [];
+    return this.#adopt({ ...meta, shard: meta.dropped.shard }).log.read(from, count);
+  }
+
+  /** Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. */
+  purge(untilMs: number): Promise<void> {
+    return this.deleteDropped(
+      this.dropped.filter(({ kept, droppedAtMs }) => !kept && droppedAtMs <= untilMs),
+    );
+  }
+
+  /** Deletes these logs, if they are still set aside. */
+  async deleteDropped(logs: readonly DroppedLog[]): Promise<void> {
+    for (const { id, end } of logs) {
+      if (!this.#dropped.delete(id)) continue;
       // The description goes first: after a crash, a log that has lost some records must not come back into use.
-      await this.#write([{ type: 'delete', key: metaKey(meta.id) }]);
-      await deleteRecords((operations) => this.#write(operations), meta.id, 0, meta.end);
+      await this.#write([{ type: 'delete', key: metaKey(id) }]);
+      await deleteRecords((operations) => this.#write(operations), id, 0, end);
     }
   }
 
@@ -189,7 +209,7 @@ export class RecordStore {
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
       return meta;
     }
-    const atMs = keep ? KEPT_FOR_GOOD : Math.floor(this.wallNow());
+    const atMs = keep || meta.wasKept ? KEPT_FOR_GOOD : Math.floor(this.wallNow());
     const aside = { ...meta, shard: `dropped:${id}`, dropped: { shard, atMs } };
     await this.#write([{ type: 'put', key: metaKey(id), value: encodeMeta(aside) }]);
     this.#dropped.set(id, aside);

@@ -49,6 +49,10 @@ export class StoredLog implements LogStorage {
     return records === 0 ? undefined : (bytes / records) * this.#meta.end;
   }
 
+  get wasKept(): boolean {
+    return this.#meta.wasKept === true;
+  }
+
   /** Reads every record once. Throws as `read` does. */
   async check(): Promise<void> {
     const { end } = this.#meta;
@@ -58,7 +62,8 @@ export class StoredLog implements LogStorage {
 
   async append(records: readonly StoredRecord[]): Promise<void> {
     const { id, end, epochs } = this.#meta;
-    const meta = { ...this.#meta, end: end + records.length, epochs: epochsWith(epochs, end, records) };
+    const { wasKept: _wasKept, ...before } = this.#meta;
+    const meta = { ...before, end: end + records.length, epochs: epochsWith(epochs, end, records) };
     const operations = records.map((record, i): StoreOperation => ({
       type: 'put',
       key: recordKey(id, end + i),

@@ -107,7 +107,8 @@ async function confirmOrWarn(
   environment.note(`warning: about to ${action}; add --yes to confirm this in a script\n`);
 }
 
-async function confirm(command: CliCommand, { ask }: CliEnvironment, action: string): Promise<void> {
+/** Asks on a terminal, and elsewhere requires `--yes`. */
+export async function confirm(command: CliCommand, { ask }: CliEnvironment, action: string): Promise<void> {
   if (command.opts<{ yes?: true }>().yes === true) return;
   if (ask === null) throw new EvenkeelError('usage', `this would ${action}: add --yes to confirm`);
   const reply = await ask(`This will ${action}. Continue? [y/N] `);

@@ -1,10 +1,10 @@
 // What the reference broker and its storage use of the kit, beyond the public `evenkeel/client`.
 export { COPY_PATH } from './copy/protocol.ts';
 export { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from './data-api.ts';
-export { ReplicatedBroker, type BrokerLog, type ReplicatedBrokerOptions } from './replicated-broker.ts';
+export type { BrokerLog, OpenedShard, ReplicatedBrokerOptions } from './broker-options.ts';
+export { ReplicatedBroker } from './replicated-broker.ts';
 export { epochBefore, epochsBelow, epochsWith } from './storage/epochs.ts';
 export { checkOwner, newIdentity, type Identity, type StoreOwner } from './storage/identity.ts';
-export type { LogPosition } from './storage/log-position.ts';
 export type { StoredPosition } from './storage/seen.ts';
 export { ShardLogs } from './storage/shard-logs.ts';
 export type {

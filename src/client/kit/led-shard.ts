@@ -1,3 +1,4 @@
+import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -11,7 +12,6 @@ import {
   type InSyncEvent,
   type InSyncState,
 } from './in-sync.ts';
-import { isAhead, type LogPosition } from './storage/log-position.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 

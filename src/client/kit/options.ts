@@ -12,7 +12,7 @@ import {
   type Rule,
   type Rules,
 } from '../connecting/option-checks.ts';
-import type { BrokerLog } from './replicated-broker.ts';
+import type { BrokerLog } from './broker-options.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 
 /** What `startBroker` takes. */

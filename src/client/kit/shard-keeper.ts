@@ -4,13 +4,13 @@ import type { WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerView, ViewUpdate } from '../session/broker-view.ts';
 import type { Net } from '../../platform/net/net.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import type { OpenedShard } from './broker-options.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { CopySink } from './copy/sink.ts';
+import type { Discards } from './discards.ts';
 import { LedShard } from './led-shard.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
-
-const SEED_RECORDS_PER_APPEND = 256;
 
 export interface ShardKeeperOptions {
   readonly self: string;
@@ -18,15 +18,16 @@ export interface ShardKeeperOptions {
   readonly net: Net;
   readonly clock: Clock;
   readonly records: ShardLogs;
+  readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
   readonly view: BrokerView;
   readonly copyRate: number;
-  readonly seedRecords: number;
   /** This broker's incarnation; `null` while the view is older than its registration and must not be acted on. */
   readonly incarnation: () => number | null;
   /** Called when a shard may have something to report. */
   readonly onChange: (shard: string) => void;
   /** Called when a shard opened at a new epoch, or has a new row while it waits to be confirmed. */
   readonly onOpened: (shard: string) => void;
+  readonly onOpenedEmpty?: ((opened: OpenedShard) => void) | undefined;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -114,21 +115,26 @@ export class ShardKeeper {
   }
 
   async #apply(shard: string, row: WatchedAssignment | undefined): Promise<void> {
-    const { self, records } = this.#options;
+    const { self, records, discards } = this.#options;
     const incarnation = this.#options.incarnation();
     if (this.#closed || incarnation === null) return;
-    if (row === undefined) {
-      this.#stopLeading(shard);
-      this.#unfollow(shard);
-      await records.removeShard(shard);
-      return;
-    }
     // The resource is deleted; another change removes the row soon.
-    if (row.resourceRevision === null) return;
-    // The resource was deleted and created again: `openShard` below sets this log aside.
-    if (records.get(shard)?.resourceRevision !== row.resourceRevision) {
+    if (row?.resourceRevision === null) return;
+    const isCurrent = (): boolean =>
+      !this.#closed &&
+      this.#options.incarnation() === incarnation &&
+      this.#options.view.assignments.get(shard) === row;
+    const own = records.get(shard);
+    // No row names this broker any more, or the resource was deleted and created again.
+    if (row === undefined || own?.resourceRevision !== row.resourceRevision) {
       this.#stopLeading(shard);
       this.#unfollow(shard);
+      if (own !== undefined) {
+        const keep = await discards.mustKeep(own);
+        if (!isCurrent()) return;
+        await discards.drop(shard, keep);
+      }
+      if (row === undefined) return;
     }
     const leads = row.leader === self && row.inSync.includes(self);
     const open = this.led.get(shard);
@@ -149,11 +155,11 @@ export class ShardKeeper {
   }
 
   #lead(row: WatchedAssignment, log: ShardLog, before?: LedShard): void {
-    const { self, clock, copyRate, onChange, onOpened, onFailure } = this.#options;
+    const { self, clock, copyRate, onChange, onOpened, onOpenedEmpty, onFailure } = this.#options;
     const { shard } = row;
-    let led = this.led.get(shard);
+    const led = this.led.get(shard);
     if (led === undefined) {
-      led = new LedShard({
+      const opened = new LedShard({
         self,
         row,
         log,
@@ -164,8 +170,8 @@ export class ShardKeeper {
         onChange: () => onChange(shard),
         onFailure,
       });
-      this.led.set(shard, led);
-      if (log.end === 0) unawaited(this.#seed(led));
+      this.led.set(shard, opened);
+      if (log.end === 0) onOpenedEmpty?.({ shard, append: (payloads) => opened.append(payloads) });
     } else {
       led.update(row);
     }
@@ -173,19 +179,19 @@ export class ShardKeeper {
     onChange(shard);
   }
 
-  /** Appends something to copy, for demonstrations. Only a leader that opens an empty shard does this. */
-  async #seed(led: LedShard): Promise<void> {
-    const { seedRecords } = this.#options;
-    for (let at = 0; at < seedRecords; at += SEED_RECORDS_PER_APPEND) {
-      const count = Math.min(SEED_RECORDS_PER_APPEND, seedRecords - at);
-      const payloads = Array.from({ length: count }, (_, i) => Buffer.from(`${led.row.shard} ${at + i}`));
-      try {
-        await led.append(payloads);
-      } catch {
-        // The shard moved to another leader, which has the acknowledged records.
-        return;
-      }
-    }
+  /**
+   * The leader lacks the records of this copy from `end` on. As a rule nobody has acknowledged those. Otherwise the whole
+   * copy is kept aside, and this broker copies the shard again.
+   */
+  async #cut(log: ShardLog, end: number, isFollowed: () => boolean): Promise<void> {
+    const { discards } = this.#options;
+    const endBefore = log.end;
+    const keep = await discards.mustKeep(log);
+    if (this.#closed || !isFollowed() || log.end !== endBefore) return;
+    if (!keep) return log.truncate(end);
+    this.#unfollow(log.shard);
+    await discards.drop(log.shard, true);
+    this.#carryOut(log.shard);
   }
 
   #stopLeading(shard: string): void {
@@ -221,7 +227,8 @@ export class ShardKeeper {
     if (address === undefined || incarnation === null) return null;
     const known = this.#sinks.get(broker);
     if (known?.address === address && known.incarnation === incarnation) return known;
-    const sink = new CopySink({ net, clock, clusterId, self, address, incarnation });
+    const cut = this.#cut.bind(this);
+    const sink = new CopySink({ net, clock, clusterId, self, address, incarnation, cut });
     this.#sinks.set(broker, sink);
     return sink;
   }

@@ -7,7 +7,8 @@ import { connectingOf } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
 import type { Appended, ReadResult } from './data-api.ts';
 import { checkBrokerOptions, type BrokerOptions } from './options.ts';
-import { DEFAULT_COPY_RATE, ReplicatedBroker, type BrokerLog } from './replicated-broker.ts';
+import { DEFAULT_COPY_RATE, type BrokerLog } from './broker-options.ts';
+import { ReplicatedBroker } from './replicated-broker.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
 
@@ -78,7 +79,6 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
     listen: options.listen ?? '127.0.0.1:0',
     copyRate: options.copyRate ?? DEFAULT_COPY_RATE,
     dataApi: options.dataApi ?? false,
-    seedRecords: 0,
     log,
     onLease: () => joined.set(null),
     onTrouble: (error) => (trouble = error),

@@ -9,6 +9,8 @@ import {
   type BrokerAnswers,
   type BrokerPush,
   type CopyReportMessage,
+  type DiscardMessage,
+  type KeptMessage,
   type LoadReportMessage,
   type ShardReportMessage,
 } from '../../protocol/index.ts';
@@ -184,6 +186,24 @@ export class BrokerClient {
   async reportDisk(disk: DiskHealth): Promise<void> {
     if ((this.view.brokers.get(this.#id)?.disk ?? 'ok') === disk) return;
     await this.#request('report', { incarnation: this.incarnation, shards: [], disk });
+  }
+
+  /**
+   * Asks about at most 1,000 copies that this broker is about to cut or drop.
+   *
+   * @returns the shards whose copies it must keep aside until an operator deletes them.
+   */
+  async reportDiscards(discards: readonly DiscardMessage[]): Promise<ReadonlySet<string>> {
+    const { keep } = await this.#request('report', { incarnation: this.incarnation, shards: [], discards });
+    return new Set(keep);
+  }
+
+  /** Reports the copies that the broker keeps aside, unless the view shows them already. Call it with every heartbeat. */
+  async reportKept(kept: KeptMessage): Promise<void> {
+    const textOf = (each?: KeptMessage): string =>
+      each?.copies ? [each.copies, each.records, each.unlisted, ...each.shards].join() : '';
+    if (textOf(this.view.brokers.get(this.#id)?.kept) === textOf(kept)) return;
+    await this.#request('report', { incarnation: this.incarnation, shards: [], kept });
   }
 
   /** Reports how many records this broker has of shards that no copy in sync serves, so that an operator can choose one. */

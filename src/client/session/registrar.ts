@@ -199,7 +199,7 @@ export class Registrar {
     throw this.#fatal(
       'wrong_cluster',
       `broker ${id} has seen revision ${this.#seen.revision}, but this cluster is at revision ${revision}: ` +
-        'the cluster went back in time, so the broker keeps its records and stops (docs/guides/backup.md)',
+        'the cluster went back in time, so the broker keeps its records and stops (docs/guides/recovery.md)',
     );
   }
 

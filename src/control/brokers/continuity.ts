@@ -1,5 +1,6 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { RegisterParams } from '../../node/index.ts';
+import type { HistoryPosition } from '../../protocol/index.ts';
 import { discontinuity, type StateView } from '../../state/index.ts';
 
 /** Why a broker must not get the rows of this cluster. */
@@ -56,9 +57,27 @@ export function predatesRestore(
   if (origin.restore === undefined || lineage === origin.lineage) return false;
   const row = brokers.get(id);
   if (lineage === null) return row?.imported !== false || row.storeId !== storeId;
-  // A backup from before the first registration has no lineage.
-  if (lineage === origin.restore.lineage || origin.restore.lineage === 0) return true;
+  // A backup that knew no disk cannot tell one lineage from another.
+  const { restore } = origin;
+  if (lineage === restore.lineage || restore.lineage === 0 || restore.knownUpTo === 0) return true;
   return row !== undefined && (row.storeId === storeId || (row.imported && row.storeId === null));
+}
+
+/**
+ * Compares what a broker has seen with the backup of a restored cluster. The broker is behind only on evidence: it belonged to
+ * the cluster that made the backup, and the backup's history has its last position.
+ */
+export function standingOf(
+  { origin: { restore }, history }: StateView,
+  lineage: number | null,
+  seen: HistoryPosition | undefined,
+): { readonly isBehind: boolean; readonly seenRevision: number } {
+  if (seen === undefined || restore?.lineage !== lineage)
+    return { isBehind: false, seenRevision: seen?.revision ?? 0 };
+  const { revision = 0 } = restore;
+  const isBehind = discontinuity({ revision, origin: { lineage }, history }, seen) === null;
+  // Nodes that went back in time have used revisions twice. The broker's side of that is the newer one.
+  return { isBehind, seenRevision: isBehind ? seen.revision : Math.max(seen.revision, revision + 1) };
 }
 
 /**
@@ -76,15 +95,15 @@ function mayHaveRecords(state: StateView, { broker, hasRecords }: RegisterParams
 const ADVICE: Readonly<Record<Break['reason'], string>> = {
   went_back:
     ': the cluster went back in time, so the broker keeps its records and serves nothing. Give the nodes their newest ' +
-    'data directories, or recover from those of the brokers with `evenkeel import --stores` (docs/guides/backup.md)',
+    'data directories, or run `evenkeel recover` on one of them (docs/guides/recovery.md)',
   restored:
     ', which a restored cluster needs to know: upgrade the broker, so that it sends its inventory (docs/guides/backup.md)',
   other_lineage:
-    ', and this one does not know its records: take them over with `evenkeel import --stores` (docs/guides/backup.md), ' +
-    'or give the broker an empty data directory',
+    ', and this one does not know its records: restore a backup of that cluster, take the records over with ' +
+    '`evenkeel import --stores` (docs/guides/recovery.md), or give the broker an empty data directory',
   unknown_store:
     ', and this cluster does not know its store: take the records over with `evenkeel import --stores` ' +
-    '(docs/guides/backup.md). If it has none that you need, import with --overwrite --discard-records and give it an empty data directory',
+    '(docs/guides/recovery.md). If it has none that you need, import with --overwrite --discard-records and give it an empty data directory',
 };
 
 /** Returns the error that refuses the broker. */

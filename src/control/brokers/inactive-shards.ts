@@ -1,3 +1,4 @@
+import { waitsForDisks } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { StuckShards } from '../../node/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
@@ -34,7 +35,8 @@ export class InactiveShards {
   }
 
   note(row: AssignmentRow): void {
-    if (row.state === 'active') this.#sinceMs.delete(row.shard);
+    // After a restore, no leader is asked to confirm until the disks are compared.
+    if (row.state === 'active' || waitsForDisks(row)) this.#sinceMs.delete(row.shard);
     else if (!this.#sinceMs.has(row.shard)) this.#sinceMs.set(row.shard, this.#clock.now());
   }
 

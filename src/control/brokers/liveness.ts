@@ -1,3 +1,5 @@
+import type { Broker } from '../../../placement/model/index.ts';
+import { keepsRecords } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { SessionRef } from '../../node/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
@@ -103,12 +105,16 @@ export class Liveness {
 
   /**
    * Whether the broker has been silent for expiry and margin while this process was awake. An imported broker gets
-   * time to start.
+   * time to start. An imported worker gets only the time to return after a restore: its shards can go to any other.
    */
-  isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'>): boolean {
+  isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'> & Pick<Broker, 'labels'>): boolean {
     const contact = this.#contact(row.id, row.incarnation);
     const enoughMs = silenceUntilFreeMs(this.#timings);
-    const limitMs = row.imported ? Math.max(IMPORTED_START_MS, enoughMs) : enoughMs;
+    const limitMs = !row.imported
+      ? enoughMs
+      : keepsRecords(row)
+        ? Math.max(IMPORTED_START_MS, enoughMs)
+        : 2 * enoughMs;
     return this.#awakeNowMs() - contact.heardAwakeMs >= limitMs;
   }
 

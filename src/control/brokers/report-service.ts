@@ -2,9 +2,16 @@ import type { ShardResult } from '../../protocol/index.ts';
 import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
 import { recordContact } from './session-service.ts';
+import { displacedAmong, noteKept } from './displaced.ts';
 import { release } from './release.ts';
 import { sameCopies } from './reports.ts';
-import type { ConfirmParams, ReportParams, ShardReportParams, ShardResults } from '../../node/index.ts';
+import type {
+  AnswerOf,
+  ConfirmParams,
+  ReportParams,
+  ShardReportParams,
+  ShardResults,
+} from '../../node/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 
 const SHARD_RESULTS: readonly ShardResult[] = ['accepted', 'stale', 'not_leader', 'unknown_shard'];
@@ -21,18 +28,18 @@ export async function report(
   leaderTerm: LeaderTerm,
   state: StateView,
   params: ReportParams,
-): Promise<ShardResults> {
+): Promise<AnswerOf<'broker.report'>> {
   const { disk: known = 'ok' } = recordContact(leaderTerm, state, params);
   const { broker, incarnation, disk = known } = params;
   if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
   if (disk !== known) await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, disk });
   if (params.loads !== undefined) leaderTerm.loads.note(broker, params.loads);
-  const { copies = [] } = params;
+  if (params.kept !== undefined) await noteKept(leaderTerm, state, params, params.kept);
+  const { copies = [], discards } = params;
   if (isAhead(state, params.shards) || isAhead(state, copies)) await leaderTerm.readBarrier();
   for (const copy of copies) {
     const row = assignmentWithId(state, copy.shard);
     if (row?.generation !== copy.generation || !row.replicas.includes(broker)) continue;
-    leaderTerm.reports.noteCopy(row, broker, copy.end);
     leaderTerm.recovery.note(row, broker, copy);
   }
   const results = new Map<number, ShardResult>();
@@ -71,7 +78,8 @@ export async function report(
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));
   }
   for (const row of released) await release(leaderTerm, state, row);
-  return inOrder(params.shards, results);
+  const keep = discards && (await displacedAmong(leaderTerm, state, discards));
+  return { ...inOrder(params.shards, results), ...(keep && { keep }) };
 }
 
 /**

@@ -37,8 +37,6 @@ interface ShardOffsets {
  */
 export class ReportBook {
   readonly #shards = new Map<string, ShardOffsets>();
-  /** By shard: the ends of copies by broker, as these brokers reported them at that generation. */
-  readonly #copies = new Map<string, { readonly generation: number; readonly ends: Map<string, number> }>();
   readonly #beganAtMs: number;
 
   /** @param beganAtMs cluster time at which this node became leader */
@@ -90,25 +88,11 @@ export class ReportBook {
     return to !== undefined && wasNear !== isNear(now, to, options.policy);
   }
 
-  /** Stores the end of a copy that its own broker has reported for the row's current generation. */
-  noteCopy({ shard, generation }: Assignment, broker: string, end: number): void {
-    const known = this.#copies.get(shard);
-    const ends = known?.generation === generation ? known.ends : new Map<string, number>();
-    this.#copies.set(shard, { generation, ends: ends.set(broker, end) });
-  }
-
-  /** Returns the ends of copies by broker, as far as their own brokers have reported them for this row. */
-  copies({ shard, generation }: Assignment): ReadonlyMap<string, number> {
-    const known = this.#copies.get(shard);
-    return known?.generation === generation ? known.ends : new Map();
-  }
-
   /** A renamed shard keeps its offsets: without them its move would count as stalled. */
   forget(shard: string, renamedTo?: string): void {
     const known = this.#shards.get(shard);
     if (known !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, known);
     this.#shards.delete(shard);
-    this.#copies.delete(shard);
   }
 
   /** Returns what the planner needs to know about the shards with a move in flight. */

@@ -9,9 +9,15 @@ import type {
   SessionParams,
 } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
-import { breakOf, predatesRestore, refusalOf } from './continuity.ts';
-import type { BrokerTimings } from './timings.ts';
-import { awaitedBrokers, evictionProblem } from '../../command/index.ts';
+import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
+import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+import {
+  awaitedBrokers,
+  evictionProblem,
+  EVIDENCE_SINCE,
+  keepsRecords,
+  knowsDisks,
+} from '../../command/index.ts';
 
 /** `error.data` for a connection that a newer one of the same registration has replaced. */
 const REPLACED = { replaced: true } as const;
@@ -36,6 +42,12 @@ export async function register(
 ): Promise<RegisterAnswer> {
   const { broker } = params;
   const { restore } = state.origin;
+  // Nobody is registered, so nobody gets a lease or a shard while a lease of the replaced cluster can run.
+  if (restore !== undefined && leaderTerm.nowMs() < restore.atMs + silenceUntilFreeMs(timings))
+    throw new EvenkeelError(
+      'unavailable',
+      'the cluster was just restored, and waits until old leases have ended; retry',
+    );
   if (restore !== undefined && params.incarnation !== null && params.incarnation <= restore.floor)
     throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
   if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
@@ -60,9 +72,10 @@ export async function register(
       );
     }
   }
-  const isFirstContact = known?.imported ?? state.brokers.size === 0;
   if (
-    isFirstContact &&
+    restore !== undefined &&
+    keepsRecords(broker) &&
+    (known?.imported ?? !knowsDisks(state)) &&
     params.inventoryFor === undefined &&
     predatesRestore(state, { ...broker, lineage: params.lineage ?? null })
   ) {
@@ -95,14 +108,16 @@ export async function register(
 export async function inventory(
   leaderTerm: LeaderTerm,
   state: StateView,
-  { storeId, lineage, ...part }: InventoryParams,
+  { storeId, lineage, seen, ...part }: InventoryParams,
 ): Promise<{ readonly keep: readonly string[] }> {
   if (!predatesRestore(state, { id: part.broker, storeId, lineage }))
     throw new EvenkeelError(
       'wrong_cluster',
       'this store is not from before a restore of this cluster: register instead',
     );
-  const { value } = await leaderTerm.propose({ type: 'takeInventory', isEmpty: false, ...part });
+  const standing = state.clusterVersion >= EVIDENCE_SINCE && standingOf(state, lineage, seen);
+  const { value } = await leaderTerm.propose({ type: 'takeInventory', isEmpty: false, ...standing, ...part });
+  leaderTerm.refusedBrokers.forget(part.broker);
   return value as { readonly keep: readonly string[] };
 }
 
@@ -116,7 +131,7 @@ async function refuseUnknown(
   leaderTerm.assertLeading();
   const found = breakOf(state, params);
   if (found === null) return;
-  leaderTerm.refusedBrokers.add({ broker: params.broker.id, why: found.why });
+  leaderTerm.refusedBrokers.add({ broker: params.broker.id, ...found });
   if (
     found.reason === 'other_lineage' &&
     state.origin.restore !== undefined &&

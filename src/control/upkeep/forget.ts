@@ -1,4 +1,4 @@
-import { isAwaited, MAX_BROKERS } from '../../command/index.ts';
+import { isAbsent, keepsRecords, MAX_BROKERS } from '../../command/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from '../brokers/timings.ts';
 
@@ -32,7 +32,9 @@ export function brokersToForget(
     const isMarked =
       row.drain || (row.maintenance ?? row.cordon ?? row.registered ?? row.evicted) !== undefined;
     // After a restore, it may have copies that no assignment names.
-    if (state.origin?.restore !== undefined && isAwaited(row)) continue;
+    if (state.origin?.restore !== undefined && isAbsent(row) && keepsRecords(row)) continue;
+    // Health names the copies that it keeps aside.
+    if (row.kept !== undefined) continue;
     if (isGone && !isMarked && !state.copies.has(row.id) && forgetAtMs(row, afterMs) <= nowMs)
       found.push(row);
   }

@@ -119,7 +119,7 @@ export class BrokerUpkeep {
   }
 
   #resumeShards(): void {
-    if (this.#resuming.isBusy || this.#leaderTerm.nowMs() < this.#leaderTerm.oldLeasesEndMs) return;
+    if (this.#resuming.isBusy) return;
     const shards = this.#leaderTerm.recovery.due();
     if (shards.length === 0) return;
     this.#resuming.propose({ type: 'resumeShards', shards });

@@ -6,15 +6,18 @@ import {
   type BrokerRegistration,
   type DiskHealth,
 } from '../../../placement/model/index.ts';
-import { quote } from '../../command/index.ts';
+import { parseShard, quote } from '../../command/index.ts';
 import type { InventoryParams, ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { checkLengths } from '../../platform/encoding/lengths.ts';
 import {
+  MAX_KEPT_SHARDS,
   MAX_WATCHED_RESOURCES,
   type CopyReportMessage,
+  type DiscardMessage,
   type HistoryPosition,
   type InventoryResource,
+  type KeptMessage,
   type LoadReportMessage,
 } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
@@ -51,6 +54,8 @@ export type BrokerRequest =
       readonly disk?: DiskHealth;
       readonly copies?: readonly CopyReportMessage[];
       readonly loads?: readonly LoadReportMessage[];
+      readonly discards?: readonly DiscardMessage[];
+      readonly kept?: KeptMessage;
     }
   | {
       readonly type: 'confirm';
@@ -121,6 +126,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       const disk = optional(f, 'disk', () => oneOf(f, 'disk', DISK_HEALTHS));
       const copies = optional(f, 'copies', shards);
       const loads = optional(f, 'loads', shards);
+      const discards = optional(f, 'discards', shards);
+      const kept = optional(f, 'kept', map);
       return {
         type,
         incarnation: integer(f, 'incarnation'),
@@ -128,6 +135,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         ...(disk && { disk }),
         ...(copies && { copies: copies.map(readCopy) }),
         ...(loads && { loads: loads.map(readLoad) }),
+        ...(discards && { discards: discards.map(readDiscard) }),
+        ...(kept && { kept: readKept(kept) }),
       };
     }
     case 'confirm':
@@ -206,6 +215,29 @@ function readCopy(f: Fields): CopyReportMessage {
     end: integer(f, 'end'),
     ...(lastEpoch !== null && { lastEpoch }),
     ...(optional(f, 'setAside', boolean) === true && { setAside: true }),
+  };
+}
+
+function readDiscard(f: Fields): DiscardMessage {
+  return {
+    shard: string(f, 'shard'),
+    resourceRevision: integer(f, 'resourceRevision'),
+    lastEpoch: integer(f, 'lastEpoch'),
+    end: integer(f, 'end'),
+  };
+}
+
+function readKept(f: Fields): KeptMessage {
+  const ids = f['shards'];
+  const isId = (id: unknown): boolean =>
+    typeof id === 'string' && parseShard(id.replace(/@\d{1,9}\//, '/')) !== null;
+  if (!Array.isArray(ids) || ids.length > MAX_KEPT_SHARDS || !ids.every(isId))
+    throw invalid('kept.shards', `a list of at most ${MAX_KEPT_SHARDS} ids of shards`);
+  return {
+    copies: integer(f, 'copies'),
+    records: integer(f, 'records'),
+    shards: ids,
+    ...(optional(f, 'unlisted', boolean) === true && { unlisted: true }),
   };
 }
 

@@ -28,8 +28,8 @@ const { load: _load, sizeBytes: _sizeBytes, ...watchedFields } = assignmentField
 const withoutMeasures = inOrder(watchedFields);
 
 export function watchedBroker(row: BrokerRow): WatchedBroker {
-  const { addresses, labels, storeId } = row;
-  return { ...brokerRow(row), addresses, labels, storeId };
+  const { addresses, labels, storeId, kept } = row;
+  return { ...brokerRow(row), addresses, labels, storeId, ...(kept && { kept }) };
 }
 
 export function watchedResource(row: Resource): WatchedResource {

@@ -75,6 +75,8 @@ export class BrokerSession {
   /** The broker's identity, once it has registered. */
   #self: SessionParams | null = null;
   #registering = false;
+  /** What the last `register` said that the broker has seen. An inventory follows its refusal. */
+  #seen: Request<'register'>['seen'];
   #closed = false;
 
   constructor(host: SessionHost, connection: Connection) {
@@ -175,7 +177,7 @@ export class BrokerSession {
         return lastStart(node, request);
       case 'inventory': {
         const { type: _type, ...params } = request;
-        return this.#ask('broker.inventory', params);
+        return this.#ask('broker.inventory', { ...params, ...(this.#seen && { seen: this.#seen }) });
       }
       case 'resolve':
         return resolve(node, request);
@@ -199,6 +201,7 @@ export class BrokerSession {
       throw new EvenkeelError('protocol_error', message);
     }
     this.#registering = true;
+    this.#seen = params.seen;
     try {
       if (params.incarnation === null) await checkWorker(node, broker);
       const { session, ...result } = await this.#ask('broker.register', params);

@@ -196,8 +196,9 @@ describe('a restored cluster', () => {
   it('never deletes a newer copy that returns after an adoption', async () => {
     const { w, stale, newer } = await staleFollower();
     await w.advance(2_000);
-    await expect(adopt(w, OLD, stale)).rejects.toThrow(/may (still )?serve on (a|its) lease/);
-    await w.advance(10_000);
+    // Nobody can register while an old lease may run.
+    await expect(adopt(w, OLD, stale)).rejects.toThrow('is not running');
+    await w.advance(15_000);
     await adopt(w, OLD, stale);
     w.startBroker(newer, { keepDroppedMs: 1_000 });
     await w.advance(30_000);

@@ -152,6 +152,13 @@ export class RestoredWorld extends ServerWorld {
     await this.startNode();
   }
 
+  /** The node loses its disk, and starts as usual. */
+  async formEmpty(): Promise<void> {
+    this.kill(this.life);
+    this.#dataDir = `empty-${++this.#directories}`;
+    await this.startNode();
+  }
+
   async recover(): Promise<void> {
     this.kill(this.life);
     await this.outcome(recoverDirectory('n1:7501', this.place('n1')));

@@ -38,5 +38,6 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     (await import('./run.ts')).addBrokerRun(noun, environment);
     (await import('./check.ts')).addBrokerCheck(noun, environment);
     (await import('./data.ts')).addBrokerData(noun, environment);
+    (await import('./set-aside.ts')).addSetAside(noun, environment);
   });
 }

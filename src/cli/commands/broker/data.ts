@@ -2,11 +2,10 @@ import type { Command } from 'commander';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { table, type Column, outputOption } from '../../framework/output/output.ts';
+import { table, type Column } from '../../framework/output/output.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
-import { print } from '../../framework/output/print.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -17,7 +16,7 @@ interface StoredRecord {
   readonly value: string;
 }
 
-const COLUMNS: readonly Column<StoredRecord>[] = [
+export const RECORD_COLUMNS: readonly Column<StoredRecord>[] = [
   { name: 'OFFSET', cell: ({ offset }) => offset },
   { name: 'EPOCH', cell: ({ epoch }) => epoch },
   { name: 'VALUE', cell: ({ value }) => value },
@@ -25,11 +24,12 @@ const COLUMNS: readonly Column<StoredRecord>[] = [
 
 /** Adds the verbs for the records of reference brokers. `append` and `read` talk to the one that leads the shard. */
 export function addBrokerData(noun: CliCommand, environment: CliEnvironment): void {
-  addUndrop(noun, environment);
   clusterCommand(
     noun
       .command('append <shard> <value...>')
-      .description('append records to a shard, or with a resource and --key to the shard of that key')
+      .description(
+        "append records to a shard; after a resource, --key is not a key file but the records' key, which chooses the shard",
+      )
       .hook('preAction', takeRecordKey)
       .example('broker append orders/3 hello world', 'broker append orders --key customer-42 hello'),
     environment,
@@ -55,7 +55,7 @@ export function addBrokerData(noun: CliCommand, environment: CliEnvironment): vo
     async (session, { from, limit }: { from?: number; limit?: number }, [shard = '']) => {
       const answer = await askLeader(session, shard, { type: 'read', from, limit });
       const records = answer['records'] as readonly StoredRecord[];
-      session.show({ data: answer, text: (wide) => table(COLUMNS, records, wide) });
+      session.show({ data: answer, text: (wide) => table(RECORD_COLUMNS, records, wide) });
     },
   );
 }
@@ -128,24 +128,4 @@ async function askBroker(environment: CliEnvironment, address: string, request: 
 function brokerError({ code, message }: Answer): EvenkeelError {
   const known = typeof code === 'string' && Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'internal';
   return new EvenkeelError(known, String(message));
-}
-
-/** Adds `broker undrop`, which works on the data directory of a stopped reference broker. */
-function addUndrop(noun: CliCommand, environment: CliEnvironment): void {
-  const command = noun
-    .command('undrop <dir>')
-    .description('put back the copies that a stopped reference broker has set aside')
-    .example('broker undrop /var/lib/b1')
-    .addOption(outputOption());
-  command.action(async (directory: string) => {
-    const { undropCopies } = await import('../../../broker/index.ts');
-    const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
-    const { createSystemRandom } = await import('../../../platform/random.ts');
-    const shards = await undropCopies(createLevelDisk(), directory, createSystemRandom());
-    const text = (): string =>
-      shards.length === 0
-        ? 'no copy to put back'
-        : `put back ${shards.join(', ')}\nthe broker drops them again unless \`evenkeel import --stores\` takes them over first`;
-    print(command, environment, { data: { shards }, text });
-  });
 }

@@ -104,10 +104,20 @@ function diagnosisText({ kind, clusterId, id, problem, content }: Diagnosis): st
 }
 
 function brokerLines({ shards, records, dropped }: BrokerContent): string[] {
-  const aside = dropped.reduce((sum, { end }) => sum + end, 0);
+  const asideLines = (label: string, logs: BrokerContent['dropped']): string[] =>
+    logs.length === 0
+      ? []
+      : [`${label}: ${logs.length}, records: ${logs.reduce((sum, { end }) => sum + end, 0)}`];
   return [
     `shards: ${shards}, records: ${records}`,
-    ...(dropped.length === 0 ? [] : [`dropped copies: ${dropped.length}, records: ${aside}`]),
+    ...asideLines(
+      'dropped copies',
+      dropped.filter(({ kept }) => !kept),
+    ),
+    ...asideLines(
+      'copies kept until you delete them',
+      dropped.filter(({ kept }) => kept),
+    ),
   ];
 }
 

@@ -86,6 +86,9 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
   addAbandon(noun, environment);
 }
 
+const KEPT_ASIDE =
+  'A broker that has those records keeps them aside until you delete them, unless it or the cluster is older than release 0.3.0';
+
 interface AdoptOptions {
   readonly from: string;
   readonly expectedGeneration?: number;
@@ -109,9 +112,7 @@ function addAdopt(noun: CliCommand, environment: CliEnvironment): void {
       [shard = ''],
     ) => {
       const preview = await client.call('shard.adopt', { shard, from, expectedGeneration, dryRun: true });
-      const what =
-        `make ${from} the leader of ${preview.shard}: ${preview.loss}. ` +
-        'Other brokers may delete the lost records for good as soon as they follow it, so copy their data directories first';
+      const what = `make ${from} the leader of ${preview.shard}: ${preview.loss}. ${KEPT_ASIDE}`;
       if (dryRun === true) return show({ data: preview, text: () => `this would ${what}` });
       await confirm(what);
       const answer = await client.call('shard.adopt', {
@@ -143,7 +144,7 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
       const instead =
         behind === undefined ? '' : ` (\`evenkeel shard adopt ${shard} --from ${behind}\` keeps those)`;
       await confirmOrWarn(
-        `delete all records of ${assignment.shard}, also those on copies that are behind${instead}`,
+        `give up all records of ${assignment.shard}, also those on copies that are behind${instead}. ${KEPT_ASIDE}`,
       );
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);

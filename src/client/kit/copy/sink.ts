@@ -29,6 +29,8 @@ export interface CopySinkOptions {
   readonly address: string;
   /** The number of this broker's registration. */
   readonly incarnation: number;
+  /** Gives up the records of a log from `end` on, unless `isFollowed` says that the leader's word no longer counts. */
+  readonly cut: (log: ShardLog, end: number, isFollowed: () => boolean) => Promise<void>;
 }
 
 interface Followed {
@@ -165,7 +167,11 @@ export class CopySink {
         return;
       }
       case 'truncate':
-        await log.truncate(message.to);
+        await this.#options.cut(
+          log,
+          message.to,
+          () => !this.#closed && this.#followed.get(shard) === followed,
+        );
         this.#ask(shard, epoch);
         return;
       case 'refused': {

@@ -1,8 +1,10 @@
 import { splitShard } from '../../../../placement/model/fields/names.ts';
-import type { BrokerView } from '../../session/broker-view.ts';
+import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
+import type { BrokerView, ViewUpdate } from '../../session/broker-view.ts';
 import type { Inventory, InventoryResource } from '../../../protocol/index.ts';
 import type { ShardLogs } from './shard-logs.ts';
 import type { BrokerStorage } from './storage.ts';
+import { Turns } from './turns.ts';
 
 const FORMAT_VERSION = 1;
 
@@ -14,28 +16,57 @@ type Known = Pick<Inventory, 'brokers' | 'resources'>;
  */
 export class Catalog {
   readonly #storage: BrokerStorage;
-  readonly #view: BrokerView;
+  readonly #turns = new Turns();
+  /** By the id of a resource: its name in the view, if that differs. */
+  readonly #names = new Map<string, string>();
+  /** The view, while it has a name that is not saved yet. */
+  #renamedIn: BrokerView | null = null;
   #savedRevision = 0;
   #saved = '';
 
-  constructor(storage: BrokerStorage, view: BrokerView) {
+  constructor(storage: BrokerStorage) {
     this.#storage = storage;
-    this.#view = view;
   }
 
-  /** Writes what the view shows, if that has changed. One call at a time. */
-  async save(): Promise<void> {
-    const { revision } = this.#view;
-    if (revision === 0 || revision === this.#savedRevision) return;
-    const text = JSON.stringify({ formatVersion: FORMAT_VERSION, ...knownIn(this.#view) });
-    if (text !== this.#saved) await this.#storage.save('catalog', text);
-    this.#saved = text;
-    this.#savedRevision = revision;
+  /** Call this before the broker acts on the rows of an update. */
+  notice(view: BrokerView, update: ViewUpdate): void {
+    for (const shard of update.kind === 'all' ? view.assignments.keys() : update.shards) {
+      const row = view.assignments.get(shard);
+      if (row === undefined || (row.name === undefined && this.#names.size === 0)) continue;
+      const id = splitShard(shard).resource;
+      const name = splitShard(row.name ?? shard).resource;
+      if (name === (this.#names.get(id) ?? id)) continue;
+      if (name === id) this.#names.delete(id);
+      else this.#names.set(id, name);
+      this.#renamedIn = view;
+    }
+  }
+
+  /** Returns a promise if the next change of a log must wait for a new name: a restore must find it beside the records. */
+  beforeChange(): Promise<void> | null {
+    return this.#renamedIn && this.save(this.#renamedIn);
+  }
+
+  /** Writes what the view shows, if that has changed. If the write fails, the next call tries again. */
+  save(view: BrokerView): Promise<void> {
+    return this.#turns.take(async () => {
+      const { revision } = view;
+      if (revision === 0 || revision === this.#savedRevision) return void (this.#renamedIn = null);
+      const text = JSON.stringify({ formatVersion: FORMAT_VERSION, ...knownIn(view) });
+      try {
+        if (text !== this.#saved) await this.#storage.save('catalog', text);
+      } catch {
+        return;
+      }
+      this.#saved = text;
+      this.#savedRevision = revision;
+      if (view.revision === revision) this.#renamedIn = null;
+    });
   }
 
   /** Implements `StoreCount.inventory`. */
-  async inventory(records: ShardLogs): Promise<Inventory> {
-    const { brokers, resources } = this.#view.revision > 0 ? knownIn(this.#view) : await this.#load();
+  async inventory(view: BrokerView, records: ShardLogs): Promise<Inventory> {
+    const { brokers, resources } = view.revision > 0 ? knownIn(view) : await this.#load();
     const copies = records.shards.flatMap((shard) => {
       const log = records.get(shard);
       return log
@@ -65,11 +96,13 @@ function knownIn({ brokers, assignments }: BrokerView): Known {
     resources.push({
       ...resourceOf(shard, resourceRevision),
       replicationFactor: Math.max(1, replicas.length - Number(move !== null && move.drops !== null)),
-      ...(name !== undefined && { name: splitShard(name).resource }),
+      name: splitShard(name ?? shard).resource,
       ...(minInSync !== undefined && { minInSync }),
     });
   }
-  const present = [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'left');
+  const present = [...brokers.values()].filter(
+    ({ lifecycle, labels }) => lifecycle !== 'left' && !hasWorkerLabel(labels),
+  );
   // A broker that has left may have the last copy in sync.
   const inSync = [...assignments.values()].flatMap((row) => row.inSync);
   const ids = new Set([...present.map(({ id }) => id), ...inSync]);

@@ -152,6 +152,12 @@ const CHECKS: Checks = {
     deepStrictEqual([found?.end, trial.storage.dropped.length], [3, 0]);
     if (found) await expectRecords(found.log, 0, some(3, 1));
   },
+  async 'a storage that says which dropped logs it keeps says so of the right ones'(trial) {
+    await (await trial.filled(A, some(3, 1))).drop(false);
+    await (await trial.filled(B, some(2, 1))).drop(true);
+    for (const { shard, kept } of trial.storage.dropped ?? [])
+      if (kept !== undefined) deepStrictEqual([shard, kept], [shard, shard === B.shard]);
+  },
 };
 
 const DURABLE_CHECKS: Checks = {

@@ -41,6 +41,10 @@ export class ShardLog {
     return sizeBytes === undefined ? undefined : Math.round(sizeBytes);
   }
 
+  get wasKept(): boolean {
+    return this.#storage.wasKept === true;
+  }
+
   /** Epoch of the record before `offset`; 0 if there is none. */
   epochBefore(offset: number): number {
     return epochBefore(this.#epochs, offset);

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../../errors.ts';
 import { searchEpochs } from './epochs.ts';
 import { readExactly, ShardLog, type ShardLogHost } from './shard-log.ts';
-import type { BrokerStorage, FoundLog, LogId, LogStorage } from './storage.ts';
+import type { BrokerStorage, DroppedLog, FoundLog, LogStorage } from './storage.ts';
 
 type LogsStorage = Pick<BrokerStorage, 'create' | 'dropped' | 'restore'>;
 
@@ -56,7 +56,7 @@ export class ShardLogs {
   }
 
   /** The logs that are set aside, the oldest first. */
-  get dropped(): readonly LogId[] {
+  get dropped(): readonly DroppedLog[] {
     return this.#storage.dropped ?? [];
   }
 

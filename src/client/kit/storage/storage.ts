@@ -18,6 +18,14 @@ export interface LogId {
   readonly resourceRevision: number;
 }
 
+/** A log that is set aside. */
+export interface DroppedLog extends LogId {
+  /** It was dropped with `keep`. The cluster's health lists such logs until they are deleted. */
+  readonly kept?: boolean | undefined;
+  /** The number of its records. */
+  readonly end?: number | undefined;
+}
+
 /** Where each epoch's records begin: `[epoch, offset]`, both increasing. */
 export type EpochStarts = readonly (readonly [epoch: number, offset: number])[];
 
@@ -31,12 +39,14 @@ export interface LogStorage {
   truncate(end: number): Awaitable<unknown>;
   /** About how many bytes the records take, if that is known. With it, the cluster prefers to copy small shards. */
   readonly sizeBytes?: number | undefined;
+  /** It was dropped with `keep`, is back in use, and has taken no record since. The kit then keeps it again rather than cut it. */
+  readonly wasKept?: boolean | undefined;
   /** Makes every change so far survive a power cut. Leave it out only if each change does that by itself. */
   sync?(): Awaitable<unknown>;
   /**
    * Takes the log out of use, durably: `open` no longer finds it. Set it aside for a while before you delete it.
    *
-   * @param keep - never delete it: it may have records that no other copy has.
+   * @param keep - only an operator may delete it: it may have acknowledged records that no other copy has.
    */
   drop(keep: boolean): Awaitable<unknown>;
 }
@@ -75,7 +85,7 @@ export interface BrokerStorage {
   /** Makes `seen` part of the next change of any log. Without this, the kit saves it before that change. */
   stage?(name: 'seen', text: string): void;
   /** The logs that are set aside and that `restore` can return, the oldest first. */
-  readonly dropped?: readonly LogId[];
+  readonly dropped?: readonly DroppedLog[];
   /** Takes the newest such log back into use, durably, because an operator has adopted it. `null`: it is gone. */
   restore?(id: LogId): Awaitable<FoundLog | null>;
   /** Called with each heartbeat, unless it still runs, and never while the cluster refuses the broker. Delete old logs here. */

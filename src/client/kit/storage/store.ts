@@ -1,4 +1,5 @@
 import type { StoreCount } from '../../session/store-count.ts';
+import { Catalog } from './catalog.ts';
 import { StoreIdentity, type StoreOwner } from './identity.ts';
 import { Seen } from './seen.ts';
 import { ShardLogs, withEpochs } from './shard-logs.ts';
@@ -8,6 +9,7 @@ import type { BrokerStorage, FoundLog } from './storage.ts';
 export interface Store {
   readonly identity: StoreIdentity;
   readonly seen: Seen;
+  readonly catalog: Catalog;
   readonly records: ShardLogs;
   close(): Promise<void>;
 }
@@ -24,12 +26,15 @@ export async function openStore(
     const seen = new Seen(storage, (await storage.load('seen')) ?? null);
     const logs: Required<FoundLog>[] = [];
     for (const log of found) logs.push(await withEpochs(log));
-    const records = new ShardLogs(storage, logs, { beforeChange: () => seen.beforeChange(), onFailure });
+    const catalog = new Catalog(storage);
+    const beforeChange = (): Promise<void> | null =>
+      catalog.beforeChange()?.then(async () => void (await seen.beforeChange())) ?? seen.beforeChange();
+    const records = new ShardLogs(storage, logs, { beforeChange, onFailure });
     const close = async (): Promise<void> => {
       await records.close();
       await storage.close?.();
     };
-    return { identity, seen, records, close };
+    return { identity, seen, catalog, records, close };
   } catch (error) {
     await storage.close?.();
     throw error;

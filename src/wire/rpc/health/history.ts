@@ -1,24 +1,36 @@
 import { compareStrings } from '../../../../placement/model/index.ts';
+import { knowsDisks } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { ControlNode, RefusedBroker } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import type { StateView } from '../../../state/index.ts';
+import { keptChecks } from './kept.ts';
 import { restoreChecks } from './restore.ts';
 import type { Finding } from './table.ts';
 
 /** The most brokers named in the line. */
 const MAX_NAMED = 3;
 
-/** Returns a failing check while the Raft leader refuses brokers whose records the cluster does not know, and one while shards wait after a restore. */
+/** Returns the failing checks about records that no shard serves: on refused brokers, after a restore, and kept aside. */
 export async function historyChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
   const refused = (await askRefused(node, timeoutMs)).toSorted((a, b) => compareStrings(a.broker, b.broker));
-  const waiting = restoreChecks(node.state);
-  if (refused.length === 0) return waiting;
+  const { state } = node;
+  const strangers = refused.filter(({ reason }) => reason !== 'restored');
+  const mute = refused.filter(({ reason }) => reason === 'restored').map(({ broker }) => broker);
+  return [...refusalChecks(state, strangers), ...restoreChecks(state, mute), ...keptChecks(state)];
+}
+
+function refusalChecks(state: StateView, refused: readonly RefusedBroker[]): Finding[] {
+  if (refused.length === 0) return [];
   const lines = refused.map(({ broker, why }) => `${broker} ${why}`);
-  const detail =
-    `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${firstLines(lines, MAX_NAMED).join('; ')}. ` +
-    'They have deleted nothing. Give the nodes their newest data directories, or recover with ' +
-    '`evenkeel import --stores`';
-  return [{ name: 'history', ok: false, detail }, ...waiting];
+  const who = `${firstLines(lines, MAX_NAMED).join('; ')}. They have deleted nothing`;
+  const detail = knowsDisks(state)
+    ? `the cluster went back in time or was replaced, and refuses brokers whose records it does not know: ${who}. ` +
+      'Give the nodes their newest data directories, run `evenkeel restore` with the last good backup, or rebuild the ' +
+      'cluster with `evenkeel import --stores`'
+    : `this cluster has formed empty, but brokers with records are calling it: ${who}. Stop the nodes. Give them their ` +
+      'old data directories, or empty the directories and run `evenkeel restore` on one node, with the last backup that has brokers';
+  return [{ name: 'history', ok: false, detail }];
 }
 
 /** Other checks report a leader that does not respond. */

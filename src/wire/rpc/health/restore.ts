@@ -3,18 +3,35 @@ import type { StateView } from '../../../state/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import type { Finding } from './table.ts';
 
-/** Returns a failing check while shards wait for the disks of brokers after a restore. */
-export function restoreChecks(state: StateView): Finding[] {
+/**
+ * Returns a failing check while shards wait for the disks of brokers after a restore.
+ *
+ * @param mute the brokers that were asked for their inventory and have sent none
+ */
+export function restoreChecks(state: StateView, mute: readonly string[] = []): Finding[] {
   if (state.origin.restore === undefined) return [];
   const shards = state.assignments.list().flatMap((row) => (waitsForDisks(row) ? [row.shard] : []));
-  if (shards.length === 0) return [];
   const awaited = awaitedBrokers(state);
-  const why =
-    awaited.length > 0
-      ? `${firstOf(awaited)} may have newer copies: start each, or run \`evenkeel broker evict\` for one whose disk is lost`
-      : 'their brokers are still reporting, or no copy in use has their records';
+  if (shards.length + mute.length === 0) return [];
+  const absent = awaited.filter((id) => !mute.includes(id));
+  const reasons = [
+    ...(mute.length > 0
+      ? [`${firstOf(mute)} called without an inventory: upgrade each to release 0.2.0 or later`]
+      : []),
+    ...(absent.length > 0 ? [absentText(absent)] : []),
+  ];
+  const why = reasons.join('. ') || 'their brokers are still reporting, or no copy in use has their records';
   const detail =
-    `shards wait since the restore (${firstOf(shards.sort())}): ${why}. ` +
-    '`evenkeel shard adopt` lets one go on with the copy that you choose';
+    shards.length === 0
+      ? `brokers have not returned since the restore: ${why}`
+      : `shards wait since the restore (${firstOf(shards.sort())}): ${why}. ` +
+        '`evenkeel shard adopt` lets one shard go on with the copy that you choose';
   return [{ name: 'restore', ok: false, detail }];
+}
+
+function absentText(brokers: readonly string[]): string {
+  return (
+    `${firstOf(brokers)} may have newer copies: start each, or run \`evenkeel broker evict\` for one whose disk is lost. ` +
+    'If one runs already, read its log: the backup may lack its token'
+  );
 }

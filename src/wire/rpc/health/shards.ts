@@ -10,6 +10,7 @@ import {
   type DueRow,
   type Failure,
 } from '../../../../placement/model/index.ts';
+import { waitsForDisks } from '../../../command/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
 import {
@@ -35,6 +36,7 @@ import { counterSchema, stoppedMovesSchema } from '../schemas/common.ts';
 const FAILING_MOVES = 2;
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
+const WAITING = 'waiting since the restore: see the check restore';
 
 /** The result of `cluster.concerns`: facts for the health checks that only the Raft leader knows. */
 export const concernsSchema = z.object({
@@ -67,10 +69,11 @@ export async function shardChecks(
   const { resourcesOutOfLevel } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
   const loads = await countLoads(state, clock);
+  const waiting = await countWaiting(state, clock);
   const leaderless = counts.leaderless + (await countLapsed(state, clock, known));
   return [
-    leadersCheck({ ...counts, leaderless }, known, state, loads),
-    copiesCheck(counts.short, state, loads),
+    leadersCheck({ ...counts, leaderless, waiting }, known, state, loads),
+    copiesCheck({ short: counts.short, waiting }, state, loads),
     ...(await conditionChecks(state, clock, known)),
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
     ...(await modeChecks(state, clock, known)),
@@ -79,6 +82,14 @@ export async function shardChecks(
     ...stopChecks(known),
     placementCheck(concerns),
   ];
+}
+
+/** Counts the shards that wait for the disks after a restore. No broker is at fault for those. */
+async function countWaiting(state: StateView, clock: Clock): Promise<number> {
+  let count = 0;
+  const rows = state.origin.restore === undefined ? [] : state.assignments.list();
+  await inSlices(rows, clock, (row) => void (count += Number(waitsForDisks(row))));
+  return count;
 }
 
 /** Counts the shards whose leader has no lease any more, and is not declared down yet. */
@@ -93,7 +104,7 @@ async function countLapsed(state: StateView, clock: Clock, concerns: Concerns | 
 }
 
 function leadersCheck(
-  { leaderless, handingOver }: { leaderless: number; handingOver: number },
+  { leaderless, handingOver, waiting }: { leaderless: number; handingOver: number; waiting: number },
   concerns: Concerns | null,
   state: StateView,
   loads: ReadonlyMap<string, Load>,
@@ -107,6 +118,7 @@ function leadersCheck(
       : `${shardsText(leaderless)} without a serving leader`,
   ];
   if (handingOver > 0) parts.push(`${handingOver} of them moving to a leader`);
+  if (waiting > 0) parts.push(`${waiting} of them ${WAITING}`);
   if (longest !== null) {
     const row = state.assignments.get(longest.shard);
     const task = row?.state === 'draining' ? 'drain' : 'confirm';
@@ -115,7 +127,7 @@ function leadersCheck(
     parts.push(
       `${concerns?.stuck.count} for too long: ${longest.shard} has waited ${forText} for ${who} to ${task}; check the log of ${who}`,
     );
-  } else if (unserved > 0) {
+  } else if (unserved > waiting) {
     const gone = brokersWith(state, (row) => !isServing(row) && (loads.get(row.id)?.leaders ?? 0) > 0);
     const unheard = (concerns?.unheard ?? []).map(({ broker }) => `${broker} is not heard`);
     const missing = [...gone.map(absenceText), ...unheard];
@@ -129,11 +141,16 @@ function leadersCheck(
   return { name, ok: unserved === 0 && longest === null, detail: parts.join('; '), shards };
 }
 
-function copiesCheck(short: number, state: StateView, loads: ReadonlyMap<string, Load>): Finding {
+function copiesCheck(
+  { short, waiting }: { short: number; waiting: number },
+  state: StateView,
+  loads: ReadonlyMap<string, Load>,
+): Finding {
   const name = 'copies';
   if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
   const behind = brokersWith(state, ({ id }) => (loads.get(id)?.outOfSync ?? 0) > 0);
   const parts = [`${shardsText(short)} with too few in-sync copies`];
+  if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}` };
   if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
   if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');

@@ -34,7 +34,7 @@ export const CHECKS = {
   hashes: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   stateSize: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   certificates: { severity: 'risk', guide: 'secure', command: STATUS },
-  tokens: { severity: 'risk', guide: 'secure', command: 'evenkeel token list' },
+  tokens: { severity: 'risk', guide: 'secure', command: 'evenkeel security token list' },
   versions: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster version' },
   // The records
   history: { severity: 'outage', guide: 'recovery', command: BROKERS },

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
+import { seed } from '../../../../src/broker/seed.ts';
+import { discardsOf } from './discards-double.ts';
 import { ShardKeeper } from '../../../../src/client/kit/shard-keeper.ts';
 import { BrokerView, type ViewUpdate } from '../../../../src/client/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../../../src/protocol/index.ts';
@@ -23,7 +25,9 @@ async function keeping(rows: WatchedAssignment[], { seedRecords = 0, brokers = B
   const state = { incarnation: 1 as number | null };
   const events: string[] = [];
   const keeper = new ShardKeeper({
-    ...{ self: 'b1', clusterId: 'test', net, clock, records, view, copyRate: 1_000, seedRecords },
+    ...{ self: 'b1', clusterId: 'test', net, clock, records, view, copyRate: 1_000 },
+    discards: discardsOf(records),
+    onOpenedEmpty: (opened) => void seed(opened, seedRecords),
     incarnation: () => state.incarnation,
     onChange: (shard) => void events.push(`changed ${shard}`),
     onOpened: (shard) => void events.push(`opened ${shard}`),

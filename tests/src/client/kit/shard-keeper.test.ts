@@ -7,6 +7,7 @@ import {
 } from '../../../../src/protocol/messages.ts';
 import { COPY_PATH, COPY_SUBPROTOCOL, type FollowMessage } from '../../../../src/client/kit/copy/protocol.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
+import { discardsOf } from './discards-double.ts';
 import { ShardKeeper } from '../../../../src/client/kit/shard-keeper.ts';
 import { BrokerView } from '../../../../src/client/index.ts';
 import type { Connection } from '../../../../src/platform/net/net.ts';
@@ -29,15 +30,16 @@ async function keeperOf(w: BrokerWorld, brokers: readonly WatchedBroker[] = []) 
   const view = new BrokerView('b1');
   const state = { incarnation: 1 as number | null };
   const opened: string[] = [];
+  const logs = logsOf(records);
   const keeper = new ShardKeeper({
     self: 'b1',
     clusterId: 'test',
     net: w.network.netOf(process),
     clock: process.clock,
-    records: logsOf(records),
+    records: logs,
+    discards: discardsOf(logs),
     view,
     copyRate: 1_000,
-    seedRecords: 0,
     incarnation: () => state.incarnation,
     onChange: () => {},
     onOpened: (shard) => void opened.push(shard),
@@ -141,13 +143,13 @@ it('a broker deletes its copy of a resource that was created again, even while t
 
   const again = { ...FOLLOWED, resourceRevision: 2, generation: 6, epoch: 6 };
   show(again);
-  // The row changes once more while the old log is being deleted.
+  // The row changes once more while the broker asks whether it may drop the old log.
   show({ ...again, resourceRevision: null });
   for (let i = 0; i < 10; i++) {
     leader.send(records(5, 1, 5));
     await w.run(1);
   }
-  expect(logsOf(store).get(ROW.shard)?.resourceRevision).toBe(2);
+  expect(logsOf(store).get(ROW.shard)).toMatchObject({ resourceRevision: 1, end: 1 });
   show({ ...again, generation: 7 });
   await w.until('the new copy is asked for', () =>
     leader.asked.some((message) => message.type === 'follow' && message.epoch === 6),

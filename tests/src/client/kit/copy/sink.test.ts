@@ -26,7 +26,15 @@ async function following(prepare = (_net: ScriptedNet): void => {}) {
   const log = await logsOf(store).openShard(shard, 1);
   await log.append(someRecords(2, 4));
   prepare(net);
-  const sink = new CopySink({ net, clock, clusterId: 'test', self: 'b1', address: 'b2:1', incarnation: 3 });
+  const sink = new CopySink({
+    net,
+    clock,
+    clusterId: 'test',
+    self: 'b1',
+    address: 'b2:1',
+    incarnation: 3,
+    cut: (own, end) => own.truncate(end),
+  });
   sink.follow(log, 5);
   await clock.settle();
   const first = net.connections[0]?.take();

@@ -4,15 +4,17 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { openBrokerDirectory } from './data-directory.ts';
 import { parseIdentity } from './identity.ts';
+import type { RecordStore } from './record-store.ts';
 
 /**
- * Takes the copies that a stopped broker has set aside back into use, so that a recovery finds them. A shard whose
- * present copy has records keeps that copy.
+ * Opens the records in the data directory of a stopped broker, whichever broker that is, for the time of a task.
  *
- * @returns the ids of the shards that got a copy back.
  * @throws `not_found` if the directory is not a broker's, and what a start of the broker throws.
  */
-export async function undropCopies(disk: Disk, path: string, random: Random): Promise<string[]> {
+export async function withRecords<T>(
+  { disk, path, random }: { readonly disk: Disk; readonly path: string; readonly random: Random },
+  task: (records: RecordStore) => Promise<T>,
+): Promise<T> {
   const file = `${path}/broker.json`;
   const bytes = await disk.readFile(file);
   if (bytes === null)
@@ -23,12 +25,24 @@ export async function undropCopies(disk: Disk, path: string, random: Random): Pr
   const { clusterId, broker: id } = parseIdentity(file, bytes);
   const directory = await openBrokerDirectory(disk, path, { random, clusterId, id });
   try {
-    const records = new ShardLogs(directory.records, directory.records.found);
+    return await task(directory.records);
+  } finally {
+    await directory.close();
+  }
+}
+
+/**
+ * Takes the copies that a stopped broker has set aside back into use, so that a rebuild from an export finds them. A shard
+ * whose present copy has records keeps that copy. A copy that was kept for good is kept again if no shard takes it.
+ *
+ * @returns the ids of the shards that got a copy back.
+ */
+export function undropCopies(disk: Disk, path: string, random: Random): Promise<string[]> {
+  return withRecords({ disk, path, random }, async (store) => {
+    const records = new ShardLogs(store, store.found);
     const restored: string[] = [];
     for (const shard of new Set(records.dropped.map((log) => log.shard)))
       if (await records.undrop(shard)) restored.push(shard);
     return restored;
-  } finally {
-    await directory.close();
-  }
+  });
 }

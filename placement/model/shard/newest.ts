@@ -1,0 +1,42 @@
+import { compareStrings } from '../fields/order.ts';
+
+/** Where a shard's log ends. */
+export interface LogPosition {
+  /** Epoch of the last record; 0 if the log is empty. */
+  readonly lastEpoch: number;
+  /** Offset after the last record. */
+  readonly end: number;
+}
+
+/**
+ * Whether a log that ends at `a` may have records that one ending at `b` lacks. Each leader began with every acknowledged
+ * record, so the log with the latest epoch, and then the longest, has them all (Raft paper, section 5.4.1).
+ */
+export function isAhead(a: LogPosition, b: LogPosition): boolean {
+  return newestFirst(a, b) < 0;
+}
+
+/**
+ * Chooses the copies with which a shard goes on when only the disks can say which is the newest.
+ *
+ * @param options.count the most copies to keep
+ * @param options.leader leads again if no copy is ahead of its own
+ * @returns `null` without a copy. Only the copies that equal the best are in sync, and the best is the first of both lists
+ */
+export function chooseNewest<Copy extends LogPosition & { readonly broker: string }>(
+  copies: readonly Copy[],
+  { count, leader }: { readonly count: number | undefined; readonly leader: string | undefined },
+): { readonly best: Copy; readonly replicas: string[]; readonly inSync: string[] } | null {
+  const leads = ({ broker }: Copy): number => Number(broker === leader);
+  const kept = copies
+    .toSorted((a, b) => newestFirst(a, b) || leads(b) - leads(a) || compareStrings(a.broker, b.broker))
+    .slice(0, count);
+  const [best] = kept;
+  if (best === undefined) return null;
+  const inSync = kept.filter((copy) => !isAhead(best, copy));
+  return { best, replicas: kept.map(({ broker }) => broker), inSync: inSync.map(({ broker }) => broker) };
+}
+
+function newestFirst(a: LogPosition, b: LogPosition): number {
+  return b.lastEpoch - a.lastEpoch || b.end - a.end;
+}

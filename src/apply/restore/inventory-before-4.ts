@@ -1,0 +1,103 @@
+// How cluster versions 2 and 3 apply an inventory. Logs have such entries, and must give the same state when they are
+// applied again, so nothing here may change.
+import { renamed, resourceKey, shardKey, splitShard, type Resource } from '../../../placement/model/index.ts';
+import { FOUND, resourceProblem, SHARD_BYTES, waitsForDisks, type CommandOf } from '../../command/index.ts';
+import {
+  assignmentWithId,
+  resourceWithId,
+  type ClusterState,
+  type ResourceRow,
+  type Restore,
+} from '../../state/index.ts';
+import { growthProblem } from '../growth.ts';
+import type { Sliced } from '../outcome.ts';
+import { removeResource } from '../resource.ts';
+import { foundResource, freeName, type Reported } from './resources.ts';
+import { addCopy, holdUnplaced } from './waiting.ts';
+
+type Inventory = CommandOf<'takeInventory'>;
+
+/** Takes the resources and copies of an inventory. Returns the copies that the broker must keep aside. */
+export function* takeListsBefore4(
+  state: ClusterState,
+  { broker, resources, copies }: Inventory,
+  { restore, isFirst }: { readonly restore: Restore; readonly isFirst: boolean },
+): Sliced<string[]> {
+  for (const resource of state.resources.values())
+    if (isFirst && resource.createdRevision < restore.floor)
+      yield* holdUnplaced(state, resource, broker, FOUND);
+  for (const reported of resources) yield* learnResource(state, reported, broker, restore);
+  const keep: string[] = [];
+  for (const copy of copies) {
+    if (!claim(state, copy, broker, restore) && copy.lastEpoch > 0) keep.push(copy.shard);
+    yield;
+  }
+  return keep;
+}
+
+function* learnResource(
+  state: ClusterState,
+  reported: Reported,
+  broker: string,
+  { knownUpTo, floor }: Restore,
+): Sliced<void> {
+  const { id, resourceRevision: createdRevision } = reported;
+  const known = resourceWithId(state, id);
+  const isSame = known?.createdRevision === createdRevision;
+  const isNew = createdRevision > knownUpTo && createdRevision < floor;
+  if (!isSame && !(isNew && (known === undefined || isReplaceable(state, known, createdRevision)))) return;
+  const next = isSame ? enlarged(known, reported, isNew) : created(state, reported, known);
+  if (next === null || resourceProblem(next) !== null) return;
+  const more = next.shards - (known?.shards ?? 0);
+  if (isSame && more === 0 && next.replicationFactor === known.replicationFactor) return;
+  if (growthProblem(state, id, more * SHARD_BYTES) !== null) return;
+  if (known !== undefined && !isSame) yield* removeResource(state, known);
+  state.putResource({ ...next, createdRevision });
+  yield* holdUnplaced(state, state.resources.get(resourceKey(next)) as ResourceRow, broker, FOUND);
+}
+
+function isReplaceable(state: ClusterState, known: ResourceRow, createdRevision: number): boolean {
+  if (known.createdRevision > createdRevision) return false;
+  for (let number = 0; known.durable && number < known.shards; number++) {
+    const row = state.assignments.get(shardKey(known, number));
+    if (row !== undefined && !waitsForDisks(row)) return false;
+  }
+  return true;
+}
+
+function enlarged(known: ResourceRow, reported: Reported, isNew: boolean): Resource {
+  return {
+    ...known,
+    shards: Math.max(known.shards, reported.shards),
+    replicationFactor: Math.max(known.replicationFactor, isNew ? reported.replicationFactor : 1),
+  };
+}
+
+function created(
+  state: ClusterState,
+  reported: Reported,
+  replaces: ResourceRow | undefined,
+): Resource | null {
+  const found = foundResource(reported);
+  return found && renamed(found, freeName(state, found, replaces));
+}
+
+function claim(
+  state: ClusterState,
+  { shard, resourceRevision, lastEpoch }: Inventory['copies'][number],
+  broker: string,
+  { knownUpTo, floor }: Restore,
+): boolean {
+  const resource = resourceWithId(state, splitShard(shard).resource);
+  if (resource?.createdRevision !== resourceRevision) {
+    const wasCreatedAgain = resource !== undefined && resource.createdRevision < floor;
+    const wasDeleted = resourceRevision <= knownUpTo && resource === undefined;
+    return wasDeleted || (wasCreatedAgain && resource.createdRevision > resourceRevision);
+  }
+  if (!resource.durable) return true;
+  const row = assignmentWithId(state, shard);
+  if (row === undefined) return false;
+  if (!waitsForDisks(row)) return row.inSync.includes(broker);
+  addCopy(state, row, broker, lastEpoch);
+  return true;
+}

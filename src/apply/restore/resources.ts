@@ -1,0 +1,203 @@
+import {
+  renamed,
+  resourceId,
+  resourceKey,
+  shardKey,
+  withFreeId,
+  type Resource,
+} from '../../../placement/model/index.ts';
+import {
+  FOUND,
+  isForWorkers,
+  parseResource,
+  resourceProblem,
+  SHARD_BYTES,
+  UNPLACED,
+  waitsForDisks,
+  type CommandOf,
+} from '../../command/index.ts';
+import {
+  resourceWithId,
+  type AssignmentRow,
+  type ClusterState,
+  type ResourceRow,
+} from '../../state/index.ts';
+import { growthProblem } from '../growth.ts';
+import type { Sliced } from '../outcome.ts';
+import { moveToName } from '../rename.ts';
+import { removeResource } from '../resource.ts';
+import { holdUnplaced } from './waiting.ts';
+
+export type Reported = CommandOf<'takeInventory'>['resources'][number];
+
+/** Who reports a resource, and the newest revision that it had seen. */
+interface Witness {
+  readonly broker: string;
+  readonly seenRevision: number;
+}
+
+/** Creates, enlarges or renames a resource as a broker knows it that has seen more than the backup. */
+export function* learnResource(state: ClusterState, reported: Reported, witness: Witness): Sliced<void> {
+  const found = foundResource(reported);
+  if (found === null || resourceProblem(found) !== null) return;
+  const known = resourceWithId(state, reported.id);
+  if (known?.createdRevision !== reported.resourceRevision)
+    return yield* addResource(state, found, reported, witness);
+  yield* enlarge(state, known, reported, witness.broker);
+  // Without a name, the broker may know the resource only from a log.
+  if (reported.name !== undefined || known.id === undefined)
+    yield* nameResource(state, reported.id, found.name, witness);
+}
+
+/** Returns the resource as far as the broker's shards show it, with the name that the broker knows. */
+export function foundResource({ id, name, shards, replicationFactor, minInSync }: Reported): Resource | null {
+  const named = parseResource(name ?? id.replace(/@\d+$/, ''));
+  if (named === null) return null;
+  const resource = {
+    ...named,
+    id,
+    shards,
+    replicationFactor: Math.max(replicationFactor, minInSync ?? 1),
+    ...(minInSync !== undefined && { minInSync }),
+    durable: true,
+    zonePolicy: null,
+    labels: {},
+  };
+  return renamed(resource, named.name);
+}
+
+/** Returns the name, or if another resource has it, the name with `-2` after it, and so on. */
+export function freeName(state: ClusterState, wanted: Resource, own: ResourceRow | undefined): string {
+  const isTaken = (name: string): boolean =>
+    (state.resources.get(resourceKey({ ...wanted, name })) ?? own) !== own;
+  let { name } = wanted;
+  for (let n = 2; isTaken(name); n++) name = `${wanted.name}-${n}`;
+  return name;
+}
+
+/** Each broker knows only some shards. The backup has the settings, unless the resource is newer. */
+function* enlarge(state: ClusterState, known: ResourceRow, reported: Reported, broker: string): Sliced<void> {
+  const isNew = known.createdRevision > (state.origin.restore?.knownUpTo ?? 0);
+  const shards = Math.max(known.shards, reported.shards);
+  const replicationFactor = Math.max(known.replicationFactor, isNew ? reported.replicationFactor : 1);
+  const next = { ...known, shards, replicationFactor };
+  const isLarger = shards > known.shards || replicationFactor > known.replicationFactor;
+  const fits = isLarger && resourceProblem(next) === null && hasRoom(state, next, known.shards);
+  if (fits) state.putResource(next);
+  if (isOnlyDeclared(state, known)) yield* deleteRows(state, known);
+  yield* holdUnplaced(state, fits ? next : known, broker, FOUND);
+}
+
+/**
+ * Adds a creation that the state lacks. Brokers have one log for each id, so of two creations under one id only the later
+ * can be served. A resource that was only declared gives up its id, and under the same name it gives the settings.
+ */
+function* addResource(
+  state: ClusterState,
+  found: Resource,
+  reported: Reported,
+  witness: Witness,
+): Sliced<void> {
+  const { id, resourceRevision: createdRevision } = reported;
+  const rival = resourceWithId(state, id);
+  const yieldsId = rival !== undefined && isOnlyDeclared(state, rival);
+  const isReplaced = rival !== undefined && rival.createdRevision < createdRevision && isOpen(state, rival);
+  if ((rival !== undefined && !yieldsId && !isReplaced) || !hasRoom(state, found, 0)) return;
+  const namesake = state.resources.get(resourceKey(found));
+  const declared = namesake !== undefined && isOnlyDeclared(state, namesake) ? namesake : undefined;
+  if (declared !== undefined) yield* removeResource(state, declared);
+  if (rival !== undefined && rival !== declared) yield* removeResource(state, rival);
+  const settings = declared && { ...declared, id, shards: Math.max(declared.shards, found.shards) };
+  const resource = { ...(settings ?? found), createdRevision, namedAt: witness.seenRevision };
+  yield* freeTheName(state, resource);
+  yield* putWaiting(state, renamed(resource, freeName(state, resource, undefined)), witness.broker, FOUND);
+  if (yieldsId && rival !== declared) {
+    const isTaken = (other: string): boolean => other === id || state.keysById.has(other);
+    const moved = { ...withFreeId(rival, isTaken), createdRevision: rival.createdRevision };
+    yield* putWaiting(state, moved, witness.broker, UNPLACED);
+  }
+  // Only a restore by a wrong clock begins below it. Later creations must still count as later.
+  if (createdRevision > state.appliedIndex + (state.origin.createdFloor ?? 0))
+    state.noteOrigin({ createdFloor: createdRevision - state.appliedIndex });
+}
+
+/** Gives a resource the name that it had at the latest revision of which a broker can tell. */
+function* nameResource(
+  state: ClusterState,
+  id: string,
+  name: string,
+  { seenRevision }: Witness,
+): Sliced<void> {
+  const row = resourceWithId(state, id) as ResourceRow;
+  if (seenRevision <= (row.namedAt ?? 0) || !mayRename(state, row)) return;
+  const wanted = { ...row, name, namedAt: seenRevision };
+  state.putResource({ ...row, namedAt: seenRevision });
+  if (name === row.name) return;
+  yield* freeTheName(state, wanted);
+  yield* renameTo(state, id, wanted);
+}
+
+/** Takes a name from the resource that has it, if that is known only from an earlier revision, or is the older of the two. */
+function* freeTheName(state: ClusterState, wanted: Omit<ResourceRow, 'revision'>): Sliced<void> {
+  const holder = state.resources.get(resourceKey(wanted));
+  if (holder === undefined || !mayRename(state, holder)) return;
+  const lead =
+    (wanted.namedAt ?? 0) - (holder.namedAt ?? 0) || wanted.createdRevision - holder.createdRevision;
+  if (lead > 0) yield* moveToName(state, holder, freeName(state, holder, undefined));
+}
+
+function* renameTo(state: ClusterState, id: string, wanted: Resource): Sliced<void> {
+  const row = resourceWithId(state, id) as ResourceRow;
+  const name = freeName(state, wanted, row);
+  if (name !== row.name) yield* moveToName(state, row, name);
+}
+
+function* putWaiting(
+  state: ClusterState,
+  resource: Omit<ResourceRow, 'revision'>,
+  broker: string,
+  rule: string,
+): Sliced<void> {
+  state.putResource(resource);
+  yield* holdUnplaced(state, resource, broker, rule);
+}
+
+function* deleteRows(state: ClusterState, resource: Resource): Sliced<void> {
+  for (const { shard } of rowsOf(state, resource)) {
+    state.deleteAssignment(shard);
+    yield;
+  }
+}
+
+function hasRoom(state: ClusterState, resource: Resource, shardsBefore: number): boolean {
+  return growthProblem(state, resourceId(resource), (resource.shards - shardsBefore) * SHARD_BYTES) === null;
+}
+
+function mayRename(state: ClusterState, resource: Resource): boolean {
+  return !isForWorkers(resource) && isOpen(state, resource);
+}
+
+/** Whether no record can have been written to the resource since the restore. */
+function isOpen(state: ClusterState, resource: Resource): boolean {
+  return !resource.durable || allRows(state, resource, waitsForDisks);
+}
+
+/** Whether the resource is durable, and nothing shows that a broker ever had it. */
+function isOnlyDeclared(state: ClusterState, resource: Resource): boolean {
+  return (
+    resource.durable &&
+    allRows(state, resource, (row) => waitsForDisks(row) && row.decision?.rule === UNPLACED)
+  );
+}
+
+function allRows(state: ClusterState, resource: Resource, holds: (row: AssignmentRow) => boolean): boolean {
+  for (const row of rowsOf(state, resource)) if (!holds(row)) return false;
+  return true;
+}
+
+function* rowsOf(state: ClusterState, resource: Resource): Iterable<AssignmentRow> {
+  for (let number = 0; number < resource.shards; number++) {
+    const row = state.assignments.get(shardKey(resource, number));
+    if (row !== undefined) yield row;
+  }
+}

@@ -1,0 +1,94 @@
+import {
+  shardKey,
+  withAim,
+  withHome,
+  type Assignment,
+  type Resource,
+} from '../../../placement/model/index.ts';
+import { awaitedBrokers, waitsForDisks, type CommandOf } from '../../command/index.ts';
+import type { AssignmentRow, ClusterState } from '../../state/index.ts';
+import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
+
+/** Returns the row of a shard that no copy leads until the brokers have said what they have. */
+export function waitingRow(
+  state: ClusterState,
+  { shard, leader, replicas, generation }: Pick<Assignment, 'shard' | 'leader' | 'replicas' | 'generation'>,
+  rule: string,
+): Omit<AssignmentRow, 'revision'> {
+  const detail = 'after a restore, it waits until the brokers have said which copy is the newest';
+  return {
+    shard,
+    leader,
+    replicas,
+    inSync: [],
+    generation,
+    epoch: generation,
+    state: 'assigning',
+    failedMoves: 0,
+    move: null,
+    drained: false,
+    stagedIncarnation: null,
+    served: 'before',
+    decision: { step: 'place', reason: 'restore', rule, detail, revision: state.appliedIndex },
+  };
+}
+
+/** Gives each shard of a durable resource that has no row one that waits, or the planner would place it empty. */
+export function* holdUnplaced(
+  state: ClusterState,
+  resource: Resource,
+  broker: string,
+  rule: string,
+): Sliced<void> {
+  if (!resource.durable) return;
+  const generation = state.maxGeneration + 1;
+  for (let number = 0; number < resource.shards; number++) {
+    const shard = shardKey(resource, number);
+    if (!state.assignments.has(shard))
+      state.putAssignment(waitingRow(state, { shard, leader: broker, replicas: [broker], generation }, rule));
+    yield;
+  }
+}
+
+/** Names a broker in a row that waits, and raises the row above the epochs of that broker's records. */
+export function addCopy(state: ClusterState, row: AssignmentRow, broker: string, lastEpoch: number): void {
+  const isNamed = row.replicas.includes(broker);
+  if (isNamed && lastEpoch < row.generation) return;
+  const generation = Math.max(row.generation, lastEpoch) + 1;
+  state.putAssignment({ ...row, replicas: isNamed ? row.replicas : [...row.replicas, broker], generation });
+}
+
+/** Gives shards that wait for the disks the copies that the Raft leader chose, unless something has changed since. */
+export function* resumeShards(state: ClusterState, { shards }: CommandOf<'resumeShards'>): Sliced<Outcome> {
+  const [awaited] = awaitedBrokers(state);
+  if (awaited !== undefined) return refuse('stale', `broker ${awaited} has not said what it has`);
+  for (const { shard, expectedGeneration, replicas, inSync, records, lastEpoch } of shards) {
+    const row = state.assignments.get(shard);
+    const [leader] = inSync;
+    if (row?.generation === expectedGeneration && waitsForDisks(row) && leader !== undefined) {
+      const detail = `after a restore, ${leader} had the newest copy, with ${records} records`;
+      const generation = row.generation + 1;
+      state.putAssignment({
+        ...withHome<AssignmentRow>(withAim(row, undefined), undefined),
+        leader,
+        replicas,
+        inSync,
+        generation,
+        epoch: generation,
+        state: 'assigning',
+        move: null,
+        ...(lastEpoch !== undefined && { resumed: { epoch: generation, lastEpoch, end: records } }),
+        decision: {
+          step: 'promote',
+          reason: 'restore',
+          rule: 'newest_copy',
+          detail,
+          revision: state.appliedIndex,
+        },
+      });
+    }
+    yield;
+  }
+  state.noteEvent({ event: 'imported' });
+  return done({});
+}

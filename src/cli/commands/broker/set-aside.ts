@@ -1,0 +1,161 @@
+import { isUtf8 } from 'node:buffer';
+import type { DroppedLog, RecordStore } from '../../../broker/index.ts';
+import { quote } from '../../../command/names.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { createSystemRandom } from '../../../platform/random.ts';
+import { parseCount } from '../../framework/arguments.ts';
+import { confirm } from '../../framework/cluster-command.ts';
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+import { counted, outputOption, table, type Column, type View } from '../../framework/output/output.ts';
+import { print } from '../../framework/output/print.ts';
+import { RECORD_COLUMNS } from './data.ts';
+
+const DEFAULT_LIMIT = 1_000;
+
+interface ReadOptions {
+  readonly copy?: number;
+  readonly from?: number;
+  readonly limit?: number;
+}
+
+const COLUMNS: readonly Column<DroppedLog>[] = [
+  { name: 'COPY', cell: ({ id }) => id },
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  { name: 'RECORDS', cell: ({ end }) => end },
+  { name: 'LAST EPOCH', cell: ({ lastEpoch }) => lastEpoch },
+  {
+    name: 'STATE',
+    cell: ({ kept, droppedAtMs }) =>
+      kept ? 'kept until you delete it' : `dropped at ${new Date(droppedAtMs).toISOString()}`,
+  },
+];
+
+/** Adds the verbs for the copies that a stopped reference broker has set aside in its data directory. */
+export function addSetAside(noun: CliCommand, environment: CliEnvironment): void {
+  addKept(noun, environment);
+  addDeleteKept(noun, environment);
+  addUndrop(noun, environment);
+}
+
+function addKept(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('kept <dir> [shard]')
+    .description("list the copies that a stopped reference broker has set aside, or read a shard's copy")
+    .example('broker kept /var/lib/b1', 'broker kept /var/lib/b1 orders/3 --from 10')
+    .option('--copy <n>', 'the number of the copy, if the shard has several', parseCount)
+    .option('--from <offset>', 'offset of the first record (0)', parseCount)
+    .option('--limit <n>', `the most records to read (${DEFAULT_LIMIT})`, parseCount)
+    .addOption(outputOption());
+  command.action(async (path: string, shard: string | undefined, options: ReadOptions) => {
+    const view = await inDirectory(path, 'read', async (records) =>
+      shard === undefined && options.copy === undefined
+        ? listView(records.dropped)
+        : readView(records, shard, options),
+    );
+    print(command, environment, view);
+  });
+}
+
+function addDeleteKept(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('delete-kept <dir> [shard]')
+    .description('delete the copies that a stopped reference broker keeps aside, of one shard or of all')
+    .destructive()
+    .example('broker delete-kept /var/lib/b1 orders/3')
+    .addOption(outputOption());
+  command.action(async (path: string, shard: string | undefined) => {
+    const copies = await inDirectory(path, 'write', async (records) => {
+      const kept = records.dropped.filter((log) => log.kept);
+      const chosen = shard === undefined ? kept : copiesOf(kept, { shard });
+      if (chosen.length > 0) await confirm(command, environment, `delete ${sizeText(chosen)} for good`);
+      await records.deleteDropped(chosen);
+      return chosen;
+    });
+    const text = (): string => (copies.length === 0 ? 'no copy is kept' : `deleted ${sizeText(copies)}`);
+    print(command, environment, { data: { copies }, text });
+  });
+}
+
+function addUndrop(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('undrop <dir>')
+    .description('put back the copies that a stopped reference broker has set aside')
+    .example('broker undrop /var/lib/b1')
+    .addOption(outputOption());
+  command.action(async (directory: string) => {
+    const { undropCopies } = await import('../../../broker/index.ts');
+    const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
+    const shards = await undropCopies(createLevelDisk(), directory, createSystemRandom());
+    const text = (): string =>
+      shards.length === 0
+        ? 'no copy to put back'
+        : `put back ${shards.join(', ')}\nthe broker sets them aside again unless \`evenkeel import --stores\` takes them over first`;
+    print(command, environment, { data: { shards }, text });
+  });
+}
+
+async function inDirectory<T>(
+  path: string,
+  access: 'read' | 'write',
+  task: (records: RecordStore) => Promise<T>,
+): Promise<T> {
+  const { withRecords } = await import('../../../broker/index.ts');
+  const disk =
+    access === 'read'
+      ? (await import('../../../platform/disk/read-only-disk.ts')).createReadOnlyDisk()
+      : (await import('../../../platform/disk/leveldb-disk.ts')).createLevelDisk();
+  return withRecords({ disk, path, random: createSystemRandom() }, task);
+}
+
+function listView(copies: readonly DroppedLog[]): View {
+  return {
+    data: { copies },
+    text: () => (copies.length === 0 ? 'no copy is set aside' : table(COLUMNS, copies)),
+  };
+}
+
+async function readView(store: RecordStore, shard: string | undefined, options: ReadOptions): Promise<View> {
+  const { from = 0, limit = DEFAULT_LIMIT } = options;
+  const [copy, ...others] = copiesOf(store.dropped, { shard, id: options.copy });
+  if (others.length > 0) {
+    const numbers = [copy, ...others].map(({ id }) => id).join(', ');
+    throw new EvenkeelError(
+      'invalid_argument',
+      `${copy.shard} has several copies: choose one of ${numbers} with --copy`,
+    );
+  }
+  const records = (await store.readDropped(copy, from, limit)).map(({ epoch, payload }, i) => {
+    const bytes = Buffer.from(payload);
+    return {
+      offset: from + i,
+      epoch,
+      value: bytes.toString(),
+      ...(!isUtf8(bytes) && { base64: bytes.toString('base64') }),
+    };
+  });
+  const next = from + records.length;
+  const rest = next < copy.end ? `\n${copy.end - next} more: read on with --from ${next}` : '';
+  return { data: { copies: [copy], records }, text: () => table(RECORD_COLUMNS, records) + rest };
+}
+
+/** @throws EvenkeelError `not_found` if no copy fits */
+function copiesOf(
+  copies: readonly DroppedLog[],
+  { shard, id }: { readonly shard?: string | undefined; readonly id?: number | undefined },
+): [DroppedLog, ...DroppedLog[]] {
+  const isOfShard = (log: DroppedLog): boolean =>
+    shard === undefined || [shard, `stream:${shard}`].includes(log.shard);
+  const [first, ...rest] = copies.filter((log) => isOfShard(log) && log.id === (id ?? log.id));
+  if (first !== undefined) return [first, ...rest];
+  const which = [id === undefined ? '' : ` ${id}`, shard === undefined ? '' : ` of ${quote(shard)}`].join('');
+  throw new EvenkeelError(
+    'not_found',
+    `the broker keeps no copy${which}: \`evenkeel broker kept DIR\` lists its copies`,
+  );
+}
+
+function sizeText(copies: readonly DroppedLog[]): string {
+  const records = copies.reduce((sum, { end }) => sum + end, 0);
+  return `${counted(copies.length, 'copy', 'copies')} with ${counted(records, 'record')}`;
+}

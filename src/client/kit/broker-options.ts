@@ -1,0 +1,62 @@
+import type { BrokerSettings } from '../../../placement/model/broker/broker.ts';
+import type { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Net } from '../../platform/net/net.ts';
+import type { Random } from '../../platform/random.ts';
+import type { TokenSource } from '../connecting/token-source.ts';
+import type { BrokerStorage } from './storage/storage.ts';
+
+/** Records a second. */
+export const DEFAULT_COPY_RATE = 10_000;
+
+/** A shard that a broker has begun to lead. */
+export interface OpenedShard {
+  readonly shard: string;
+  /** Appends at this epoch, also before the cluster has the broker's confirmation. */
+  readonly append: (payloads: readonly Uint8Array[]) => Promise<unknown>;
+}
+
+/** How one replicated broker runs, with every default filled in. */
+export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
+  readonly id: string;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly clusterId: string;
+  /** Addresses of one or more nodes of the control plane, `host:port`. */
+  readonly endpoints: readonly string[];
+  /** Has the role `broker:<id>`. */
+  readonly token?: TokenSource | undefined;
+  /** Where this broker listens for other brokers and for clients, `host:port`; port 0 takes a free one. */
+  readonly listen: string;
+  /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
+  readonly advertise?: string | undefined;
+  /** Further addresses to register. */
+  readonly addresses?: Readonly<Record<string, string>> | undefined;
+  /** Whether it serves `/data`. */
+  readonly dataApi: boolean;
+  readonly storage: BrokerStorage;
+  /** Limit for each copy that is not in sync yet, in records a second. */
+  readonly copyRate: number;
+  readonly net: Net;
+  /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
+  readonly controlNet?: Net;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: BrokerLog;
+  /** Called when the broker begins to lead a shard without records. */
+  readonly onOpenedEmpty?: (opened: OpenedShard) => void;
+  /** Called with each heartbeat that leaves the broker with a lease. */
+  readonly onLease?: () => void;
+  /** Called when an attempt to connect or register has failed. The broker tries again. */
+  readonly onTrouble?: (error: EvenkeelError) => void;
+  /**
+   * Called once if the broker stops by itself: another process replaced it, the cluster refused its registration for
+   * good, or its store failed. It no longer serves or sends anything, but its store may still be closing.
+   */
+  readonly onStopped?: (reason: Error) => void;
+}
+
+/** Where a broker logs. A logger of pino fits. */
+export interface BrokerLog {
+  info(fields: Readonly<Record<string, unknown>>, message: string): void;
+  warn(fields: Readonly<Record<string, unknown>>, message: string): void;
+}

@@ -1,0 +1,182 @@
+import { settingsOf } from '../../../placement/model/broker/broker.ts';
+import { EvenkeelError, type ErrorCode } from '../../errors.ts';
+import { withPortOf } from '../../platform/net/address.ts';
+import type { Registration } from '../../protocol/index.ts';
+import type { BrokerClientHandlers } from '../session/broker-client-options.ts';
+import { BrokerClient } from '../session/broker-client.ts';
+import { LoadReporter } from '../session/load-reporter.ts';
+import { AwakeClock } from './awake-clock.ts';
+import type { ReplicatedBrokerOptions } from './broker-options.ts';
+import { Confirmer } from './confirmer.ts';
+import { CopyReporter } from './copy-reporter.ts';
+import { COPY_ADDRESS } from './copy/protocol.ts';
+import { DATA_ADDRESS } from './data-api.ts';
+import { Discards } from './discards.ts';
+import type { LedShard } from './led-shard.ts';
+import { Reporter } from './reporter.ts';
+import { ShardKeeper } from './shard-keeper.ts';
+import { storeCountOf, type Store } from './storage/store.ts';
+import { StoreUpkeep } from './store-upkeep.ts';
+
+/** The cluster refuses such a registration each time: a person has to change its options or free capacity. */
+const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  'invalid_argument',
+  'limit_exceeded',
+  'upgrade_required',
+  'wrong_cluster',
+]);
+
+/** What the parts need from the broker that owns them. */
+interface Owner {
+  readonly store: Store;
+  /** Where it listens. */
+  readonly address: string;
+  readonly served: () => readonly LedShard[];
+  /** Stops the broker at once. */
+  readonly fail: (error: unknown) => void;
+}
+
+/** The parts of a running replicated broker, wired to each other and to its session with the cluster. */
+export class BrokerParts {
+  readonly client: BrokerClient;
+  readonly keeper: ShardKeeper;
+  readonly loads: LoadReporter;
+  readonly #options: ReplicatedBrokerOptions;
+  readonly #owner: Owner;
+  readonly #awake: AwakeClock;
+  readonly #discards: Discards;
+  readonly #reporter: Reporter;
+  readonly #copyReporter: CopyReporter;
+  readonly #confirmer: Confirmer;
+  readonly #upkeep: StoreUpkeep;
+  /** The Raft term of the last heartbeat. A new Raft leader must be told everything again. */
+  #term = 0;
+
+  constructor(options: ReplicatedBrokerOptions, owner: Owner) {
+    const { id, clock, log, storage } = options;
+    const { store, fail } = owner;
+    this.#options = options;
+    this.#owner = owner;
+    store.identity.onRenewal = () =>
+      log.warn(
+        {},
+        'the data directory is older than the one this broker last registered with: it copies all its shards again',
+      );
+    const client = (this.client = this.#newClient());
+    this.#awake = new AwakeClock(clock);
+    this.#discards = new Discards(client, store.records, options);
+    this.keeper = this.#newKeeper();
+    const { led, reads } = this.keeper;
+    this.#reporter = new Reporter(client, clock, led);
+    this.#copyReporter = new CopyReporter(client, store.records);
+    this.#confirmer = new Confirmer(client, clock, led);
+    this.#upkeep = new StoreUpkeep({ id, client, storage, store, reads, onFailure: fail });
+    this.loads = new LoadReporter({
+      clock,
+      served: () =>
+        owner
+          .served()
+          .map((each) => ({ shard: each.log.shard, leadership: each, sizeBytes: each.log.sizeBytes })),
+      send: (loads) => client.reportLoads(loads),
+      onRefused: ({ code, message }) => log.warn({ code }, `loads are not reported: ${message}`),
+    });
+  }
+
+  close(): void {
+    this.client.stop();
+    this.keeper.close();
+    this.#awake.close();
+    this.loads.close();
+  }
+
+  #newClient(): BrokerClient {
+    const { clusterId, net, controlNet = net, clock, random, endpoints, token } = this.#options;
+    const { store, address } = this.#owner;
+    return new BrokerClient({
+      net: controlNet,
+      clock,
+      random,
+      endpoints,
+      token,
+      clusterId,
+      registration: registrationOf(this.#options, address),
+      store: storeCountOf(store, {
+        inventory: () => {
+          this.keeper.startOver();
+          return store.catalog.inventory(this.client.view, store.records);
+        },
+        keep: async (shards) =>
+          void (await Promise.all(shards.map((shard) => this.#discards.drop(shard, true)))),
+      }),
+      handlers: this.#handlers(),
+    });
+  }
+
+  #newKeeper(): ShardKeeper {
+    const { clusterId, id, net, copyRate, onOpenedEmpty } = this.#options;
+    const { client } = this;
+    return new ShardKeeper({
+      self: id,
+      clusterId,
+      net,
+      clock: this.#awake,
+      records: this.#owner.store.records,
+      discards: this.#discards,
+      view: client.view,
+      copyRate,
+      incarnation: () => (client.isViewCurrent ? client.incarnation : null),
+      onChange: (shard) => this.#reporter.changed(shard),
+      onOpened: (shard) => this.#confirmer.opened(shard),
+      onOpenedEmpty,
+      onFailure: this.#owner.fail,
+    });
+  }
+
+  #handlers(): BrokerClientHandlers {
+    const { id, log, onLease, onTrouble } = this.#options;
+    const { store, fail } = this.#owner;
+    return {
+      onRegistered: (incarnation, resumed) => {
+        log.info({ incarnation, resumed }, 'registered');
+        if (!resumed) this.keeper.startOver();
+      },
+      onView: (update) => {
+        store.catalog.notice(this.client.view, update);
+        this.keeper.update(update);
+        this.#upkeep.checkId();
+      },
+      onHeartbeat: ({ term, loadReportMs }) => {
+        this.#reporter.beat(term !== this.#term);
+        this.#copyReporter.beat(term !== this.#term);
+        this.#confirmer.beat();
+        this.loads.beat(loadReportMs);
+        this.#discards.beat();
+        this.#upkeep.beat();
+        this.#term = term;
+        if (this.client.hasLease()) onLease?.();
+      },
+      onRetry: (error) => onTrouble?.(error),
+      onRefused: (error) => {
+        onTrouble?.(error);
+        // It keeps asking a cluster that went back: health then names it, and it resumes if the newest disks return.
+        if (PERMANENT_REFUSALS.has(error.code) && error.data['reason'] !== 'went_back') fail(error);
+        else log.warn({ code: error.code }, error.message);
+      },
+      onReplaced: () => {
+        const message = `another process has registered as broker ${id}: stop it, or start this one with an id of its own`;
+        fail(new EvenkeelError('stale_incarnation', message));
+      },
+    };
+  }
+}
+
+function registrationOf(options: ReplicatedBrokerOptions, bound: string): Registration {
+  const { id, labels, dataApi, advertise } = options;
+  const address = advertise === undefined ? bound : withPortOf(advertise, bound);
+  const addresses = {
+    ...options.addresses,
+    [COPY_ADDRESS]: address,
+    ...(dataApi && { [DATA_ADDRESS]: address }),
+  };
+  return { id, addresses, ...settingsOf(options), ...(labels === undefined ? {} : { labels }) };
+}

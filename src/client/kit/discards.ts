@@ -1,0 +1,104 @@
+import type { Clock } from '../../platform/clock.ts';
+import { MAX_KEPT_SHARDS, type DiscardMessage, type KeptMessage } from '../../protocol/index.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
+import { SendQueue } from '../session/send-queue.ts';
+import type { BrokerLog } from './broker-options.ts';
+import type { ShardLog } from './storage/shard-log.ts';
+import type { ShardLogs } from './storage/shard-logs.ts';
+import type { DroppedLog } from './storage/storage.ts';
+
+interface Question {
+  readonly copy: DiscardMessage;
+  readonly answer: (keep: boolean) => void;
+}
+
+/**
+ * The one way in which a broker gives up records. Before it cuts or drops a copy, it asks the cluster whether the shard may
+ * lack acknowledged records of that copy. If so it sets the whole copy aside for good, logs that, and tells health.
+ */
+export class Discards {
+  readonly #client: BrokerClient;
+  readonly #records: ShardLogs;
+  readonly #log: BrokerLog;
+  readonly #queue: SendQueue;
+  /** By shard: the questions that have no answer yet. */
+  readonly #open = new Map<string, readonly Question[]>();
+  /** The copies that this process has set aside for good, and that the storage does not list as such. */
+  readonly #unlisted: DroppedLog[] = [];
+
+  constructor(client: BrokerClient, records: ShardLogs, { clock, log }: { clock: Clock; log: BrokerLog }) {
+    this.#client = client;
+    this.#records = records;
+    this.#log = log;
+    this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
+  }
+
+  /** Resolves with whether the log must be kept aside. It keeps asking until the cluster has answered. */
+  async mustKeep(log: ShardLog): Promise<boolean> {
+    await log.idle();
+    const { shard, resourceRevision, end } = log;
+    if (end === 0 || log.wasKept) return end > 0;
+    const copy = { shard, resourceRevision, lastEpoch: log.epochBefore(end), end };
+    return new Promise((answer) => {
+      this.#open.set(shard, [...(this.#open.get(shard) ?? []), { copy, answer }]);
+      this.#queue.add(shard);
+    });
+  }
+
+  /** Takes the shard's log out of use. Without `keep`, the storage deletes it in its own time. */
+  async drop(shard: string, keep: boolean): Promise<void> {
+    const { resourceRevision = 0, end = 0 } = this.#records.get(shard) ?? {};
+    await this.#records.removeShard(shard, keep);
+    if (end === 0) return;
+    const fields = { shard, records: end };
+    if (!keep) return this.#log.info(fields, 'dropped a copy that the cluster has taken away');
+    const why = 'the shard went on without records of this copy';
+    if (this.#records.dropped.some((each) => each.kept === true && each.shard === shard))
+      this.#log.warn(fields, `${why}: the copy is set aside until an operator deletes it`);
+    else {
+      this.#unlisted.push({ shard, resourceRevision, end });
+      this.#log.warn(
+        fields,
+        `${why}, and the storage does not list the copy as kept: the records may be gone`,
+      );
+    }
+    this.#report();
+  }
+
+  /** Called with every heartbeat that got a response. */
+  beat(): void {
+    this.#queue.flushSoon();
+    this.#report();
+  }
+
+  #send(shards: readonly string[]): Promise<void> | null {
+    const questions = shards.flatMap((shard) => this.#open.get(shard)?.slice(0, 1) ?? []);
+    if (questions.length === 0) return null;
+    return this.#client.reportDiscards(questions.map(({ copy }) => copy)).then((keep) => {
+      for (const question of questions) this.#answer(question, keep.has(question.copy.shard));
+    });
+  }
+
+  #answer(question: Question, keep: boolean): void {
+    const { shard } = question.copy;
+    const later = this.#open.get(shard)?.filter((each) => each !== question) ?? [];
+    if (later.length === 0) this.#open.delete(shard);
+    else {
+      this.#open.set(shard, later);
+      this.#queue.add(shard);
+    }
+    question.answer(keep);
+  }
+
+  #report(): void {
+    const logs = [...this.#records.dropped.filter(({ kept }) => kept === true), ...this.#unlisted];
+    const kept: KeptMessage = {
+      copies: logs.length,
+      records: logs.reduce((sum, { end = 0 }) => sum + end, 0),
+      shards: logs.slice(0, MAX_KEPT_SHARDS).map(({ shard }) => shard),
+      ...(this.#unlisted.length > 0 && { unlisted: true }),
+    };
+    // The next heartbeat reports it again.
+    this.#client.reportKept(kept).catch(() => {});
+  }
+}

@@ -1,0 +1,66 @@
+import type { SyncTimes } from '../../platform/disk/sync-times.ts';
+import type { BrokerClient } from '../session/broker-client.ts';
+import { REPLICA_LAG_MS } from './in-sync.ts';
+import type { BrokerStorage } from './storage/storage.ts';
+import type { Store } from './storage/store.ts';
+
+interface StoreUpkeepOptions {
+  readonly id: string;
+  readonly client: BrokerClient;
+  readonly storage: BrokerStorage;
+  readonly store: Store;
+  /** Times the reads that followers wait for. */
+  readonly reads: SyncTimes;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** Looks after a broker's store while it runs: its notes, its old logs, the health of its disk, and its id. */
+export class StoreUpkeep {
+  readonly #options: StoreUpkeepOptions;
+  /** The incarnation at which the store last took a new id. */
+  #renewedAfter = 0;
+  #isTidying = false;
+
+  constructor(options: StoreUpkeepOptions) {
+    this.#options = options;
+  }
+
+  /** Called with every heartbeat that got a response, so nothing is deleted while the cluster refuses the broker. */
+  beat(): void {
+    this.#reportDisk();
+    this.#tidy();
+  }
+
+  /**
+   * Copies again if the registration shows no store id: the store is an older copy of itself, or has a twin. No
+   * copy in it counts as in sync. With a new store id, later registrations keep what the broker copies from now on.
+   */
+  checkId(): void {
+    const { id, client, store, onFailure } = this.#options;
+    const row = client.view.brokers.get(id);
+    if (row === undefined || row.incarnation !== client.incarnation || row.storeId !== null) return;
+    if (row.incarnation === this.#renewedAfter) return;
+    this.#renewedAfter = row.incarnation;
+    store.identity.renew().then(() => client.registerAgain(), onFailure);
+  }
+
+  /** A read for followers that hangs blocks appends, so it counts whatever the storage says. */
+  #reportDisk(): void {
+    const { client, storage, reads } = this.#options;
+    const health = storage.health?.() ?? 'ok';
+    const hangs = reads.takeLongestMs() > REPLICA_LAG_MS;
+    // The next heartbeat reports it again.
+    client.reportDisk(hangs ? 'failed' : health).catch(() => {});
+  }
+
+  #tidy(): void {
+    const { client, storage, store, onFailure } = this.#options;
+    if (this.#isTidying) return;
+    this.#isTidying = true;
+    const upkeep = async (): Promise<unknown> => storage.upkeep?.();
+    Promise.all([upkeep(), store.seen.flush(), store.catalog.save(client.view)]).then(
+      () => (this.#isTidying = false),
+      onFailure,
+    );
+  }
+}

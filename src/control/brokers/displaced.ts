@@ -1,0 +1,55 @@
+import { splitShard } from '../../../placement/model/index.ts';
+import { EVIDENCE_SINCE } from '../../command/index.ts';
+import type { SessionParams } from '../../node/index.ts';
+import type { DiscardMessage, KeptMessage } from '../../protocol/index.ts';
+import { assignmentWithId, canonicalValue, resourceWithId, type StateView } from '../../state/index.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+
+/** Returns the shards whose copies their broker must keep aside. The broker may know rows that this leader has not applied yet. */
+export async function displacedAmong(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  discards: readonly DiscardMessage[],
+): Promise<string[]> {
+  await leaderTerm.readBarrier();
+  return discards.filter((copy) => isDisplaced(state, copy)).map(({ shard }) => shard);
+}
+
+/** Writes which copies a broker keeps aside, so that health names them even while the broker is down. */
+export async function noteKept(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { broker, incarnation }: SessionParams,
+  kept: KeptMessage,
+): Promise<void> {
+  const textOf = (value: KeptMessage | undefined): string =>
+    JSON.stringify(canonicalValue(value?.copies ? value : null));
+  if (state.clusterVersion < EVIDENCE_SINCE || textOf(kept) === textOf(state.brokers.get(broker)?.kept))
+    return;
+  await leaderTerm.propose({ type: 'setCondition', broker, incarnation, kept });
+}
+
+/**
+ * Whether a copy that its broker is about to cut or drop may have acknowledged records that its shard lacks. The broker then
+ * keeps it aside until an operator deletes it. This is the only place that decides so for a registered broker.
+ *
+ * A leader normally begins with every acknowledged record, so a copy has nothing else of worth. That chain breaks only where
+ * a shard has `resumed`: after an adoption, an abandonment, a restore or a rebuild from an export.
+ */
+function isDisplaced(state: StateView, { shard, resourceRevision, lastEpoch, end }: DiscardMessage): boolean {
+  const resource = resourceWithId(state, splitShard(shard).resource);
+  if (resource === undefined) return false;
+  if (resource.createdRevision !== resourceRevision) {
+    // No operator of this cluster has deleted the copy's resource if another broker has brought the later one.
+    const { knownUpTo = 0, floor = 0 } = state.origin.restore ?? {};
+    return knownUpTo < resource.createdRevision && resource.createdRevision < floor;
+  }
+  if (!resource.durable) return false;
+  const row = assignmentWithId(state, shard);
+  // The shard was abandoned, and is not placed again yet.
+  if (row === undefined) return true;
+  const { resumed } = row;
+  // A copy that has taken a record since then was compared with the new log before that.
+  if (resumed === undefined || lastEpoch >= resumed.epoch) return false;
+  return lastEpoch !== resumed.lastEpoch || end > resumed.end;
+}
