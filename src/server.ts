@@ -234,6 +234,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   };
 
   clients.serve(startSurfaces(options, { node, health, storage: figures, access, listeners }, stoppers));
+  node.serve('node.twins', () => peers.findTwins());
   logLeadership(node, logger);
   let gaveUp: EvenkeelError | null = null;
   return {

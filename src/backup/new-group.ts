@@ -3,6 +3,7 @@ import { DEFAULT_LIMITS, newGroup } from '../../raft/index.ts';
 import { restoredState } from '../apply/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { openDataDirectory, type DataDirectory } from '../log/index.ts';
+import { readGroup } from '../node/index.ts';
 import { encodeSnapshot, type ClusterState } from '../state/index.ts';
 import { decodeBackup, type Backup } from './file.ts';
 import { backupOf, openNode, type Place } from './stopped-node.ts';
@@ -27,15 +28,15 @@ export async function restoreDirectory(backup: Backup, founder: Founder, place: 
   const { disk, directory, wallMs } = place;
   const { clusterId, createdAtMs } = backup.header;
   if ((await disk.list(directory)).some((name) => name !== LOST_AND_FOUND))
-    throw new EvenkeelError(
-      'already_exists',
-      `${directory} is not empty: restore into a new directory. If it has a node's log, \`evenkeel recover\` loses less`,
-    );
+    throw new EvenkeelError('already_exists', `${directory} is not empty: restore into an empty directory`);
   const state = restoredState(backup.state, wallMs, `a backup of ${new Date(createdAtMs).toISOString()}`);
   const opened = await openDataDirectory({ ...place, clusterId, memberId: founder.nodeId });
   try {
     await opened.storage.load();
-    await found(opened, { state, term: backup.header.term + 1, address: founder.address }, place);
+    const group = { state, term: backup.header.term + 1, address: founder.address };
+    // A node with a log and without `group.json` refuses to start, so an interruption between the two does no harm.
+    await writeLog(opened, group, place);
+    await writeGroupFile(opened, group, place);
   } finally {
     await opened.storage.close();
   }
@@ -60,18 +61,36 @@ export async function recoverDirectory(
     const state = restoredState(old, place.wallMs, `the data directory of ${header.member}`);
     const saved = join(place.directory, `before-recovery-${old.revision}.backup`);
     await place.disk.replaceFile(saved, file);
-    await found(opened, { state, term: header.term + 1, address }, place);
+    const group = { state, term: header.term + 1, address };
+    await markRecovering(place);
+    await writeLog(opened, group, place);
+    await writeGroupFile(opened, group, place);
     return { revision: state.revision, saved };
   } finally {
     await opened.storage.close();
   }
 }
 
-/** Replaces the log by a snapshot, in one write. The group gets a new id, so members of the old one are refused. */
-async function found(
+interface NewGroup {
+  readonly state: ClusterState;
+  readonly term: number;
+  /** The peer address of its only member. */
+  readonly address: string;
+}
+
+/** Keeps the node from starting until `group.json` is written again: it would take old members for those of the new log. */
+async function markRecovering({ disk, directory }: Place): Promise<void> {
+  const path = join(directory, 'group.json');
+  const group = await readGroup(disk, path);
+  if (group !== null)
+    await disk.replaceFile(path, Buffer.from(JSON.stringify({ ...group, isRecovering: true })));
+}
+
+/** Replaces the log by a snapshot, in one write. */
+async function writeLog(
   { storage, identity }: DataDirectory,
-  { state, term, address }: { readonly state: ClusterState; readonly term: number; readonly address: string },
-  { disk, directory, snapshotChunkBytes = DEFAULT_LIMITS.snapshotChunkBytes }: Place,
+  { state, term, address }: NewGroup,
+  { snapshotChunkBytes = DEFAULT_LIMITS.snapshotChunkBytes }: Place,
 ): Promise<void> {
   const { memberId: id, directoryId } = identity;
   const index = state.appliedIndex;
@@ -87,9 +106,17 @@ async function found(
     snapshot,
     pinned: [],
   });
+}
+
+/** Gives the group a new id, so members of the old one are refused. */
+async function writeGroupFile(
+  { identity: { memberId: id, directoryId } }: DataDirectory,
+  { state, address }: NewGroup,
+  { disk, directory }: Place,
+): Promise<void> {
   const group = {
     version: 1,
-    id: `${directoryId}-${index}`,
+    id: `${directoryId}-${state.appliedIndex}`,
     joinedAt: 0,
     members: [{ id, address, directoryId }],
   };

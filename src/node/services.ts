@@ -126,6 +126,8 @@ export interface MemberServices {
   }) => Promise<{ readonly data: string; readonly done: boolean }>;
   /** The client has stored the backup. Not served by 0.2.0. */
   'backup.confirm': (params: { readonly backupId: number }) => Promise<NoParams>;
+  /** The nodes of the member's `--members` that run another group with its cluster id. */
+  'node.twins': (params: NoParams) => Promise<readonly { readonly id: string; readonly address: string }[]>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

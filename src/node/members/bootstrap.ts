@@ -19,6 +19,8 @@ const groupSchema = z.strictObject({
   joinedAt: z.int().min(0),
   /** The members when this one formed or joined the group. Later the log has them. */
   members: z.array(memberSchema).min(1),
+  /** Present only while `evenkeel recover` rewrites the directory. */
+  isRecovering: z.literal(true).optional(),
 });
 type Group = z.infer<typeof groupSchema>;
 
@@ -84,9 +86,15 @@ export async function findGroup(
     throw new EvenkeelError(
       'corrupt',
       `${path} is missing, but the directory has a log: move the directory aside, start this node with an empty one ` +
-        `and run \`evenkeel member replace ${options.memberId}\``,
+        `and run \`evenkeel member replace ${options.memberId}\`. If \`evenkeel restore\` was interrupted here, empty the ` +
+        'directory and run it again',
     );
   }
+  if (group?.isRecovering === true)
+    throw new EvenkeelError(
+      'corrupt',
+      `\`evenkeel recover\` was interrupted in ${options.directory}: run it again`,
+    );
   // The others may ask at any time, also before this member has a group.
   options.serve(async () => answerSchema.parse({ directoryId, roster: options.roster() }));
   if (group === null) {

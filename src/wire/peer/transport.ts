@@ -19,6 +19,7 @@ import type { HelloFrame, PeerIdentity, RequestFrame, Roster } from './codec.ts'
 import { FirstProbe } from './first-probe.ts';
 import { PeerLink } from './link.ts';
 import { listenTls, netTo, type PeerTls } from './tls.ts';
+import { belongsToOtherGroup } from './twins.ts';
 import { versionMismatch } from './versions.ts';
 
 /** Far more than the lanes of the largest group need if all its members share one address. */
@@ -207,6 +208,25 @@ export class PeerTransport implements Transport {
   /** Former applicants that the group has let in a moment ago. */
   get newcomers(): readonly MemberId[] {
     return this.#admission.newcomers;
+  }
+
+  /** Returns the nodes of `peers` that are not members here, and belong to another group with this cluster id. */
+  async findTwins(): Promise<{ readonly id: MemberId; readonly address: string }[]> {
+    const { self, net, clock, peers, tls } = this.#options;
+    const others = [...peers].filter(([id]) => id !== self.memberId && !this.#links.has(id));
+    const asked = others.map(async ([peer, address]) => {
+      const isTwin = await belongsToOtherGroup({
+        net: tls === undefined ? net : netTo(peer, net, tls),
+        clock,
+        self,
+        peer,
+        address,
+        ownAddress: () => peers.get(self.memberId) ?? this.address,
+        roster: () => this.roster,
+      });
+      return isTwin ? [{ id: peer, address }] : [];
+    });
+    return (await Promise.all(asked)).flat();
   }
 
   /** Call this before `configure`, with the group as it was when this member formed or joined it. */

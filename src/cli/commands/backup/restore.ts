@@ -33,7 +33,12 @@ export function defineRestore(command: CliCommand, environment: CliEnvironment):
       backup,
       founder,
       await placeOf(options.dataDir, 'write', environment),
-    );
+    ).catch(async (error: unknown) => {
+      if (!(error instanceof EvenkeelError) || error.code !== 'already_exists') throw error;
+      const advice = await usedDirectoryAdvice(options.dataDir, backup, environment);
+      throw new EvenkeelError(error.code, `${error.message}. ${advice}`);
+    });
+    warnOfBackup(backup, environment);
     report(command, environment, backup, { ...founder, revision });
   });
 }
@@ -56,8 +61,48 @@ export function defineRecover(command: CliCommand, environment: CliEnvironment):
       await placeOf(dataDir, 'write', environment),
     );
     environment.note(`saved the state from before in ${saved}\n`);
+    warnOfBackup(backup, environment);
     report(command, environment, backup, { ...founder, revision });
   });
+}
+
+/** Recommends `recover` only if the directory is known to have more than the backup. */
+async function usedDirectoryAdvice(
+  directory: string,
+  backup: Backup,
+  environment: CliEnvironment,
+): Promise<string> {
+  const { backupOfDirectory, decodeBackup } = await import('../../../backup/index.ts');
+  const { knowsDisks } = await import('../../../command/index.ts');
+  const found = await backupOfDirectory(await placeOf(directory, 'read', environment)).then(
+    (file) => decodeBackup(file, directory).state,
+    () => null,
+  );
+  if (found === null)
+    return 'If an earlier restore was interrupted there, empty the directory and repeat the command';
+  const { lineage, restore } = found.origin;
+  const { origin, revision } = backup.state;
+  if (lineage !== undefined && lineage === origin.lineage && found.revision > revision)
+    return `It has revision ${found.revision} of this cluster, and the backup only ${revision}, so \`evenkeel recover\` loses less`;
+  const what =
+    restore !== undefined
+      ? 'was restored already, or its restore was interrupted'
+      : knowsDisks(found)
+        ? "is not newer than the backup, or is another cluster's"
+        : 'has a cluster without brokers';
+  return `It ${what}: to restore this backup, move the directory aside and repeat the command`;
+}
+
+/** Warns of what the new cluster gets wrong although nothing fails. */
+function warnOfBackup({ state }: Backup, environment: CliEnvironment): void {
+  environment.note(
+    'warning: revoked tokens work again if this state is older than their revocation, and newer tokens are lost: check `evenkeel security token list`\n',
+  );
+  if (state.brokers.size === 0)
+    environment.note(
+      'warning: this state has no brokers, so it may be of a cluster that formed empty. Brokers bring their streams back, but ' +
+        'only an older backup has their settings\n',
+    );
 }
 
 function addSharedOptions(command: CliCommand): CliCommand {
@@ -117,7 +162,8 @@ function report(
     [
       `${made.nodeId} at ${made.address} is now the only member of cluster ${clusterId}, with the state of revision ${state.revision}`,
       'Start it. Then start each other node on an empty directory, and run `evenkeel member add` for it.',
-      'The brokers return by themselves: `evenkeel cluster health` names those that shards still wait for.',
+      'Run this command on no other node: that would make a second quorum.',
+      'The node waits until old leases have ended. Then the brokers return by themselves: `evenkeel cluster health` names those that shards still wait for.',
     ].join('\n');
   print(command, environment, { data: { clusterId, ...made, fromRevision: state.revision }, text });
 }

@@ -11,6 +11,7 @@ import { askDisks, memberChecks } from '../health/members.ts';
 import { rulesChecks, zoneChecks } from '../health/rules.ts';
 import { asCheck, checkSchema, STATE_CHECKS, type Finding } from '../health/table.ts';
 import { tokenChecks } from '../health/tokens.ts';
+import { twinChecks } from '../health/twins.ts';
 import { versionChecks } from '../health/versions.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
@@ -35,9 +36,10 @@ const health = defineRead({
 async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const { node } = context;
   const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
-  const [members, disks, certificates, history, versions, concerns] = await Promise.all([
+  const [members, disks, twins, certificates, history, versions, concerns] = await Promise.all([
     askMembers(context),
     askDisks(node, timeoutMs),
+    twinChecks(node, timeoutMs),
     certificateChecks(node, timeoutMs),
     historyChecks(node, timeoutMs),
     versionChecks(node, timeoutMs),
@@ -47,6 +49,7 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const hasQuorum = ofMembers.some(({ name, ok }) => name === 'leader' && ok);
   return [
     ...ofMembers,
+    ...twins,
     ...certificates,
     ...history,
     ...versions,
