@@ -7,6 +7,8 @@ import { VirtualCluster } from './cluster.ts';
 import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
+import { OPERATOR_MISTAKES } from './faults/restore.ts';
+import { playMistakes } from './mistakes/run.ts';
 import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
 import { IMPORT_MS } from './targets/server-operations.ts';
@@ -84,6 +86,8 @@ class Run {
   #strandings = 0;
   #aimed = 0;
   #settled = false;
+  /** The records that a run of mistakes has found again. */
+  #recovered = 0;
 
   constructor(plan: SimPlan, target: SimTarget) {
     this.#plan = plan;
@@ -96,6 +100,10 @@ class Run {
   async play(): Promise<void> {
     const { faultsEndMs } = this.#plan;
     const world = this.#world;
+    if (this.#plan.faults.includes(OPERATOR_MISTAKES)) {
+      this.#recovered = await playMistakes(world, this.#plan.seed);
+      return;
+    }
     const witness = new Witness(this.#cluster, this.#history);
     const faults = new Injector(this.#cluster, {
       onStranded: (leader) => this.#askStranded(leader),
@@ -141,7 +149,7 @@ class Run {
       virtualMs: Math.round(this.#world.nowMs),
       steps: this.#world.steps,
       acknowledged: this.#history.acknowledged,
-      records: this.#cluster.records.count,
+      records: this.#cluster.records.count + this.#recovered,
       committed: checks.committedIndex,
       leaders: checks.leaderCount,
       messages: [...sent.values()].reduce((sum, count) => sum + count, 0),

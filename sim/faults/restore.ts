@@ -5,6 +5,8 @@ import type { DrawBasis, DrawnFaults, Family } from './family.ts';
 import { OPERATOR_MS, type Injector } from './injector.ts';
 
 export const QUORUM_RESTORED = 'quorumRestored';
+/** A run of its own, without any other fault (`sim/mistakes/`). */
+export const OPERATOR_MISTAKES = 'operatorMistakes';
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;
@@ -23,6 +25,7 @@ export function drawRestore(
   { members }: DrawBasis,
   only: readonly string[],
 ): DrawnFaults<RestoreAction> {
+  if (only.includes(OPERATOR_MISTAKES)) return { faults: [OPERATOR_MISTAKES], actions: [] };
   if (!only.includes(QUORUM_RESTORED)) return { faults: [], actions: [] };
   const random = new SimRandom(seed, 'restore');
   const atMs = Math.round(random.between(3_000, 12_000));
@@ -34,7 +37,7 @@ export function drawRestore(
 }
 
 export const RESTORE: Family<RestoreAction> = {
-  ownKinds: [QUORUM_RESTORED],
+  ownKinds: [QUORUM_RESTORED, OPERATOR_MISTAKES],
   inject: {
     restoreQuorum({ afterMs, founder }, injector) {
       injector.operate(async (placement) => {

@@ -464,4 +464,47 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  // Recoveries
+  {
+    name: 'displaced-copy-cut',
+    fault: 'a copy is cut to the length of an adopted one',
+    target: 'server',
+    seeds: 30,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/client/kit/shard-keeper.ts',
+        find: 'if (!keep) return log.truncate(end);',
+        replace: 'if (!keep || end >= 0) return log.truncate(end);',
+      },
+    ],
+  },
+  {
+    name: 'unknown-stream-deleted',
+    fault: 'a restored cluster takes every stream that its backup lacks for deleted',
+    target: 'server',
+    seeds: 10,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/control/brokers/continuity.ts',
+        find: 'return { isBehind: false, seenRevision: seen?.revision ?? 0 };',
+        replace: 'return { isBehind: true, seenRevision: seen?.revision ?? 0 };',
+      },
+    ],
+  },
+  {
+    name: 'kept-copy-unnamed',
+    fault: 'health does not name the copies that a broker keeps aside',
+    target: 'server',
+    seeds: 10,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/wire/rpc/health/history.ts',
+        find: '...keptChecks(state)]',
+        replace: '...keptChecks(state).slice(1)]',
+      },
+    ],
+  },
 ];
