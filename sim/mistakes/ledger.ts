@@ -42,16 +42,14 @@ export class Ledger {
         .some(({ shard, epoch }) => shard === row.shard && epoch === row.epoch);
       if (resource === undefined || isCurrent !== true) return;
       const text = `record ${++this.#serial} of ${row.shard}`;
-      await leader
-        ?.append(row.shard, [Buffer.from(text)])
-        .then(
-          () =>
-            this.#acknowledged.set(text, {
-              shard: shardIdOf(row),
-              createdRevision: resource.createdRevision,
-            }),
-          ignoreRefusal,
-        );
+      await leader?.append(row.shard, [Buffer.from(text)]).then(
+        () =>
+          this.#acknowledged.set(text, {
+            shard: shardIdOf(row),
+            createdRevision: resource.createdRevision,
+          }),
+        ignoreRefusal,
+      );
     });
     await Promise.race([Promise.all(appends), world.pause(APPEND_MS)]);
   }
