@@ -26,10 +26,10 @@ function adopt(w: RestoredWorld, from: string) {
   return w.outcome(w.node.askLeader('shard.adopt', params, 10_000));
 }
 
-function startWorker(w: RestoredWorld, id: string, onShard = (_: { epoch: number }) => {}) {
+function startWorker(w: RestoredWorld, id: string) {
   const process = w.process(id);
   const machine = { net: w.network.netOf(process), clock: process.clock, random: process.random };
-  const options = { id, endpoints: ['n1:7401'], resources: { jobs: { shards: 1 } }, onShard, onError() {} };
+  const options = { id, endpoints: ['n1:7401'], resources: { jobs: { shards: 1 } }, onError() {} };
   return w.outcome(joinCluster({ ...options, ...machine })).then((worker) => ({ worker, process }));
 }
 
