@@ -89,6 +89,9 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
     ...(queue.bytesLeft > 0 && queue.unsizedLeft > 0 && { unsizedCopies: queue.unsizedLeft }),
     ...(made.load && { load: { before: rounded(made.load.before), after: rounded(made.load.after) } }),
+    ...(made.minimumLeaderMovesForCopies !== undefined && {
+      minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + done('cutOver'),
+    }),
   };
   return { decided: { header, aims, answers }, queue };
 }

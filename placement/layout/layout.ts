@@ -15,7 +15,8 @@ import { listUnmet } from './report/unmet.ts';
 import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
 import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
-import { compareObjectives, objectiveOf } from './rules/objective.ts';
+import { withFewestHandOvers } from './rules/hand-overs.ts';
+import { compareObjectives, leadersMoved, objectiveOf } from './rules/objective.ts';
 import { evenPairs } from './rules/pairs.ts';
 import { search } from './rules/search.ts';
 import { targetsOf } from './rules/targets.ts';
@@ -68,10 +69,14 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
   const allPresent = snapshotWithoutAbsence(start, before);
   if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
     start = start.with({ skipBalancingCopies: undefined });
-  const { cluster, places } = search(start, targets);
+  const { cluster, places, proofs } = search(start, targets);
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
   evenPairs(cluster, targets, places);
-  const whole = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
+  const found = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
+  const isFitted =
+    !cluster.copiesFirst || proofs.leadersFit || leadersMoved(cluster, found) === proofs.fewestMoves;
+  const fitted = isFitted ? found : withFewestHandOvers(cluster, targets, found);
+  const whole = fitted ?? found;
   if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
     return null;
   const reached = objectiveOf(cluster, targets, whole);
@@ -92,7 +97,7 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
-    ...figuresOf(cluster, targets, end),
+    ...figuresOf(cluster, targets, end, { ...proofs, leadersFit: fitted !== null && chosen === counted }),
     // The proof knows only counts.
     ...(chosen !== counted && { minimumLeaderMoves: null }),
     objective: { before, after },

@@ -98,13 +98,13 @@ it(
 
 describe('after any events a random cluster', () => {
   holds(
-    'is balanced with the fewest leadership moves, and no copy is made in vain',
+    'is balanced with the fewest leadership moves that its copies allow, and no copy is made in vain',
     { clusters: 600, share: 0.1, approving: true },
     (start, phase, seed) => {
       judgeCalm(start, phase);
       judgeMinimum(phase);
       for (const { copies, copiesLowerBound } of phase.layouts)
-        expect(copiesLowerBound).toBeLessThanOrEqual(copies);
+        expect(copiesLowerBound, 'the bound').toBeLessThanOrEqual(copies);
       // A move by hand stands against balance, and a ring of full brokers takes a detour or waits.
       if (isByHand(start)) return false;
       judgeHandOvers(phase);
@@ -124,7 +124,14 @@ describe('after any events a random cluster', () => {
       const isSound = start.assignments.every(({ replicas, inSync }) =>
         replicas.every((id) => inSync.includes(id) || !live.includes(id)),
       );
-      if (isSound) expect(phase.minimumLeaderMoves, 'the minimum').not.toBeNull();
+      if (isSound && phase.minimumLeaderMoves === null) {
+        const minimums = phase.layouts.map(
+          (made) => made.minimumLeaderMoves ?? made.minimumLeaderMovesForCopies,
+        );
+        expect(minimums, 'the minimum for the copies').toEqual(
+          phase.layouts.map(({ leaderMoves }) => leaderMoves),
+        );
+      }
       if (!isProven) return false;
       expect(phase.minimumLeaderMoves).toBe(fewestMoves(start.brokers, leadersAfterFirstPass(start, phase)));
       return true;

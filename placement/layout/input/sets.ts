@@ -17,6 +17,25 @@ export class Sets {
     this.broker = new Int32Array(first.at(-1)!);
   }
 
+  /** Makes lists of one broker each, and empty ones for NONE. */
+  static ofOne(brokers: Int32Array): Sets {
+    const sets = new Sets(new Int32Array(brokers.length + 1).map((_, s) => s));
+    brokers.forEach((b, s) => b !== NONE && sets.add(s, b));
+    return sets;
+  }
+
+  /** Returns lists with the brokers of both. */
+  union(other: Sets): Sets {
+    const sets = new Sets(this.first.map((first, s) => first + other.first[s]!));
+    for (let s = 0; s < this.end.length; s++) {
+      for (let position = this.first[s]!; position < this.end[s]!; position++)
+        sets.add(s, this.broker[position]!);
+      for (let position = other.first[s]!; position < other.end[s]!; position++)
+        if (!this.has(s, other.broker[position]!)) sets.add(s, other.broker[position]!);
+    }
+    return sets;
+  }
+
   clone(): Sets {
     const sets = new Sets(this.first);
     sets.broker.set(this.broker);
@@ -54,6 +73,14 @@ export class Sets {
   set(s: number, brokers: readonly number[]): void {
     this.end[s] = this.first[s]!;
     for (const b of brokers) this.add(s, b);
+  }
+
+  /** Moves a broker to the front of the shard's list, if the list has it. */
+  putFirst(s: number, b: number): void {
+    const position = this.positionOf(s, b);
+    if (position === NONE) return;
+    this.broker[position] = this.broker[this.first[s]!]!;
+    this.broker[this.first[s]!] = b;
   }
 
   /** How many brokers of the shard's list the other list lacks. */

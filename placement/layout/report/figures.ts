@@ -2,6 +2,8 @@ import { hasLevelLeaders, type Objective } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { fewestLeaderMoves } from '../rules/leaders.ts';
 import { copiesMade, leadersMoved, madeOf, type Places } from '../rules/objective.ts';
+import type { Proofs } from '../rules/search.ts';
+import { Spread } from '../rules/zones.ts';
 import { NONE } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
@@ -12,8 +14,10 @@ export interface LayoutFigures {
   readonly leaderMoves: number;
   /** Copies still to start. The copies of new shards are empty and do not count. */
   readonly copies: number;
-  /** The proven minimum of `leaderMoves`; `null` if a cap, a failure or a copy out of sync is in the way. */
+  /** The proven minimum of `leaderMoves`; `null` if more hand-overs save a copy, or if a cap, a failure or a copy out of sync is in the way. */
   readonly minimumLeaderMoves: number | null;
+  /** Only in place of `minimumLeaderMoves`: `leaderMoves`, if no layout that is as balanced and has the same copies needs fewer. */
+  readonly minimumLeaderMovesForCopies?: number;
   /** No layout that is as balanced as this one needs fewer copies. */
   readonly copiesLowerBound: number;
   /** `copies` if it reaches the lower bound, else `null`. */
@@ -28,14 +32,24 @@ export interface FinalPlaces extends Places {
 }
 
 /** Counts the moves of a layout, and proves what it can about them. */
-export function figuresOf(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces): LayoutFigures {
+export function figuresOf(
+  cluster: LayoutInput,
+  targets: Targets,
+  outcome: FinalPlaces,
+  proofs: Proofs,
+): LayoutFigures {
   const moved = leadersMoved(cluster, outcome);
   const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
   const copies = copiesMade(cluster, outcome);
-  const copiesLowerBound = copies === 0 ? 0 : fewestCopies(cluster, targets, outcome);
+  const copiesLowerBound = copies === 0 ? 0 : proofs.fewestCopies || fewestCopies(cluster, targets, outcome);
+  const isFewest = isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });
+  // A leadership that returns to its preferred leader is a hand-over that balance does not need.
+  const isFewestForCopies =
+    cluster.copiesFirst && proofs.leadersFit && moved > 0 && cluster.preferredLeaders.size === 0;
   return {
     leaderMoves,
-    minimumLeaderMoves: isMinimal(cluster, targets, outcome, moved) ? leaderMoves : null,
+    minimumLeaderMoves: isFewest ? leaderMoves : null,
+    ...(!isFewest && isFewestForCopies && { minimumLeaderMovesForCopies: leaderMoves }),
     copies,
     copiesLowerBound,
     minimumCopies: copies === copiesLowerBound ? copies : null,
@@ -43,7 +57,12 @@ export function figuresOf(cluster: LayoutInput, targets: Targets, outcome: Final
 }
 
 /** Whether leaders end balanced by weight alone, and no obstacle has cost a move. */
-function isMinimal(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces, moved: number): boolean {
+function isMinimal(
+  cluster: LayoutInput,
+  targets: Targets,
+  outcome: FinalPlaces,
+  { moved, fewest }: { moved: number; fewest: number },
+): boolean {
   const { live, liveList, weight, cap } = cluster.brokers;
   const { leader, firstLeader, objective } = outcome;
   if (
@@ -66,7 +85,7 @@ function isMinimal(cluster: LayoutInput, targets: Targets, outcome: FinalPlaces,
     cluster.failures.untilMs < Infinity ||
     isTight ||
     cluster.behind.some((behind, position) => behind === 1 && live[cluster.copies.broker[position]!] === 1);
-  return moved === 0 || !hasObstacles || moved === fewestLeaderMoves(cluster, targets, firstLeader);
+  return moved === 0 || moved === (hasObstacles ? fewestLeaderMoves(cluster, targets, firstLeader) : fewest);
 }
 
 /** Whether some copy must leave a broker before another can come. The walk may then need a detour. */
@@ -81,13 +100,15 @@ function waitsForCapacity(cluster: LayoutInput, { leader, copies }: Places): boo
 
 /**
  * A lower bound from counts alone. Each copy made adds one to a shard, a cell and a total, so it takes as many
- * as shards lack, as brokers are below their floors, or as they are above their ceilings.
+ * as shards lack, as brokers are below their floors, as they are above their ceilings, or as zones are above their limits.
  */
 function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objective }: FinalPlaces): number {
   const { brokers, shards } = cluster;
   const before = brokers.counts();
   const after = brokers.counts();
+  const spread = new Spread(cluster);
   const needed = ({ floor, ceiling }: Shares, from: number, to: number, squaresLeft: number): number => {
+    let crowded = -objective.zoneViolations;
     let free = 0;
     let grown = 0;
     let below = 0;
@@ -98,6 +119,7 @@ function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objectiv
       else {
         cluster.copies.tally(before, s, s + 1);
         copies.tally(after, s, s + 1);
+        crowded += spread.read(cluster.copies, s).tooMany(targets.zones[shards.resourceOf[s]!]!);
         for (const b of cluster.pool(s).excluded) {
           before[b]! -= Number(cluster.copies.has(s, b));
           after[b]! -= Number(copies.has(s, b));
@@ -112,7 +134,7 @@ function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objectiv
       above += Math.max(0, before[b]! - ceiling[b]! - slack);
       before[b] = after[b] = 0;
     }
-    return Math.max(0, below - free, above + grown);
+    return Math.max(0, below - free, Math.max(above, crowded) + grown);
   };
   let byResource = 0;
   for (const r of new Set(shards.resourceOf.filter((_, s) => madeOf(cluster, copies, s) > 0))) {

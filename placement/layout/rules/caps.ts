@@ -3,13 +3,13 @@
 // flows run again, and b1 may lead only one of the two.
 import { IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import { balanceCopies, type ChooseCopies } from './copies.ts';
-import { chooseLeaders, type Penalty } from './leaders.ts';
+import { chooseLeaders, type Penalty, type Planned } from './leaders.ts';
 import { onlyWaits } from './whole-sets.ts';
 import type { Places } from './objective.ts';
 import { NONE, type Sets } from '../input/sets.ts';
 import { NO_CAP } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
-import { minorFor } from './costs.ts';
+import { isSmall } from './costs.ts';
 
 /** Chooses leaders, then copies, until no broker ends above its cap or nothing more can be done. */
 export function chooseWithinCaps(
@@ -17,6 +17,7 @@ export function chooseWithinCaps(
   targets: Targets,
   penalty: Penalty,
   chooseCopies: ChooseCopies,
+  planned?: Planned,
 ): Places {
   const { brokers } = cluster;
   /** By broker: the only shards that it may lead without having a copy today. */
@@ -28,9 +29,14 @@ export function chooseWithinCaps(
       ? Infinity
       : penalty(s, b);
   for (;;) {
-    const leader = chooseLeaders(cluster, { ...targets, cap }, rations.size === 0 ? penalty : rationed);
+    const leader = chooseLeaders(
+      cluster,
+      { ...targets, cap },
+      rations.size === 0 ? penalty : rationed,
+      planned,
+    );
     // A large failover must not wait for a flow whose moves would all be deferred.
-    const keepsPositions = !minorFor(cluster, cluster.shards.count).scored && onlyWaits(cluster, leader);
+    const keepsPositions = !isSmall(cluster) && onlyWaits(cluster, leader);
     const places = { leader, copies: chooseCopies(targets, { leader, closed, keepsPositions }) };
     const total = places.copies.tally(brokers.counts());
     const over = brokers.liveList.filter((b) => total[b]! > targets.cap[b]!);

@@ -7,7 +7,7 @@ import { solve } from '../flow/solve.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { squaredStep, type Shares } from '../input/shares.ts';
 import { memoized, type Targets } from './targets.ts';
-import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
+import { commonProblem, copyCost, isSmall, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread, type ZoneLimits } from './zones.ts';
 
 /** The terms of a choice of copies. */
@@ -18,6 +18,8 @@ export interface CopyTerms {
   readonly isLoose?: (s: number) => boolean;
   /** Whether that preference is worth several copies made. It still yields to balance. */
   readonly insists?: boolean;
+  /** Whether no number of such preferences is worth a copy. The result then has the fewest copies for any leaders. */
+  readonly fewest?: boolean;
   /** Brokers that take no new copies. */
   readonly closed?: ReadonlySet<number>;
   /** Whether to leave every copy where it is, without a flow. */
@@ -62,13 +64,15 @@ export type ChooseCopies = (targets: Targets, terms: CopyTerms) => Sets;
 
 /** Solves each flow once: the search in a small cluster often comes back to the same leaders. */
 export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
-  if (!minorFor(cluster, cluster.shards.count).scored)
-    return (targets, terms) => chooseCopies(cluster, targets, terms);
+  if (!isSmall(cluster)) return (targets, terms) => chooseCopies(cluster, targets, terms);
   const solvedFor = memoized((_targets: Targets, _terms: string): { copies?: Sets } => ({}));
   return (targets, terms) => {
-    const { leader, isLoose, insists, closed = [], keepsPositions } = terms;
+    const { leader, isLoose, insists, fewest, closed = [], keepsPositions } = terms;
     const loose = leader.map((_, s) => Number(isLoose?.(s) === true));
-    const solved = solvedFor(targets, [leader, loose, insists, [...closed], keepsPositions].join(' '));
+    const solved = solvedFor(
+      targets,
+      [leader, loose, insists, fewest, [...closed], keepsPositions].join(' '),
+    );
     return (solved.copies ??= chooseCopies(cluster, targets, terms));
   };
 }
@@ -83,10 +87,12 @@ export function balanceCopies(
   const minor = minorFor(
     cluster,
     targets.zones.reduce((sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards, 0),
+    terms.fewest === true ? 'copiesFirst' : 'movesFirst',
   );
   const costs = new CopyCosts(cluster, targets, { ...terms, minor });
   const common = commonProblem(cluster, { ...targets, ...targets.copies }, minor);
-  solve({ ...common, positions, pinned, costs, cellStep });
+  const known = terms.fewest === true ? cluster.copies.union(Sets.ofOne(terms.leader)) : cluster.copies;
+  solve({ ...common, known, positions, pinned, costs, cellStep });
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
@@ -145,7 +151,8 @@ class CopyCosts implements ShardCosts {
 
   isCheapest(): boolean {
     const { doubled, inGroup } = this.#spread;
-    if (doubled > 0 || inGroup[VACANT]! > 0 || this.#preferred !== NONE) return false;
+    if (doubled > 0 || inGroup[VACANT]! > 0) return false;
+    if (this.#preferred !== NONE && !(this.#terms.fewest === true && this.#hasCheapestLeader())) return false;
     return (
       this.#isNew ||
       (this.#mostVacant[this.#s] === 0 && this.#cluster.copies.beyond(this.#s, this.#positions) === 0)
@@ -156,10 +163,10 @@ class CopyCosts implements ShardCosts {
     const cluster = this.#cluster;
     const s = this.#s;
     if (this.#pool.takes[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
-    const { scored, preference } = this.#minor;
+    const { preference } = this.#minor;
     const bonus = b === this.#preferred ? this.#bonus : b === this.#arriving ? PREFER.arriving : 0;
     if (this.#isNew) return cluster.passesOver(s, b) ? Infinity : -bonus * preference;
-    const cost = (scored ? scoreCost(cluster, s, b) : 0) - bonus * preference;
+    const cost = scoreCost(cluster, s, b, this.#minor) - bonus * preference;
     const position = cluster.copies.positionOf(s, b);
     if (position !== NONE && cluster.behind[position] === 0) return cost;
     if (position !== NONE) return cluster.stale.has(position) ? Infinity : cost + PREFER.inSync * preference;
@@ -171,7 +178,8 @@ class CopyCosts implements ShardCosts {
 
   nonReplica(group: number): number {
     if (group === VACANT) return 0;
-    return this.#copy - (this.#preferred === NONE ? 0 : this.#bonus * this.#minor.preference);
+    const isKnown = this.#preferred === NONE || this.#terms.fewest === true;
+    return this.#copy - (isKnown ? 0 : this.#bonus * this.#minor.preference);
   }
 
   shift(from: number, to: number): number {
@@ -184,6 +192,13 @@ class CopyCosts implements ShardCosts {
 
   shiftMinor(from: number, to: number): number {
     return from === to ? 0 : this.#doubling(from, to) * PREFER.ownZone * this.#minor.preference;
+  }
+
+  /** Whether the preferred leader has a position, or could get one only by one more copy. */
+  #hasCheapestLeader(): boolean {
+    const s = this.#s;
+    const needsCopy = !this.#isNew && !this.#cluster.copies.has(s, this.#preferred);
+    return needsCopy || this.#positions.has(s, this.#preferred);
   }
 
   /** Whether the shard lacks a copy that only shunned brokers can take. Their sources may have been at fault. */

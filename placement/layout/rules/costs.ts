@@ -1,5 +1,5 @@
 // Turns the order of the objective into costs, one level far above the next.
-// Example: a leadership move costs 2^20 and a copy 2^10, so a flow makes several copies rather than one more move.
+// Example: a copy costs 2^23 and a hand-over 2^9, so a flow takes a long chain of hand-overs rather than one more copy.
 import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
 import { squaredStep } from '../input/shares.ts';
@@ -26,30 +26,59 @@ export interface Minor {
   readonly totalShare: number;
   readonly leaderMove: number;
   readonly copy: number;
+  /** For a shard that is not durable, in place of `copy`. */
+  readonly emptyCopy: number;
+  /** For sending a leadership that is on its way to another broker. It is the highest level below a move. */
+  readonly redirect: number;
   readonly preference: number;
-  /** Whether scores, which are below 2^16, are the last level. */
-  readonly scored: boolean;
+  /** Scores are the last level, with this many bits. 0: the flow does without. */
+  readonly scoreBits: number;
 }
 
-const SCORED = { totalShare: 2 ** 40, leaderMove: 2 ** 33, copy: 2 ** 26, preference: 2 ** 19, scored: true };
-const UNSCORED = { totalShare: 2 ** 30, leaderMove: 2 ** 20, copy: 2 ** 10, preference: 1, scored: false };
+/** What a flow saves first. */
+export type Order = 'movesFirst' | 'copiesFirst';
+
+/** As powers of two. */
+const LEVELS = {
+  movesFirst: {
+    small: minor(
+      { totalShare: 40, leaderMove: 33, redirect: 30, copy: 26, emptyCopy: 26, preference: 19 },
+      16,
+    ),
+    large: minor({ totalShare: 30, leaderMove: 20, redirect: 14, copy: 10, emptyCopy: 10, preference: 0 }, 0),
+  },
+  copiesFirst: {
+    small: minor(
+      { totalShare: 40, copy: 33, emptyCopy: 26, leaderMove: 23, redirect: 20, preference: 15 },
+      10,
+    ),
+    large: minor({ totalShare: 30, copy: 23, emptyCopy: 16, leaderMove: 9, redirect: 5, preference: 0 }, 0),
+  },
+};
 const MOST_SCORED = { positions: 1_024, arcs: 32_768 };
 
-/** Scores make the optimum unique, but then every moved position needs a search of its own. Large flows do without. */
-export function minorFor({ brokers }: LayoutInput, positions: number): Minor {
-  return positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs
-    ? SCORED
-    : UNSCORED;
+function minor(powers: Omit<Minor, 'scoreBits'>, scoreBits: number): Minor {
+  const levels = Object.entries(powers).map(([name, power]) => [name, 2 ** power]);
+  return { ...(Object.fromEntries(levels) as typeof powers), scoreBits };
 }
 
-/** The cost of a new copy of the shard. Its size adds less than a quarter, so it chooses among equally many copies. */
-export function copyCost({ shards }: LayoutInput, s: number, { copy }: Minor): number {
-  return shards.resource(s).durable ? copy + (shards.sizeClasses[s]! * copy) / (4 * SIZE_CLASSES) : copy;
+/** Scores make the optimum unique, but then every moved position needs a search of its own. Large flows do without. */
+export function isSmall({ brokers, shards }: LayoutInput, positions = shards.count): boolean {
+  return positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs;
+}
+
+export function minorFor(cluster: LayoutInput, positions: number, order: Order = 'movesFirst'): Minor {
+  return LEVELS[order][isSmall(cluster, positions) ? 'small' : 'large'];
+}
+
+/** The cost of a new copy of the shard. Its size class adds less than a quarter. */
+export function copyCost({ shards }: LayoutInput, s: number, { copy, emptyCopy }: Minor): number {
+  return shards.resource(s).durable ? copy + (shards.sizeClasses[s]! * copy) / (4 * SIZE_CLASSES) : emptyCopy;
 }
 
 /** The higher the score, the lower its cost. */
-export function scoreCost(cluster: LayoutInput, s: number, b: number): number {
-  return ~cluster.score(s, b) >>> 16;
+export function scoreCost(cluster: LayoutInput, s: number, b: number, { scoreBits }: Minor): number {
+  return scoreBits === 0 ? 0 : ~cluster.score(s, b) >>> (32 - scoreBits);
 }
 
 /** The part of a problem that leaders and copies have in common. */

@@ -8,18 +8,15 @@ import { levelPromotions } from './promotions.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { squaredStep, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
-import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
+import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor, type Order } from './costs.ts';
 import { Spread } from './zones.ts';
 
-/**
- * The costs of `LeaderCosts` besides a move and a copy. A move outweighs at least 128 copies, and a copy 128 preferences
- * (`costs.ts`). So a factor far below 128 orders the choices within its level, and leaves the levels apart.
- */
+/** The costs of `LeaderCosts` besides those of `Minor`. Each factor is too small to reach the next level. */
 const COST = {
   /** In moves, as a reward. It limits the chain of hand-overs that may return one leadership to its preferred leader. */
   preferredLeader: 8,
-  /** In copies, for redirecting a move in flight. It exceeds a copy (1) plus the highest penalty of `search.ts` (12 + 2). */
-  redirect: 16,
+  /** In copies, for a copy that is not planned, but may take the place of one that is planned or will be. */
+  exchangedCopy: 0.5,
   /** In preferences, for a copy that the shard needs anyway. A new zone is better even after one failed move (1 + 4 < 8). */
   copyInNewZone: 1,
   copyInUsedZone: 8,
@@ -30,23 +27,38 @@ const COST = {
 /** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
 export type Penalty = (s: number, b: number) => number;
 
-/** Returns by shard its leader at the end; NONE if it is idle. */
-export function chooseLeaders(cluster: LayoutInput, targets: Targets, given: Penalty): Int32Array {
-  const penalty = cluster.keepsLeaders ? keeping(cluster, given) : given;
+/** Copies that are chosen before the leaders. A leader outside them costs more than any chain of hand-overs. */
+export interface Planned {
+  readonly copies: Sets;
+  /** Whether such a leader is forbidden. A shard that none of its copies can lead keeps its present leader. */
+  readonly isFixed?: boolean;
+}
+
+/** Returns by shard its leader at the end; NONE if it is idle. Without `planned` the fewest moves come first. */
+export function chooseLeaders(
+  cluster: LayoutInput,
+  targets: Targets,
+  given: Penalty,
+  planned?: Planned,
+): Int32Array {
+  const within: Penalty = (s, b) => (planned!.copies.has(s, b) ? given(s, b) : Infinity);
+  const allowed = planned?.isFixed === true ? within : given;
+  const penalty = cluster.keepsLeaders ? keeping(cluster, allowed) : allowed;
   const start = cluster.leader.map((b, s) => (b !== NONE && penalty(s, b) === Infinity ? NONE : b));
   // Promotions and placements start vacant, so that the solver deals them out.
   const problem = leaderProblem(
     cluster,
     targets,
     start,
-    (positions, minor) => new LeaderCosts(cluster, targets, { positions, minor, penalty }),
+    (positions, minor) => new LeaderCosts(cluster, targets, { positions, minor, penalty, planned }),
+    planned === undefined ? 'movesFirst' : 'copiesFirst',
   );
   for (const [s, { reason, role }] of cluster.moves)
     if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
   cluster.pins.forEach((pin, s) => {
     if (pin?.leader === true) problem.pinned[s] = 1;
   });
-  solve(problem);
+  solve(planned === undefined ? problem : { ...problem, known: cluster.copies.union(planned.copies) });
   const leader = cluster.leader.map((today, s) => {
     const b = problem.positions.broker[s]!;
     if (cluster.state[s] === IDLE) return NONE;
@@ -106,6 +118,7 @@ function leaderProblem(
   targets: Targets,
   start: Int32Array,
   costsOf: (positions: Sets, minor: Minor) => ShardCosts,
+  order: Order = 'movesFirst',
 ): FlowProblem {
   const { shards, brokers } = cluster;
   const positions = new Sets(new Int32Array(shards.count + 1).map((_, s) => s));
@@ -113,7 +126,7 @@ function leaderProblem(
     if (cluster.state[s] !== IDLE)
       positions.add(s, b !== NONE && cluster.pool(s).live[b] === 1 ? b : brokers.nowhere);
   });
-  const minor = minorFor(cluster, shards.count);
+  const minor = minorFor(cluster, shards.count, order);
   const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
   return {
     ...common,
@@ -137,6 +150,7 @@ class LeaderCosts implements ShardCosts {
   readonly #positions: Sets;
   readonly #minor: Minor;
   readonly #penalty: Penalty;
+  readonly #planned: Planned | undefined;
   readonly #spread: Spread;
   #s = NONE;
   #pool!: BrokerTable;
@@ -151,13 +165,14 @@ class LeaderCosts implements ShardCosts {
   constructor(
     cluster: LayoutInput,
     targets: Targets,
-    own: { positions: Sets; minor: Minor; penalty: Penalty },
+    own: { positions: Sets; minor: Minor; penalty: Penalty; planned: Planned | undefined },
   ) {
     this.#cluster = cluster;
     this.#targets = targets;
     this.#positions = own.positions;
     this.#minor = own.minor;
     this.#penalty = own.penalty;
+    this.#planned = own.planned;
     this.#spread = new Spread(cluster);
   }
 
@@ -179,13 +194,14 @@ class LeaderCosts implements ShardCosts {
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
     // A leadership that is on its way is the last to move on.
-    const again = moves.size > 0 && moves.get(s)?.role === 'leader' ? COST.redirect * this.#minor.copy : 0;
+    const again = moves.size > 0 && moves.get(s)?.role === 'leader' ? this.#minor.redirect : 0;
     this.#move = state[s] === EMPTY ? 0 : this.#minor.leaderMove + again;
   }
 
   isCheapest(): boolean {
     const b = this.#positions.broker[this.#s]!;
     if (this.#preferred !== NONE && this.at(this.#preferred) < this.at(b)) return false;
+    if (this.#planned?.copies.has(this.#s, b) === false) return false;
     return b === this.#cluster.leader[this.#s] || (b !== this.#cluster.brokers.nowhere && this.at(b) === 0);
   }
 
@@ -193,9 +209,9 @@ class LeaderCosts implements ShardCosts {
     const cluster = this.#cluster;
     const s = this.#s;
     if (this.#pool.live[b] === 0) return b === cluster.brokers.nowhere ? 0 : Infinity;
-    const { scored, copy, preference, leaderMove } = this.#minor;
+    const { copy, preference, leaderMove } = this.#minor;
     const position = cluster.copies.positionOf(s, b);
-    const copying = position === NONE ? this.#copying(cluster.brokers.groupOf[b]!) : 0;
+    const copying = this.#copyingTo(b, position !== NONE);
     // Where copies are made, a preferred leader only breaks ties: another shard might pay for it with a copy.
     const bonus =
       b !== this.#preferred || position === NONE
@@ -203,7 +219,7 @@ class LeaderCosts implements ShardCosts {
         : cluster.skipBalancingCopies
           ? COST.preferredLeader * leaderMove
           : preference;
-    const cost = copying - bonus + copy * this.#penalty(s, b) + (scored ? scoreCost(cluster, s, b) : 0);
+    const cost = copying - bonus + copy * this.#penalty(s, b) + scoreCost(cluster, s, b, this.#minor);
     if (b === cluster.leader[s] || this.#successors?.includes(b)) return cost;
     if (cluster.state[s] === EMPTY)
       return cluster.heard[b] === 1 && this.#pool.takes[b] === 1 ? cost : Infinity;
@@ -215,6 +231,7 @@ class LeaderCosts implements ShardCosts {
 
   nonReplica(group: number): number {
     if (group === VACANT) return 0;
+    if (this.#planned?.isFixed === true) return Infinity;
     const isFree = this.#successors !== undefined && !this.#cluster.shards.resource(this.#s).durable;
     if (!isFree && this.#incumbent !== NONE && this.#isSkipped(group)) return Infinity;
     return (isFree ? 0 : this.#move) + this.#copying(group);
@@ -248,24 +265,46 @@ class LeaderCosts implements ShardCosts {
   /** No later move would make up for a copy in a full zone, so that is skipped too while another zone has room. */
   #isSkipped(group: number): boolean {
     if (!this.#skipsCopies) return false;
-    const { copies, shards, awaited } = this.#cluster;
+    const { copies, shards } = this.#cluster;
     const { limit } = this.#targets.zones[shards.resourceOf[this.#s]!]!;
-    let kept = this.#spread.live;
-    for (let position = copies.first[this.#s]!; position < copies.end[this.#s]!; position++)
-      kept += awaited[copies.broker[position]!]!;
-    if (kept >= shards.resource(this.#s).replicationFactor) return true;
+    if (this.#kept() >= shards.resource(this.#s).replicationFactor) return true;
     const { open, groupOf } = this.#pool;
     const hasRoom = (zone: number): boolean => this.#spread.inGroup[zone]! < limit[zone]!;
     return !hasRoom(group) && open.some((b) => hasRoom(groupOf[b]!) && !copies.has(this.#s, b));
   }
 
+  /** The shard's copies on brokers that are live, or may come back. */
+  #kept(): number {
+    const { copies, awaited } = this.#cluster;
+    let kept = this.#spread.live;
+    for (let position = copies.first[this.#s]!; position < copies.end[this.#s]!; position++)
+      kept += awaited[copies.broker[position]!]!;
+    return kept;
+  }
+
+  /** What the leader's copy costs. Of two planned copies, one that exists can take over sooner. */
+  #copyingTo(b: number, exists: boolean): number {
+    if (this.#planned?.copies.has(this.#s, b) === true) return exists ? 0 : this.#minor.preference;
+    if (!exists) return this.#copying(this.#cluster.brokers.groupOf[b]!);
+    return this.#planned === undefined
+      ? 0
+      : COST.exchangedCopy * copyCost(this.#cluster, this.#s, this.#minor);
+  }
+
   /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */
   #copying(group: number): number {
+    const cluster = this.#cluster;
     const { inGroup, live } = this.#spread;
-    if (this.#cluster.isNew(this.#s)) return 0;
-    const { factor, limit } = this.#targets.zones[this.#cluster.shards.resourceOf[this.#s]!]!;
+    const copy = copyCost(cluster, this.#s, this.#minor);
+    const { factor, limit } = this.#targets.zones[cluster.shards.resourceOf[this.#s]!]!;
     const isNeeded = live < factor && inGroup[group]! < limit[group]!;
-    if (!isNeeded) return copyCost(this.#cluster, this.#s, this.#minor);
+    if (this.#planned !== undefined) {
+      const isOpen = this.#planned.copies === cluster.copies && this.#kept() < factor;
+      if (!isNeeded) return copy;
+      if (!isOpen) return COST.exchangedCopy * copy;
+    }
+    if (cluster.isNew(this.#s)) return 0;
+    if (!isNeeded) return copy;
     return this.#minor.preference * (inGroup[group] === 0 ? COST.copyInNewZone : COST.copyInUsedZone);
   }
 }

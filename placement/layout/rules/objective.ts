@@ -77,24 +77,37 @@ export function leaderParts({ unmet, leadersPerResource, leaderTotals }: Objecti
   return [unmet, leadersPerResource, leaderTotals];
 }
 
+/** The parts that the choice of copies decides, in the order of the zone policies. */
+export function copyParts({ zones }: Targets, objective: Objective): number[] {
+  const { zoneViolations, copiesPerResource, zonesLost, copyTotals } = objective;
+  const isStrict = zones.every(({ policy }) => policy !== 'broker');
+  const perResource = isStrict ? [zonesLost, copiesPerResource] : [copiesPerResource, zonesLost];
+  return [zoneViolations, ...perResource, copyTotals];
+}
+
+/** Whether every leader on a live broker has one of the copies. */
+export function leadersHaveCopies(cluster: LayoutInput, { leader, copies }: Places): boolean {
+  return leader.every((b, s) => b === NONE || copies.has(s, b) || cluster.pool(s).live[b] === 0);
+}
+
 /** Compares two lists of parts. Negative if `a` is better: the first part that differs decides. */
 export function compareObjectives(a: readonly number[], b: readonly number[]): number {
   return a.reduce((order, part, i) => order || part - b[i]!, 0);
 }
 
-/** The first tie-break after the objective. */
+/** The hand-overs. Promotions and placements are none. */
 export function leadersMoved({ state, leader: today, successors }: LayoutInput, { leader }: Places): number {
   const stays = (b: number, s: number): boolean =>
     b === today[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
   return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
 }
 
-/** The second tie-break. New and ephemeral shards have no data to copy. */
+/** The copies of data. New and ephemeral shards have no data to copy. */
 export function copiesMade(cluster: LayoutInput, { leader, copies }: Places): number {
   return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
 }
 
-/** The third tie-break, of the sizes that are known. */
+/** The known sizes of these copies. */
 export function bytesCopied(cluster: LayoutInput, { copies }: Places): number {
   return cluster.shards.rows.reduce(
     (sum, row, s) => sum + (row?.sizeBytes ?? 0) * madeOf(cluster, copies, s),

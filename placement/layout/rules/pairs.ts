@@ -17,6 +17,7 @@ export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copi
   const fresh: number[] = [];
   for (let s = 0; s < leader.length; s++) if (cluster.isPlacedNow(s) && copies.size(s) > 1) fresh.push(s);
   if (fresh.length < 2) return;
+  leader.forEach((b, s) => copies.putFirst(s, b));
   const pairs = new Pairs(copies, brokers.nowhere + 1);
   const spread = new Spread(cluster);
   const zoneCost = (s: number): number =>

@@ -43,7 +43,8 @@ export function levelPromotions(
   const positions = new Sets(first.map((_, s) => s));
   leader.forEach((b, s) => b !== NONE && positions.add(s, choices.has(s) ? brokers.nowhere : b));
   const groups = [[...brokers.rows.keys()], [brokers.nowhere]];
-  const { totalShare, scored } = minorFor(cluster, shards.count);
+  const minor = minorFor(cluster, shards.count);
+  const { totalShare } = minor;
   let shard = NONE;
   solve({
     positions,
@@ -59,7 +60,7 @@ export function levelPromotions(
       at: (b) => {
         if (b === positions.broker[shard] && !known.has(shard, b)) return 0;
         if (!known.has(shard, b)) return Infinity;
-        return scored ? scoreCost(cluster, shard, b) : 0;
+        return scoreCost(cluster, shard, b, minor);
       },
       nonReplica: () => Infinity,
       shift: (from, to) => (to === NOWHERE ? Infinity : from === NOWHERE ? -MAJOR.vacant : 0),

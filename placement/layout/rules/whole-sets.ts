@@ -6,7 +6,8 @@ import type { Places } from './objective.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Targets } from './targets.ts';
 
-function defersBalance({ awaited, skipBalancingCopies }: LayoutInput): boolean {
+/** Whether copies that only serve balance wait for a broker that is away. */
+export function defersBalance({ awaited, skipBalancingCopies }: LayoutInput): boolean {
   return awaited.includes(1) || skipBalancingCopies === 'resting';
 }
 

@@ -104,9 +104,21 @@ export class Spread {
   }
 
   /** `zoneViolations` of the objective: copies over their zone's limit, and zones missing. */
-  violations({ limit, factor, span }: ZoneLimits): number {
-    if (this.doubled === 0) return 0;
-    let sum = Math.max(0, this.doubled - (factor - span));
+  violations(rule: ZoneLimits): number {
+    return this.doubled === 0 ? 0 : this.#missingZones(rule) + this.#overLimits(rule);
+  }
+
+  /** The fewest copies that must leave to end all violations. One copy may end two. */
+  tooMany(rule: ZoneLimits): number {
+    return this.doubled === 0 ? 0 : Math.max(this.#missingZones(rule), this.#overLimits(rule));
+  }
+
+  #missingZones({ factor, span }: ZoneLimits): number {
+    return Math.max(0, this.doubled - (factor - span));
+  }
+
+  #overLimits({ limit }: ZoneLimits): number {
+    let sum = 0;
     for (let group = VACANT + 1; group < limit.length; group++)
       sum += Math.max(0, this.inGroup[group]! - limit[group]!);
     return sum;

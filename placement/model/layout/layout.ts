@@ -2,7 +2,7 @@ import { causeFields, isOutdated, type PendingEvent } from './event.ts';
 import type { Aim, Assignment } from '../shard/assignment.ts';
 import { MAX_COUNTER, type FieldTable, type RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
-import { MEASURES_SINCE } from '../shard/measures.ts';
+import { MEASURES_SINCE, PRICES_SINCE } from '../shard/measures.ts';
 
 const count = { type: 'counter', default: 0 } as const;
 const unknown = { type: 'counter', nullable: true, default: null } as const;
@@ -77,6 +77,13 @@ export const layoutFields = {
     optional: true,
     since: MEASURES_SINCE,
     meaning: "under a `loadTolerance`: the busiest broker's load divided by its bound, `before` and `after`",
+  },
+  minimumLeaderMovesForCopies: {
+    type: 'counter',
+    optional: true,
+    since: PRICES_SINCE,
+    meaning:
+      'only if `minimumLeaderMoves` is `null`: the proven minimum of `leaderMoves` among the layouts that have the same copies',
   },
 } as const satisfies FieldTable;
 

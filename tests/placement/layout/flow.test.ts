@@ -7,7 +7,7 @@ import { chooseCopies } from '../../../placement/layout/rules/copies.ts';
 import { chooseLeaders } from '../../../placement/layout/rules/leaders.ts';
 import { outside } from '../../../placement/layout/input/shares.ts';
 import { targetsOf, type RoleShares, type Targets } from '../../../placement/layout/rules/targets.ts';
-import { minorFor } from '../../../placement/layout/rules/costs.ts';
+import { isSmall } from '../../../placement/layout/rules/costs.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { randomCluster } from '../support/random-cluster.ts';
 import { resource, snapshot } from '../support/rows.ts';
@@ -44,7 +44,7 @@ function sceneOf(file: ClusterFile, scored: boolean): Scene {
   const start = new LayoutInput(snapshot({ ...file, resources: [...file.resources, ...padding] }));
   const cluster = admit(start).admitted;
   cluster.state.fill(IDLE, cluster.shards.first[file.resources.length]);
-  expect(minorFor(cluster, cluster.shards.count).scored).toBe(scored);
+  expect(isSmall(cluster)).toBe(scored);
   return {
     cluster,
     targets: targetsOf(cluster),

@@ -81,7 +81,10 @@ describe('a layout', () => {
     const joined = { ...before, brokers: [...before.brokers, broker('n', { zone: 'B' })] };
     const { made, end, later } = place(joined);
     const leaders = new Map(before.assignments.map(({ shard, leader }) => [shard, leader]));
-    expect(made.minimumLeaderMoves).toBe(fewestMoves(joined.brokers, leaders));
+    expect(made).toMatchObject({ minimumCopies: made.copies, minimumLeaderMovesForCopies: made.leaderMoves });
+    expect(layout({ ...joined, clusterVersion: 3 }).minimumLeaderMoves).toBe(
+      fewestMoves(joined.brokers, leaders),
+    );
     expect({ ...made.objective.after, zonesLost: 0, copyTotals: 0 }).toEqual(LEVEL);
     expect(shardsByZones(end)[1]).toBeUndefined();
     expect(later).toEqual([]);

@@ -142,7 +142,7 @@ describe('the known limits (docs/internals/solver.md)', () => {
       ends.push(endOf(start));
       return runToRest(start).cluster;
     });
-    expect(ends[0]).toBe('0000020');
+    expect(ends[0]).toBe('0000010');
   });
 
   it('a copy that is made already changes which leader is cheapest half-way', () => {

@@ -144,6 +144,16 @@ const [RANK, RESOURCE, TOTAL] = [1e12, 1e8, 1e3];
  * hand stands. Under caps the flow may use only the copies at the end, and says nothing if a cap cuts a share.
  */
 export function judgeLeaders(start: ClusterFile, phase: Phase): void {
+  const savesCopies = phase.layouts.some((made) => made.minimumLeaderMovesForCopies !== undefined);
+  compareLeaders(start, phase, { countsMoves: !savesCopies, keepsCopies: false });
+  if (savesCopies) compareLeaders(start, phase, { countsMoves: true, keepsCopies: true });
+}
+
+function compareLeaders(
+  start: ClusterFile,
+  phase: Phase,
+  { countsMoves, keepsCopies }: { countsMoves: boolean; keepsCopies: boolean },
+): void {
   const { cluster, layouts, steps } = phase;
   const first = leadersAfterFirstPass(start, phase);
   for (const { step, role, shard, from } of steps)
@@ -151,10 +161,11 @@ export function judgeLeaders(start: ClusterFile, phase: Phase): void {
   const byHand = start.assignments.filter(
     ({ shard, move }) => move?.reason === 'operator' && move.to === first.get(shard),
   );
-  const mayCopy = layouts.at(-1)?.sparesCopies === undefined && !hasCaps(start);
+  const mayCopy = layouts.at(-1)?.sparesCopies === undefined && !hasCaps(start) && !keepsCopies;
   // More leaderships may move to bring one home, in a second layout, or for the copies if leaders end uneven.
   const isEven = layouts.every(({ objective }) => objective.after[1] === 0 && objective.after[2] === 0);
   const counts =
+    countsMoves &&
     (isEven || (!mayCopy && !hasCaps(start))) &&
     layouts.length <= 1 &&
     start.assignments.every(({ home }) => home === undefined);
@@ -215,7 +226,7 @@ export function judgeLeaders(start: ClusterFile, phase: Phase): void {
       const lagged = (id: string): boolean =>
         before?.replicas.includes(id) === true && !before.inSync.includes(id);
       const stays = (id: string): boolean =>
-        id === leader || (id === from && (!hasCaps(start) || inSync.includes(id)));
+        id === leader || (id === from && (!(hasCaps(start) || keepsCopies) || inSync.includes(id)));
       const takes = (id: string): boolean =>
         open.includes(id) &&
         (inSync.includes(id) || (mayCopy && !isLent && !replicas.includes(id))) &&

@@ -79,10 +79,12 @@ function judgeMoves(file: ClusterFile, phase: Phase): void {
   const inFlight = new Set(file.assignments.filter(({ move }) => move !== null).map(({ shard }) => shard));
   const led = new Set<string>();
   const went = new Set<string>();
+  // The layout that replaces a lost broker's copies may hand a leadership on, or back, to save one.
+  const savesCopies = phase.layouts.slice(1).some((made) => made.minimumLeaderMovesForCopies !== undefined);
   for (const step of phase.steps) {
     if (step.step !== 'cutOver' && step.step !== 'seat') continue;
     const { shard, role, from, to } = step;
-    if (inFlight.delete(shard)) continue;
+    if (inFlight.delete(shard) || (role === 'leader' && savesCopies)) continue;
     if (role === 'leader' && led.has(shard)) fail(`${text(step)}: its leadership moved before`);
     // A resting broker hands over at once. A later layout may find a better stand-in among new copies.
     const rests = file.brokers.some(

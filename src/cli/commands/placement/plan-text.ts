@@ -49,7 +49,9 @@ export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): 
   const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, copyBytes, discarded } = layout;
   const head = because.length === 0 ? name : `${name} (${causesText(because)})`;
   if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies${loadText(layout)}`;
-  const leaders = `${counted(leaderMoves, 'leader move')} (minimum ${minimumLeaderMoves ?? 'unknown'})`;
+  const unproven = layout.minimumLeaderMovesForCopies === undefined ? 'unknown' : 'for these copies';
+  const minimum = minimumLeaderMoves ?? unproven;
+  const leaders = `${counted(leaderMoves, 'leader move')} (minimum ${minimum})`;
   const bound = copies === 0 ? '' : ` (at least ${copiesLowerBound})`;
   const atLeast = layout.unsizedCopies === undefined ? '' : 'at least ';
   const size = copyBytes === undefined ? '' : `, ${atLeast}${bytesText(copyBytes)}`;

@@ -5,6 +5,7 @@ import type { Command, PlacementRow } from '../../../../src/command/index.ts';
 import { ReportBook } from '../../../../src/control/brokers/reports.ts';
 import { InlinePlanner, type PlanInput } from '../../../../src/control/index.ts';
 import { entriesOf } from '../../../../src/control/placement-rows.ts';
+import { CLUSTER_VERSIONS } from '../../../../src/version.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { drained } from '../../../support/drained.ts';
 import { Harness, importOf } from '../../apply/harness.ts';
@@ -19,6 +20,7 @@ export class Live {
   constructor(file: ClusterFile, timeMs = 100_000) {
     const { brokers, resources, assignments, policy } = file;
     const rows = { brokers: [...brokers], resources: [...resources], assignments: [...assignments] };
+    this.h.ok({ type: 'raiseVersion', to: CLUSTER_VERSIONS.max });
     for (const command of importOf(rows, { policy })) this.h.ok(command);
     // An imported broker is heard only once it has registered.
     for (const { id, zone, maxShards, weight } of brokers.filter(isServing))

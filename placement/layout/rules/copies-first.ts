@@ -1,0 +1,63 @@
+// Chooses the copies as if any of them could lead, and then level leaders among them. If there are such leaders, no layout
+// that is as level makes fewer copies.
+// Example: shards on 4+3, 4+2, 3+1 and 2+1, the leader first. One hand-over from 4 to 1 would level them, but takes two
+// copies. The copies are level as they are, and allow two hand-overs instead: from 4 to 3, and from 3 to 1.
+import { RANK } from '../input/brokers.ts';
+import type { Sets } from '../input/sets.ts';
+import type { Attempts, Beginning } from './attempts.ts';
+import { isSmall } from './costs.ts';
+import { chooseLeaders } from './leaders.ts';
+import { copiesMade, copyParts, leadersHaveCopies, objectiveOf } from './objective.ts';
+import { defersBalance } from './whole-sets.ts';
+
+/** How often the flows alternate while some leader lacks one of the fewest copies. */
+const ROUNDS = { small: 6, large: 2 };
+
+/** The beginning of a large cluster without caps. New shards keep their leaders, which makes their flow much faster. */
+export const beginWithCopies: Beginning = (attempts) => {
+  const { cluster, targets, bar } = attempts;
+  const leader = chooseLeaders(cluster, targets, bar);
+  const nearest = { leader, copies: fewestCopies(attempts, leader, (s) => !cluster.isNew(s)) };
+  if (!leader.some((_, s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
+  const places = leadersHaveCopies(cluster, nearest) ? nearest : attempts.choose({ planned: nearest.copies });
+  return { places, nearest };
+};
+
+/** Returns whether the best copies are then proven to be the best for any leaders. */
+export function replaceCopiesByHandOvers(attempts: Attempts): boolean {
+  const { cluster, targets, best } = attempts;
+  if (best.copies === attempts.fewestCopies) return true;
+  const today = cluster.copies;
+  if (defersBalance(cluster)) {
+    if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });
+    return false;
+  }
+  const isLevel = copyParts(targets, objectiveOf(cluster, targets, best)).every((part) => part === 0);
+  if (isLevel && copiesMade(cluster, best) === 0) return true;
+  let { leader } = best;
+  for (let rounds = isSmall(cluster) ? ROUNDS.small : ROUNDS.large; rounds > 0; rounds--) {
+    const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));
+    if (!attempts.isBetter({ ...attempts.best, copies })) return true;
+    const next = attempts.attempt({ planned: copies });
+    if (attempts.best.copies === copies) return true;
+    if (next.leader.every((b, s) => b === leader[s])) break;
+    leader = next.leader;
+  }
+  // The fewest copies allow no level leaders. Today's may still be as good as any that do.
+  attempts.attempt({ planned: today });
+  return false;
+}
+
+/** The most level copies, and of those the fewest. They include the given leaders where that costs nothing. */
+function fewestCopies(attempts: Attempts, leader: Int32Array, mayLose = (_s: number): boolean => true): Sets {
+  const { cluster, targets } = attempts;
+  const isFixed = (s: number): boolean => {
+    const move = cluster.moves.size > 0 ? cluster.moves.get(s) : undefined;
+    return (
+      cluster.pins[s]?.leader === true ||
+      (move?.reason === 'operator' && move.role === 'leader') ||
+      (leader[s] === cluster.leader[s] && cluster.pool(s).rank[leader[s]!] === RANK.late)
+    );
+  };
+  return attempts.chooseCopies(targets, { leader, isLoose: (s) => mayLose(s) && !isFixed(s), fewest: true });
+}
