@@ -15,6 +15,7 @@ export * from './layout/event.ts';
 export * from './layout/layout.ts';
 export * from './layout/objective.ts';
 export * from './layout/plan.ts';
+export * from './layout/price.ts';
 export * from './layout/slots.ts';
 export * from './layout/stop.ts';
 export * from './policy.ts';
