@@ -302,7 +302,7 @@ class Run {
 
   #watchServing(): void {
     const cluster = this.#cluster;
-    cluster.copies.look(cluster.world.nowMs, cluster.leader);
+    cluster.copies.look(cluster.world.nowMs, cluster.leader, (broker) => cluster.isWell(broker));
     this.#world.schedule(SERVING_EVERY_MS, 'serving', () => this.#watchServing());
   }
 }

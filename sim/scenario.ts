@@ -9,6 +9,14 @@ export const ANY_FOLLOWER = 'follower';
 export const FAULTS_END_MS = 48_000;
 /** The registers. Each is a label of its own resource. */
 export const KEYS = ['k1', 'k2', 'k3', 'k4', 'k5'] as const;
+/** These resources have `exclusive: false`, unless the cluster's version was slow to rise. */
+export const NON_EXCLUSIVE: readonly string[] = ['k4', 'k5'];
+
+/** Whether a shard may have two leaders for a while, and a read of it may be stale. */
+export function isNonExclusive(shard: string): boolean {
+  return NON_EXCLUSIVE.some((name) => shard.startsWith(`stream:${name}/`));
+}
+
 /** The number of shards of each register's resource. */
 export const SHARDS = 4;
 /** The first names of the resources that are renamed. They are no registers, because a rename changes the revision. */

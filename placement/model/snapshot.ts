@@ -36,6 +36,8 @@ export interface Reports {
    * Default: none.
    */
   readonly leaderLeasedUntilMs?: ReadonlyMap<string, number>;
+  /** The brokers whose leases the shards of non-exclusive resources do not wait for. Default: none. */
+  readonly nonExclusive?: ReadonlySet<string>;
   /**
    * Brokers that were not heard for the length of a lease, or whose connection has closed, but that are not
    * declared down or left yet. Each is heard again or declared down within `expiryMs + marginMs`.

@@ -46,6 +46,11 @@ function mayReplace(pass: Pass, row: Assignment): boolean {
 export function isLeased(pass: Pass, row: Assignment, broker: string): boolean {
   const until = leasedUntilMs(pass.reports, row, broker);
   if (until <= pass.nowMs) return false;
+  if (
+    pass.cluster.resourceOf(row.shard).exclusive === false &&
+    pass.reports.nonExclusive?.has(broker) === true
+  )
+    return false;
   pass.wakeAt(until);
   const role = broker === row.leader ? 'led it' : 'has a copy';
   pass.wait(row, 'leased', `${broker} ${role} and may serve on its lease until ${until} ms of cluster time`);

@@ -1,5 +1,6 @@
 import { DEFAULT_BROKER_TIMINGS } from '../../src/control/index.ts';
 import type { AssignmentRow } from '../../src/state/index.ts';
+import { isNonExclusive } from '../scenario.ts';
 import type { RecordChecks } from './records.ts';
 
 /** A running broker as the checks see it: what it does, not what it reports. */
@@ -18,6 +19,9 @@ export interface RunningBroker {
 
 /** A broker that was not heard for this long has no lease. */
 const UNHEARD_MS = DEFAULT_BROKER_TIMINGS.leaseMs + DEFAULT_BROKER_TIMINGS.heartbeatMs;
+
+/** Two brokers that reach the nodes may both serve a non-exclusive shard for this long: a backoff, a timeout and a registration. */
+const TWO_OWNERS_MS = 15_000;
 
 /** The records of each copy at the end of a run, by shard and broker. */
 export type StoredCopies = ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>;
@@ -39,6 +43,8 @@ export class CopyChecks {
   #ledSinceMs = 0;
   /** By broker: when it was last seen running. */
   readonly #ranAtMs = new Map<string, number>();
+  /** By non-exclusive shard: since when two healthy brokers have served it under this Raft leader. */
+  #sharedSinceMs = new Map<string, number>();
 
   constructor(records: RecordChecks, brokers: () => ReadonlyMap<string, RunningBroker>) {
     this.#records = records;
@@ -98,23 +104,29 @@ export class CopyChecks {
   }
 
   /**
-   * Checks that at most one broker serves each shard now. A new Raft leader counts silence from its own
+   * Checks that at most one broker serves each exclusive shard now, and that the others soon have one owner again. A new Raft leader counts silence from its own
    * election.
    */
-  look(nowMs: number, raftLeader: string | null): void {
+  look(nowMs: number, raftLeader: string | null, isWell = (_broker: string): boolean => true): void {
     this.#nowMs = nowMs;
     if (raftLeader === null || raftLeader !== this.#raftLeader) this.#ledSinceMs = nowMs;
     this.#raftLeader = raftLeader;
     const servedBy = new Map<string, string>();
+    const shared = new Map<string, number>();
     for (const [id, { serving, isRegistered }] of this.#brokers()) {
       this.#ranAtMs.set(id, nowMs);
       if (isRegistered) this.#wiped.delete(id);
       for (const shard of serving) {
         const other = servedBy.get(shard);
-        if (other !== undefined) throw new Error(`unsafe: ${other} and ${id} both serve ${shard}`);
         servedBy.set(shard, id);
+        if (other === undefined) continue;
+        const sinceMs = Math.max(this.#sharedSinceMs.get(shard) ?? nowMs, this.#ledSinceMs);
+        if (!isNonExclusive(shard) || nowMs - sinceMs > TWO_OWNERS_MS)
+          throw new Error(`unsafe: ${other} and ${id} both serve ${shard}`);
+        if (isWell(id) && isWell(other)) shared.set(shard, sinceMs);
       }
     }
+    this.#sharedSinceMs = shared;
   }
 
   /** A broker answers a client. It must be allowed to serve the shard at this moment. */

@@ -507,4 +507,71 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  // Resources that are not exclusive
+  {
+    name: 'all-serve-without-lease',
+    fault: 'the leader of an exclusive shard serves without a lease too',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerCut',
+    edits: [
+      {
+        file: 'src/client/kit/served-shards.ts',
+        find: 'row?.exclusive === false && client.mayServeWithoutLease',
+        replace: 'client.mayServeWithoutLease',
+      },
+    ],
+  },
+  {
+    name: 'no-shard-waits-for-lease',
+    fault: 'an exclusive shard does not wait for the lease of a broker that was declared down early',
+    target: 'server',
+    seeds: 30,
+    only: 'brokerBreakLinks,brokerCut',
+    edits: [
+      {
+        file: 'placement/walk/promote.ts',
+        find: 'pass.cluster.resourceOf(row.shard).exclusive === false',
+        replace: 'pass.cluster.resourceOf(row.shard) !== undefined',
+      },
+      {
+        file: 'src/control/brokers/lost-connections.ts',
+        find: 'export const RETURN_MS = 250;',
+        replace: 'export const RETURN_MS = 2;',
+      },
+    ],
+  },
+  {
+    name: 'leader-drops-copy-alone',
+    fault: 'a leader stops waiting for a copy that has left it, without a word of the nodes',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerCut',
+    edits: [
+      {
+        file: 'src/client/kit/in-sync.ts',
+        find: 'if (id !== state.self) end = Math.min',
+        replace: 'if (id !== state.self && state.copies.get(id)?.isAttached !== false) end = Math.min',
+      },
+    ],
+  },
+  {
+    name: 'deposed-leader-never-learns',
+    fault: 'a broker that has lost its lease never registers again, and serves on',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerCut',
+    edits: [
+      {
+        file: 'src/client/session/refusals.ts',
+        find: "if (code === 'must_register' && kind === 'resume') return 'register';",
+        replace: "if (code === 'must_register' && kind === 'resume') return 'retry';",
+      },
+      {
+        file: 'src/client/session/registrar.ts',
+        find: 'if (!error.retriable) this.#isRefused = true;',
+        replace: '',
+      },
+    ],
+  },
 ];

@@ -1,3 +1,4 @@
+import { NON_EXCLUSIVE_SINCE } from '../../placement/model/resource/resource.ts';
 import { DEFAULT_POLICY, isServing, type Lifecycle, type Resource } from '../../placement/model/index.ts';
 import type { Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import { DATA_ADDRESS } from '../../src/broker/index.ts';
@@ -14,7 +15,7 @@ import { storedShards, storingBrokers, troubledPart, unbalancedPart } from '../c
 import { checkConditions } from '../checks/conditions.ts';
 import type { CopyChecks } from '../checks/copies.ts';
 import { RowChecks } from '../checks/rows.ts';
-import { SHARDS } from '../scenario.ts';
+import { NON_EXCLUSIVE, SHARDS } from '../scenario.ts';
 import { guarded, type SimWorld } from '../world/world.ts';
 import { bootBroker, CLUSTER_ID, PORT, storedRecords } from './server-broker.ts';
 import { byId, cancelMoves, rebalance, reimport, rename } from './server-operations.ts';
@@ -29,6 +30,9 @@ import type {
   SimTarget,
   WriteRequest,
 } from './target.ts';
+
+/** How long the clients of a new cluster wait for its version, ms. It cannot rise while a member is away. */
+const RISE_MS = 1_000;
 
 const PEER_PORT = 7501;
 const RESERVE_BYTES = 2 ** 29;
@@ -288,6 +292,9 @@ class ServerMember implements Member, PlacementView {
     // A quiet time outlasts a run, so with 0 no leadership would return to a broker amid faults.
     if (this.#node.state.policy.dampAfterDowns === undefined)
       await this.setPolicy({ dampAfterDowns: 1 }, deadlineMs);
+    const hasRisen = this.#node.state.clusterVersion >= NON_EXCLUSIVE_SINCE;
+    if (!hasRisen && this.#node.clusterTimeMs() < RISE_MS)
+      throw new EvenkeelError('unavailable', 'the version is rising');
     for (const name of keys) {
       const resource = {
         kind: 'stream' as const,
@@ -297,6 +304,7 @@ class ServerMember implements Member, PlacementView {
         durable: true,
         zonePolicy: null,
         labels: {},
+        ...(NON_EXCLUSIVE.includes(name) && hasRisen && { exclusive: false }),
       };
       try {
         await this.#node.propose({ type: 'createResource', resource }, { deadlineMs });

@@ -2,7 +2,7 @@ import { DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from '../../src/bro
 import type { Net } from '../../src/platform/net/net.ts';
 import type { RecordChecks, SeenRecord } from '../checks/records.ts';
 import type { VirtualCluster } from '../cluster.ts';
-import { minInSyncOf, type SimRecordOperation } from '../scenario.ts';
+import { isNonExclusive, minInSyncOf, type SimRecordOperation } from '../scenario.ts';
 import { isSimulated } from '../world/disk.ts';
 import type { SimRandom } from '../world/random.ts';
 import { SimProcess } from '../world/world.ts';
@@ -79,7 +79,7 @@ export class RecordClient {
   async #attempt({ type, shard, value }: SimRecordOperation, route?: Route): Promise<boolean> {
     const address = route?.address ?? this.#leaderAddress(shard);
     if (address === null) return false;
-    const leastEnd = this.#checks.acknowledgedEnd(shard);
+    const leastEnd = isNonExclusive(shard) ? 0 : this.#checks.acknowledgedEnd(shard);
     const target = this.#cluster.plan.faults.includes('rename') ? { shardId: shard } : { shard };
     const request = { type, ...target, ...(type === 'append' ? { records: [value] } : { from: 0 }) };
     const checkCopies = this.#cluster.copies.expectCopies(shard, minInSyncOf(this.#cluster.plan));

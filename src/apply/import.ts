@@ -255,6 +255,12 @@ function keptProblem(state: ClusterState, kept: ReadonlySet<string>, file: Clust
     .filter(([key, row]) => kept.has(key) && !covers(given.get(key), row))
     .map(([key]) => key)
     .sort(compareStrings);
+  const [loosened] = lost.filter((key) => given.has(key) && state.resources.get(key)?.exclusive === false);
+  if (loosened !== undefined && given.get(loosened)?.exclusive !== false)
+    return refuse(
+      'refused',
+      `${loosened} cannot become exclusive again: give it "exclusive": false in the file`,
+    );
   if (lost.length > 0) {
     return refuse(
       'refused',
@@ -270,8 +276,9 @@ function keptProblem(state: ClusterState, kept: ReadonlySet<string>, file: Clust
   );
 }
 
-function covers(given: Resource | undefined, { id, durable, shards }: Resource): boolean {
-  return given !== undefined && given.id === id && given.durable === durable && given.shards >= shards;
+function covers(given: Resource | undefined, { id, durable, shards, exclusive }: Resource): boolean {
+  if (given === undefined || (exclusive === false && given.exclusive !== false)) return false;
+  return given.id === id && given.durable === durable && given.shards >= shards;
 }
 
 /**

@@ -85,7 +85,8 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       return;
     case 'alter':
       state.putResource({ ...evidenceOf(before), ...after });
-      if (after.minInSync !== before.minInSync) yield* resend(state, before);
+      if (after.minInSync !== before.minInSync || after.exclusive !== before.exclusive)
+        yield* resend(state, before);
       return;
     case 'delete':
       yield* removeResource(state, before);

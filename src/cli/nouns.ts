@@ -134,7 +134,7 @@ export const NOUNS: readonly Noun[] = [
   },
   {
     name: 'kafka',
-    summary: "plan reassignments for Apache Kafka from the output of Kafka's tools",
+    summary: "plan and run reassignments for Apache Kafka, through Kafka's own tools",
     load: async () => (await import('./commands/kafka/command.ts')).defineKafka,
   },
   {

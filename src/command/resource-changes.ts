@@ -180,10 +180,10 @@ export function altering(before: ResourceRow, patch: ResourcePatch): ResourceCha
   return { action: 'alter', before, after: withoutUnused(Object.assign({}, before, patch, { labels })) };
 }
 
-/** Gives a resource exactly these settings. Only its protection stays unless it is named: nobody should lose that by an omission. */
+/** Gives a resource exactly these settings. Only `protected` and `exclusive` stay unless they are named: no omission may undo those. */
 export function replacing(before: ResourceRow, wanted: Resource): ResourceChange {
   const kept = Object.entries(before).filter(
-    ([key]) => key === 'protected' || !Object.hasOwn(resourceSettings, key),
+    ([key]) => key === 'protected' || key === 'exclusive' || !Object.hasOwn(resourceSettings, key),
   );
   return { action: 'alter', before, after: withoutUnused({ ...Object.fromEntries(kept), ...wanted }) };
 }
@@ -224,6 +224,13 @@ export function changeChecker(
       return invalid(
         `${key} has durable: ${before.durable}, which cannot change: delete it and create it again`,
       );
+    if (before?.exclusive === false && after.exclusive !== false) {
+      const why = 'an owner that the cluster has given up may still serve without a lease';
+      return {
+        code: 'refused',
+        message: `${key} cannot become exclusive again: ${why}. Create another resource`,
+      };
+    }
     const problem = resourceProblem(after);
     const ofWorkers = workerResourceProblem(before, after);
     if (problem === null && ofWorkers !== null) return invalid(ofWorkers);
@@ -252,6 +259,7 @@ export function protectionRefusal(resource: Resource): Refusal | null {
 function withoutUnused(resource: Resource): Resource {
   const row: { -readonly [K in keyof Resource]: Resource[K] } = resourceRow(resource);
   if (row.protected === false) delete row.protected;
+  if (row.exclusive === true) delete row.exclusive;
   if (row.constraints === null) delete row.constraints;
   if (row.leaderZones === null) delete row.leaderZones;
   return row;

@@ -1,4 +1,4 @@
-import { isAhead, isServing } from '../../placement/model/index.ts';
+import { cutOffText, isAhead, isServing, splitShard } from '../../placement/model/index.ts';
 import { adoptionProblem, EVIDENCE_SINCE, requirementOf, versionRefusal } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
@@ -35,7 +35,9 @@ export async function adopt(
   const { generation } = row;
   const { lastEpoch, end } = copies.get(from) ?? NO_RECORDS;
   const leaderRecords = leaderTerm.reports.offsets(shard)?.leaderOffset ?? null;
-  const loss = lossText(row, from, copies, leaderRecords);
+  const isExclusive = state.resources.get(splitShard(shard).resource)?.exclusive !== false;
+  const loss =
+    lossText(row, from, copies, leaderRecords) + (isExclusive ? '' : `. ${cutOffText(row.leader)}`);
   const answer = { shard, from, generation, records: copies.get(from)?.end ?? null, leaderRecords, loss };
   const command = {
     type: 'adoptShard',

@@ -1,3 +1,4 @@
+import type { Reports } from '../../placement/model/index.ts';
 import type { Batchable, Command, CommandOf, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AssignmentRow, Change, ChangeSet, Served } from '../state/index.ts';
@@ -17,6 +18,7 @@ import { ReportBook } from './brokers/reports.ts';
 import { RestartLoops } from './brokers/restart-loops.ts';
 import { QuorumRounds } from './brokers/rounds.ts';
 import { PendingRegistrations } from './brokers/pending-registrations.ts';
+import { LostConnections } from './brokers/lost-connections.ts';
 import { Recovery } from './brokers/recovery.ts';
 import { RefusedBrokers } from './brokers/refused-brokers.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
@@ -48,6 +50,7 @@ export class LeaderTerm {
   readonly inactive: InactiveShards;
   readonly unresponsive: Unresponsive;
   readonly recovery: Recovery;
+  readonly lostConnections: LostConnections;
   /** Shards with a move in flight. */
   readonly moving = new Map<string, AssignmentRow>();
   /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
@@ -70,6 +73,14 @@ export class LeaderTerm {
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
     this.#restartLoops = new RestartLoops(timings);
     this.recovery = new Recovery(node.state);
+    this.lostConnections = new LostConnections(
+      { state: node.state, liveness: this.liveness, clock },
+      (broker, incarnation) => {
+        options.log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');
+        // If this fails, the broker's silence ends its incarnation later.
+        this.declare(broker, incarnation, 'down').catch(() => {});
+      },
+    );
     this.inactive = new InactiveShards(clock);
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
@@ -81,14 +92,7 @@ export class LeaderTerm {
       log: options.log,
       stats,
       nowMs: () => this.nowMs(),
-      reports: (nowMs) =>
-        this.reports.view(this.moving.values(), node.state.brokers, {
-          leasedUntilMs: leasedUntil(node.state.brokers.values(), nowMs, timings),
-          leaderLeasedUntilMs: this.#restartLoops.leases(node.state),
-          unheard: new Set(this.liveness.unheard(node.state.brokers.values())),
-          unconfirmed: this.overdue(nowMs),
-          late: this.unresponsive.late(this.overdue(nowMs).keys(), nowMs),
-        }),
+      reports: (nowMs) => this.#reportsAt(nowMs),
       propose: async (command) => (await this.propose(command)).value,
     };
     this.passes = new Passes(writing);
@@ -125,6 +129,7 @@ export class LeaderTerm {
     this.#batcher.flush();
     this.passes.close();
     this.failover.close();
+    this.lostConnections.close();
     this.loads.close();
   }
 
@@ -244,6 +249,23 @@ export class LeaderTerm {
   ): Promise<Proposed> {
     const command = { type: 'evictBroker', ...eviction, unheard: this.#unheardBut(eviction.broker) } as const;
     return this.proposeEnding(eviction.broker, command, caller);
+  }
+
+  /** Returns what the planner needs beyond the state. */
+  #reportsAt(nowMs: number): Reports {
+    const { node, timings } = this.#options;
+    const { state } = node;
+    const leasedUntilMs = leasedUntil(state.brokers.values(), nowMs, timings);
+    return this.reports.view(this.moving.values(), state.brokers, {
+      leasedUntilMs,
+      leaderLeasedUntilMs: this.#restartLoops.leases(state),
+      nonExclusive: new Set(
+        [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
+      ),
+      unheard: new Set(this.liveness.unheard(state.brokers.values())),
+      unconfirmed: this.overdue(nowMs),
+      late: this.unresponsive.late(this.overdue(nowMs).keys(), nowMs),
+    });
   }
 
   #unheardBut(broker: string): string[] {

@@ -13,6 +13,8 @@ import type {
 export interface SessionRef {
   readonly term: number;
   readonly n: number;
+  /** The broker understands `exclusive: false`. Each request repeats this, so a new Raft leader learns it too. */
+  readonly nonExclusive?: true;
 }
 
 /** The ends of a shard's logs, reported by its leader. Offsets count records. */
@@ -36,6 +38,8 @@ export interface RegisterParams {
   readonly hasRecords?: boolean;
   /** The lineage of the restored cluster to which it has just sent its whole inventory. */
   readonly inventoryFor?: number;
+  /** The broker understands `exclusive: false`. */
+  readonly nonExclusive?: true;
 }
 
 /** One part of an inventory, and the store that it is of. */
@@ -130,5 +134,8 @@ export interface BrokerServices {
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;
   'broker.shutdown': (params: ShutdownParams) => Promise<{ readonly revision: number }>;
   'broker.refused': (params: Record<string, never>) => Promise<readonly RefusedBroker[]>;
-  'broker.disconnected': (params: SessionParams) => Promise<Record<string, never>>;
+  /** `byBroker`: the node did not close the connection itself. */
+  'broker.disconnected': (
+    params: SessionParams & { readonly byBroker?: true },
+  ) => Promise<Record<string, never>>;
 }

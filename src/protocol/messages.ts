@@ -53,6 +53,8 @@ export interface WatchedAssignment extends Omit<Assignment, 'load' | 'sizeBytes'
   readonly resourceRevision: number | null;
   /** With fewer copies in `inSync`, the leader refuses appends. Absent: 1. */
   readonly minInSync?: number;
+  /** A broker that understands this serves the shard without a lease, until it learns that it has lost the shard. */
+  readonly exclusive?: false;
   /** An operator has adopted the leader's copy. If it has set that copy aside, it takes it back before it confirms. */
   readonly adopted?: true;
 }

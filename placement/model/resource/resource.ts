@@ -4,6 +4,9 @@ import { inOrder } from '../fields/order.ts';
 import { ZONE_POLICIES } from '../policy.ts';
 import { KINDS, resourceKey } from '../fields/names.ts';
 
+/** The cluster version from which a resource can do without exclusive owners. */
+export const NON_EXCLUSIVE_SINCE = 4;
+
 /** The settings of a resource that can change after its creation. */
 export const resourceSettings = {
   shards: { type: 'integer', min: 1, max: 100_000, meaning: 'how many; the number can only grow' },
@@ -45,6 +48,13 @@ export const resourceSettings = {
       "the zones for its leaders, the first choice first; `[]`: any; `null`: as the cluster's policy says",
   },
   protected: { type: 'boolean', optional: true, meaning: '`true`: it cannot be deleted' },
+  exclusive: {
+    type: 'boolean',
+    optional: true,
+    since: NON_EXCLUSIVE_SINCE,
+    meaning:
+      '`false`: owners serve without a lease and are replaced as soon as they are probably gone, so a shard may have two for a while. It cannot be undone',
+  },
 } as const satisfies FieldTable;
 
 /** A stream or a cache, as the cluster file describes it and the planner reads it. */
@@ -70,6 +80,7 @@ export const resourceFields = {
   constraints: resourceSettings.constraints,
   leaderZones: resourceSettings.leaderZones,
   protected: resourceSettings.protected,
+  exclusive: resourceSettings.exclusive,
 } as const satisfies FieldTable;
 
 const { id: _id, ...chosen } = resourceFields;
@@ -119,4 +130,9 @@ export function withFreeId(resource: Resource, isTaken: (id: string) => boolean)
 function withId<Row extends Resource>(resource: Row, id: string): Row {
   const { id: _id, ...plain } = resource;
   return id === resourceKey(resource) ? (plain as Row) : { ...resource, id };
+}
+
+/** Says what the leader of a durable shard that is not exclusive may still do after an operator has given it up. */
+export function cutOffText(leader: string): string {
+  return `If ${leader} is only cut off from the nodes, it may go on acknowledging appends, and keeps those aside when it returns`;
 }

@@ -1,6 +1,7 @@
 import { settingsOf } from '../../../placement/model/broker/broker.ts';
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { withPortOf } from '../../platform/net/address.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { Registration } from '../../protocol/index.ts';
 import type { BrokerClientHandlers } from '../session/broker-client-options.ts';
 import { BrokerClient } from '../session/broker-client.ts';
@@ -12,11 +13,13 @@ import { CopyReporter } from './copy-reporter.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { DATA_ADDRESS } from './data-api.ts';
 import { Discards } from './discards.ts';
-import type { LedShard } from './led-shard.ts';
 import { Reporter } from './reporter.ts';
+import type { ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { storeCountOf, type Store } from './storage/store.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
+
+const BLOCKED_CHECK_MS = 500;
 
 /** The cluster refuses such a registration each time: a person has to change its options or free capacity. */
 const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
@@ -31,7 +34,7 @@ interface Owner {
   readonly store: Store;
   /** Where it listens. */
   readonly address: string;
-  readonly served: () => readonly LedShard[];
+  readonly served: ServedShards;
   /** Stops the broker at once. */
   readonly fail: (error: unknown) => void;
 }
@@ -49,6 +52,8 @@ export class BrokerParts {
   readonly #copyReporter: CopyReporter;
   readonly #confirmer: Confirmer;
   readonly #upkeep: StoreUpkeep;
+  /** Runs while the broker has no lease. */
+  readonly #withoutLease: ResettableTimer;
   /** The Raft term of the last heartbeat. A new Raft leader must be told everything again. */
   #term = 0;
 
@@ -64,6 +69,7 @@ export class BrokerParts {
       );
     const client = (this.client = this.#newClient());
     this.#awake = new AwakeClock(clock);
+    this.#withoutLease = new ResettableTimer(clock);
     this.#discards = new Discards(client, store.records, options);
     this.keeper = this.#newKeeper();
     const { led, reads } = this.keeper;
@@ -74,8 +80,8 @@ export class BrokerParts {
     this.loads = new LoadReporter({
       clock,
       served: () =>
-        owner
-          .served()
+        owner.served
+          .list()
           .map((each) => ({ shard: each.log.shard, leadership: each, sizeBytes: each.log.sizeBytes })),
       send: (loads) => client.reportLoads(loads),
       onRefused: ({ code, message }) => log.warn({ code }, `loads are not reported: ${message}`),
@@ -86,8 +92,14 @@ export class BrokerParts {
     this.client.stop();
     this.keeper.close();
     this.#awake.close();
+    this.#withoutLease.clear();
     this.loads.close();
   }
+
+  readonly #endBlockedAppends = (): void => {
+    this.#owner.served.endBlockedAppends();
+    this.#withoutLease.set(this.#endBlockedAppends, BLOCKED_CHECK_MS);
+  };
 
   #newClient(): BrokerClient {
     const { clusterId, net, controlNet = net, clock, random, endpoints, token } = this.#options;
@@ -99,6 +111,7 @@ export class BrokerParts {
       endpoints,
       token,
       clusterId,
+      nonExclusive: true,
       registration: registrationOf(this.#options, address),
       store: storeCountOf(store, {
         inventory: () => {
@@ -153,6 +166,7 @@ export class BrokerParts {
         this.#discards.beat();
         this.#upkeep.beat();
         this.#term = term;
+        this.#withoutLease.set(this.#endBlockedAppends, this.client.leaseLeftMs);
         if (this.client.hasLease()) onLease?.();
       },
       onRetry: (error) => onTrouble?.(error),

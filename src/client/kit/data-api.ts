@@ -35,6 +35,8 @@ export interface DataHost {
   serve(shard: string): LedShard;
   /** Whether the records that it has taken may still be acknowledged: it is served, or drains under the lease. */
   mayAcknowledge(led: LedShard): boolean;
+  /** Returns why an append could not be acknowledged for as long as the nodes are away, or `null`. */
+  whyBlocked(led: LedShard): string | null;
   /** Counts the bytes of records that a client has appended or read. */
   addLoad(led: LedShard, bytes: number): void;
 }
@@ -133,6 +135,9 @@ export async function append(
   payloads: readonly Uint8Array[],
 ): Promise<Appended> {
   const led = host.serve(shard);
+  const blocked = host.whyBlocked(led);
+  if (blocked !== null)
+    throw new EvenkeelError('unavailable', `${blocked}; retry`, { reason: 'waits_for_copy' });
   let offset: number;
   try {
     offset = await led.append(payloads);

@@ -141,6 +141,12 @@ export function requiredCopies({ row, perhapsAdded }: InSyncState): readonly str
   return perhapsAdded.length === 0 ? row.inSync : [...row.inSync, ...perhapsAdded];
 }
 
+/** Returns for how long a copy has lacked a record, without the time in which it waited for the leader, ms. */
+export function lagMs({ copies }: InSyncState, copy: string, nowMs: number): number {
+  const { lack } = afterWait(copies.get(copy) ?? UNKNOWN, nowMs);
+  return lack === null ? 0 : nowMs - lack.sinceMs;
+}
+
 /** Whether the copy is connected and has every record. */
 export function isWhole(state: InSyncState, copy: string): boolean {
   if (copy === state.self) return true;
@@ -156,14 +162,10 @@ export function isWhole(state: InSyncState, copy: string): boolean {
  * acknowledged record, and once they count as in sync the leader can remove one that lags.
  */
 export function setToReport(state: InSyncState, nowMs: number): readonly string[] | null {
-  const { row, self, underWay, perhapsAdded, copies } = state;
+  const { row, self, underWay, perhapsAdded } = state;
   if (underWay !== null) return null;
-  const lags = (id: string): boolean => {
-    const { lack } = afterWait(copies.get(id) ?? UNKNOWN, nowMs);
-    return lack !== null && nowMs - lack.sinceMs > REPLICA_LAG_MS;
-  };
   const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));
-  const kept = row.inSync.filter((id) => id === self || !lags(id));
+  const kept = row.inSync.filter((id) => id === self || lagMs(state, id, nowMs) <= REPLICA_LAG_MS);
   if (added.length > 0 || kept.length < row.inSync.length) return [...kept, ...added];
   return perhapsAdded.length > 0 ? requiredCopies(state) : null;
 }

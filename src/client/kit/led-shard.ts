@@ -6,6 +6,7 @@ import { Followers, type FollowersOptions, type SendToCopy } from './copy/follow
 import {
   afterEvent,
   isWhole,
+  lagMs,
   openInSync,
   requiredCopies,
   setToReport,
@@ -143,7 +144,7 @@ export class LedShard {
   close(): void {
     this.#closed = true;
     this.#followers.byBroker.clear();
-    this.#giveUp(
+    this.giveUp(
       `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
     );
     // If this broker leads the next epoch too, it opens that only after its last write has ended.
@@ -227,6 +228,11 @@ export class LedShard {
     this.#followers.byBroker.delete(broker);
     this.#take({ type: 'forgotten', copy: broker, nowMs: this.#clock.now() });
     this.#onChange();
+  }
+
+  /** Returns the copies that appends wait for, and that have lacked a record for this long, ms. */
+  laggingCopies(forMs: number): string[] {
+    return requiredCopies(this.#state).filter((id) => lagMs(this.#state, id, this.#clock.now()) >= forMs);
   }
 
   /** Whether heartbeats must report its offsets: a move is under way, or a copy is out of sync. */
@@ -324,7 +330,7 @@ export class LedShard {
 
   #answerWaiters(): void {
     if (this.#tooFew() !== null) {
-      this.#giveUp(
+      this.giveUp(
         `${this.#row.shard} fell below minInSync during the append; too few copies may have the records`,
       );
       return;
@@ -336,7 +342,8 @@ export class LedShard {
     }
   }
 
-  #giveUp(why: string): void {
+  /** Rejects the appends that wait, with `outcome_unknown`. */
+  giveUp(why: string): void {
     for (const { reject } of this.#waiters.splice(0)) reject(new EvenkeelError('outcome_unknown', why));
   }
 

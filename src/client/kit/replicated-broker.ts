@@ -70,7 +70,7 @@ export class ReplicatedBroker {
     const parts = new BrokerParts(this.#options, {
       store,
       address: listener.address,
-      served: () => this.#served.list(),
+      served: this.#served,
       fail: (error) => this.#fail(error),
     });
     this.#running = { store, listener, parts };
@@ -138,7 +138,7 @@ export class ReplicatedBroker {
     return this.#parts?.client.incarnation ?? null;
   }
 
-  /** Whether its lease runs. Without one it serves nothing. */
+  /** Whether its lease runs. Without one it serves only the shards of non-exclusive resources. */
   get hasLease(): boolean {
     return this.#parts?.client.hasLease() === true;
   }
@@ -146,10 +146,12 @@ export class ReplicatedBroker {
   /** Returns why it is not ready, or `null` if it has a lease and its copies are in sync. Those that move to it do not count. */
   whyNotReady(): string | null {
     const client = this.#parts?.client;
-    if (client?.hasLease() !== true) return 'the broker has no lease';
+    const rows = [...(client?.view.assignments.values() ?? [])];
+    const needsNone = rows.length > 0 && rows.every(({ exclusive }) => exclusive === false);
+    if (client === undefined || !(client.hasLease() || (needsNone && client.mayServeWithoutLease)))
+      return 'the broker has no lease';
     if (!client.isViewCurrent) return 'the broker does not know its shards yet';
     const { id } = this.#options;
-    const rows = [...client.view.assignments.values()];
     const behind = rows.filter(({ inSync, move }) => !inSync.includes(id) && move?.to !== id);
     return behind.length === 0 ? null : `copies not in sync: ${behind.length} of ${rows.length}`;
   }

@@ -4,6 +4,9 @@ import type { LoadReporter } from '../session/load-reporter.ts';
 import type { DataHost } from './data-api.ts';
 import type { LedShard } from './led-shard.ts';
 
+/** Without a lease, appends fail once a copy in sync has kept them waiting for this long, ms. */
+const BLOCKED_MS = 2_000;
+
 /** What a running broker knows of its shards. */
 interface Running {
   readonly client: BrokerClient;
@@ -54,9 +57,11 @@ export class ServedShards implements DataHost {
     const running = this.#running();
     const led = running?.keeper.led.get(shard);
     if (led !== undefined && !this.#isClosing && this.#leads(shard, 'active')) return led;
-    const leader = running?.client.view.assignments.get(shard)?.leader;
+    const row = running?.client.view.assignments.get(shard);
+    const owner = row !== undefined &&
+      row.leader !== this.#id && { owner: { leader: row.leader, epoch: row.epoch } };
     const message = `broker ${this.#id} does not lead ${shard} now; resolve the leader of ${shard} and retry`;
-    throw new EvenkeelError('unavailable', message, leader === undefined ? {} : { leader });
+    throw new EvenkeelError('unavailable', message, { ...(row && { leader: row.leader }), ...owner });
   }
 
   mayAcknowledge(led: LedShard): boolean {
@@ -65,11 +70,29 @@ export class ServedShards implements DataHost {
     return isCurrent && (this.#leads(shard, 'active') || this.#leads(shard, 'draining'));
   }
 
+  whyBlocked(led: LedShard): string | null {
+    if (this.#running()?.client.hasLease() !== false) return null;
+    const copies = led.laggingCopies(BLOCKED_MS);
+    if (copies.length === 0) return null;
+    return (
+      `${led.row.name ?? led.row.shard} waits for the copy on ${copies.join(', ')}, which takes no records. Only the nodes can ` +
+      `take that copy out of sync, and broker ${this.#id} does not reach them`
+    );
+  }
+
+  /** Ends the appends that would wait for as long as the nodes are away. */
+  endBlockedAppends(): void {
+    for (const led of this.list()) {
+      const why = led.isIdle ? null : this.whyBlocked(led);
+      if (why !== null) led.giveUp(`${why}; the records may or may not survive`);
+    }
+  }
+
   addLoad(led: LedShard, bytes: number): void {
     this.#running()?.loads.add(led, bytes);
   }
 
-  /** Whether the broker has a lease and a row in this state, at the newest epoch, that is not older than its registration. */
+  /** Whether the broker may serve, and has a row in this state, at the newest epoch, that is not older than its registration. */
   #leads(shard: string, state: 'active' | 'draining'): boolean {
     const running = this.#running();
     if (running === null) return false;
@@ -77,7 +100,7 @@ export class ServedShards implements DataHost {
     const row = client.view.assignments.get(shard);
     const led = keeper.led.get(shard);
     return (
-      client.hasLease() &&
+      (client.hasLease() || (row?.exclusive === false && client.mayServeWithoutLease)) &&
       client.isViewCurrent &&
       row?.state === state &&
       led !== undefined &&

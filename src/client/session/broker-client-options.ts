@@ -3,7 +3,7 @@ import type { EvenkeelError } from '../../errors.ts';
 import type { BrokerAnswers, Registration } from '../../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
-import { DURATION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
+import { DURATION, FLAG, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
 import type { StoreCount } from './store-count.ts';
 
 /** How a `BrokerClient` reaches the cluster, and the broker that it registers. */
@@ -15,6 +15,11 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly registration: Registration;
   /** The identity of the broker's store, if it keeps records. The registration itself then has no store id. */
   readonly store?: StoreCount;
+  /**
+   * Tells the cluster that this broker understands `exclusive: false` in a row: it serves such a shard while
+   * `mayServeWithoutLease` holds, and its lease is not waited for.
+   */
+  readonly nonExclusive?: boolean | undefined;
   readonly encoding?: 'json' | 'msgpack';
   /** @deprecated Ignored: the cluster sets the margin of a lease (`serve --margin-ms`). */
   readonly marginMs?: number;
@@ -26,6 +31,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   handlers: required(OBJECT),
   clusterId: TEXT,
   store: OBJECT,
+  nonExclusive: FLAG,
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
   marginMs: DURATION,
   random: OBJECT,

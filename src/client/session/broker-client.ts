@@ -138,6 +138,14 @@ export class BrokerClient {
     return !this.#link.isClosed && this.#lease.isValid();
   }
 
+  /**
+   * Whether the broker may serve the rows with `exclusive: false` right now, with or without a lease. That ends when the
+   * cluster ends or refuses its registration, and when the broker stops. It needs the option `nonExclusive`.
+   */
+  get mayServeWithoutLease(): boolean {
+    return this.#registrar.mayServeWithoutLease && !this.#link.isClosed && !this.#lease.isGivenUp;
+  }
+
   /** How much longer the lease lasts unless it is renewed, ms; 0 without one. */
   get leaseLeftMs(): number {
     return this.#link.isClosed ? 0 : this.#lease.leftMs();

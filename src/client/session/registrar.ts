@@ -9,7 +9,10 @@ import type { Lease } from './lease.ts';
 import { isStartUncounted, stepAfter, type RegisterAttempt } from './refusals.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
-interface RegistrarOptions extends Pick<BrokerClientOptions, 'clusterId' | 'registration' | 'store'> {
+interface RegistrarOptions extends Pick<
+  BrokerClientOptions,
+  'clusterId' | 'registration' | 'store' | 'nonExclusive'
+> {
   readonly clock: Clock;
   readonly lease: Lease;
   readonly view: BrokerView;
@@ -40,6 +43,8 @@ export class Registrar {
   readonly #unanswered: UnansweredRegistrations;
   #state: State = { name: 'unregistered' };
   #lineage: number | null = null;
+  /** The cluster has refused the last `register` for a reason that waiting does not change. */
+  #isRefused = false;
   /** The newest position that a row came from, in this process or an earlier one with this store. */
   #seen: HistoryPosition | null;
 
@@ -55,6 +60,11 @@ export class Registrar {
 
   get isViewCurrent(): boolean {
     return this.#state.name === 'registered' && this.#options.view.revision >= this.#state.revision;
+  }
+
+  /** Whether the broker has stated `nonExclusive`, and nothing has told it that its registration is over. */
+  get mayServeWithoutLease(): boolean {
+    return this.#options.nonExclusive === true && this.isViewCurrent && !this.#isRefused;
   }
 
   /** The store has a new id. The cluster may still count the old session as connected: that must not pass for another process. */
@@ -99,6 +109,7 @@ export class Registrar {
       ...(resumes !== null && { incarnation: resumes }),
       ...(this.#seen !== null && { seen: this.#seen }),
       ...(inventoryFor !== undefined && { inventoryFor }),
+      ...(this.#options.nonExclusive === true && { nonExclusive: true }),
       ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
     };
     const sentAtMs = resumes === null ? this.#unanswered.sent() : null;
@@ -107,6 +118,7 @@ export class Registrar {
       answer = await connection.request('register', fields, REQUEST_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
+      if (!error.retriable) this.#isRefused = true;
       if (sentAtMs !== null && !error.retriable) this.#unanswered.answered(sentAtMs);
       return this.#refused(connection, error, {
         kind: resumes === null ? 'new' : 'resume',
@@ -125,6 +137,7 @@ export class Registrar {
       this.#state = { name: 'registered', incarnation: answer.incarnation, revision: answer.revision };
     }
     this.#lineage = answer.lineage;
+    this.#isRefused = false;
     this.#options.onRegistered(answer, resumes !== null);
     return answer;
   }

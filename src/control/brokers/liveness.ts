@@ -1,7 +1,7 @@
 import type { Broker } from '../../../placement/model/index.ts';
 import { keepsRecords } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { SessionRef } from '../../node/index.ts';
+import type { SessionParams, SessionRef } from '../../node/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
@@ -19,6 +19,8 @@ interface Contact {
   heardAwakeMs: number;
   /** When it was last heard, on the real monotonic clock. */
   heardAtMs: number;
+  /** Until when an earlier process may serve that relies on its lease being waited for, on that clock too. */
+  readonly earlierLeaseEndsMs: number;
 }
 
 /** How long an imported broker may take to start and register before it counts as silent, ms. */
@@ -118,6 +120,19 @@ export class Liveness {
     return this.#awakeNowMs() - contact.heardAwakeMs >= limitMs;
   }
 
+  /** Whether this leader has heard this very session within the last two heartbeats. */
+  wasJustHeard({ broker, incarnation, session }: SessionParams): boolean {
+    const contact = this.#contact(broker, incarnation);
+    const isSame = contact.session?.term === session.term && contact.session.n === session.n;
+    return isSame && this.#clock.now() - contact.heardAtMs <= 2 * this.#timings.heartbeatMs;
+  }
+
+  /** Whether every process of the broker that may still have a lease understands `exclusive: false`. */
+  understandsNonExclusive(broker: string): boolean {
+    const contact = this.#contacts.get(broker);
+    return contact !== undefined && this.#reliedOnUntilMs(contact) <= this.#clock.now();
+  }
+
   /** How long ago the broker was last heard, or this leader started to listen, in real ms. */
   silentForMs(broker: string, incarnation: number): number {
     return this.#clock.now() - this.#contact(broker, incarnation).heardAtMs;
@@ -145,6 +160,12 @@ export class Liveness {
     this.#contacts.delete(broker);
   }
 
+  #reliedOnUntilMs({ session, earlierLeaseEndsMs }: Contact): number {
+    return session?.nonExclusive === true
+      ? earlierLeaseEndsMs
+      : this.#clock.now() + silenceUntilFreeMs(this.#timings);
+  }
+
   #awakeNowMs(): number {
     return this.#awakeMs + Math.min(this.#clock.now() - this.#tickedAtMs, this.tickMs * STALL_TICKS);
   }
@@ -158,6 +179,7 @@ export class Liveness {
       disconnected: false,
       heardAwakeMs: this.#awakeNowMs(),
       heardAtMs: this.#clock.now(),
+      earlierLeaseEndsMs: known === undefined ? 0 : this.#reliedOnUntilMs(known),
     };
     this.#contacts.set(broker, contact);
     return contact;

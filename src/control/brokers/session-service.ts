@@ -53,10 +53,10 @@ export async function register(
   if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
   if (params.incarnation !== null) {
     const row = currentRow(state, broker.id, params.incarnation);
-    return openSession(leaderTerm, row, timings, state);
+    return openSession(leaderTerm, { row, params }, timings, state);
   }
   const pending = await adoptPending(leaderTerm, state, broker);
-  if (pending !== null) return openSession(leaderTerm, pending, timings, state);
+  if (pending !== null) return openSession(leaderTerm, { row: pending, params }, timings, state);
   const known = state.brokers.get(broker.id);
   // An evicted broker keeps trying, and its tries must not fill the log.
   const barred = evictionProblem(known, leaderTerm.nowMs());
@@ -97,7 +97,7 @@ export async function register(
   if (row === undefined)
     throw new EvenkeelError('unavailable', `broker ${broker.id} was just removed; retry`);
   leaderTerm.leaving.delete(broker.id);
-  return openSession(leaderTerm, row, timings, { revision, origin: state.origin });
+  return openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
 }
 
 /**
@@ -223,7 +223,8 @@ export async function shutdown(
 }
 
 /** Records that the connection of a session closed, as the node that had it reports. */
-export function disconnected(leaderTerm: LeaderTerm, params: SessionParams): void {
+export function disconnected(leaderTerm: LeaderTerm, params: ParamsOf<'broker.disconnected'>): void {
+  if (params.byBroker === true) leaderTerm.lostConnections.note(params);
   leaderTerm.liveness.disconnected(params.broker, params.incarnation, params.session);
 }
 
@@ -273,11 +274,11 @@ function currentRow(state: StateView, broker: string, incarnation: number): Brok
 /** Opens a session of a registered broker, and returns what the broker needs to know. */
 function openSession(
   leaderTerm: LeaderTerm,
-  row: BrokerRow,
+  { row, params: { nonExclusive } }: { readonly row: BrokerRow; readonly params: RegisterParams },
   timings: BrokerTimings,
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
-  const session = leaderTerm.nextSession();
+  const session = { ...leaderTerm.nextSession(), ...(nonExclusive && { nonExclusive }) };
   leaderTerm.refusedBrokers.forget(row.id);
   leaderTerm.liveness.heard(row.id, row.incarnation, session);
   const { heartbeatMs, leaseMs, expiryMs, marginMs } = timings;

@@ -33,6 +33,7 @@ export type BrokerRequest =
       readonly seen?: HistoryPosition;
       readonly hasRecords?: boolean;
       readonly inventoryFor?: number;
+      readonly nonExclusive?: true;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
@@ -172,6 +173,7 @@ function readRegister(f: Fields): BrokerRequest {
     ...(seen !== null && { seen: { revision: integer(seen, 'revision'), ...readStamp(seen) } }),
     ...(hasRecords !== null && { hasRecords }),
     ...(inventoryFor !== null && { inventoryFor }),
+    ...(optional(f, 'nonExclusive', boolean) === true && { nonExclusive: true }),
     broker: readBroker(map(f, 'broker')),
   };
 }

@@ -44,6 +44,7 @@ export function watchedAssignment(row: AssignmentRow, state: StateView): Watched
   if (shard !== row.shard) Object.assign(watched, { shard, name: row.shard });
   watched.resourceRevision = resource?.createdRevision ?? null;
   if (resource?.minInSync !== undefined) watched.minInSync = resource.minInSync;
+  if (resource?.exclusive === false) watched.exclusive = false;
   if (row.state === 'assigning' && row.decision?.rule === ADOPTED) watched.adopted = true;
   return watched;
 }

@@ -78,6 +78,7 @@ export class BrokerSession {
   /** What the last `register` said that the broker has seen. An inventory follows its refusal. */
   #seen: Request<'register'>['seen'];
   #closed = false;
+  #isClosedByNode = false;
 
   constructor(host: SessionHost, connection: Connection) {
     this.#host = host;
@@ -103,6 +104,7 @@ export class BrokerSession {
   }
 
   close(code: number, reason: string): void {
+    this.#isClosedByNode = true;
     this.#guarded.close(code, withoutSecrets(reason));
   }
 
@@ -325,7 +327,10 @@ export class BrokerSession {
   /** Lets another process register the id at once. If the message is lost, the leader notices the silence later. */
   #tellDisconnected(): void {
     if (this.#self === null) return;
-    this.#ask('broker.disconnected', this.#self).catch(() => {});
+    this.#ask('broker.disconnected', {
+      ...this.#self,
+      ...(!this.#isClosedByNode && { byBroker: true }),
+    }).catch(() => {});
   }
 }
 

@@ -1,3 +1,4 @@
+import { resourceKey, splitShard } from '../../../../placement/model/fields/names.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -26,10 +27,14 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
       const { copies } = (await client.call('broker.show', { id })).broker;
       const { loss } = await client.call('broker.evict', { id, force, dryRun: true });
       const although = loss === null ? '' : ` (${loss})`;
-      await session.confirm(`evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}`);
+      const cutOff = await cutOffWarning(session, id);
+      await session.confirm(
+        `evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}${cutOff && `. ${cutOff}`}`,
+      );
       const answer = await client.call('broker.evict', { id, force });
       session.done(`evicted ${id}; undo it with: evenkeel broker readmit ${id}`, answer, [id]);
       if (answer.loss !== null) environment.note(`warning: ${answer.loss}\n`);
+      if (cutOff !== '') environment.note(`warning: ${cutOff}\n`);
       if (wait === true) await waitUntilReplaced(session, id);
     },
   );
@@ -52,6 +57,19 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
       afterwards: 'start its process',
     });
   });
+}
+
+/** An eviction ends the broker's lease, but the shards of non-exclusive resources need none. Returns '' if it leads no such shard. */
+async function cutOffWarning({ client }: Session, id: string): Promise<string> {
+  const resources = (await client.call('resource.list')).items.filter(({ exclusive }) => exclusive === false);
+  const keys = new Set(resources.map(resourceKey));
+  const { items } = keys.size === 0 ? { items: [] } : await listShards(client, { leader: id });
+  const led = items.map(({ shard }) => shard).filter((shard) => keys.has(splitShard(shard).resource));
+  if (led.length === 0) return '';
+  return (
+    `If ${id} is cut off from the nodes, it goes on serving ${firstOf(led)}. Where it has the only copy in sync, it also goes ` +
+    'on acknowledging appends: stop its process'
+  );
 }
 
 /** It does not wait for a shard without another copy in sync: no broker can take that over. */

@@ -6,7 +6,7 @@ import { WITH_PREVIEW, previewLines, notePreview, type DryRun } from '../placeme
 import { firstOf } from '../../../platform/text/lists.ts';
 
 /** What a field means that a row lacks, if not `null`. */
-const IF_ABSENT: Partial<Resource> = { protected: false, minInSync: 1 };
+const IF_ABSENT: Partial<Resource> = { protected: false, exclusive: true, minInSync: 1 };
 
 /** The answer of a dry run. */
 export interface DryRunAnswer {

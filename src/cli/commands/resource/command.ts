@@ -36,6 +36,7 @@ const RARE_COLUMNS: readonly Column<ResourceItem>[] = [
   { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
+  { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? null },
   { name: 'PROTECTED', cell: (row) => row.protected ?? null },
   { name: 'ID', wide: true, cell: ({ id }) => id ?? null },
 ];

@@ -11,6 +11,7 @@ interface SettingOptions {
   readonly shards?: number;
   readonly replicationFactor?: number;
   readonly minInSync?: number;
+  readonly exclusive?: boolean;
   readonly zonePolicy?: ZonePolicy | 'default';
   readonly require?: Labels;
   readonly exclude?: Labels;
@@ -27,6 +28,10 @@ export function withSettings(command: CliCommand): CliCommand {
   command
     .option('--replication-factor <n>', `copies of each shard${isNew ? ' (1)' : ''}`, parseCount)
     .option('--min-in-sync <n>', `refuse appends with fewer copies in sync${isNew ? ' (1)' : ''}`, parseCount)
+    .option(
+      '--no-exclusive',
+      'owners serve while the nodes are away and fail over within a second, but a shard may have two for a while; cannot be undone',
+    )
     .addOption(
       new Option('--zone-policy <policy>', "how its copies spread over zones (the cluster's policy)").choices(
         policies,
@@ -73,6 +78,7 @@ export function settingsOf(command: CliCommand): Omit<ResourcePatch, 'labels'> {
     shards,
     replicationFactor,
     minInSync: options.minInSync,
+    ...(options.exclusive === false && { exclusive: false }),
     zonePolicy: zonePolicy === 'default' ? null : zonePolicy,
     ...(options.anywhere && { constraints: null }),
     ...(Object.keys(constraints).length > 0 && { constraints }),

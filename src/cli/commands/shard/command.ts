@@ -1,3 +1,5 @@
+import { splitShard } from '../../../../placement/model/fields/names.ts';
+import { cutOffText } from '../../../../placement/model/resource/resource.ts';
 import { Option } from 'commander';
 import type { Assignment, ResourceKind, Step } from '../../../../placement/model/index.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
@@ -143,8 +145,14 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
       const [behind] = assignment.replicas.filter((id) => !assignment.inSync.includes(id));
       const instead =
         behind === undefined ? '' : ` (\`evenkeel shard adopt ${shard} --from ${behind}\` keeps those)`;
+      const { resource } = await client.call(
+        'resource.show',
+        resourceArgument(splitShard(assignment.shard).resource, undefined),
+      );
+      const cutOff =
+        resource.exclusive === false && resource.durable ? `. ${cutOffText(assignment.leader)}` : '';
       await confirmOrWarn(
-        `give up all records of ${assignment.shard}, also those on copies that are behind${instead}. ${KEPT_ASIDE}`,
+        `give up all records of ${assignment.shard}, also those on copies that are behind${instead}. ${KEPT_ASIDE}${cutOff}`,
       );
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);

@@ -79,7 +79,10 @@ function unknownChecks(node: ControlNode, hasQuorum: boolean): Finding[] | null 
     name,
     ok: false,
     unknown: true,
-    detail: name === 'leaders' && !hasQuorum ? `${why}: brokers stop serving when their leases end` : why,
+    detail:
+      name === 'leaders' && !hasQuorum
+        ? `${why}: brokers stop serving exclusive resources when their leases end`
+        : why,
   }));
 }
 

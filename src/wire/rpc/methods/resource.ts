@@ -192,7 +192,7 @@ const apply = defineWrite({
       .array(z.strictObject(newResourceParams))
       .readonly()
       .describe(
-        'the resources as they should be; a field that is left out gets its default, except `protected`',
+        'the resources as they should be; a field that is left out gets its default, except `protected` and `exclusive`',
       ),
     prune: z
       .boolean()
