@@ -1,7 +1,7 @@
 /**
  * Reads, plans and writes a reassignment for a large Kafka cluster, as `evenkeel kafka plan --out` does.
  *   npm run bench -- kafka [--partitions 200000] [--brokers 200] [--new 20] [--removed 0] [--topic-sizes 6,12,24]
- *     [--only leaders|remove]
+ *     [--only leaders|remove] [--placer zookeeper|kraft]
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,25 +24,65 @@ const { values } = parseArgs({
     removed: { type: 'string', default: '0' },
     'topic-sizes': { type: 'string', default: '6,12,24,48,100,250' },
     only: { type: 'string' },
+    placer: { type: 'string', default: 'zookeeper' },
   },
 });
 const brokers = Number(values.brokers);
 const topicSizes = values['topic-sizes'].split(',').map(Number);
 const only = ONLY.find((each) => each === values.only);
 
-/** Each topic goes round the old brokers from a start of its own, with a replica on each rack. */
+const oldBrokers = Math.floor((brokers - Number(values.new)) / RACKS) * RACKS;
+
+let seed = 1;
+function below(n: number): number {
+  seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) | 0;
+  return Math.floor(((seed >>> 0) / 2 ** 32) * n);
+}
+
+function shuffled(ids: readonly number[]): number[] {
+  const left = [...ids];
+  return ids.map(() => left.splice(below(left.length), 1)[0]!);
+}
+
+/**
+ * As Kafka with ZooKeeper places a topic. The leaders go round the brokers, whose racks alternate. The followers are
+ * neighbours at a random distance, which grows after each round.
+ */
+function placedByZooKeeper(count: number): number[][] {
+  const start = below(oldBrokers);
+  const firstShift = below(oldBrokers);
+  return Array.from({ length: count }, (_, partition) => {
+    const leader = (start + partition) % oldBrokers;
+    const replicas = [leader];
+    for (let k = (firstShift + Math.floor(partition / oldBrokers)) * RACKS; replicas.length < RACKS; k++) {
+      const id = (leader + 1 + (k % (oldBrokers - 1))) % oldBrokers;
+      if (replicas.every((other) => other % RACKS !== id % RACKS)) replicas.push(id);
+    }
+    return replicas;
+  });
+}
+
+/** As KRaft places a topic. Each partition takes the next broker of every rack, and the racks take turns to lead. */
+function placedByKRaft(count: number): number[][] {
+  const idsOf = (rack: number): number[] => Array.from({ length: oldBrokers / RACKS }, (_, i) => i * RACKS + rack);
+  let racks = Array.from({ length: RACKS }, (_, rack) => ({ ids: idsOf(rack), offset: below(oldBrokers) }));
+  const firstRack = below(RACKS);
+  return Array.from({ length: count }, (_, partition) => {
+    if (partition > 0 && partition % oldBrokers === 0) racks = racks.map((rack) => ({ ...rack, ids: shuffled(rack.ids) }));
+    return racks.map((_rack, i) => {
+      const { ids, offset } = racks[(firstRack + partition + i) % RACKS]!;
+      return ids[(offset + partition) % ids.length]!;
+    });
+  });
+}
+
 function describeText(partitions: number): string {
-  const perRack = Math.floor((brokers - Number(values.new)) / RACKS);
+  const placed = values.placer === 'kraft' ? placedByKRaft : placedByZooKeeper;
   const lines: string[] = [];
   for (let topic = 0, left = partitions; left > 0; topic++) {
     const count = Math.min(left, topicSizes[topic % topicSizes.length]!);
     lines.push(`Topic: topic-${topic}\tPartitionCount: ${count}\tReplicationFactor: ${RACKS}\tConfigs: `);
-    for (let partition = 0; partition < count; partition++) {
-      const first = topic * 7_919 + partition;
-      const replicas = Array.from({ length: RACKS }, (_, i) => {
-        const inRack = (Math.floor(first / RACKS) + i * (topic + Math.floor(partition / perRack))) % perRack;
-        return inRack * RACKS + ((first + i) % RACKS);
-      });
+    for (const [partition, replicas] of placed(count).entries()) {
       const fields = `Leader: ${replicas[0]}\tReplicas: ${replicas.join()}\tIsr: ${replicas.join()}`;
       lines.push(`\tTopic: topic-${topic}\tPartition: ${partition}\t${fields}`);
     }

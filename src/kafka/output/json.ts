@@ -13,12 +13,15 @@ export function electionJson(partitions: readonly Pick<Partition, 'topic' | 'par
 
 /** JSON with a line for each object of a list, which suits `grep` and `diff`. */
 export function listsJson(document: object): string {
-  const fields = Object.entries(document).map(([key, value]: [string, unknown]) => {
-    const text =
-      Array.isArray(value) && typeof value[0] === 'object'
-        ? `[\n${value.map((item) => JSON.stringify(item)).join(',\n')}\n]`
-        : JSON.stringify(value);
-    return `"${key}":${text}`;
-  });
+  const fields = Object.entries(document).map(
+    ([key, value]: [string, unknown]) => `"${key}":${Array.isArray(value) ? listJson(value) : JSON.stringify(value)}`,
+  );
   return `{${fields.join(',')}}\n`;
+}
+
+/** The objects of a list begin with the same key. Breaking the text there is much faster than a call for each object. */
+function listJson(items: readonly unknown[]): string {
+  const text = JSON.stringify(items);
+  const start = /^\[(\{"\w+":)/.exec(text)?.[1];
+  return start === undefined ? text : `[\n${text.slice(1, -1).replaceAll(`,${start}`, `,\n${start}`)}\n]`;
 }

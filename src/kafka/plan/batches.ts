@@ -1,6 +1,6 @@
 import type { Brokers } from '../brokers.ts';
-import { add, groupBy, nameOf, type Sizes } from '../model.ts';
-import { changesLeader, copiesOf, dropped, gained, type Change } from './change.ts';
+import { groupBy, nameOf, type Sizes } from '../model.ts';
+import { changesLeader, copiesOf, type Change } from './change.ts';
 
 export const DEFAULT_MOVES_PER_BROKER = 10;
 /** About a quarter of an hour at the default throttle. */
@@ -77,64 +77,66 @@ function inPhases(changes: readonly Change[], need: Batch['need'], limits: Batch
   return batches;
 }
 
+/** What the batches ask of one broker, by batch. */
+class Usage {
+  readonly moves: number[] = [];
+  readonly bytes: number[] = [];
+  /** No earlier batch has room for the broker. */
+  firstOpen = 0;
+}
+
 /**
  * Puts each change into the first batch that has room. The smallest go first, so the partitions of a batch take about
  * equally long, and a batch that is too full for one is too full for all later ones.
  * @param begun the changes that the first batch has already
  */
 function packed(begun: readonly Change[], changes: readonly Change[], limits: BatchLimits): Change[][] {
-  const {
-    maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER,
-    maxBytesPerBroker = DEFAULT_BYTES_PER_BROKER,
-    sizes,
-  } = limits;
-  const batches: { changes: Change[]; moves: Map<number, number>; bytes: Map<number, number> }[] = [];
-  const put = (change: Change, work: ReadonlyMap<number, number>, at: number): void => {
-    const batch = (batches[at] ??= { changes: [], moves: new Map(), bytes: new Map() });
-    batch.changes.push(change);
-    for (const [id, bytes] of work) {
-      add(batch.moves, id);
-      add(batch.bytes, id, bytes);
-    }
-  };
-  const fits = (at: number, id: number, bytes: number): boolean => {
-    const batch = batches[at];
-    if (batch === undefined) return true;
-    const used = batch.bytes.get(id) ?? 0;
-    const hasRoom = used === 0 || bytes === 0 || used + bytes <= maxBytesPerBroker;
-    return (
-      hasRoom && (batch.moves.get(id) ?? 0) < maxMovesPerBroker && batch.changes.length < MAX_BATCH_PARTITIONS
-    );
+  const { maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER, maxBytesPerBroker = DEFAULT_BYTES_PER_BROKER, sizes } = limits;
+  const batches: Change[][] = [];
+  const usages = new Map<number, Usage>();
+  const usageOf = (id: number): Usage => usages.get(id) ?? usages.set(id, new Usage()).get(id)!;
+  const fits = (at: number, usage: Usage, bytes: number): boolean => {
+    if (at === batches.length) return true;
+    if (batches[at]!.length === MAX_BATCH_PARTITIONS || (usage.moves[at] ?? 0) >= maxMovesPerBroker) return false;
+    const used = usage.bytes[at] ?? 0;
+    return used === 0 || bytes === 0 || used + bytes <= maxBytesPerBroker;
   };
   const sized = (change: Change): { change: Change; size: number } => ({
     change,
     size: Math.max(0, sizes?.get(nameOf(change.partition)) ?? 0),
   });
-  for (const { change, size } of begun.map(sized)) put(change, workOf(change, size), 0);
-  /** By broker: no earlier batch has room for it. */
-  const firstOpen = new Map<number, number>();
-  for (const { change, size } of changes.map(sized).sort((a, b) => a.size - b.size)) {
-    const work = workOf(change, size);
-    const shares = [...work];
-    for (const [id, bytes] of shares)
-      while (!fits(firstOpen.get(id) ?? 0, id, Math.min(bytes, size))) add(firstOpen, id);
-    let at = Math.max(...shares.map(([id]) => firstOpen.get(id) ?? 0));
-    while (shares.some(([id, bytes]) => !fits(at, id, bytes))) at++;
-    put(change, work, at);
-  }
-  return batches.map((batch) => batch.changes);
+  const queue = [...begun.map(sized), ...changes.map(sized).sort((a, b) => a.size - b.size)];
+  queue.forEach(({ change, size }, i) => {
+    const shares = sharesOf(change, size, usageOf);
+    let at = 0;
+    if (i >= begun.length) {
+      for (const { usage, bytes } of shares) {
+        while (!fits(usage.firstOpen, usage, Math.min(bytes, size))) usage.firstOpen++;
+        at = Math.max(at, usage.firstOpen);
+      }
+      while (shares.some(({ usage, bytes }) => !fits(at, usage, bytes))) at++;
+    }
+    (batches[at] ??= []).push(change);
+    for (const { usage, bytes } of shares) {
+      usage.moves[at] = (usage.moves[at] ?? 0) + 1;
+      usage.bytes[at] = (usage.bytes[at] ?? 0) + bytes;
+    }
+  });
+  return batches;
 }
 
 /**
- * By broker that the change involves: the bytes that it sends or receives. New replicas fetch from the leader, and Kafka
- * may have elected the preferred one by the time that the batch runs.
+ * For each broker that the change involves: the bytes that it sends or receives. New replicas fetch from the leader, and
+ * Kafka may have elected the preferred one by the time that the batch runs.
  */
-function workOf(change: Change, size: number): Map<number, number> {
+function sharesOf(change: Change, size: number, usageOf: (id: number) => Usage): { usage: Usage; bytes: number }[] {
   const { replicas, state } = change.partition;
-  const receivers = gained(change);
-  const work = new Map<number, number>();
-  for (const id of dropped(change)) work.set(id, 0);
-  for (const id of receivers) work.set(id, size);
-  for (const id of [replicas[0]!, state?.leader ?? replicas[0]!]) work.set(id, size * receivers.length);
-  return work;
+  const sent = size * copiesOf(change);
+  const shares = [];
+  for (const id of change.to) if (!replicas.includes(id)) shares.push({ usage: usageOf(id), bytes: size });
+  for (const id of replicas) {
+    if (id === replicas[0] || id === state?.leader) shares.push({ usage: usageOf(id), bytes: sent });
+    else if (!change.to.includes(id)) shares.push({ usage: usageOf(id), bytes: 0 });
+  }
+  return shares;
 }

@@ -1,4 +1,4 @@
-import { nameOf, without, type Partition, type Replicas, type Sizes } from '../model.ts';
+import { nameOf, type Partition, type Replicas, type Sizes } from '../model.ts';
 
 /** A partition, and the replicas that it is to have. */
 export interface Change {
@@ -16,19 +16,11 @@ export interface Cost {
   readonly bytes: number | null;
 }
 
-/** The brokers that get a new copy. */
-export function gained({ partition, to }: Change): number[] {
-  return without(to, partition.replicas);
-}
-
 /** How many brokers get a new copy. */
 export function copiesOf({ partition, to }: Change): number {
-  return to.reduce((count, id) => count + Number(!partition.replicas.includes(id)), 0);
-}
-
-/** The brokers that lose their copy. */
-export function dropped({ partition, to }: Change): number[] {
-  return without(partition.replicas, to);
+  let count = 0;
+  for (const id of to) if (!partition.replicas.includes(id)) count++;
+  return count;
 }
 
 export function changesLeader({ partition, to }: Change): boolean {
@@ -43,14 +35,16 @@ export function lacksSize(change: Change, sizes: Sizes | undefined): boolean {
 export function costOf(changes: readonly Change[], sizes: Sizes | undefined): Cost {
   let copies = 0;
   let bytes = 0;
+  let leaderChanges = 0;
   for (const change of changes) {
     const count = copiesOf(change);
     copies += count;
+    if (changesLeader(change)) leaderChanges++;
     bytes += count * (sizes?.get(nameOf(change.partition)) ?? 0);
   }
   return {
     partitions: changes.length,
-    leaderChanges: changes.filter(changesLeader).length,
+    leaderChanges,
     copies,
     bytes: sizes === undefined ? null : bytes,
   };

@@ -60,11 +60,11 @@ export function summaryOf(plan: Plan): Summary {
   const before = levelsOf(all, brokers, { sizes, among });
   const levelsAfter = (made: readonly Change[]): Levels => levelsOf(changed(all, made), brokers, { sizes });
   const after = levelsAfter(changes);
-  const priceOf = (policy: RackPolicy, made: readonly Change[], levels: Levels): Price => {
+  const priceOf = (policy: RackPolicy, cost: Cost, levels: Levels): Price => {
     const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
     return {
       policy,
-      ...costOf(made, sizes),
+      ...cost,
       fewestCopies: Math.min(...copies),
       mostCopies: Math.max(...copies),
       rackViolations: levels.rackViolations?.length ?? null,
@@ -103,9 +103,9 @@ export function summaryOf(plan: Plan): Summary {
     zonePolicy: plan.policy,
     prices: plan.hasTrade
       ? [
-          priceOf(plan.policy, changes, after),
+          priceOf(plan.policy, cost, after),
           ...(otherPolicy
-            ? [priceOf(otherPolicy.policy, otherPolicy.changes, levelsAfter(otherPolicy.changes))]
+            ? [priceOf(otherPolicy.policy, costOf(otherPolicy.changes, sizes), levelsAfter(otherPolicy.changes))]
             : []),
         ]
       : [],
