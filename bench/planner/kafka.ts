@@ -64,11 +64,13 @@ function placedByZooKeeper(count: number): number[][] {
 
 /** As KRaft places a topic. Each partition takes the next broker of every rack, and the racks take turns to lead. */
 function placedByKRaft(count: number): number[][] {
-  const idsOf = (rack: number): number[] => Array.from({ length: oldBrokers / RACKS }, (_, i) => i * RACKS + rack);
+  const idsOf = (rack: number): number[] =>
+    Array.from({ length: oldBrokers / RACKS }, (_, i) => i * RACKS + rack);
   let racks = Array.from({ length: RACKS }, (_, rack) => ({ ids: idsOf(rack), offset: below(oldBrokers) }));
   const firstRack = below(RACKS);
   return Array.from({ length: count }, (_, partition) => {
-    if (partition > 0 && partition % oldBrokers === 0) racks = racks.map((rack) => ({ ...rack, ids: shuffled(rack.ids) }));
+    if (partition > 0 && partition % oldBrokers === 0)
+      racks = racks.map((rack) => ({ ...rack, ids: shuffled(rack.ids) }));
     return racks.map((_rack, i) => {
       const { ids, offset } = racks[(firstRack + partition + i) % RACKS]!;
       return ids[(offset + partition) % ids.length]!;

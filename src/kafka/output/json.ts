@@ -14,7 +14,8 @@ export function electionJson(partitions: readonly Pick<Partition, 'topic' | 'par
 /** JSON with a line for each object of a list, which suits `grep` and `diff`. */
 export function listsJson(document: object): string {
   const fields = Object.entries(document).map(
-    ([key, value]: [string, unknown]) => `"${key}":${Array.isArray(value) ? listJson(value) : JSON.stringify(value)}`,
+    ([key, value]: [string, unknown]) =>
+      `"${key}":${Array.isArray(value) ? listJson(value) : JSON.stringify(value)}`,
   );
   return `{${fields.join(',')}}\n`;
 }

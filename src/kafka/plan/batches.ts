@@ -91,13 +91,18 @@ class Usage {
  * @param begun the changes that the first batch has already
  */
 function packed(begun: readonly Change[], changes: readonly Change[], limits: BatchLimits): Change[][] {
-  const { maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER, maxBytesPerBroker = DEFAULT_BYTES_PER_BROKER, sizes } = limits;
+  const {
+    maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER,
+    maxBytesPerBroker = DEFAULT_BYTES_PER_BROKER,
+    sizes,
+  } = limits;
   const batches: Change[][] = [];
   const usages = new Map<number, Usage>();
   const usageOf = (id: number): Usage => usages.get(id) ?? usages.set(id, new Usage()).get(id)!;
   const fits = (at: number, usage: Usage, bytes: number): boolean => {
     if (at === batches.length) return true;
-    if (batches[at]!.length === MAX_BATCH_PARTITIONS || (usage.moves[at] ?? 0) >= maxMovesPerBroker) return false;
+    if (batches[at]!.length === MAX_BATCH_PARTITIONS || (usage.moves[at] ?? 0) >= maxMovesPerBroker)
+      return false;
     const used = usage.bytes[at] ?? 0;
     return used === 0 || bytes === 0 || used + bytes <= maxBytesPerBroker;
   };
@@ -129,7 +134,11 @@ function packed(begun: readonly Change[], changes: readonly Change[], limits: Ba
  * For each broker that the change involves: the bytes that it sends or receives. New replicas fetch from the leader, and
  * Kafka may have elected the preferred one by the time that the batch runs.
  */
-function sharesOf(change: Change, size: number, usageOf: (id: number) => Usage): { usage: Usage; bytes: number }[] {
+function sharesOf(
+  change: Change,
+  size: number,
+  usageOf: (id: number) => Usage,
+): { usage: Usage; bytes: number }[] {
   const { replicas, state } = change.partition;
   const sent = size * copiesOf(change);
   const shares = [];

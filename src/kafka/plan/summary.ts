@@ -105,7 +105,13 @@ export function summaryOf(plan: Plan): Summary {
       ? [
           priceOf(plan.policy, cost, after),
           ...(otherPolicy
-            ? [priceOf(otherPolicy.policy, costOf(otherPolicy.changes, sizes), levelsAfter(otherPolicy.changes))]
+            ? [
+                priceOf(
+                  otherPolicy.policy,
+                  costOf(otherPolicy.changes, sizes),
+                  levelsAfter(otherPolicy.changes),
+                ),
+              ]
             : []),
         ]
       : [],

@@ -209,7 +209,7 @@ export class Run {
     }
   }
 
-  /** A new order of replicas moves no leader. An election that keeps failing is no reason to hold up the copies. */
+  /** A new order of replicas moves no leader. An election that keeps failing does not delay the next batch. */
   async #elect(step: Step, ended: Cluster, look: () => Promise<Cluster>): Promise<void> {
     const { plan, admin, noteOnce } = this.#context;
     for (let tries = 0; tries < MOST_ELECTIONS; tries++) {

@@ -10,7 +10,7 @@ import { StepWatch } from './watch.ts';
 /** A broker may learn of a change a moment late, so a surprise counts only once it has been seen this often in a row. */
 const LOOKS_TO_BELIEVE = 3;
 
-/** Brings the partitions of one step to their targets. It decides anew from each look, so a failed call can be repeated. */
+/** Brings the partitions of one step to their targets. It decides again at each look, so a failed call can be repeated. */
 export class StepRun {
   readonly #step: Step;
   readonly #context: Context;

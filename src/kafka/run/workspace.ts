@@ -60,7 +60,7 @@ function write(path: string, text: string, flag: 'w' | 'wx'): void {
 function inUse(lock: string, holder: string): EvenkeelError {
   return new EvenkeelError(
     'directory_in_use',
-    `${holder} is running this plan: interrupt it first, which is safe. If it is no run of evenkeel, delete ${lock}`,
+    `${holder} is running this plan: interrupt it first, which is safe. If that process is not evenkeel, delete ${lock}`,
   );
 }
 

@@ -142,7 +142,7 @@ function parsePause(text: string): number {
   return ms;
 }
 
-/** Node undoes what `nohup` has set, so a run whose output is no terminal ignores SIGHUP by itself. */
+/** Node undoes what `nohup` has set, so a run whose output is not a terminal ignores SIGHUP by itself. */
 function untilInterrupted({ onInterrupt, terminal }: CliEnvironment): {
   signal: AbortSignal;
   release: () => void;

@@ -10,7 +10,7 @@ async function levels(partitions: TestPartition[], load?: string) {
 
 const LED_BY_ONE = topic('t', '1,2 2,1 1,2 2,1').map((each) => ({ ...each, leader: 1 }));
 
-it('a topic is uneven if one broker leads it now, whoever is preferred', async () => {
+it('a topic is uneven if one broker leads it now, although the preferred leaders are even', async () => {
   const text = await levels(LED_BY_ONE);
   expect(text).toContain('topics with uneven leaders: 1 of 1');
   expect(text).toMatch(/2 of 4 partitions are not led by their preferred leader.*: t-1, t-3/);
