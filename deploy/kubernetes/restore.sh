@@ -62,7 +62,7 @@ run_job() {
   echo "$log"
   [[ $conditions == *Complete* ]] || fail "$job has not succeeded: see \`kubectl describe $job\`"
   # Its pod would keep the claims from being deleted or mounted elsewhere.
-  kubectl delete "$job" --cascade foreground --timeout "$timeout"
+  kubectl delete "$job" --cascade=foreground --timeout "$timeout"
 }
 
 stop_nodes() {
@@ -77,7 +77,7 @@ installed=$(helm get metadata "$release" --output yaml | sed -n 's/^version: //p
 [[ $installed == "$(sed -n 's/^version: //p' "$chart/Chart.yaml")" ]] ||
   fail "the release has chart $installed, and a restore must not upgrade it: use a clone of that version"
 name=$(kubectl get statefulset --selector "$labels" --output 'jsonpath={.items[0].metadata.name}')
-kubectl delete job --selector "$labels,app.kubernetes.io/component=restore" --cascade foreground --timeout "$timeout" \
+kubectl delete job --selector "$labels,app.kubernetes.io/component=restore" --cascade=foreground --timeout "$timeout" \
   > /dev/null
 
 echo '== Verifying the backup'

@@ -317,7 +317,7 @@ describe('with a default storage class', () => {
     it('keeps its nodes and volumes if the backup to restore is damaged, and keeps the failed job', async () => {
       const before = await claims();
       await expect(operator.run(`${RESTORE} --yes --file last.backup`)).rejects.toThrow(
-        'no volume was deleted',
+        /restore-check has not succeeded[^]*no volume was deleted/,
       );
       expect(await claims()).toEqual(before);
       expect((await operator.json('kubectl get job evenkeel-restore-check')).status.failed).toBe(1);
@@ -330,7 +330,9 @@ describe('with a default storage class', () => {
       await operator.run('kubectl create quota claims --hard persistentvolumeclaims=0');
       const used = { hard: { persistentvolumeclaims: '0' }, used: { persistentvolumeclaims: '0' } };
       await api.call('PATCH', '/api/v1/namespaces/prod/resourcequotas/claims/status', { status: used });
-      await expect(operator.run(`${RESTORE} --yes`)).rejects.toThrow('The nodes stay stopped');
+      await expect(operator.run(`${RESTORE} --yes`)).rejects.toThrow(
+        /exceeded quota[^]*The nodes stay stopped/,
+      );
       await operator.run('kubectl delete quota claims');
       expect(await claims()).toEqual(others);
       expect((await operator.json('kubectl get statefulset evenkeel')).spec.replicas).toBe(0);
