@@ -13,8 +13,8 @@ import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
 
 /**
- * While a mode is on or a broker is gone, the log gets an entry at least this often, ms. If all nodes restart, cluster
- * time continues from the last entry, so these long waits would otherwise lose all the quiet time before the restart.
+ * While a mode is on or a broker with copies is gone, the log gets an entry at least this often, ms. If all nodes restart,
+ * cluster time continues from the last entry, so these long waits would otherwise lose all the quiet time before that.
  */
 const KEEP_TIME_MS = 10_000;
 
@@ -110,9 +110,11 @@ export class BrokerUpkeep {
   }
 
   #endModes(): void {
-    const { brokers, stops, timeMs } = this.#options.node.state;
+    const { brokers, copies, stops, timeMs } = this.#options.node.state;
     const endMs = Math.min(nextModeEndMs(brokers.values()), nextPauseEndMs(stops));
-    const isAnyGone = [...brokers.values()].some(({ downSinceMs }) => downSinceMs !== null);
+    const isAnyGone = [...brokers.values()].some(
+      ({ id, downSinceMs }) => downSinceMs !== null && copies.has(id),
+    );
     if (this.#endingModes.isBusy || (endMs === Infinity && !isAnyGone)) return;
     if (this.#leaderTerm.nowMs() < Math.min(endMs, timeMs + KEEP_TIME_MS)) return;
     this.#endingModes.propose({ type: 'endModes' });

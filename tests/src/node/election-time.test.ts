@@ -72,7 +72,10 @@ describe('cluster time in a quiet cluster', () => {
 
   it('loses at most 10 s of the time that a broker has been down when all nodes restart', async () => {
     const w = await ServiceWorld.start();
-    await w.outcome((await w.broker('b1')).close());
+    const broker = await w.broker('b1');
+    await w.call('resource.create', { name: 's', shards: 1 });
+    await w.until('its copy', () => stateOf(w).assignments.get('stream:s/0')?.state === 'active');
+    await w.outcome(broker.close());
     await w.advance(45_000);
     const beforeMs = timeOf(w);
     restart(w);

@@ -146,10 +146,16 @@ it.each(['down', 'left'] as const)(
 
 it.each([
   ['gets an entry after 10 s without one while a mode is on', { cordon: { untilMs: 1e9, reason: '' } }, 1],
-  ['gets an entry after 10 s without one while a broker is gone', { lifecycle: 'down', downSinceMs: 1e9 }, 1],
+  [
+    'gets an entry after 10 s without one while a broker with a copy is gone',
+    { lifecycle: 'down', downSinceMs: 1e9 },
+    1,
+  ],
   ['gets no entry for the time alone otherwise', {}, 0],
 ] as const)('the log %s', async (_, fields, entries) => {
+  l.state.shard(S0, ['b1']);
   l.state.broker('b1', fields);
+  l.state.broker('b2', { lifecycle: 'left', downSinceMs: 1e9 });
   await run(0);
   await tickAfter(10_000 - TICK_MS);
   expect(l.commands()).toEqual([]);
