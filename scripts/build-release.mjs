@@ -1,11 +1,28 @@
 // Builds a commit from git history, once, and prints its folder: `node scripts/build-release.mjs COMMIT`.
 // The builds are kept in .releases/, or in the folder that TEST_RELEASES names.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '..');
 const CACHE = resolve(process.env.TEST_RELEASES ?? join(ROOT, '.releases'));
+
+/** With the packages that a release ships, these decide what its build does. */
+const BUILD_TOOLS = ['node_modules/typescript', 'node_modules/rolldown'];
+
+/** Whether this checkout has installed the very packages that the release's lock file names for its program. */
+function hasPackagesOf(release) {
+  const packagesOf = (folder) => JSON.parse(readFileSync(join(folder, 'package-lock.json'), 'utf8')).packages;
+  const ours = packagesOf(ROOT);
+  return Object.entries(packagesOf(release))
+    .filter(([path, { dev }]) => path !== '' && (dev !== true || BUILD_TOOLS.includes(path)))
+    .every(([path, { integrity }]) => ours[path]?.integrity === integrity);
+}
+
+/** Gives the release hard links to this checkout's packages, if they are the same. Returns whether it did. */
+function linkPackages(release) {
+  return hasPackagesOf(release) && spawnSync('cp', ['-al', join(ROOT, 'node_modules'), release]).status === 0;
+}
 
 /** Whether the commit is built or can be. A shallow clone lacks it. */
 export function hasRelease(commit) {
@@ -25,7 +42,7 @@ export function buildRelease(commit) {
     const archive = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 2 ** 30 });
     execFileSync('tar', ['-x', '-C', draft], { input: archive });
     const npm = (...args) => execFileSync('npm', args, { cwd: draft, stdio: ['ignore', 2, 2] });
-    npm('ci', '--ignore-scripts', '--no-audit', '--no-fund');
+    if (!linkPackages(draft)) npm('ci', '--ignore-scripts', '--no-audit', '--no-fund');
     npm('run', 'build');
     if (!existsSync(folder)) renameSync(draft, folder);
   } finally {

@@ -9,6 +9,8 @@ export const UNSERVED_BOUND_MS = 35_000;
 const MAX_RECORDS = 4;
 const MAX_BYTES = 1_500;
 const MAX_PAUSE_MS = 40;
+/** For a test that needs writes at every moment, but not many. Full speed takes about a core. */
+export const LIGHT = { maxPauseMs: 400 };
 /** One append in this many is read back at once. */
 const READ_BACK = 8;
 const PAGE = 100;
@@ -19,6 +21,7 @@ export class Load {
   readonly #ledger: Ledger;
   readonly #shards: readonly string[];
   readonly #seed: number;
+  readonly #maxPauseMs: number;
   readonly #fail: (text: string) => void;
   readonly #servedAt = new Map<string, number>();
   readonly #acknowledged = new Map<string, number>();
@@ -33,12 +36,15 @@ export class Load {
     readonly ledger: Ledger;
     readonly shards: readonly string[];
     readonly seed: number;
+    /** The longest pause between two appends to a shard. */
+    readonly maxPauseMs?: number;
     readonly fail: (text: string) => void;
   }) {
     this.#client = options.client;
     this.#ledger = options.ledger;
     this.#shards = options.shards;
     this.#seed = options.seed;
+    this.#maxPauseMs = options.maxPauseMs ?? MAX_PAUSE_MS;
     this.#fail = options.fail;
   }
 
@@ -86,7 +92,7 @@ export class Load {
       const records = Array.from({ length: 1 + dice.below(MAX_RECORDS) }, () => this.#payload(dice));
       while (this.#isOn && !(await this.#append(shard, records)));
       if (dice.below(READ_BACK) === 0) await this.#readBack(shard);
-      await sleep(dice.below(MAX_PAUSE_MS));
+      await sleep(dice.below(this.#maxPauseMs));
     }
   }
 

@@ -139,12 +139,12 @@ export class Rig {
     return items;
   }
 
-  /** Waits until every copy is in sync, every shard has a leader and nothing moves. */
+  /** Waits until each of `shards` has a leader and all its copies in sync, and does not move. */
   async inSync(): Promise<void> {
     await until(
       'every copy in sync',
       async () => {
-        const rows = await this.rows();
+        const rows = (await this.rows()).filter(({ shard }) => this.shards.includes(shard));
         const left = rows.filter(
           ({ state, move, inSync, replicas }) =>
             state !== 'active' || move !== null || inSync.length !== replicas.length || replicas.length < 2,
