@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { SlowestFiles } from './scripts/slowest-files.ts';
 
 /** These replace a module or count garbage, so each needs a process of its own. */
 const ISOLATED = ['tests/src/platform/disk/{errors,leveldb-disk}.test.ts', 'tests/sim/memory.test.ts'];
@@ -14,21 +15,22 @@ const DEPLOY = ['tests/deploy/**/*.test.ts'];
 
 /** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
 const SLOW = [
-  'tests/placement/{balance,cases,layout/load/skews,same-everywhere,tight-caps,what-if/modes}.test.ts',
+  'tests/placement/{balance,cases,layout/large,layout/load/skews,layout/load/stage,same-everywhere,tight-caps,what-if/modes}.test.ts',
   'tests/scripts/{audit,release}.test.ts',
   'tests/sim/{faults/*,checks/linearizability}.test.ts',
-  'tests/src/access/{limits,matrix,tokens}.test.ts',
+  'tests/src/access/{guard,limits,matrix,tokens}.test.ts',
   'tests/src/apply/{same-bytes,slices}.test.ts',
   'tests/src/backup/new-group.test.ts',
-  'tests/src/broker/{hanging-leader,import}.test.ts',
+  'tests/src/broker/{hanging-leader,import,repetition}.test.ts',
   'tests/src/cli/{commands/broker/modes,commands/console/command,commands/placement/stop,framework/output/standard-output}.test.ts',
   'tests/src/client/{kit/in-sync-model,session/shutdown}.test.ts',
-  'tests/src/control/{brokers/unresponsive,operator-service,planner/open-plan,planner/worker-planner}.test.ts',
+  'tests/src/control/{brokers/unresponsive,operator-service,planner/layouts,planner/live-plan,planner/open-plan,planner/worker-planner}.test.ts',
   'tests/src/kafka/properties.test.ts',
   'tests/src/log/crash-points.test.ts',
   'tests/src/node/members/membership.test.ts',
   'tests/src/state/tables/shard-map.test.ts',
-  'tests/src/wire/{broker/watch,peer/tls,rpc/registry}.test.ts',
+  'tests/src/upgrade/migration.test.ts',
+  'tests/src/wire/{broker/watch,peer/backlog,peer/tls,rpc/registry}.test.ts',
 ];
 
 /** The files that make more random runs in the long suite. */
@@ -39,40 +41,62 @@ const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true
     /\bscaled\(|storage-conformance/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
   );
 
+/** `.ci/run` sets this, because its long suite repeats the random tests with more runs. */
+const SKIPS_RANDOM = process.env['TEST_SKIP_RANDOM'] === '1';
+
 /** Files share their workers, which then load each module once. */
 const IN_PROCESS = {
   exclude: [...CLUSTER, ...SIM, ...ISOLATED, ...DEPLOY],
   setupFiles: ['tests/support/fixed-seed.ts'],
   isolate: false,
-  maxWorkers: '100%',
+  // Tests make much garbage, little of it lives long, and other tests need the other cores.
+  execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'],
 };
-/** Two files at a time, because they mostly wait. More would starve each other's elections. */
-const PROCESSES = { testTimeout: 120_000, hookTimeout: 60_000, maxWorkers: 2 };
-/** Each seed file uses all cores itself. */
-const SEEDS = { include: SIM, testTimeout: 240_000, fileParallelism: false };
-/** All random runs (`tests/support/scale.ts`). */
-const FULL = { env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' } };
+/** Time limits only end a test that hangs. They leave room for a machine that is busy with other work. */
+const QUICK = { testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: '100%' };
+/** With all random runs (`tests/support/scale.ts`). */
+const LONG = {
+  testTimeout: 600_000,
+  hookTimeout: 120_000,
+  env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' },
+};
 
-/** `npm test` runs the first four, one after the other. `test:long` and `check:deploy` run those named after their mode. */
-const PROJECTS = [
+/** These share the cores, and begin in the order of their names. */
+const QUICK_PROJECTS = [
+  { name: 'cluster', ...QUICK, include: QUICK_CLUSTER },
+  { name: 'isolated', ...QUICK, include: ISOLATED },
+  { name: 'sim', ...QUICK, include: SKIPS_RANDOM ? [] : SIM },
   {
     name: 'unit',
+    ...QUICK,
     ...IN_PROCESS,
     include: ['tests/**/*.test.ts'],
-    exclude: [...IN_PROCESS.exclude, ...SLOW],
-    testTimeout: 60_000,
+    exclude: [...IN_PROCESS.exclude, ...SLOW, ...(SKIPS_RANDOM ? RANDOM : [])],
   },
-  { name: 'isolated', include: ISOLATED, testTimeout: 60_000 },
-  { name: 'cluster', ...PROCESSES, include: QUICK_CLUSTER },
-  { name: 'sim', ...SEEDS },
-  { name: 'long-unit', ...IN_PROCESS, ...FULL, include: [...RANDOM, ...SLOW], testTimeout: 300_000 },
-  { name: 'long-cluster', ...PROCESSES, ...FULL, include: CLUSTER, exclude: QUICK_CLUSTER },
-  { name: 'long-sim', ...SEEDS, ...FULL },
+];
+
+/** These run one after the other. `.ci/run` runs `long-cluster` beside the other two. */
+const LONG_PROJECTS = [
+  { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...SLOW], maxWorkers: '100%' },
+  // Two files at a time. More would starve each other's elections.
+  {
+    name: 'long-cluster',
+    ...LONG,
+    testTimeout: 180_000,
+    include: CLUSTER,
+    exclude: QUICK_CLUSTER,
+    maxWorkers: 2,
+  },
+  // This file uses all cores itself.
+  { name: 'long-sim', ...LONG, include: SIM },
+].map((project, groupOrder) => ({ ...project, sequence: { groupOrder } }));
+
+const DEPLOY_PROJECTS = [
   { name: 'deploy', include: DEPLOY, testTimeout: 300_000, hookTimeout: 600_000, fileParallelism: false },
 ];
 
-/** The suite that a project belongs to, or that `--mode` chooses. */
-const suiteOf = (name: string): string => /^(long|deploy)\b/.exec(name)?.[0] ?? 'quick';
+/** By `--mode`. Any other mode runs the quick suite. */
+const SUITES: Record<string, readonly object[]> = { long: LONG_PROJECTS, deploy: DEPLOY_PROJECTS };
 
 export default defineConfig(({ mode }) => ({
   test: {
@@ -81,8 +105,9 @@ export default defineConfig(({ mode }) => ({
       include: ['raft/**/*.ts', 'placement/**/*.ts', 'src/**/*.ts'],
       reporter: ['text-summary', 'html'],
     },
-    projects: PROJECTS.filter(({ name }) => suiteOf(name) === suiteOf(mode)).map((test, groupOrder) => ({
-      test: { ...test, sequence: { groupOrder }, experimental: { fsModuleCache: true } },
+    reporters: ['default', new SlowestFiles()],
+    projects: (SUITES[mode] ?? QUICK_PROJECTS).map((test) => ({
+      test: { ...test, experimental: { fsModuleCache: true } },
     })),
   },
 }));

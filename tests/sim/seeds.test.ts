@@ -25,7 +25,8 @@ describe('the simulated world', () => {
     const failures: string[] = [];
     let played = 0;
     await playInWorkers(TASKS, {
-      jobs: availableParallelism(),
+      // Each process compiles the hot functions again, which costs more than the few seeds of the quick suite.
+      jobs: SCALE < 1 ? 1 : availableParallelism(),
       worker: join(ROOT, 'dist-sim/worker.js'),
       onPlayed: ({ task, result }) => {
         played++;
@@ -36,7 +37,7 @@ describe('the simulated world', () => {
     });
     expect(failures).toEqual([]);
     expect(played).toBe(TASKS.length);
-  }, 900_000);
+  }, 1_800_000);
 
   // Slow outside the bundle, so only the long suite runs it.
   it.runIf(SCALE >= 1)('gives the same history for the same seed', async () => {
