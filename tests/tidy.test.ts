@@ -122,11 +122,12 @@ describe('sources', () => {
 });
 
 it('benchmarks load only modules that exist', () => {
-  const benchmarks = readdirSync(join(ROOT, 'bench')).filter((name) => name.endsWith('.ts'));
-  const missing = benchmarks.flatMap((name) =>
-    [...readFileSync(join(ROOT, 'bench', name), 'utf8').matchAll(/built<[^>]*>\('(.*?)\.js'\)/g)]
-      .filter(([, path]) => !existsSync(join(ROOT, `${path}.ts`)))
-      .map(([call]) => `${name}: ${call}`),
-  );
-  expect(missing).toEqual([]);
+  const loaded = readdirSync(join(ROOT, 'bench'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .flatMap((name) => [
+      ...readFileSync(join(ROOT, 'bench', name), 'utf8').matchAll(/built<[^>]*>\(\s*'(.*?)\.js'/g),
+    ])
+    .map(([, path]) => `${path}.ts`);
+  expect(loaded).toContain('placement/index.ts');
+  expect(loaded.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });

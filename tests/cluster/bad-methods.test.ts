@@ -51,7 +51,16 @@ describe('an invalid call of a method', () => {
     await until('the first layout', async () => 'layout' in ((await exported()) as object));
     before = await exported();
   });
-  afterAll(() => cluster.stop());
+  // None of the calls may have changed anything on any member.
+  afterAll(async () => {
+    try {
+      expect(await exported()).toEqual(before);
+      await cluster.sameHash();
+      expect(cluster.nodes.every((node) => node?.running)).toBe(true);
+    } finally {
+      await cluster.stop();
+    }
+  });
 
   async function refusal(
     method: string,
@@ -133,10 +142,4 @@ describe('an invalid call of a method', () => {
       }
     },
   );
-
-  it('changes nothing on any member', async () => {
-    expect(await exported()).toEqual(before);
-    await until('one state', async () => cluster.sameHash());
-    expect(cluster.nodes.every((node) => node?.running)).toBe(true);
-  });
 });

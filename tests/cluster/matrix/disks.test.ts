@@ -15,9 +15,14 @@ beforeAll(async () => {
     small = SmallDisk.mount(join(directory, 'n1'), DISK_MEBIBYTES);
   });
 });
+// After all faults, the history must be linearizable, and every member must have every acknowledged write.
 afterAll(async () => {
-  small?.unmount();
-  await group.stop();
+  try {
+    await group.judge();
+  } finally {
+    small?.unmount();
+    await group.stop();
+  }
 });
 
 const directoryOf = (node: number): string => join(group.cluster.directory, `n${node + 1}`);
@@ -96,8 +101,4 @@ test('if the disk of a node is full for a while, no call of a client that retrie
   const disk = small;
   if (disk === null) return skip('only a user that may mount a file system can test a full disk');
   await group.endures(() => full(disk));
-});
-
-test('afterwards the history is linearizable, and every member has every acknowledged write', async () => {
-  await group.judge();
 });

@@ -11,7 +11,14 @@ let group: LoadedGroup;
 beforeAll(async () => {
   group = await LoadedGroup.start();
 });
-afterAll(async () => group.stop());
+// After all faults, the history must be linearizable, and every member must have every acknowledged write.
+afterAll(async () => {
+  try {
+    await group.judge();
+  } finally {
+    await group.stop();
+  }
+});
 
 async function during(links: readonly Link[], spoil: (link: Link) => void): Promise<void> {
   for (const link of links) spoil(link);
@@ -45,7 +52,3 @@ const FAULTS: readonly [name: string, play: () => Promise<void>][] = [
 ];
 
 test.each(FAULTS)('if %s, no call of a client that retries fails', (_name, play) => group.endures(play));
-
-test('afterwards the history is linearizable, and every member has every acknowledged write', async () => {
-  await group.judge();
-});
