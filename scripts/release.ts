@@ -40,11 +40,14 @@ function entriesOf(changelog: string): string {
 /** Throws `Refused` unless the version can be released from the checkout as it is. */
 function check(version: string): void {
   const { version: current } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
-  if (!isNewer(version, current)) throw new Refused(`${version} is not newer than ${current}`);
+  const changelog = readFileSync('CHANGELOG.md', 'utf8');
+  // The package may carry the next version already, so that members of the last release can tell it from their own.
+  const isPrepared = version === current && !changelog.includes(`\n## ${version}`);
+  if (!isNewer(version, current) && !isPrepared) throw new Refused(`${version} is not newer than ${current}`);
   if (git('tag', '--list', `v${version}`) !== '') throw new Refused(`the tag v${version} exists already`);
   const changes = git('status', '--porcelain');
   if (changes !== '') throw new Refused(`commit or remove these changes first:\n${changes}`);
-  if (entriesOf(readFileSync('CHANGELOG.md', 'utf8')) === '') {
+  if (entriesOf(changelog) === '') {
     throw new Refused(`CHANGELOG.md has no entry under "${UNRELEASED}": say what is new for users`);
   }
 }
@@ -52,14 +55,13 @@ function check(version: string): void {
 /** Replaces one text in a file. */
 function edit(path: string, from: string | RegExp, to: string): void {
   const text = readFileSync(path, 'utf8');
-  const edited = text.replace(from, to);
-  if (edited === text) throw new Refused(`${path} has nothing to replace for ${String(from)}`);
-  writeFileSync(path, edited);
+  if (text.search(from) < 0) throw new Refused(`${path} has nothing to replace for ${String(from)}`);
+  writeFileSync(path, text.replace(from, to));
 }
 
 function release(version: string): void {
   try {
-    npm('version', version, '--no-git-tag-version', '--ignore-scripts');
+    npm('version', version, '--allow-same-version', '--no-git-tag-version', '--ignore-scripts');
     edit('src/version.ts', /'\d+\.\d+\.\d+'/, `'${version}'`);
     edit(CHART, /(?<=^(?:version|appVersion): ).*/gm, version);
     const date = new Date().toISOString().slice(0, 10);

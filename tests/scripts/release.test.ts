@@ -89,6 +89,13 @@ it.each([
   });
 });
 
+it('the version that the package already carries can be released, if the changelog does not have it yet', () => {
+  write('CHANGELOG.md', '# Changelog\n\n## Unreleased\n\n- Brokers have names.\n');
+  commit();
+  expect(release('0.1.0')).toMatchObject({ code: 0 });
+  expect(git('describe')).toBe('v0.1.0');
+});
+
 it('a tree with changes is refused, and the changes are named', () => {
   write('src/version.ts', 'edited\n');
   expect(release('0.2.0')).toMatchObject({
