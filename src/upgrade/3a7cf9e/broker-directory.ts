@@ -5,14 +5,14 @@ const DESCRIPTIONS = { gte: Buffer.from('m'), lt: Buffer.from('n'), limit: Infin
 const SEAL_KEY = Buffer.from('s');
 const SUM_LIMIT = 2 ** 48;
 
-/** Whether a parsed `broker.json` is that of 3a7cf9e. It has format 1 like that of 5ce08ca, but no count of starts. */
+/** Whether a parsed `broker.json` is that of 0.0.0. It has format 1 like that of 0.1.0, but no count of starts. */
 export function isOldBrokerIdentity(identity: { readonly formatVersion?: unknown }): boolean {
   return identity.formatVersion === 1 && !('starts' in identity) && !('lineage' in identity);
 }
 
 /**
- * Adds the seal (`src/broker/store/seal.ts`) that a store of 3a7cf9e lacks. Records and descriptions stay as they are, and
- * 3a7cf9e does not read the row.
+ * Adds the seal (`src/broker/store/seal.ts`) that a store of 0.0.0 lacks. Records and descriptions stay as they are, and
+ * 0.0.0 does not read the row.
  */
 export async function sealOldStore(store: KeyValueStore): Promise<void> {
   const descriptions = await store.range(DESCRIPTIONS);

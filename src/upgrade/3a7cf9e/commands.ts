@@ -46,7 +46,7 @@ interface ReportedShard extends LedShard {
   readonly drained: boolean;
 }
 
-/** The commands of 3a7cf9e, by type. It checked their names and limits before it wrote them to its log. */
+/** The commands of 0.0.0, by type. It checked their names and limits before it wrote them to its log. */
 export interface OldCommands {
   registerBroker: {
     readonly broker: Pick<
@@ -82,7 +82,7 @@ export type OldCommand = {
   [T in keyof OldCommands]: { readonly type: T } & OldCommands[T];
 }[keyof OldCommands];
 
-/** The payload of an entry of 3a7cf9e. */
+/** The payload of an entry of 0.0.0. */
 export interface OldEnvelope {
   readonly timeMs: number;
   readonly request: { readonly session: number; readonly n: number } | null;
@@ -90,7 +90,7 @@ export interface OldEnvelope {
   readonly command: OldCommand;
 }
 
-/** The limits that 3a7cf9e checked as it applied an entry. */
+/** The limits that 0.0.0 checked as it applied an entry. */
 export const OLD_LIMITS = {
   brokers: 4_096,
   resources: 100_000,

@@ -7,14 +7,14 @@ import { placement } from './rules/placement.ts';
 import { abandonShard, alterResource, createResource, deleteResource, setPolicy } from './rules/resource.ts';
 import { completeHeader } from './snapshot.ts';
 
-/** The entry format of a command that is carried over from 3a7cf9e. Every other entry is a map. */
+/** The entry format of a command that is carried over from 0.0.0. Every other entry is a map. */
 const CARRIED_FORMAT = 0;
 /** MessagePack `fixarray` of three values. */
 const THREE_VALUES = 0x93;
 
 type CarriedEntry = [format: number, timeMs: number, command: OldCommand | null];
 
-/** Encodes an entry that the rules of 3a7cf9e apply. Without a command, only its time counts. */
+/** Encodes an entry that the rules of 0.0.0 apply. Without a command, only its time counts. */
 export function encodeCarriedEntry(timeMs: number, command: OldCommand | null): Uint8Array {
   const entry: CarriedEntry = [CARRIED_FORMAT, timeMs, command];
   return new Uint8Array(encodeStored(entry));
@@ -25,7 +25,7 @@ export function isCarriedEntry(data: Uint8Array): boolean {
 }
 
 /**
- * Applies an entry as 3a7cf9e did. Today's rules would refuse or write other rows than those that brokers have seen. The
+ * Applies an entry as 0.0.0 did. Today's rules would refuse or write other rows than those that brokers have seen. The
  * result is the state that `loadOldSnapshot` makes of that release's snapshot at this index, so members agree wherever
  * their snapshots end.
  */

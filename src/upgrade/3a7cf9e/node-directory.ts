@@ -18,12 +18,12 @@ import { decodeStored, encodeStored } from '../../platform/encoding/msgpack.ts';
 import { convertLog } from './convert-log.ts';
 import { hasOldSnapshot, readOldLog } from './stored-log.ts';
 
-/** The rows that replace those of 3a7cf9e wait under this key, which no release reads. */
+/** The rows that replace those of 0.0.0 wait under this key, which no release reads. */
 const JOURNAL_KEY = Buffer.from('J');
 
 type Row = [key: Uint8Array, value: Uint8Array];
 
-/** 3a7cf9e and 5ce08ca both wrote format 1. Only the later one has `id` and `joinedAt` here. */
+/** 0.0.0 and 0.1.0 both wrote format 1. Only the later one has `id` and `joinedAt` here. */
 const oldGroupSchema = z.strictObject({
   version: z.literal(1),
   members: z.array(z.strictObject({ id: z.string(), address: z.string(), directoryId: z.string() })).min(1),
@@ -31,10 +31,10 @@ const oldGroupSchema = z.strictObject({
 type OldGroup = z.infer<typeof oldGroupSchema>;
 
 /**
- * Migrates the directory of a node of 3a7cf9e, and leaves any other alone. After a crash the next start continues.
+ * Migrates the directory of a node of 0.0.0, and leaves any other alone. After a crash the next start continues.
  *
- * 1. The converted log is stored beside the old one. 3a7cf9e can still start on the directory.
- * 2. The number of the format is raised. From here on 3a7cf9e refuses the directory as newer.
+ * 1. The converted log is stored beside the old one. 0.0.0 can still start on the directory.
+ * 2. The number of the format is raised. From here on 0.0.0 refuses the directory as newer.
  * 3. One write puts the converted log in the place of the old one.
  * 4. `group.json` is rewritten, which ends the migration.
  *
@@ -47,10 +47,7 @@ export async function upgradeNodeDirectory(parts: UpgradeParts): Promise<boolean
   const old = await readOldGroup(disk, path);
   if (old === null) {
     if (parts.formatVersion > 1 || !(await hasOldSnapshot(parts))) return false;
-    throw damaged(
-      directory,
-      'release 3a7cf9e wrote it, but its group.json is missing or not of that release',
-    );
+    throw damaged(directory, 'release 0.0.0 wrote it, but its group.json is missing or not of that release');
   }
   if (parts.formatVersion === 1) {
     await writeJournal(parts, old);

@@ -34,7 +34,7 @@ export interface OldSnapshot {
   readonly imports: readonly (OldImportPart & { readonly firstIndex: number })[];
 }
 
-/** Returns the state in a snapshot of 3a7cf9e, without its sessions and the notes of its planner. */
+/** Returns the state in a snapshot of 0.0.0, without its sessions and the notes of its planner. */
 export function loadOldSnapshot(snapshot: OldSnapshot): ClusterState {
   const state = new ClusterState();
   for (const row of snapshot.brokers) state.loadBroker({ ...row, starts: null });
@@ -51,7 +51,7 @@ export function loadOldSnapshot(snapshot: OldSnapshot): ClusterState {
 }
 
 /**
- * Derives the parts of the header that 3a7cf9e did not have. Its rows have no layout, like those of an import, so the
+ * Derives the parts of the header that 0.0.0 did not have. Its rows have no layout, like those of an import, so the
  * same event asks for one.
  */
 export function completeHeader(state: ClusterState): void {

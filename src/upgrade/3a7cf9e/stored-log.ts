@@ -27,7 +27,7 @@ interface StoredSnapshot {
   readonly content: OldSnapshot;
 }
 
-/** What the store of a node of 3a7cf9e has. */
+/** What the store of a node of 0.0.0 has. */
 export interface OldLog {
   readonly snapshot: StoredSnapshot | null;
   /** Those after the snapshot. */
@@ -61,7 +61,7 @@ export async function readOldLog(parts: UpgradeParts): Promise<OldLog> {
   return { snapshot, entries: entries.map(({ entry }) => entry), commit: hardState.commit };
 }
 
-/** Whether the store has a snapshot of 3a7cf9e. In its record, JSON begins where today's has a byte of zero. */
+/** Whether the store has a snapshot of 0.0.0. In its record, JSON begins where today's has a byte of zero. */
 export async function hasOldSnapshot({ store }: UpgradeParts): Promise<boolean> {
   return (await store.get(SNAPSHOT_KEY))?.[SNAPSHOT_RECORD_BYTES] === '{'.charCodeAt(0);
 }

@@ -11,7 +11,7 @@ interface Session {
 }
 
 /**
- * Turns the entries of 3a7cf9e into carried entries, in the order of the log. It empties those that did not run: retries,
+ * Turns the entries of 0.0.0 into carried entries, in the order of the log. It empties those that did not run: retries,
  * requests of forgotten sessions, and decisions of an earlier term. That depends only on the log up to the entry, so all
  * members translate an entry alike, whether they know it to be committed or not.
  */

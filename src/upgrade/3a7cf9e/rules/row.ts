@@ -1,7 +1,7 @@
 import type { Assignment } from '../../../../placement/index.ts';
 import type { AssignmentRow, ClusterState, Served } from '../../../state/index.ts';
 
-/** 3a7cf9e did not note who has served a shard, so any of them may have records. */
+/** 0.0.0 did not note who has served a shard, so any of them may have records. */
 export const SERVED: Served = 'leader';
 
 type Patch = Partial<Pick<AssignmentRow, 'inSync' | 'state' | 'move' | 'drained' | 'stagedIncarnation'>>;
