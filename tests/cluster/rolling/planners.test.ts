@@ -5,6 +5,8 @@ import { RELEASES } from '../../support/fixtures.ts';
 import { Dice } from '../../support/fuzz/dice.ts';
 import { earlier } from './upgrade.ts';
 
+const SEEDS = 30;
+
 function randomCluster(dice: Dice): placement.ClusterFile {
   const zones = dice.below(4);
   const brokers = Array.from({ length: 3 + dice.below(6) }, (_, i) => ({
@@ -22,7 +24,11 @@ function randomCluster(dice: Dice): placement.ClusterFile {
 }
 
 // Members of two releases may lead in turn, so a change of what is optimal has to wait for the cluster's version.
-describe.each(RELEASES.slice(1).map(earlier))('the planner of $title and this one', (release) => {
+describe.each(RELEASES.slice(1))('the planner of %s and this one', (name) => {
+  const release = earlier(name);
+  // Each release gets other clusters.
+  const firstSeed = SEEDS * (RELEASES.indexOf(name) - 1);
+
   test.skipIf(release.isMissing)(
     'leave alone what the other has arranged',
     async () => {
@@ -32,7 +38,7 @@ describe.each(RELEASES.slice(1).map(earlier))('the planner of $title and this on
           .phases;
       const rebalance = { placement: 'rebalance' };
       const changes = [{ down: 'b0' }, { drain: 'b1' }, { join: { id: 'more' } }, { maintenance: 'b2' }];
-      for (let seed = 0; seed < 60; seed++) {
+      for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
         const [first, second] = seed % 2 === 0 ? [placement, old] : [old, placement];
         const dice = new Dice(seed);
         const arranged = after(first, randomCluster(dice), [changes[dice.below(changes.length)]!, rebalance]);
