@@ -5,6 +5,7 @@ import type { StateView } from '../../state/index.ts';
 import { summaryOf, type PlanSummary } from './plan-summary.ts';
 import { answerQuestion, questionOf, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
+import { inWriteOrder } from './write-order.ts';
 
 /** A plan whose steps are read in slices: it may have a million. */
 export interface OpenPlan {
@@ -77,7 +78,7 @@ export class InlinePlanner implements PlannerHost {
     const result = this.#planner.pass(nowMs, reports);
     return {
       summary: summaryOf(result),
-      slices: slicesOf(result.steps),
+      slices: slicesOf(inWriteOrder(result.steps)),
       aims: slicesOf(result.decided?.aims ?? []),
     };
   }

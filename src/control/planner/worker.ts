@@ -17,6 +17,7 @@ import {
 import { packSteps, unpackAssignments } from './packed.ts';
 import { summaryOf } from './plan-summary.ts';
 import { collectGarbage } from './collect-garbage.ts';
+import { inWriteOrder } from './write-order.ts';
 
 /**
  * Making a plan of this size leaves hundreds of MiB of garbage. It is collected before the main thread reads the
@@ -105,7 +106,7 @@ class PlannerThread {
     const result = this.#planner.pass(input.nowMs, input.reports);
     const { steps, decided } = result;
     const id = ++this.#lastId;
-    this.#pass = { id, lists: { steps: openList(steps), aims: openList(decided?.aims ?? []) } };
+    this.#pass = { id, lists: { steps: openList(inWriteOrder(steps)), aims: openList(decided?.aims ?? []) } };
     if (steps.length >= COLLECT_FROM_STEPS) collectGarbage();
     return { plan: id, summary: summaryOf(result) };
   }

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, type Step } from '../../../placement/index.ts';
 import type { PlacementRow, RowResult } from '../../../src/command/index.ts';
 import { InlinePlanner, type OpenPlan, type PlanSummary } from '../../../src/control/index.ts';
+import { inWriteOrder } from '../../../src/control/planner/write-order.ts';
 import { Passes } from '../../../src/control/passes/passes.ts';
 import { newPassStats, type PassStats } from '../../../src/control/passes/stats.ts';
 import type { PlacementCommand } from '../../../src/control/placement-rows.ts';
@@ -144,7 +145,7 @@ describe('a pass that reads its plan in slices', () => {
     expect(w.taken).toBeGreaterThan(0);
     expect(w.taken).toBeLessThanOrEqual(MOST_STEPS_TAKEN);
     expect(w.passes.last?.plan).toBe(w.summary);
-    expect(decisions((await w.passes.planNow()).steps)).toEqual(decisions(w.steps));
+    expect(decisions(inWriteOrder((await w.passes.planNow()).steps))).toEqual(decisions(w.steps));
     w.answer();
     await w.run(50);
     expect(shards(w.written)).toEqual(shards(w.steps));
@@ -205,7 +206,8 @@ describe('a pass that reads its plan in slices', () => {
     const { state } = w.fixture;
     const { revision } = state;
     w.onPlanned = () => w.fixture.write({ type: 'setDrain', broker: 'b00', drain: true });
-    expect(await w.passes.planNow()).toMatchObject({ revision, steps: decisions(w.steps) });
+    const made = await w.passes.planNow();
+    expect({ ...made, steps: inWriteOrder(made.steps) }).toMatchObject({ revision, steps: decisions(w.steps) });
     expect(state.revision).toBeGreaterThan(revision);
   });
 
