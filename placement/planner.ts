@@ -3,11 +3,9 @@ import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './la
 import {
   compareShards,
   compareStrings,
-  dueAtMs,
   EVENTS,
   hasLevelLeaders,
   isLive,
-  isOutdated,
   namedObjective,
   type Assignment,
   type Findings,
@@ -16,6 +14,7 @@ import {
   type PassResult,
   type Reports,
   type PlacementSnapshot,
+  type WaitingRow,
 } from './model/index.ts';
 import {
   advanceMove,
@@ -24,6 +23,7 @@ import {
   Pass,
   place,
   promote,
+  settlingOf,
   startMoves,
   vacancies,
   type Cluster,
@@ -38,6 +38,8 @@ interface Memo {
   /** What the shards without a leader were waiting on; empty if some got one. */
   readonly vacancyKey: readonly unknown[];
   readonly expiresAtMs: number;
+  /** Every shard without a leader waits for a cold start to end. Further brokers can only make that later. */
+  readonly awaitsWorkers: boolean;
   /** The first of the events that were left to settle. */
   readonly settling: number | undefined;
 }
@@ -94,7 +96,7 @@ export class Planner {
     readonly queue: MoveQueue;
     readonly preview: Replanned | null;
   } {
-    const { cluster, policy } = pass;
+    const { cluster } = pass;
     const vacant = vacancies(pass);
     for (const row of cluster.moving) {
       // A promotion ends or keeps the move in its own write.
@@ -106,10 +108,10 @@ export class Planner {
     const header = adopted?.decided.header ?? cluster.facts.layout;
     const queue = adopted?.queue ?? cluster.queue;
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
-    const hold = holdOn(pass, header, isOutdated(events));
+    const { dueAtMs: atMs, isOutdated } = settlingOf(cluster, events, pass.nowMs);
+    const hold = holdOn(pass, header, isOutdated);
     handOverForShutdown(pass, adopted?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
-    const atMs = dueAtMs(events, policy);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
     const stops = pass.stopped.count(queue);
     const result = {
@@ -132,7 +134,7 @@ export class Planner {
   #replan(pass: Pass, vacant: ReadonlyMap<string, Assignment>): Replanning {
     const { cluster } = pass;
     const { layout: standing, events } = cluster.facts;
-    const vacancyKey = vacancyKeyOf(pass, vacant);
+    const vacancyKey = vacancyKeyOf(pass, vacant, this.#memo?.awaitsWorkers === true);
     if (this.#memo !== null && !isDue(pass) && isCurrent(this.#memo, pass, vacancyKey))
       return { adopted: null, preview: null, memo: this.#memo };
     this.#reasons = null;
@@ -152,7 +154,11 @@ export class Planner {
     const isOpen = ({ shard }: { shard: string }): boolean =>
       !cluster.unserved.has(shard) || vacant.has(shard);
     const { waiting, unplaceable, unspread, conflicts } = made;
+    const awaitsWorkers =
+      waiting.length > 0 &&
+      waiting.filter((row) => awaitsColdStart(pass, row)).length === cluster.unplaced + vacant.size;
     const memo = {
+      awaitsWorkers,
       findings: {
         waiting: waiting.filter(isOpen),
         unplaceable: unplaceable.filter(isOpen),
@@ -160,7 +166,7 @@ export class Planner {
         conflicts,
       },
       layoutId: (adopted?.decided.header ?? standing)?.id,
-      vacancyKey: filled > 0 ? [] : vacancyKey,
+      vacancyKey: filled > 0 ? [] : vacancyKeyOf(pass, vacant, awaitsWorkers),
       expiresAtMs: made.expiresAtMs ?? Infinity,
       settling: adopted === null ? events[0]?.serial : undefined,
     };
@@ -199,7 +205,9 @@ function stateOf(pass: Pass, next: Replanned, filled: number): keyof typeof STAT
 function isDue(pass: Pass): boolean {
   const { layout: standing, events } = pass.cluster.facts;
   const dueMs =
-    standing === null ? 0 : Math.min(dueAtMs(events, pass.policy), standing.expiresAtMs ?? Infinity);
+    standing === null
+      ? 0
+      : Math.min(settlingOf(pass.cluster, events, pass.nowMs).dueAtMs, standing.expiresAtMs ?? Infinity);
   return pass.cluster.assignments.size > 0 && (pass.nowMs >= dueMs || overlooksLate(pass));
 }
 
@@ -218,10 +226,21 @@ function afterSteps({ cluster, nowMs, written }: Pass): PlacementSnapshot {
   return { ...snapshot, assignments: snapshot.assignments.map((row) => written.get(row.shard) ?? row) };
 }
 
+function awaitsColdStart({ cluster }: Pass, { shard, reason }: WaitingRow): boolean {
+  return (
+    reason === 'settling' && cluster.hasOwnPace(shard) && cluster.resourceOf(shard).replicationFactor === 1
+  );
+}
+
 /** Values that change whenever a shard without a leader may have got a chance of one. Empty if all have one. */
-function vacancyKeyOf(pass: Pass, vacant: ReadonlyMap<string, Assignment>): unknown[] {
+function vacancyKeyOf(
+  pass: Pass,
+  vacant: ReadonlyMap<string, Assignment>,
+  awaitsWorkers: boolean,
+): unknown[] {
   const { cluster, reports, policy } = pass;
   if (vacant.size === 0 && cluster.unplaced === 0) return [];
+  if (awaitsWorkers) return [vacant.size, cluster.unplaced, policy.settleMs, policy.ephemeralSettleMs];
   let generations = 0;
   for (const { generation } of vacant.values()) generations = (generations + generation) % 2 ** 32;
   const unheard = [...reports.unheard].sort(compareStrings);

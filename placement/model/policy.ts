@@ -19,12 +19,17 @@ const slots = { type: 'integer', min: 1, max: 1_000 } as const;
 /** A duration in ms, or a lag in records. */
 const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
+/** The cluster version from which ephemeral resources have a pace of their own. */
+export const OWN_PACE_SINCE = 4;
+
 /** The defaults of the keys that a policy has only once they are set. */
 const UNSET_POLICY = {
   dampAfterDowns: 1,
   dampWindowMs: 1_800_000,
   dampForMs: 120_000,
   evictUnresponsive: true,
+  ephemeralSettleMs: 500,
+  ephemeralMovesPerBroker: 32,
   loadTolerance: null as number | null,
   sizeTolerance: null as number | null,
   copyBudget: null as number | null,
@@ -47,7 +52,7 @@ export const policyFields = {
   maxConcurrentHandovers: {
     ...slots,
     default: 1,
-    meaning: 'the most leadership moves without copying at once',
+    meaning: 'the most leadership moves of durable shards without copying at once',
   },
   paused: { type: 'boolean', default: false, meaning: 'whether drains, rebalances and restores are stopped' },
   zonePolicy: {
@@ -94,6 +99,20 @@ export const policyFields = {
     default: 10_000,
     meaning:
       'events such as joins and drains get one layout once none has come for this long, after ten times as long at most. A new cluster also waits this long for enough brokers, and until no broker has registered for a fifth of this time',
+  },
+  ephemeralSettleMs: {
+    ...amount,
+    optional: true,
+    derived: `\`${UNSET_POLICY.ephemeralSettleMs}\`, or \`settleMs\` if that is less`,
+    since: OWN_PACE_SINCE,
+    meaning:
+      'like `settleMs`, for events that concern only ephemeral resources, such as the join of a worker. It is longer while workers are being replaced',
+  },
+  ephemeralMovesPerBroker: {
+    ...slots,
+    ...unset('ephemeralMovesPerBroker'),
+    since: OWN_PACE_SINCE,
+    meaning: 'the most shards of one ephemeral resource that move to or from one broker at once',
   },
   passIntervalMs: {
     ...amount,
@@ -194,7 +213,8 @@ export const DEFAULT_POLICY: Policy = defaultsOf(policyFields);
 
 /** Returns the policy with the defaults of the keys that were never set. */
 export function policyInForce(policy: Policy): Policy & typeof UNSET_POLICY {
-  return { ...UNSET_POLICY, ...policy };
+  const ephemeralSettleMs = Math.min(UNSET_POLICY.ephemeralSettleMs, policy.settleMs);
+  return { ...UNSET_POLICY, ephemeralSettleMs, ...policy };
 }
 
 /**
@@ -202,5 +222,6 @@ export function policyInForce(policy: Policy): Policy & typeof UNSET_POLICY {
  * that. So the Raft leader sets the key to its default before a down can count.
  */
 export function policyOfLog(policy: Policy): ReturnType<typeof policyInForce> {
-  return policyInForce({ dampAfterDowns: 0, ...policy });
+  // The history lists what differs. A default that follows `settleMs` would show there, but not on earlier releases.
+  return policyInForce({ dampAfterDowns: 0, ephemeralSettleMs: UNSET_POLICY.ephemeralSettleMs, ...policy });
 }

@@ -1,6 +1,8 @@
 import {
+  afterMove,
   compareShards,
   DEFAULT_POLICY,
+  hasOwnPace,
   isServing,
   resourceKey,
   splitShard,
@@ -32,8 +34,11 @@ export class Cluster {
   readonly #moving = new Map<string, Assignment>();
   /** Rows with an aim or a move. */
   readonly #underWay = new Map<string, Assignment>();
-  /** These two depend on brokers and resources. `null`: built at the next use. */
+  /** By broker: the shards that it leads once the moves in flight have finished. */
+  readonly #leaderships = new Map<string, number>();
+  /** These three depend on brokers and resources. `null`: built at the next use. */
   #unserved: Map<string, Assignment> | null = null;
+  #ofStopping: Map<string, Assignment> | null = null;
   #queue: MoveQueue | null = null;
   #updates = 0;
   #shards = 0;
@@ -71,6 +76,15 @@ export class Cluster {
     return (this.#unserved = new Map(rows.map((row) => [row.shard, row])));
   }
 
+  /** By shard: the rows whose leader is stopping. */
+  get ofStopping(): ReadonlyMap<string, Assignment> {
+    if (this.#ofStopping !== null) return this.#ofStopping;
+    const rows = [...this.#assignments.values()].filter(({ leader }) =>
+      isStopping(this.#brokers.get(leader)),
+    );
+    return (this.#ofStopping = new Map(rows.map((row) => [row.shard, row])));
+  }
+
   /** The moves to the layout that stands. */
   get queue(): MoveQueue {
     this.#updates = 0;
@@ -80,6 +94,16 @@ export class Cluster {
   /** Copies on a broker, including those that are joining or about to leave. */
   copiesOn(broker: string): number {
     return this.#copies.get(broker) ?? 0;
+  }
+
+  /** The shards that a broker leads once the moves in flight have finished. */
+  leadershipsOf(broker: string): number {
+    return this.#leaderships.get(broker) ?? 0;
+  }
+
+  /** Whether the shard's resource has a pace of its own. */
+  hasOwnPace(shard: string): boolean {
+    return hasOwnPace(this.#resources.get(splitShard(shard).resource), this.facts.clusterVersion);
   }
 
   /** Whether the leader's broker is live or draining, and its copy is in sync. */
@@ -102,8 +126,13 @@ export class Cluster {
 
   /** Writes a broker; `undefined` removes it. */
   setBroker(id: string, row: Broker | undefined): void {
+    const before = this.#brokers.get(id);
     put(this.#brokers, id, row);
-    this.#unserved = this.#queue = null;
+    // Building these reads all rows, and most changes of a broker leave them as they are.
+    const isNamed = this.copiesOn(id) > 0;
+    if (isNamed && isServing(before) !== isServing(row)) this.#unserved = null;
+    if (isNamed && isStopping(before) !== isStopping(row)) this.#ofStopping = null;
+    this.#queue = null;
     this.version++;
   }
 
@@ -120,7 +149,11 @@ export class Cluster {
     for (const id of this.#assignments.get(shard)?.replicas ?? [])
       this.#copies.set(id, this.copiesOn(id) - 1);
     for (const id of row?.replicas ?? []) this.#copies.set(id, this.copiesOn(id) + 1);
+    this.#countLeadership(this.#assignments.get(shard), -1);
+    this.#countLeadership(row, 1);
     put(this.#assignments, shard, row);
+    if (this.#ofStopping !== null)
+      put(this.#ofStopping, shard, row && isStopping(this.#brokers.get(row.leader)) ? row : undefined);
     put(this.#moving, shard, row?.move ? row : undefined);
     if (this.#unserved !== null) put(this.#unserved, shard, row && !this.leaderServes(row) ? row : undefined);
     const underWay = row?.move || row?.aim ? row : undefined;
@@ -144,6 +177,16 @@ export class Cluster {
     const resources = [...this.#resources.values()];
     return { ...this.facts, nowMs, brokers, resources, assignments: [...this.#assignments.values()] };
   }
+
+  #countLeadership(row: Assignment | undefined, by: 1 | -1): void {
+    if (row === undefined) return;
+    const { leader } = row.move === null ? row : afterMove(row);
+    this.#leaderships.set(leader, this.leadershipsOf(leader) + by);
+  }
+}
+
+function isStopping(broker: Broker | undefined): boolean {
+  return broker?.shutdown === 'stopping';
 }
 
 function put<Row>(rows: Map<string, Row>, key: string, row: Row | undefined): void {

@@ -8,3 +8,5 @@ export { MoveQueue, type QueuedMove } from './queue.ts';
 export { obstacleTo, startMoves } from './start.ts';
 export { handOverForShutdown } from './shutdown.ts';
 export { stopWait } from './stopped.ts';
+export { settlingOf } from './settling.ts';
+export { cutOvers } from './cut-over.ts';

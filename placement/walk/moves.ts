@@ -10,13 +10,25 @@ export type NewMove = Omit<Move, 'step' | 'startedAtMs' | 'progressAtMs'>;
 /** Stages a leadership move, or lets a copy join. An ephemeral copy is in sync at once. */
 export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why): Step {
   const { role, from, to, reason, copied, drops } = start;
-  const [step, state] = role === 'leader' ? (['stage', 'staged'] as const) : (['join', 'joining'] as const);
+  const [step, first] = role === 'leader' ? (['stage', 'staged'] as const) : (['join', 'joining'] as const);
+  const fences = role === 'leader' && !needsStaging(pass, row, start);
   const times = { startedAtMs: pass.nowMs, progressAtMs: pass.nowMs };
-  const move = { role, from, to, step: state, reason, copied, drops, ...times };
+  const move: Move = { role, from, to, step: fences ? 'fenced' : first, reason, copied, drops, ...times };
   const replicas = including(row.replicas, to);
   const inSync = pass.cluster.resourceOf(row.shard).durable ? row.inSync : including(row.inSync, to);
-  const facts = { step, copies: copied, requires: [pass.needs(to)], why };
-  return pass.write(row, { ...move, drops: null }, { replicas, inSync, move }, facts);
+  const facts = { step, copies: copied, opensEpoch: fences, requires: [pass.needs(to)], why };
+  if (pass.cluster.hasOwnPace(row.shard)) pass.ephemeralSlots.noteStart();
+  const state = fences ? 'draining' : row.state;
+  return pass.write(row, { ...move, drops: null }, { replicas, inSync, state, move }, facts);
+}
+
+/**
+ * Whether the destination gets time to prepare before the fence. If not, the write that starts the move also fences the
+ * leader. An operator's move is always staged first, as its answer says.
+ */
+function needsStaging(pass: Pass, row: Assignment, { reason }: NewMove): boolean {
+  const mayFence = pass.cluster.leaderServes(row) && row.state === 'active';
+  return !mayFence || reason === 'operator' || !pass.cluster.hasOwnPace(row.shard);
 }
 
 export function including(ids: readonly string[], id: string): readonly string[] {

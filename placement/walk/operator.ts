@@ -82,7 +82,8 @@ function start(pass: Pass, row: Assignment, request: MoveRequest): OperatorAnswe
   const { shard, role, to } = request;
   const from = role === 'leader' ? row.leader : request.from;
   const copied = cluster.resourceOf(shard).durable && !row.inSync.includes(to);
-  const refused = moveRefusal(pass, row, request) ?? pass.slots.refusal({ copied, from, to }, pass.policy);
+  const noSlot = cluster.hasOwnPace(shard) ? null : pass.slots.refusal({ copied, from, to }, pass.policy);
+  const refused = moveRefusal(pass, row, request) ?? noSlot;
   if (refused !== null) return { refused: `${shard}: ${refused}` };
   const drops = role === 'leader' ? dropAtCutOver(pass, withAim(row, undefined), { to, drops: null }) : from;
   const kept = including(row.replicas, to).filter((id) => id !== drops);

@@ -9,6 +9,7 @@ import {
   type DecidedAssignment,
   type Failure,
   type Lifecycle,
+  type Move,
   type Policy,
   type Reports,
   type ShardReport,
@@ -17,6 +18,7 @@ import {
   type Why,
 } from '../model/index.ts';
 import type { Cluster } from './cluster.ts';
+import { EphemeralSlots } from './ephemeral-slots.ts';
 import { Stopped } from './stopped.ts';
 
 /** A step without the parts that follow from its row. */
@@ -38,7 +40,9 @@ export class Pass {
   /** By shard: the rows that the steps make, except new ones without an aim. A shard has at most one step in a pass. */
   readonly written = new Map<string, Assignment>();
   readonly waiting = new Map<string, WaitingRow>();
+  /** The moves in flight. Those of resources with a pace of their own are only in `ephemeralSlots`. */
   readonly slots = new MoveSlots();
+  readonly ephemeralSlots: EphemeralSlots;
   nextDeadlineMs: number | null = null;
   readonly #added = new Map<string, number>();
   readonly #needs = new Map<string, Step['requires'][number]>();
@@ -49,7 +53,8 @@ export class Pass {
     this.reports = reports;
     this.policy = cluster.facts.policy;
     this.stopped = new Stopped(cluster.facts.stops);
-    for (const { move } of cluster.moving) if (move !== null) this.slots.add(move);
+    this.ephemeralSlots = new EphemeralSlots(cluster);
+    for (const { shard, move } of cluster.moving) this.#countMove(shard, move, 1);
   }
 
   isLive(id: string): boolean {
@@ -162,8 +167,8 @@ export class Pass {
       next,
       why,
     };
-    if (row.move !== null) this.slots.remove(row.move);
-    if (move !== null) this.slots.add(move);
+    this.#countMove(shard, row.move, -1);
+    this.#countMove(shard, move, 1);
     this.#count(row.replicas, -1);
     this.add(step);
     this.written.set(shard, writeStep(row, step, { maxGeneration: 0 }));
@@ -184,6 +189,13 @@ export class Pass {
   /** Asks for another pass at `atMs` (cluster time), even if nothing else changes. */
   wakeAt(atMs: number): void {
     if (atMs > this.nowMs && atMs < (this.nextDeadlineMs ?? Infinity)) this.nextDeadlineMs = atMs;
+  }
+
+  #countMove(shard: string, move: Move | null, by: 1 | -1): void {
+    if (move === null) return;
+    if (this.cluster.hasOwnPace(shard)) this.ephemeralSlots.count(shard, move, by);
+    else if (by === 1) this.slots.add(move);
+    else this.slots.remove(move);
   }
 
   #count(brokers: readonly string[], by: 1 | -1): void {

@@ -16,6 +16,7 @@ export interface QueuedMove extends Leg {
   readonly row: Assignment;
   /** Whether data must be copied. */
   readonly copied: boolean;
+  readonly isDurable: boolean;
   /** Its position in the shard's route; -1 for the move in flight. */
   readonly index: number;
   readonly resource: string;
@@ -68,6 +69,7 @@ export class MoveQueue {
   /** Exact, although a sum of sizes may be beyond the safe integers. */
   #bytes = 0n;
   #unsized = 0;
+  #ephemeral = 0;
   readonly #rows: Rows;
   readonly #entries = new Map<string, readonly QueuedMove[]>();
 
@@ -89,6 +91,11 @@ export class MoveQueue {
   /** How many of `left.copies` have no known size. */
   get unsizedLeft(): number {
     return this.#unsized;
+  }
+
+  /** Whether some move of an ephemeral shard has not started. */
+  get hasEphemeral(): boolean {
+    return this.#ephemeral > 0;
   }
 
   /** The moves that have not started. */
@@ -116,7 +123,7 @@ export class MoveQueue {
       copied: boolean,
       index: number,
     ): QueuedMove => {
-      return { role, from, to, drops, reason, adds, row, copied, index, resource, number };
+      return { role, from, to, drops, reason, adds, row, copied, isDurable, index, resource, number };
     };
     const entries = routeOf(row, this.#rows.brokers, this.#rows.resources.get(resource) ?? {}).map(
       (leg, index) => {
@@ -132,11 +139,12 @@ export class MoveQueue {
     return entries;
   }
 
-  #count({ role, copied, index, reason, row }: QueuedMove, by: 1 | -1): void {
+  #count({ role, copied, isDurable, index, reason, row }: QueuedMove, by: 1 | -1): void {
     if (role === 'leader') this.left.leaderMoves += by;
     if (copied) this.left.copies += by;
     if (copied && row.sizeBytes !== undefined) this.#bytes += BigInt(by * row.sizeBytes);
     if (copied && row.sizeBytes === undefined) this.#unsized += by;
+    if (index >= 0 && !isDurable) this.#ephemeral += by;
     if (index >= 0) this.left[isOptional(reason) ? 'optional' : 'needed'] += by;
   }
 

@@ -29,6 +29,8 @@ export function dropAtCutOver(
   // Dropping another copy than the route says might leave the shard in one zone.
   const mayStay = (id: string): boolean => (aim === undefined ? isFit(id) : pass.serves(id));
   if (drops !== null && (!isFit(drops) || others.every(mayStay))) return drops;
+  // Choosing reads all rows of the resource.
+  if (others.length === 1) return others[0] ?? null;
   const rows = Array.from({ length: resource.shards }, (_, n) =>
     cluster.assignments.get(shardKey(resource, n)),
   );

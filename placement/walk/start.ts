@@ -1,4 +1,5 @@
 import {
+  hasOwnPace,
   isOptional,
   whyLeadsNothing,
   whyNoNewCopies,
@@ -26,10 +27,17 @@ export function startMoves(
   why: (entry: QueuedMove) => Why,
 ): void {
   if (hold === 'paused') return;
-  const { slots, policy } = pass;
+  const { slots, ephemeralSlots, policy } = pass;
+  const mayStartEphemeral = (): boolean =>
+    queue.hasEphemeral &&
+    hasOwnPace({ durable: false }, pass.cluster.facts.clusterVersion) &&
+    !ephemeralSlots.isSpent;
   const lanes = [
     { entries: queue.lanes.drops, isFull: () => false },
-    { entries: queue.lanes.handOvers, isFull: () => slots.handovers >= policy.maxConcurrentHandovers },
+    {
+      entries: queue.lanes.handOvers,
+      isFull: () => slots.handovers >= policy.maxConcurrentHandovers && !mayStartEphemeral(),
+    },
     { entries: queue.lanes.copies, isFull: () => slots.copies >= policy.maxConcurrentMoves },
   ];
   const withoutRoom: QueuedMove[] = [];
@@ -50,7 +58,7 @@ export function startMoves(
       else startMove(pass, row, { ...entry, to }, why(entry));
     }
   }
-  const isStill = pass.steps.length === 0 && slots.copies + slots.handovers === 0;
+  const isStill = pass.steps.length === 0 && slots.copies + slots.handovers + ephemeralSlots.inFlight === 0;
   if (!isStill || withoutRoom.length === 0 || hold === 'settling') return;
   if (hold === null || !freeCapacity(pass, queue, withoutRoom)) resolveFull(pass, withoutRoom);
 }
@@ -92,7 +100,7 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   const stop = pass.stopped.by(entry);
   if (stop !== undefined) return stopWait(stop);
   if (hold === 'paused' || (hold !== null && isOptional(entry.reason))) return hold;
-  if (to !== null && !pass.slots.allows({ copied, from, to }, pass.policy)) return 'slot';
+  if (to !== null && !hasSlot(pass, entry, to)) return 'slot';
   const isLater = role === 'follower' ? from === row.leader : !adds && !row.replicas.includes(to ?? '');
   if (isLater || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
   // A step for a shard that its leader is about to confirm would be refused as stale.
@@ -115,6 +123,12 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   if (copied || !durable || row.inSync.includes(to)) return null;
   pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
   return 'out_of_sync';
+}
+
+function hasSlot(pass: Pass, { resource, isDurable, copied, from }: QueuedMove, to: string): boolean {
+  return hasOwnPace({ durable: isDurable }, pass.cluster.facts.clusterVersion)
+    ? pass.ephemeralSlots.allows(resource, { copied, from, to })
+    : pass.slots.allows({ copied, from, to }, pass.policy);
 }
 
 /** Whether the destination has stopped taking such a move since the layout was made. */

@@ -59,6 +59,8 @@ export interface WhatIfMove {
  */
 export class WhatIfCluster extends Cluster {
   readonly #slots = new MoveSlots();
+  /** By shard: the moves that `#slots` counts. */
+  readonly #slotted = new Map<string, Move>();
   /** By shard, then broker: the pass in which the copy comes into sync. */
   readonly #arrivals = new Map<string, Map<string, number>>();
   /** Shards whose move in flight copies data. */
@@ -132,7 +134,10 @@ export class WhatIfCluster extends Cluster {
   put(row: Assignment): void {
     this.#freeSlot(row.shard);
     this.setAssignment(row.shard, row);
-    if (row.move !== null) this.#slots.add(row.move);
+    if (row.move !== null && !this.hasOwnPace(row.shard)) {
+      this.#slots.add(row.move);
+      this.#slotted.set(row.shard, row.move);
+    }
     this.#maxGeneration = Math.max(this.#maxGeneration, row.generation);
   }
 
@@ -155,8 +160,9 @@ export class WhatIfCluster extends Cluster {
   }
 
   #freeSlot(shard: string): void {
-    const move = this.assignments.get(shard)?.move;
+    const move = this.#slotted.get(shard);
     if (move) this.#slots.remove(move);
+    this.#slotted.delete(shard);
   }
 
   /** Writes the planner's answer to events. */
@@ -254,7 +260,7 @@ export class WhatIfCluster extends Cluster {
     const refusal = refusalOf(current, step, {
       broker: (id) => this.brokers.get(id),
       copies: (id) => this.copiesOn(id),
-      slots: this.#slots,
+      slots: this.hasOwnPace(step.shard) ? null : this.#slots,
       policy: this.facts.policy,
       durable: this.resourceOf(step.shard).durable,
       stagedIncarnation: current?.move ? (this.brokers.get(current.move.to)?.incarnation ?? null) : null,

@@ -1,5 +1,6 @@
 import {
   BY_HAND,
+  hasOwnPace,
   refusalOf,
   stepEvent,
   tooManyStops,
@@ -60,7 +61,7 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
   const refusal = refusalOf(current, row, {
     broker: (id) => state.brokers.get(id),
     copies: (id) => state.copies.get(id) ?? 0,
-    slots: state.slots,
+    slots: hasOwnPace(resource, state.clusterVersion) ? null : state.slots,
     policy: state.policy,
     durable: resource.durable,
     stagedIncarnation: current?.stagedIncarnation ?? null,

@@ -6,6 +6,7 @@ import { unawaited } from '../platform/unawaited.ts';
 import { sleep, within } from '../platform/waits.ts';
 import { Batcher } from './brokers/batcher.ts';
 import { Confirmations } from './brokers/confirmations.ts';
+import { CutOvers } from './brokers/cut-over.ts';
 import { InactiveShards } from './brokers/inactive-shards.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
 import { Failover } from './failover.ts';
@@ -47,6 +48,8 @@ export class LeaderTerm {
   readonly rounds: QuorumRounds;
   readonly passes: Passes;
   readonly failover: Failover;
+  /** `null` in a dry run, which takes no step of a move. */
+  readonly cutOvers: CutOvers | null;
   readonly inactive: InactiveShards;
   readonly unresponsive: Unresponsive;
   readonly recovery: Recovery;
@@ -97,6 +100,10 @@ export class LeaderTerm {
     };
     this.passes = new Passes(writing);
     this.failover = new Failover(writing);
+    const { liveness, reports } = this;
+    const propose = (command: Batchable): Promise<Proposed> => this.proposeShared(command);
+    this.cutOvers =
+      options.isDryRun === true ? null : new CutOvers({ ...writing, liveness, reports, propose });
     this.loads = new LoadRecorder({
       ...options,
       propose: (command) => this.propose(command),

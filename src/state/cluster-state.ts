@@ -1,4 +1,5 @@
 import {
+  hasOwnPace,
   MoveSlots,
   resourceKey,
   splitShard,
@@ -70,7 +71,8 @@ export class ClusterState implements StateView {
   readonly layoutParts = new Table<number, LayoutPart>(this.#hash, valueHasherOf('layoutPart'));
   /** The rows with an aim. */
   readonly aimed = new ShardMap<AssignmentRow>();
-  readonly slots = new MoveSlots();
+  /** Depends on the resources and the cluster version. `null`: counted at the next use. */
+  #slots: MoveSlots | null = null;
   readonly #copies = new CopyIndex();
   readonly #moving = new Map<string, AssignmentRow>();
   #shardCount = 0;
@@ -149,6 +151,15 @@ export class ClusterState implements StateView {
     const staged = this.imports.bytes + this.layoutParts.bytes;
     const header = HEADER_BYTES + this.stops.length * STOP_BYTES;
     return header + tables + this.sessions.bytes + staged + this.tokenTable.bytes + this.history.bytes;
+  }
+
+  /** The slots in use. Moves of resources with a pace of their own take none. */
+  get slots(): MoveSlots {
+    if (this.#slots !== null) return this.#slots;
+    const slots = new MoveSlots();
+    for (const { shard, move } of this.#moving.values())
+      if (move !== null && this.#takesSlots(shard)) slots.add(move);
+    return (this.#slots = slots);
   }
 
   /** Number of shards that are not placed yet. */
@@ -255,6 +266,7 @@ export class ClusterState implements StateView {
     const row = this.#withRevision(resource);
     if (replaces !== undefined) this.deleteResource(resourceKey(replaces), resourceKey(row));
     const previous = this.#resources.put(resourceKey(row), row);
+    this.#slots = null;
     this.#ids.add(row);
     this.#shardCount += row.shards - (previous?.shards ?? 0);
     this.#changed({ kind: 'resource', resource: row, previous: replaces ?? previous });
@@ -263,6 +275,7 @@ export class ClusterState implements StateView {
   deleteResource(key: string, renamedTo?: string): void {
     const row = this.#resources.delete(key);
     if (row === undefined) return;
+    this.#slots = null;
     this.#shardCount -= row.shards;
     this.#ids.delete(row);
     this.#changed({ kind: 'resourceRemoved', resource: key, ...(renamedTo && { renamedTo }) });
@@ -321,6 +334,7 @@ export class ClusterState implements StateView {
 
   setClusterVersion(version: number): void {
     this.#header.clusterVersion = version;
+    this.#slots = null;
   }
 
   noteOrigin(known: Origin): void {
@@ -384,15 +398,20 @@ export class ClusterState implements StateView {
     else if (previous?.aim !== undefined) this.aimed.delete(shard);
   }
 
+  #takesSlots(shard: string): boolean {
+    return !hasOwnPace(this.resources.get(splitShard(shard).resource), this.clusterVersion);
+  }
+
   #tallyMove(shard: string, row: AssignmentRow | null, previous: AssignmentRow | null): void {
     const move = row?.move ?? null;
     const ended = previous?.move ?? null;
     if (move === null && ended === null) return;
     this.#frozen?.moving.keep(shard, this.#moving.get(shard));
-    if (ended !== null) this.slots.remove(ended);
+    const slots = this.#takesSlots(shard) ? this.#slots : null;
+    if (ended !== null) slots?.remove(ended);
     if (move === null || row === null) this.#moving.delete(shard);
     else {
-      this.slots.add(move);
+      slots?.add(move);
       this.#moving.set(shard, row);
     }
   }

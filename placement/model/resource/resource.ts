@@ -1,7 +1,7 @@
 import { constraintFields, zoneList } from './constraints.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
-import { ZONE_POLICIES } from '../policy.ts';
+import { OWN_PACE_SINCE, policyFields, ZONE_POLICIES } from '../policy.ts';
 import { KINDS, resourceKey } from '../fields/names.ts';
 
 /** The cluster version from which a resource can do without exclusive owners. */
@@ -47,6 +47,25 @@ export const resourceSettings = {
     meaning:
       "the zones for its leaders, the first choice first; `[]`: any; `null`: as the cluster's policy says",
   },
+  settleMs: {
+    type: 'integer',
+    min: 0,
+    max: policyFields.ephemeralSettleMs.max,
+    nullable: true,
+    optional: true,
+    since: OWN_PACE_SINCE,
+    meaning:
+      "if it is ephemeral: its own `ephemeralSettleMs`, also while workers are being replaced; `null`: as the cluster's policy says",
+  },
+  movesPerBroker: {
+    type: 'integer',
+    min: 1,
+    max: policyFields.ephemeralMovesPerBroker.max,
+    nullable: true,
+    optional: true,
+    since: OWN_PACE_SINCE,
+    meaning: "if it is ephemeral: its own `ephemeralMovesPerBroker`; `null`: as the cluster's policy says",
+  },
   protected: { type: 'boolean', optional: true, meaning: '`true`: it cannot be deleted' },
   exclusive: {
     type: 'boolean',
@@ -79,6 +98,8 @@ export const resourceFields = {
   labels: resourceSettings.labels,
   constraints: resourceSettings.constraints,
   leaderZones: resourceSettings.leaderZones,
+  settleMs: resourceSettings.settleMs,
+  movesPerBroker: resourceSettings.movesPerBroker,
   protected: resourceSettings.protected,
   exclusive: resourceSettings.exclusive,
 } as const satisfies FieldTable;

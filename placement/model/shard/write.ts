@@ -10,7 +10,8 @@ export interface WriteContext {
   readonly broker: (id: string) => Broker | undefined;
   /** Copies on a broker. Moves in flight count as finished. */
   readonly copies: (broker: string) => number;
-  readonly slots: MoveSlots;
+  /** `null`: the shard's resource has a pace of its own, which only the planner keeps. */
+  readonly slots: MoveSlots | null;
   readonly policy: Policy;
   readonly durable: boolean;
   /** The destination's incarnation when the move in flight was staged; `null` if there is no move. */
@@ -238,7 +239,7 @@ function noSlot(
 ): WriteRefusal | null {
   const { move } = step.next;
   const replaced = current?.move;
-  if (move === null || replaced?.to === move.to) return null;
+  if (slots === null || move === null || replaced?.to === move.to) return null;
   const reason = (replaced ? slots.without(replaced) : slots).refusal(move, policy);
   return reason === null ? null : { code: 'limit_exceeded', detail: `${step.shard}: ${reason}` };
 }

@@ -18,6 +18,16 @@ const SHARD_RESULTS: readonly ShardResult[] = ['accepted', 'stale', 'not_leader'
 /** The most shards in one entry. */
 const SHARDS_PER_ENTRY = 500;
 
+/** A shard of a report that must go through the log. */
+interface ReportedChange {
+  /** Its position in the report. */
+  readonly at: number;
+  readonly shard: ShardReportParams;
+  readonly row: AssignmentRow;
+  /** If not, the report only says that the shard has drained. */
+  readonly changesSet: boolean;
+}
+
 /**
  * Takes a broker's report about the shards that it leads. Offsets and loads stay in memory. A change of `inSync` or
  * `drained` goes through the log, and its result is known once the entry is applied.
@@ -43,7 +53,7 @@ export async function report(
     leaderTerm.recovery.note(row, broker, copy);
   }
   const results = new Map<number, ShardResult>();
-  const changes: { at: number; shard: ShardReportParams }[] = [];
+  const changes: ReportedChange[] = [];
   const released: AssignmentRow[] = [];
   let affectsPlan = false;
   params.shards.forEach((reported, at) => {
@@ -62,24 +72,46 @@ export async function report(
     };
     if (leaderTerm.reports.note(shard, checked, options)) affectsPlan = true;
     const changesSet = shard.inSync !== null && !sameCopies(shard.inSync, checked.inSync);
-    if (changesSet || (shard.drained && !checked.drained)) changes.push({ at, shard });
+    if (changesSet || (shard.drained && !checked.drained))
+      changes.push({ at, shard, row: checked, changesSet });
     else results.set(at, 'accepted');
   });
   if (affectsPlan) leaderTerm.passes.wake();
-  for (let i = 0; i < changes.length; i += SHARDS_PER_ENTRY) {
-    const part = changes.slice(i, i + SHARDS_PER_ENTRY);
-    const shards = part.map(({ shard: { shard, generation, inSync, drained } }) => ({
-      shard,
-      generation,
-      inSync,
-      drained,
+  for (const [at, result] of await writeChanges(leaderTerm, params, changes)) results.set(at, result);
+  for (const row of released) await release(leaderTerm, state, row);
+  const keep = discards && (await displacedAmong(leaderTerm, state, discards));
+  return { ...inOrder(params.shards, results), ...(keep && { keep }) };
+}
+
+/** Returns the result of each change by its position. */
+async function writeChanges(
+  leaderTerm: LeaderTerm,
+  { broker, incarnation }: ReportParams,
+  changes: readonly ReportedChange[],
+): Promise<Map<number, ShardResult>> {
+  const { cutOvers } = leaderTerm;
+  const drained = new Set(
+    changes.flatMap(({ row, changesSet }) => (!changesSet && cutOvers?.suits(row) === true ? [row] : [])),
+  );
+  const cutOver = drained.size === 0 ? undefined : await cutOvers?.write([...drained]);
+  const results = new Map<number, ShardResult>();
+  const rest: ReportedChange[] = [];
+  for (const change of changes) {
+    if (cutOver?.has(change.row.shard) === true) results.set(change.at, 'accepted');
+    else rest.push(change);
+  }
+  for (let i = 0; i < rest.length; i += SHARDS_PER_ENTRY) {
+    const part = rest.slice(i, i + SHARDS_PER_ENTRY);
+    const shards = part.map(({ shard }) => ({
+      shard: shard.shard,
+      generation: shard.generation,
+      inSync: shard.inSync,
+      drained: shard.drained,
     }));
     const rows = await write(leaderTerm, { type: 'report', broker, incarnation, shards });
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));
   }
-  for (const row of released) await release(leaderTerm, state, row);
-  const keep = discards && (await displacedAmong(leaderTerm, state, discards));
-  return { ...inOrder(params.shards, results), ...(keep && { keep }) };
+  return results;
 }
 
 /**

@@ -1,6 +1,9 @@
 import { resourceEvent } from '../../../placement/model/index.ts';
 import { isOnlyMeasured, type Change, type ChangeSet } from '../../state/index.ts';
 
+/** The settings of a resource that ask for no layout, but decide when a move starts. */
+const READ_BY_WALK = ['minInSync', 'settleMs', 'movesPerBroker'] as const;
+
 /**
  * Whether a revision may change the plan. New labels or protection of a resource do not. Loads and sizes come in many
  * entries, and `LoadRecorder` asks for a pass after the last.
@@ -12,5 +15,8 @@ export function affectsPlan({ changes }: ChangeSet): boolean {
 function isOnlyDescriptive(change: Change): boolean {
   if (change.kind !== 'resource') return isOnlyMeasured(change);
   const { previous, resource } = change;
-  return previous?.minInSync === resource.minInSync && resourceEvent(previous, resource) === null;
+  return (
+    READ_BY_WALK.every((key) => previous?.[key] === resource[key]) &&
+    resourceEvent(previous, resource) === null
+  );
 }

@@ -392,7 +392,7 @@ describe('writes', () => {
     expect((await run('placement policy restoreAfterMs=5 paused=true maxMovesPerBroker=2')).code).toBe(0);
     expect(admin.node.state.policy).toMatchObject({ restoreAfterMs: 5, paused: true, maxMovesPerBroker: 2 });
     expect((await run('placement policy maxMovesPerBroker=null zonePolicy=majority')).code).toBe(0);
-    expect((await run('placement policy')).out).toContain('zonePolicy              majority');
+    expect((await run('placement policy')).out).toMatch(/^zonePolicy +majority$/m);
     expect((await run('placement policy pasued=true')).code).toBe(3);
     expect((await run('placement policy paused=maybe')).code).toBe(3);
     expect((await run('placement policy paused=true --expected-revision 1')).code).toBe(4);

@@ -37,6 +37,8 @@ const RARE_COLUMNS: readonly Column<ResourceItem>[] = [
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
   { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? null },
+  { name: 'SETTLE MS', cell: ({ settleMs }) => settleMs ?? null },
+  { name: 'MOVES PER BROKER', cell: ({ movesPerBroker }) => movesPerBroker ?? null },
   { name: 'PROTECTED', cell: (row) => row.protected ?? null },
   { name: 'ID', wide: true, cell: ({ id }) => id ?? null },
 ];

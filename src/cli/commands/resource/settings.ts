@@ -1,7 +1,14 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { Constraints, ZonePolicy } from '../../../../placement/model/index.ts';
 import type { ResourcePatch } from '../../../command/index.ts';
-import { collectLabels, joinList, parseCount, parseLabels, parseList } from '../../framework/arguments.ts';
+import {
+  collectLabels,
+  joinList,
+  parseCount,
+  parseDuration,
+  parseLabels,
+  parseList,
+} from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { pairsText } from '../../framework/output/output.ts';
 
@@ -19,6 +26,8 @@ interface SettingOptions {
   readonly excludeZones?: string[];
   readonly anywhere?: true;
   readonly leaderZones?: string;
+  readonly settle?: number | 'default';
+  readonly movesPerBroker?: number | 'default';
 }
 
 /** Adds the options for the settings that `create` and `alter` share. */
@@ -46,6 +55,16 @@ export function withSettings(command: CliCommand): CliCommand {
       '--leader-zones <zones>',
       "zones for its leaders, the first choice first; or any, or default (the cluster's policy)",
       collectLeaderZones,
+    )
+    .option(
+      '--settle <duration>',
+      "if ephemeral: how long a join waits for further joins; or default (the cluster's policy)",
+      orDefault((text) => (/^0+(ms|s)?$/.test(text) ? 0 : parseDuration(text))),
+    )
+    .option(
+      '--moves-per-broker <n>',
+      "if ephemeral: the most shards that move to or from one broker at once; or default (the cluster's policy)",
+      orDefault(parseCount),
     );
   const constraints = [
     new Option('--require <key=value>', 'only brokers with this label; repeatable').argParser(collectOnce),
@@ -67,7 +86,7 @@ export function withSettings(command: CliCommand): CliCommand {
 /** Returns the given settings, except labels, as the methods take them. */
 export function settingsOf(command: CliCommand): Omit<ResourcePatch, 'labels'> {
   const options = command.opts<SettingOptions>();
-  const { shards, replicationFactor, zonePolicy, leaderZones } = options;
+  const { shards, replicationFactor, zonePolicy, leaderZones, settle, movesPerBroker } = options;
   const constraints = given({
     brokers: options.require,
     notBrokers: options.exclude,
@@ -80,6 +99,8 @@ export function settingsOf(command: CliCommand): Omit<ResourcePatch, 'labels'> {
     minInSync: options.minInSync,
     ...(options.exclusive === false && { exclusive: false }),
     zonePolicy: zonePolicy === 'default' ? null : zonePolicy,
+    settleMs: settle === 'default' ? null : settle,
+    movesPerBroker: movesPerBroker === 'default' ? null : movesPerBroker,
     ...(options.anywhere && { constraints: null }),
     ...(Object.keys(constraints).length > 0 && { constraints }),
     ...(leaderZones !== undefined && { leaderZones: leaderZonesIn(leaderZones) }),
@@ -101,6 +122,10 @@ export function constraintsText({ brokers = {}, notBrokers = {}, zones, notZones
 /** Zones add up. `any` and `default` are no zones, so they override an earlier flag, and a later flag overrides them. */
 function collectLeaderZones(text: string, before?: string): string {
   return [text, before].some((each) => each === 'any' || each === 'default') ? text : joinList(text, before);
+}
+
+function orDefault(parse: (text: string) => number): (text: string) => number | 'default' {
+  return (text) => (text === 'default' ? text : parse(text));
 }
 
 function leaderZonesIn(text: string): string[] | null {

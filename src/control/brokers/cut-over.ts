@@ -1,0 +1,74 @@
+import { hasOwnPace, splitShard, type Step } from '../../../placement/model/index.ts';
+import { cutOvers } from '../../../placement/walk/index.ts';
+import type { Batchable, Proposed, RowResult } from '../../command/index.ts';
+import type { AssignmentRow } from '../../state/index.ts';
+import { countRows } from '../passes/stats.ts';
+import type { PassesOptions } from '../passes/passes.ts';
+import { stepEntriesOf } from '../placement-rows.ts';
+import { factsOf } from '../planner/host.ts';
+import type { Liveness } from './liveness.ts';
+import type { ReportBook } from './reports.ts';
+
+interface CutOversOptions extends Pick<PassesOptions, 'state' | 'nowMs' | 'stats' | 'log'> {
+  readonly liveness: Liveness;
+  readonly reports: ReportBook;
+  readonly propose: (command: Batchable) => Promise<Proposed>;
+}
+
+/**
+ * Cuts an ephemeral shard over as soon as its fenced owner reports that it has drained. The cut-over takes the place of
+ * the entry for that report, and does not wait for the planner, which may be busy with a layout. Its step names the
+ * generation that the owner has drained, so it is refused if anything has happened to the shard since.
+ */
+export class CutOvers {
+  readonly #options: CutOversOptions;
+
+  constructor(options: CutOversOptions) {
+    this.#options = options;
+  }
+
+  /** Whether `write` may be given this row. */
+  suits({ shard, state, replicas, drained }: AssignmentRow): boolean {
+    const { resources, clusterVersion } = this.#options.state;
+    const isPlain = state === 'draining' && !drained && replicas.length === 2;
+    return isPlain && hasOwnPace(resources.get(splitShard(shard).resource), clusterVersion);
+  }
+
+  /**
+   * Call this with the current rows of shards whose owner has just reported them as drained.
+   *
+   * @returns the shards that were cut over. A pass decides about the others, once their report is written.
+   */
+  async write(drained: readonly AssignmentRow[]): Promise<Set<string>> {
+    const done = new Set<string>();
+    for await (const entry of stepEntriesOf([this.#decide(drained)], this.#options.state)) {
+      const results = (await this.#options.propose(entry)).value as readonly RowResult[];
+      countRows(this.#options, entry, results, { accepted: 0, refused: 0 });
+      for (const { shard, result } of results) if (result === 'accepted') done.add(shard);
+    }
+    return done;
+  }
+
+  #decide(rows: readonly AssignmentRow[]): Step[] {
+    const { state, liveness, nowMs } = this.#options;
+    const assignments = rows.map((row) => ({ ...row, drained: true }));
+    const brokers = rowsOf(
+      state.brokers,
+      rows.flatMap(({ replicas }) => replicas),
+    );
+    const resources = rowsOf(
+      state.resources,
+      rows.map(({ shard }) => splitShard(shard).resource),
+    );
+    const reports = this.#options.reports.view(assignments, state.brokers, {
+      unheard: new Set(liveness.unheard(brokers)),
+      leasedUntilMs: new Map(),
+      unconfirmed: new Map(),
+    });
+    return cutOvers({ ...factsOf(state), nowMs: nowMs(), brokers, resources, assignments }, reports);
+  }
+}
+
+function rowsOf<Row>(table: ReadonlyMap<string, Row>, keys: readonly string[]): Row[] {
+  return [...new Set(keys)].flatMap((key) => table.get(key) ?? []);
+}
