@@ -1,325 +1,267 @@
-// Relieves one broker by a chain of hand-overs that keeps all counts within floor and ceiling. The chain ends at the
-// broker where it began, or at one that may lead one more.
-// Example: b1 hands b2 a hot shard, b2 hands b3 a quiet one, and b3 hands b1 a quiet one. Each leads as many as before.
+// Lowers one broker by a chain of hand-overs that keeps all counts within floor and ceiling. A chain ends at the broker
+// where it began, or at a broker that may lead one more shard.
+// Example: b1 hands b2 a shard with the load 30, b2 hands b3 one with 10, and b3 hands b1 one with 5. Each leads as many
+// shards as before. b1 has 25 less, b2 has 20 more, and b3 has 5 more.
+//
+// A broker's *cost* grows with its load above a goal. The best chain saves the most cost for each leadership that it moves.
 import { NONE } from '../input/sets.ts';
 import { mayGive, mayTake, type Leaderships } from './leaderships.ts';
 
-/** The limits of one search. */
-const MOST = {
-  handOvers: 6,
-  /** Unfinished chains of one length that are continued. */
-  chains: 32,
-  /** Shards that are tried as the first of a chain, after the last one that gave a better chain. */
-  firstShards: 48,
-  /** The searches of a round that try a shard as the first, and find no chain of two. The hottest are always tried. */
-  misses: 3,
-  /** Shards on each side of the ideal load that are tried to continue a chain, and to close it. */
-  nextShards: 4,
-  closingShards: 128,
-  /** The coolest brokers that are tried for a shard that may go anywhere. */
-  brokers: 6,
-};
-/** A chain that lowers a ratio by this much is worth its hand-overs, even if the goal is out of reach. */
-export const MATERIAL_RELIEF = 0.01;
-/** A smaller relief must be enough to reach the goal with this many chains: from above the limit, and from below it. */
-const CHAINS = { perLeadership: 0.35, forMargin: 4 };
-/** The weight of level loads below the goal. It only decides between chains that are equal above it. */
-const EVENNESS = 0.01;
-/** The weight of a favoured broker's strain. */
-const FAVOUR = 8;
-/** A link takes about as long as looking at this many shards. */
-const WORK_PER_LINK = 8;
+/** How many shards are tried on each side of the ideal load, and how many brokers for a shard that may go anywhere. */
+const WIDTH = 3;
+/** After this many steps, the search for one chain tries only chains of one or two hand-overs. */
+const STEPS_FOR_LONG_CHAINS = 20_000;
+/** The weight of level loads below the goal. It only decides between chains that are about equal above the goal. */
+const TIE_BREAK = 0.01;
+/** The weight of the first broker's load above the goal, against that of the others. Restarts use 1, and so find other chains. */
+const PRIORITY = 2;
 
-/** The last hand-over of a chain. */
+/** What a chain is to do for the broker at which it begins. */
+interface Task {
+  /** The load above which the broker has a cost. The same holds for the other brokers, in proportion to their weights. */
+  readonly goal: number;
+  /** The least load that the broker must lose. With `-Infinity`, any chain will do, even one that does harm. */
+  readonly minGain: number;
+}
+
+/** A hand-over, and through `previous` the chain that ends with it. */
 interface Link {
   readonly shard: number;
   readonly to: number;
   readonly previous: Link | null;
-  /** The shard that the relieved broker gives away. */
-  readonly first: number;
   /** The moves that the chain adds to the layout. A leadership that moves anyway adds none. */
   readonly moves: number;
-  /** Of the brokers that the chain has passed: their added strain, and the highest ratio that it has raised. */
-  readonly strain: number;
-  readonly peak: number;
+  /** The cost that the chain adds to the brokers between its two ends. */
+  readonly cost: number;
 }
 
-/** Finds and makes chains, by a beam search. The best one removes the most strain for each move. */
+/** A complete chain, and the cost that it saves for each move. */
+interface Chain {
+  readonly last: Link;
+  readonly score: number;
+}
+
+/** Finds and makes chains. It remembers what the chains of each shard were worth, and so skips most searches (lazy greedy). */
 export class Chains {
-  /** The shards looked at so far: a measure of time that is the same on every machine. */
-  work = 0;
-  /** The ratio above which a broker is strained, and the higher one of the tolerance. */
-  readonly goal: number;
-  readonly limit: number;
   readonly #state: Leaderships;
-  #kept: ReadonlySet<number> = new Set();
-  /** By shard. */
-  readonly #misses = new Map<number, number>();
-  #broker = NONE;
-  #isFavoured = false;
-  #leastRelief = 0;
-  #best: { readonly link: Link; readonly closing: number } | null = null;
-  #bestScore = 0;
-  /** By pool. */
-  readonly #coolest = new Map<object, number[]>();
+  /** By shard: the score of the best chain that began with it when it was last tried. */
+  readonly #scores = new Map<number, number>();
 
-  constructor(state: Leaderships, { goal, limit }: { readonly goal: number; readonly limit: number }) {
+  /** The shards that stay with their leaders. */
+  readonly #fixed = new Set<number>();
+
+  constructor(state: Leaderships) {
     this.#state = state;
-    this.goal = goal;
-    this.limit = limit;
   }
 
-  /** Forgets which shards led nowhere. The `kept` ones stay with their leaders until the next round. */
-  beginRound(kept: ReadonlySet<number>): void {
-    this.#kept = kept;
-    this.#misses.clear();
-  }
-
-  /**
-   * Makes the best chain that starts at the broker. Returns whether there was one.
-   *
-   * @param isFavoured Whether the broker's strain outweighs that of the others, who may then end above it.
-   */
-  relieve(broker: number, isFavoured = false): boolean {
+  /** Makes the chain from this broker that saves the most cost for each move. Returns whether there was one. */
+  lower(broker: number, task: Task): boolean {
     const state = this.#state;
-    const ratio = state.ratio(broker);
-    const chains = ratio > this.limit ? CHAINS.perLeadership * state.totals[broker]!.count : CHAINS.forMargin;
-    const leastRelief = Math.min(MATERIAL_RELIEF, (ratio - this.goal) / Math.max(1, chains));
-    this.#begin(broker, leastRelief, 0);
-    this.#isFavoured = isFavoured;
-    return this.#complete(this.#firstLinks());
-  }
-
-  /** Makes the best chain that starts with this hand-over, even if it does harm. Returns whether there was one. */
-  force(shard: number, to: number): boolean {
-    const from = this.#state.leader[shard]!;
-    if (from === to || !this.#state.mayLead(shard, to)) return false;
-    this.#begin(from, -Infinity, -Infinity);
-    return this.#complete([this.#firstLink(shard, to)]);
-  }
-
-  #begin(broker: number, leastRelief: number, leastScore: number): void {
-    this.#broker = broker;
-    this.#isFavoured = false;
-    this.#leastRelief = leastRelief;
-    this.#best = null;
-    this.#bestScore = leastScore;
-    this.#coolest.clear();
-  }
-
-  #complete(firstLinks: readonly Link[]): boolean {
-    let open = this.#mostPromising(firstLinks, 3);
-    for (let length = 3; length <= MOST.handOvers && open.length > 0; length++) {
-      const longer = open.flatMap((link) => this.#nextLinks(link));
-      open = this.#mostPromising(longer, length);
-      // Where few chains can be closed, the promising ones alone would often miss them all.
-      for (const link of this.#best === null ? longer : open) this.#finish(link);
-    }
-    if (this.#best === null) return false;
-    const { link: last, closing } = this.#best;
-    for (let link: Link | null = last; link !== null; link = link.previous)
-      this.#state.handOver(link.shard, link.to);
-    if (closing !== NONE) this.#state.handOver(closing, this.#broker);
-    return true;
-  }
-
-  #firstLink(shard: number, to: number): Link {
-    const link = {
-      shard,
-      to,
-      previous: null,
-      first: shard,
-      moves: this.#moves(shard, to),
-      strain: 0,
-      peak: 0,
-    };
-    this.#finish(link);
-    return link;
-  }
-
-  /** Tries the broker's shards, the hottest first. */
-  #firstLinks(): Link[] {
-    const state = this.#state;
-    const { shards } = state.totals[this.#broker]!;
-    const links: Link[] = [];
-    for (let i = shards.length - 1, left = Infinity; i >= 0 && left > 0; i--, left--) {
+    const search = new Search(state, broker, task, this.#fixed);
+    const { shards } = state.totals[broker]!;
+    let best: Chain | null = null;
+    for (let i = shards.length - 1; i >= 0 && state.load[shards[i]!]! >= task.minGain; i--) {
       const shard = shards[i]!;
-      const load = state.load[shard]!;
-      if (load / state.bound[this.#broker]! < this.#leastRelief) break;
-      if (-this.#strain(this.#broker, -load) < this.#bestScore) break;
-      const misses = this.#misses.get(shard) ?? 0;
-      if (misses === MOST.misses || this.#kept.has(shard)) continue;
-      const score = this.#bestScore;
-      for (const to of this.#takers(shard)) if (to !== this.#broker) links.push(this.#firstLink(shard, to));
-      if (this.#best === null && i < shards.length - MOST.firstShards) this.#misses.set(shard, misses + 1);
-      if (this.#bestScore > score) left = MOST.firstShards;
+      const toBeat: number = best?.score ?? 0;
+      // Nearly every chain has two hand-overs or more, and the shards that follow are lighter.
+      if (search.mostSaved(shard) / 2 <= toBeat) break;
+      if (this.#fixed.has(shard) || (this.#scores.get(shard) ?? Infinity) <= toBeat) continue;
+      const chain = search.from(shard);
+      this.#scores.set(shard, chain?.score ?? 0);
+      if (chain !== null && chain.score > toBeat) best = chain;
     }
-    return links;
+    return this.#make(best);
   }
 
-  /** Continues a chain with shards that leave its last broker near the goal. */
-  #nextLinks(previous: Link): Link[] {
+  /** Gives a shard a leader by the best chain, even if that does harm, and leaves the shard there. Returns whether it could. */
+  fix(shard: number, to: number, goal: number): boolean {
     const state = this.#state;
-    const { to: at, first } = previous;
-    const arrived = state.load[previous.shard]!;
-    const links: Link[] = [];
-    for (const shards of this.#passable(previous)) {
-      const middle = state.positionOf(shards, state.carried[at]! + arrived - this.goal * state.bound[at]!);
-      for (const shard of shards.slice(Math.max(0, middle - MOST.nextShards), middle + MOST.nextShards)) {
-        if (this.#kept.has(shard) || !this.#mayExchange(at, previous.shard, shard)) continue;
-        const change = arrived - state.load[shard]!;
-        const strain = previous.strain + this.#strain(at, change);
-        const peak = Math.max(previous.peak, change > 0 ? state.ratio(at, change) : 0);
-        for (const to of this.#takers(shard)) {
-          if (to === this.#broker || passes(previous, to)) continue;
-          links.push({
-            shard,
-            to,
-            previous,
-            first,
-            moves: previous.moves + this.#moves(shard, to),
-            strain,
-            peak,
-          });
-        }
+    const from = state.leader[shard]!;
+    this.#fixed.add(shard);
+    if (from === to) return true;
+    const search = new Search(state, from, { goal, minGain: -Infinity }, this.#fixed);
+    return state.mayLead(shard, to) && this.#make(search.from(shard, [to]));
+  }
+
+  #make(chain: Chain | null): boolean {
+    for (let link = chain?.last ?? null; link !== null; link = link.previous) {
+      this.#state.handOver(link.shard, link.to);
+      this.#scores.delete(link.shard);
+    }
+    return chain !== null;
+  }
+}
+
+/** A breadth-first search for chains from one broker. Of the chains that reach the same broker, only the cheapest goes on. */
+class Search {
+  readonly #state: Leaderships;
+  readonly #broker: number;
+  /** For each unit of weight: the load from which a broker costs something. */
+  readonly #goal: number;
+  /** For each unit of weight: the most that the broker, or any broker that gains load, may carry after the chain. */
+  readonly #ceiling: number;
+  readonly #minGain: number;
+  readonly #lastLongStep: number;
+  /** By pool: its brokers with free capacity, the least busy first. */
+  readonly #leastBusy = new Map<object, number[]>();
+  readonly #fixed: ReadonlySet<number>;
+  /** The shard with which the chains begin, and the best of those chains so far. */
+  #first = NONE;
+  #best: Chain | null = null;
+  /** By broker: the cost of the cheapest of those chains that has reached it, if the broker kept the shard. */
+  readonly #cheapest: Float64Array;
+
+  constructor(state: Leaderships, broker: number, { goal, minGain }: Task, fixed: ReadonlySet<number>) {
+    this.#state = state;
+    this.#broker = broker;
+    this.#goal = goal / state.weight[broker]!;
+    this.#minGain = minGain;
+    this.#ceiling = state.level(broker, -minGain);
+    this.#lastLongStep = state.steps + STEPS_FOR_LONG_CHAINS;
+    this.#fixed = fixed;
+    this.#cheapest = new Float64Array(state.carried.length);
+  }
+
+  /** The cost that the broker would save if it gave the shard away and got nothing back. */
+  mostSaved(shard: number): number {
+    return -this.#cost(this.#broker, -this.#state.load[shard]!);
+  }
+
+  /** Returns the best chain that begins with a hand-over of this shard. It tries longer chains for as long as they get better. */
+  from(first: number, takers = this.#takers(first, Infinity)): Chain | null {
+    const state = this.#state;
+    this.#first = first;
+    this.#best = null;
+    let links: Link[] = [];
+    for (const to of takers) {
+      if (to === this.#broker) continue;
+      if (this.#best !== null && links.length >= 2 * WIDTH) break;
+      links.push(this.#link(null, first, to, 0));
+      this.#close(links.at(-1)!);
+    }
+    this.#cheapest.fill(Infinity);
+    for (const { to } of links) this.#cheapest[to] = this.#cost(to, state.load[first]!);
+    for (let length = 3; links.length > 0 && state.steps < this.#lastLongStep; length++) {
+      const before = this.#best as Chain | null;
+      if (before !== null && this.mostSaved(first) / length <= before.score) break;
+      const longer = new Map<number, Link>();
+      for (const link of links) this.#extend(link, longer);
+      links = [...longer.values()];
+      for (const link of links) this.#close(link);
+      if (before !== null && before === this.#best) break;
+    }
+    return this.#best;
+  }
+
+  /** Adds chains that are one hand-over longer, by their last broker. Their shards leave the broker before near the goal. */
+  #extend(previous: Link, longer: Map<number, Link>): void {
+    const state = this.#state;
+    const { to: at, shard: taken } = previous;
+    const cell = state.cell(taken, at);
+    const ideal = state.carried[at]! + state.load[taken]! - this.#goal * state.weight[at]!;
+    const { shards } = mayTake(cell) ? state.totals[at]! : cell;
+    for (const shard of state.nearest(shards, ideal, WIDTH, (s) => state.mayExchange(at, taken, s))) {
+      const change = state.load[taken]! - state.load[shard]!;
+      if (!this.#allows(at, change) || this.#fixed.has(shard)) continue;
+      const cost = this.#cost(at, change);
+      for (const to of this.#takers(shard, WIDTH)) {
+        state.steps++;
+        const costIfKept = previous.cost + cost + this.#cost(to, state.load[shard]!);
+        if (costIfKept >= this.#cheapest[to]! || to === this.#broker || passes(previous, to)) continue;
+        this.#cheapest[to] = costIfKept;
+        longer.set(to, this.#link(previous, shard, to, cost));
       }
     }
-    this.work += WORK_PER_LINK * links.length;
-    return links;
-  }
-
-  /** The chains that would gain most if their last broker could close them with its lightest shard. */
-  #mostPromising(links: readonly Link[], length: number): Link[] {
-    const { load, totals } = this.#state;
-    const rated = links.flatMap((link) => {
-      const gain = this.#gain(link, load[totals[link.to]!.shards[0] ?? NONE] ?? 0);
-      return this.#best === null || gain / length > this.#bestScore ? { link, gain } : [];
-    });
-    return rated
-      .sort((a, b) => b.gain - a.gain)
-      .slice(0, MOST.chains)
-      .map(({ link }) => link);
   }
 
   /** Considers the ways to end a chain: where it is, or with a hand-over back to the first broker. */
-  #finish(link: Link): void {
+  #close(link: Link): void {
     const state = this.#state;
-    const { load, carried, bound } = state;
-    const { shard, to, first } = link;
+    const { load, carried, weight } = state;
+    const { shard, to } = link;
     const broker = this.#broker;
-    this.work += WORK_PER_LINK;
-    const hasSlack = mayTake(state.totals[to]!) && mayGive(state.totals[broker]!);
-    if (hasSlack && state.quotas(shard, to).every(mayTake) && state.quotas(first, broker).every(mayGive))
-      this.#consider(link, NONE);
-    // This load would leave both ends with the same ratio.
+    const first = this.#first;
+    state.steps++;
+    if (state.mayLeadMore(to, shard) && state.mayLeadFewer(broker, first)) this.#consider(link, NONE);
+    // This load would leave both ends equally busy.
     const ideal =
-      ((carried[to]! + load[shard]!) * bound[broker]! - (carried[broker]! - load[first]!) * bound[to]!) /
-      (bound[broker]! + bound[to]!);
-    const shards = this.#returnable(link);
-    const middle = state.positionOf(shards, ideal);
-    const above = this.#closing(link, shards, middle, 1);
-    const below = this.#closing(link, shards, middle - 1, -1);
-    if (above !== NONE) this.#consider(link, above);
-    if (below !== NONE) this.#consider(link, below);
+      ((carried[to]! + load[shard]!) * weight[broker]! - (carried[broker]! - load[first]!) * weight[to]!) /
+      (weight[broker]! + weight[to]!);
+    const closes = (s: number): boolean =>
+      !this.#fixed.has(s) &&
+      state.mayLead(s, broker) &&
+      state.mayExchange(to, shard, s) &&
+      state.mayExchange(broker, s, first);
+    for (const last of state.nearest(this.#returnable(link), ideal, 1, closes)) this.#consider(link, last);
   }
 
   /** The shortest list that has all shards that could close the chain. */
-  #returnable({ shard, to, first }: Link): readonly number[] {
+  #returnable({ shard, to }: Link): readonly number[] {
     const state = this.#state;
+    const first = this.#first;
     const offered = state.isDataless(first) ? state.totals[to]!.shards : state.offers(to, this.#broker);
     if (offered.length === 0) return offered;
     const cell = state.cell(shard, to);
-    const isOpen = mayTake(cell);
-    if (isOpen && mayGive(state.cell(first, this.#broker))) return offered;
-    const { shards } = isOpen ? state.cell(first, to) : cell;
+    if (mayTake(cell) && mayGive(state.cell(first, this.#broker))) return offered;
+    const { shards } = mayTake(cell) ? state.cell(first, to) : cell;
     return shards.length < offered.length ? shards : offered;
   }
 
-  /** The first shard of the list, from a position on in one direction, that can close the chain. */
-  #closing({ shard, to, first }: Link, shards: readonly number[], start: number, step: 1 | -1): number {
-    for (
-      let tried = 0, i = start;
-      tried < MOST.closingShards && i >= 0 && i < shards.length;
-      tried++, i += step
-    ) {
-      const last = shards[i]!;
-      this.work++;
-      if (!this.#state.mayLead(last, this.#broker) || this.#kept.has(last)) continue;
-      if (this.#mayExchange(to, shard, last) && this.#mayExchange(this.#broker, last, first)) return last;
-    }
-    return NONE;
-  }
-
-  #consider(link: Link, closing: number): void {
-    const state = this.#state;
-    const broker = this.#broker;
-    const returned = closing === NONE ? 0 : state.load[closing]!;
-    const kept = state.load[link.shard]! - returned;
-    const others = this.#isFavoured ? 0 : Math.max(link.peak, kept > 0 ? state.ratio(link.to, kept) : 0);
-    const peak = Math.max(state.ratio(broker, returned - state.load[link.first]!), others);
-    if (state.ratio(broker) - peak < this.#leastRelief) return;
-    const moves = link.moves + (closing === NONE ? 0 : this.#moves(closing, broker));
-    const gain = this.#gain(link, returned);
-    const score = gain > 0 ? gain / Math.max(0.5, moves) : gain * Math.max(0.5, moves);
-    if (score <= this.#bestScore) return;
-    this.#best = { link, closing };
-    this.#bestScore = score;
-  }
-
-  /** The strain that a chain removes if its last broker returns this load to the first. */
-  #gain({ shard, to, first, strain }: Link, returned: number): number {
+  /** @param returned The shard that goes back to the first broker, if any. */
+  #consider(link: Link, returned: number): void {
     const { load } = this.#state;
-    return (
-      -strain -
-      this.#strain(this.#broker, returned - load[first]!) -
-      this.#strain(to, load[shard]! - returned)
-    );
+    const back = returned === NONE ? 0 : load[returned]!;
+    const gain = load[this.#first]! - back;
+    const change = load[link.shard]! - back;
+    if (gain < this.#minGain || !this.#allows(link.to, change)) return;
+    const last = returned === NONE ? link : this.#link(link, returned, this.#broker, 0);
+    const saved = -this.#cost(this.#broker, -gain) - link.cost - this.#cost(link.to, change);
+    const score = saved / Math.max(0.5, last.moves);
+    if (saved <= 0 && this.#minGain > 0) return;
+    if (score > (this.#best?.score ?? -Infinity)) this.#best = { last, score };
   }
 
-  /** How a change of load changes a broker's strain: its load above the goal, which counts more the higher it is. */
-  #strain(b: number, change: number): number {
+  #link(previous: Link | null, shard: number, to: number, cost: number): Link {
     const state = this.#state;
-    const weight = this.#isFavoured && b === this.#broker ? FAVOUR : 1;
-    return (
-      weight * state.bound[b]! * (this.#strainAt(state.ratio(b, change)) - this.#strainAt(state.ratio(b)))
-    );
+    const moves = state.movesTo(shard, to) - state.movesTo(shard, state.leader[shard]!);
+    return { shard, to, previous, moves: moves + (previous?.moves ?? 0), cost: cost + (previous?.cost ?? 0) };
   }
 
-  #strainAt(ratio: number): number {
-    const excess = Math.max(0, ratio - this.goal);
-    return excess + excess * excess + EVENNESS * ratio * ratio;
+  /** No broker may become as busy as the first one was. So every chain is progress, and chains cannot undo each other. */
+  #allows(b: number, change: number): boolean {
+    return change <= 0 || this.#state.level(b, change) <= this.#ceiling;
   }
 
-  /** The lists from which the last broker of a chain may give a shard. */
-  #passable({ shard, to }: Link): (readonly number[])[] {
-    const cell = this.#state.cell(shard, to);
-    return mayTake(cell) ? [cell.shards, this.#state.totals[to]!.shards] : [cell.shards];
-  }
-
-  /** Whether the broker's counts allow it to take one leadership and give another. */
-  #mayExchange(b: number, taken: number, given: number): boolean {
+  /** What a change of load adds to a broker's cost. Load above the goal costs, and the more the higher it is. */
+  #cost(b: number, change: number): number {
     const state = this.#state;
-    const { resourceOf } = state.cluster.shards;
-    if (resourceOf[taken] === resourceOf[given]) return true;
-    if (state.isDataless(taken) !== state.isDataless(given)) return false;
-    return mayTake(state.cell(taken, b)) && mayGive(state.cell(given, b));
+    return state.weight[b]! * (this.#costAt(b, state.level(b, change)) - this.#costAt(b, state.level(b)));
   }
 
-  #takers(s: number): readonly number[] {
+  #costAt(b: number, level: number): number {
+    const ratio = level / this.#goal;
+    const above = Math.max(0, ratio - 1);
+    const weight = b === this.#broker && this.#fixed.size === 0 ? PRIORITY : 1;
+    return weight * (above + above * above) + TIE_BREAK * ratio * ratio;
+  }
+
+  /** The brokers that may lead the shard. If it may go anywhere, these are the least busy ones, at most `most`. */
+  #takers(s: number, most: number): readonly number[] {
     const state = this.#state;
     if (!state.isDataless(s)) return state.optionsOf(s);
     const pool = state.cluster.pool(s);
-    if (!this.#coolest.has(pool)) {
+    if (!this.#leastBusy.has(pool)) {
       const open = pool.leading.filter((b) => state.hasRoom(b));
-      this.#coolest.set(pool, open.sort((a, b) => state.ratio(a) - state.ratio(b)).slice(0, MOST.brokers));
-      this.work += open.length;
+      this.#leastBusy.set(
+        pool,
+        open.sort((a, b) => state.level(a) - state.level(b)),
+      );
+      state.steps += open.length;
     }
-    return this.#coolest.get(pool)!.filter((b) => state.mayLead(s, b));
-  }
-
-  #moves(s: number, to: number): number {
-    const state = this.#state;
-    return state.movesTo(s, to) - state.movesTo(s, state.leader[s]!);
+    return this.#leastBusy
+      .get(pool)!
+      .slice(0, most)
+      .filter((b) => state.mayLead(s, b));
   }
 }
 

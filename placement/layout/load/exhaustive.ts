@@ -1,12 +1,14 @@
-// Tries every choice of leaders that keeps the counts, if there are few enough.
-// Example: twelve shards with three copies each have 531,441 choices, and the counts rule out most of them early.
+// Levels a small group by trying every choice of leaders that keeps the counts (branch and bound). It finds the best
+// loads that exist, and then the fewest hand-overs that come near enough to them.
+// Example: the best loads are 900, 52 and 48, and the tolerance is 10 %. The first broker is set aside with a shard of
+// 880. Then any choice will do whose loads, in order, are at most 968, 55 and 55.
+import { NONE } from '../input/sets.ts';
 import { compareObjectives } from '../rules/objective.ts';
-import { MATERIAL_RELIEF } from './chains.ts';
-import type { Leaderships, Quota } from './leaderships.ts';
+import { Group } from './group.ts';
+import { MIN_GAIN, type Leaderships, type Quota } from './leaderships.ts';
 
+/** Twelve shards with three copies each. The counts rule out most choices early. */
 const MOST_CHOICES = 3 ** 12;
-/** Sums of ratios are rounded to this many parts, so that equal sums are equal in any order. */
-const PARTS = 1e9;
 
 /** A broker that may lead a shard. */
 interface Option {
@@ -16,102 +18,128 @@ interface Option {
 }
 
 /**
- * Finds the leaders that bring all brokers within the limit with the fewest moves. If none do, it lowers the highest ratio
- * first, and then the sum of what is above the limit.
+ * Rates a choice, or the beginning of one: lower is better, and `null` rules it out. The rating must not get better when
+ * further shards are chosen.
  *
- * @returns `false` if there are too many choices. Nothing has changed then.
+ * @param levels The brokers' loads for each unit of weight, the highest first.
  */
-export function levelExhaustively(state: Leaderships, limit: number): boolean {
+type Rating = (levels: readonly number[], moves: number) => readonly number[] | null;
+
+/**
+ * @param limit The highest ratio of a load to its share that is within the tolerance.
+ * @returns `false` if the group is too large. Nothing has changed then.
+ */
+export function levelExhaustively(state: Leaderships, members: readonly number[], limit: number): boolean {
   const shards: number[] = [];
-  let choices = 1;
-  for (const s of state.totals.flatMap((led) => led.shards)) {
+  let count = 1;
+  for (const s of members.flatMap((b) => state.totals[b]!.shards)) {
     const { length } = state.optionsOf(s);
-    choices *= length;
-    if (choices > MOST_CHOICES) return false;
+    count *= length;
+    if (count > MOST_CHOICES) return false;
     if (length > 1) shards.push(s);
   }
+  if (new Group(state, members).busiestAbove(limit) === NONE) return true;
   shards.sort((s, t) => state.load[t]! - state.load[s]! || s - t);
-  new Enumeration(state, shards, limit).best().forEach((b, i) => state.handOver(shards[i]!, b));
+  const choices = new Choices(state, shards);
+  const apply = (leaders: readonly number[]): void =>
+    leaders.forEach((b, i) => state.handOver(shards[i]!, b));
+  const present = shards.map((s) => state.leader[s]!);
+  const before = choices.levels(state.carried);
+  apply(choices.best((levels) => levels));
+  const allowed = allowedLevels(state, members, limit);
+  const most = choices.brokers.map((b) => allowed.get(b)!).sort((a, b) => b - a);
+  const isAllowed = (levels: readonly number[]): boolean => levels.every((level, i) => level <= most[i]!);
+  const fewest = (): readonly number[] =>
+    choices.best((levels, moves) => (isAllowed(levels) ? [moves, ...levels] : null));
+  apply(isAllowed(before) ? present : fewest());
   return true;
 }
 
-class Enumeration {
+/** By broker: the most load for each unit of weight that is near enough to the present loads, which are the best. */
+function allowedLevels(state: Leaderships, members: readonly number[], limit: number): Map<number, number> {
+  const group = new Group(state, members);
+  const allowed = new Map<number, number>();
+  for (let b = group.busiestAbove(limit); b !== NONE; b = group.busiestAbove(limit)) {
+    const load = state.carried[b]!;
+    const tolerated = limit * group.leastLoad(b);
+    allowed.set(b, (load <= tolerated ? tolerated : load + MIN_GAIN * group.leastLoad(b)) / state.weight[b]!);
+    group.setAside(b);
+  }
+  const [busiest = 0] = allowed.values();
+  for (const b of members.filter((each) => !allowed.has(each)))
+    allowed.set(
+      b,
+      Math.max((limit * group.share(b)) / state.weight[b]!, state.lowersOnlyBusiest ? busiest : 0),
+    );
+  return allowed;
+}
+
+/** The choices of leaders for some shards. They do not depend on which of its options leads a shard now. */
+class Choices {
+  /** The brokers that may lead any of the shards. */
+  readonly brokers: readonly number[];
   readonly #state: Leaderships;
   readonly #shards: readonly number[];
-  readonly #limit: number;
   /** By position in `#shards`. */
   readonly #options: readonly (readonly Option[])[];
-  readonly #chosen: number[] = [];
   /** Copies of the counts and loads, with only the shards that have been chosen or cannot move. */
   readonly #quotas = new Map<Quota, Quota>();
   readonly #carried: Float64Array;
-  readonly #brokers: readonly number[];
-  #best: { readonly rank: readonly number[]; readonly leaders: readonly number[] };
 
-  constructor(state: Leaderships, shards: readonly number[], limit: number) {
+  constructor(state: Leaderships, shards: readonly number[]) {
     this.#state = state;
     this.#shards = shards;
-    this.#limit = limit;
     this.#carried = state.carried.slice();
     this.#options = shards.map((s) =>
-      state.optionsOf(s).map((broker) => ({
-        broker,
-        moves: state.movesTo(s, broker),
-        quotas: state.quotas(s, broker).map((quota) => this.#copyOf(quota)),
-      })),
+      state
+        .optionsOf(s)
+        .toSorted((a, b) => a - b)
+        .map((broker) => ({
+          broker,
+          moves: state.movesTo(s, broker),
+          quotas: state.quotas(s, broker).map((quota) => this.#copyOf(quota)),
+        })),
     );
-    this.#brokers = [...new Set(this.#options.flat().map(({ broker }) => broker))];
-    const leaders = shards.map((s) => state.leader[s]!);
-    const moves = shards.reduce((sum, s) => sum + state.movesTo(s, state.leader[s]!), 0);
-    this.#best = { rank: this.#rank(moves), leaders };
+    this.brokers = [...new Set(this.#options.flat().map(({ broker }) => broker))];
     for (const s of shards) {
       for (const quota of state.quotas(s, state.leader[s]!)) this.#copyOf(quota).count--;
       this.#carried[state.leader[s]!]! -= state.load[s]!;
     }
   }
 
-  /** By position in the shards: its leader. They stay if the limit is out of reach and little can be gained. */
-  best(): readonly number[] {
-    const start = this.#best;
-    this.#choose(0, 0);
-    const [peakBefore = 0, excessBefore = 0] = start.rank;
-    const [peak = 0, excess = 0] = this.#best.rank;
-    const relief = Math.max(peakBefore - peak, (excessBefore - excess) / PARTS);
-    return excessBefore > 0 && (excess === 0 || relief >= MATERIAL_RELIEF)
-      ? this.#best.leaders
-      : start.leaders;
+  /** The loads of `brokers` for each unit of weight, the highest first. */
+  levels(carried: Float64Array): number[] {
+    return this.brokers.map((b) => carried[b]! / this.#state.weight[b]!).sort((a, b) => b - a);
   }
 
-  #choose(i: number, moves: number): void {
-    // Every part of the rank only grows with further shards.
-    const rank = this.#rank(moves);
-    if (compareObjectives(rank, this.#best.rank) >= 0) return;
-    if (i === this.#shards.length) {
-      if ([...this.#quotas.values()].every(({ count, floor }) => count >= floor))
-        this.#best = { rank, leaders: [...this.#chosen] };
-      return;
-    }
-    const load = this.#state.load[this.#shards[i]!]!;
-    for (const { broker, quotas, moves: added } of this.#options[i]!) {
-      if (quotas.some(({ count, ceiling }) => count >= ceiling)) continue;
-      this.#chosen[i] = broker;
-      this.#carried[broker]! += load;
-      for (const quota of quotas) quota.count++;
-      this.#choose(i + 1, moves + added);
-      for (const quota of quotas) quota.count--;
-      this.#carried[broker]! -= load;
-    }
+  /** Returns the leaders with the best rating, by position in the shards. Some choice must have a rating. */
+  best(rate: Rating): readonly number[] {
+    const chosen: number[] = [];
+    let leaders: number[] = [];
+    let toBeat: readonly number[] | null = null;
+    const choose = (i: number, moves: number): void => {
+      const rating = rate(this.levels(this.#carried), moves);
+      if (rating === null || (toBeat !== null && compareObjectives(rating, toBeat) >= 0)) return;
+      if (i === this.#shards.length) {
+        if ([...this.#quotas.values()].some(({ count, floor }) => count < floor)) return;
+        [leaders, toBeat] = [[...chosen], rating];
+        return;
+      }
+      for (const option of this.#options[i]!) {
+        if (option.quotas.some(({ count, ceiling }) => count >= ceiling)) continue;
+        chosen[i] = option.broker;
+        this.#count(i, option, 1);
+        choose(i + 1, moves + option.moves);
+        this.#count(i, option, -1);
+      }
+    };
+    choose(0, 0);
+    return leaders;
   }
 
-  #rank(moves: number): number[] {
-    let peak = 0;
-    let excess = 0;
-    for (const b of this.#brokers) {
-      const ratio = this.#carried[b]! / this.#state.bound[b]!;
-      peak = Math.max(peak, ratio);
-      excess += Math.ceil(Math.max(0, ratio - this.#limit) * PARTS);
-    }
-    return [Math.max(peak, this.#limit), excess, moves, peak];
+  #count(i: number, { broker, quotas }: Option, sign: 1 | -1): void {
+    this.#carried[broker]! += sign * this.#state.load[this.#shards[i]!]!;
+    for (const quota of quotas) quota.count += sign;
   }
 
   /** A count that is outside floor and ceiling already may stay where it is. */

@@ -1,11 +1,21 @@
+import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, LED, type LayoutInput } from '../input/input.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import type { LoadGroup } from './levels.ts';
+import type { PoolLoad } from './shares.ts';
 
 /** Loads are scaled to whole numbers with about this sum. Sums of those are exact, in whatever order they are made. */
 const TOTAL_UNITS = 2 ** 50;
+/** The budget of one layout, in `Leaderships.steps`. The next layout goes on from where it ran out. */
+const MOST_STEPS = 2_000_000;
+/** Looking up the counts of two resources takes about as long as this many steps. */
+const STEPS_PER_LOOKUP = 3;
+/** From this cluster version on, the other brokers are levelled once the busiest has been set aside. */
+const SETS_ASIDE_SINCE = 4;
+/** Lowering a broker by this part of its share is worth hand-overs, even if the broker stays above the tolerance. */
+export const MIN_GAIN = 0.01;
 
 /** A count that hand-overs must not take further outside floor and ceiling. */
 export interface Quota {
@@ -18,6 +28,14 @@ export interface Quota {
 export interface Led extends Quota {
   /** Those that may move, the lightest first. */
   readonly shards: number[];
+}
+
+/**
+ * Whether only the busiest broker of a group is lowered, and only towards its bound. A leader of release 0.2.0 could undo
+ * other moves, so this holds while the cluster may have one.
+ */
+export function lowersOnlyBusiest({ snapshot }: LayoutInput): boolean {
+  return (snapshot.clusterVersion ?? Infinity) < SETS_ASIDE_SINCE;
 }
 
 export function mayGive({ count, floor }: Quota): boolean {
@@ -38,17 +56,24 @@ export class Leaderships {
   readonly carried: Float64Array;
   readonly bound: Float64Array;
   /** By broker. */
+  readonly weight: Int32Array;
+  /** By broker. */
   readonly totals: readonly Led[];
   /** By broker: its copies. Only the hand-over of a shard without data changes them. */
   readonly copyTotals: readonly Quota[];
-  /** How many more leaderships move than in the layout by count. */
-  moves = 0;
+  readonly lowersOnlyBusiest: boolean;
+  /** The shards that searches have looked at: a measure of time that is the same on every machine. */
+  steps = 0;
   readonly #targets: Targets;
   readonly #start: Places;
   /** By shard. */
   readonly #dataless: Uint8Array;
   /** By shard: its leader and the copies that may take over. Empty if the leadership may not move. */
   readonly #holders: Sets;
+  /** By broker: the load of its hottest shard that may not move. */
+  readonly #hottestFixed: Float64Array;
+  /** By pool, then by leader. */
+  readonly #poolLoads = new Map<BrokerTable, Float64Array>();
   /** By resource, then by broker. They are made when needed. */
   readonly #cells: Map<number, Led>[] = [];
   /** By broker: the shards of which it is a holder. */
@@ -60,6 +85,9 @@ export class Leaderships {
   constructor(cluster: LayoutInput, targets: Targets, start: Places, groups: readonly LoadGroup[]) {
     const { brokers, shards } = cluster;
     this.cluster = cluster;
+    this.weight = brokers.weight;
+    this.lowersOnlyBusiest = lowersOnlyBusiest(cluster);
+    this.#hottestFixed = new Float64Array(brokers.nowhere);
     this.#targets = targets;
     this.#start = start;
     this.#dataless = new Uint8Array(shards.count);
@@ -87,9 +115,12 @@ export class Leaderships {
     this.leader.forEach((b, s) => {
       if (b === NONE || cluster.state[s] === IDLE) return;
       start.copies.tally(copies, s, s + 1);
-      this.carried[b]! += this.load[s]!;
+      this.#carry(s, b, this.load[s]!);
       this.totals[b]!.count += cluster.pool(s).live[b]!;
-      if (!this.#findHolders(s)) return;
+      if (!this.#findHolders(s)) {
+        this.#hottestFixed[b] = Math.max(this.#hottestFixed[b]!, this.load[s]!);
+        return;
+      }
       this.totals[b]!.shards.push(s);
       if (!this.isDataless(s)) for (const holder of this.#holders.of(s)) this.#held[holder]!.push(s);
     });
@@ -100,6 +131,10 @@ export class Leaderships {
       // A cycle of hand-overs needs one free place at each broker.
       ceiling: Math.min(targets.copies.totals.ceiling[b]!, targets.cap[b]! - 1),
     }));
+  }
+
+  get hasBudget(): boolean {
+    return this.steps < MOST_STEPS;
   }
 
   /** Whether the shard has no data and one copy, which goes wherever its leadership goes. */
@@ -130,9 +165,27 @@ export class Leaderships {
     return Number(leader[s] === NONE ? successors.get(s)?.includes(b) !== true : leader[s] !== b);
   }
 
-  /** The broker's load against its bound, if it had `change` more. */
-  ratio(b: number, change = 0): number {
-    return (this.carried[b]! + change) / this.bound[b]!;
+  /** The broker's load for each unit of its weight, if it had `change` more. */
+  level(b: number, change = 0): number {
+    return (this.carried[b]! + change) / this.weight[b]!;
+  }
+
+  /** The load of the broker's hottest shard. */
+  hottest(b: number): number {
+    return Math.max(this.#hottestFixed[b]!, this.load[this.totals[b]!.shards.at(-1) ?? NONE] ?? 0);
+  }
+
+  /** The load that the brokers of a group have to share, by pool. Cordoned brokers keep theirs, and so do those `without`. */
+  poolLoads(group: readonly number[], without: ReadonlySet<number>): PoolLoad[] {
+    return [...this.#poolLoads]
+      .filter(([{ leading }]) => group.includes(leading[0] ?? NONE))
+      .map(([{ leading, rank }, byLeader]) => ({
+        members: leading,
+        load: byLeader.reduce(
+          (sum, load, b) => (without.has(b) || rank[b] === RANK.cordoned ? sum : sum + load),
+          0,
+        ),
+      }));
   }
 
   /** What the broker leads of the shard's resource. */
@@ -158,20 +211,55 @@ export class Leaderships {
     return this.isDataless(s) ? [...led, this.copyTotals[b]!] : led;
   }
 
+  mayLeadMore(b: number, s: number): boolean {
+    return mayTake(this.totals[b]!) && this.quotas(s, b).every(mayTake);
+  }
+
+  mayLeadFewer(b: number, s: number): boolean {
+    return mayGive(this.totals[b]!) && this.quotas(s, b).every(mayGive);
+  }
+
+  /** Whether the broker's counts allow it to take one leadership and give another. */
+  mayExchange(b: number, taken: number, given: number): boolean {
+    const { resourceOf } = this.cluster.shards;
+    if (resourceOf[taken] === resourceOf[given]) return true;
+    if (this.isDataless(taken) !== this.isDataless(given)) return false;
+    this.steps += STEPS_PER_LOOKUP;
+    return mayTake(this.cell(taken, b)) && mayGive(this.cell(given, b));
+  }
+
   handOver(s: number, to: number): void {
     const from = this.leader[s]!;
     for (const quota of this.quotas(s, from)) quota.count--;
     for (const quota of this.quotas(s, to)) quota.count++;
-    for (const shards of this.#listsOf(s, from)) shards.splice(this.positionOf(shards, this.load[s]!, s), 1);
-    for (const shards of this.#listsOf(s, to)) shards.splice(this.positionOf(shards, this.load[s]!, s), 0, s);
-    this.carried[from]! -= this.load[s]!;
-    this.carried[to]! += this.load[s]!;
+    for (const shards of this.#listsOf(s, from)) shards.splice(this.#positionOf(shards, this.load[s]!, s), 1);
+    for (const shards of this.#listsOf(s, to))
+      shards.splice(this.#positionOf(shards, this.load[s]!, s), 0, s);
+    this.#carry(s, from, -this.load[s]!);
+    this.#carry(s, to, this.load[s]!);
     this.leader[s] = to;
-    this.moves += this.movesTo(s, to) - this.movesTo(s, from);
+  }
+
+  /** Hands leaderships over until the shards have these leaders. */
+  reset(leader: Int32Array): void {
+    this.steps += leader.length;
+    leader.forEach((b, s) => b !== this.leader[s] && this.handOver(s, b));
+  }
+
+  /** Of the shards in a list that pass a test: the `count` nearest below a load, and as many from that load on. */
+  nearest(shards: readonly number[], load: number, count: number, test: (s: number) => boolean): number[] {
+    const middle = this.#positionOf(shards, load);
+    const found: number[] = [];
+    for (let i = middle - 1; i >= 0 && found.length < count; i--, this.steps++)
+      if (test(shards[i]!)) found.push(shards[i]!);
+    const most = found.length + count;
+    for (let i = middle; i < shards.length && found.length < most; i++, this.steps++)
+      if (test(shards[i]!)) found.push(shards[i]!);
+    return found;
   }
 
   /** Where a shard with this load belongs in a list that has the lightest first. */
-  positionOf(shards: readonly number[], load: number, s = NONE): number {
+  #positionOf(shards: readonly number[], load: number, s = NONE): number {
     let low = 0;
     let high = shards.length;
     while (low < high) {
@@ -190,6 +278,14 @@ export class Leaderships {
   }
 
   readonly #lighterFirst = (s: number, t: number): number => this.load[s]! - this.load[t]! || s - t;
+
+  #carry(s: number, b: number, change: number): void {
+    if (change === 0) return;
+    const pool = this.cluster.pool(s);
+    if (!this.#poolLoads.has(pool)) this.#poolLoads.set(pool, new Float64Array(this.carried.length));
+    this.#poolLoads.get(pool)![b]! += change;
+    this.carried[b]! += change;
+  }
 
   /** The lists that have the shard while this broker leads it. */
   #listsOf(s: number, b: number): number[][] {

@@ -1,5 +1,4 @@
-// Compares the load of each broker with its bound: what it would carry if the load were as level as it can be.
-// Example: three equal brokers lead a load of 90, so the bound is 30. If one shard alone has 40, the bound is 40.
+// Compares the load of each broker with its bound and with its fair share. `stage.ts` defines both.
 import {
   compareShards,
   resourceKey,
@@ -10,6 +9,7 @@ import {
   type Resource,
 } from '../../model/index.ts';
 import { BrokerTable, RANK } from '../input/brokers.ts';
+import { fairShares, groupsOf, meanWithin, type PoolLoad } from './shares.ts';
 
 /** The most shards that `tooHot` names. */
 const MOST_NAMED = 5;
@@ -22,6 +22,8 @@ export interface BrokerLoad {
   readonly bound: number | null;
   /** `load` divided by `bound`. */
   readonly ratio: number | null;
+  /** At most `bound`: a hot shard or zone raises only the fair shares of the brokers that must carry it. */
+  readonly fairShare: number | null;
 }
 
 /** A shard that puts any leader above its share, by more than the tolerance. */
@@ -37,7 +39,11 @@ export interface LoadLevels {
   /** By id. */
   readonly brokers: readonly BrokerLoad[];
   /** The broker with the highest ratio. No placement brings that below 1. */
-  readonly busiest: BrokerLoad & { readonly bound: number; readonly ratio: number };
+  readonly busiest: BrokerLoad & {
+    readonly bound: number;
+    readonly ratio: number;
+    readonly fairShare: number;
+  };
   /** The hottest first, at most five. */
   readonly tooHot: readonly HotShard[];
 }
@@ -91,7 +97,7 @@ export class LoadCount {
 
 type Loaded = Omit<HotShard, 'share'>;
 
-interface PoolLoad {
+interface PoolTally {
   total: number;
   /** The hottest first. */
   readonly hottest: Loaded[];
@@ -111,7 +117,9 @@ export class LoadTally<Shard> {
   readonly #keyOf: (shard: Shard) => string;
   readonly #brokers: BrokerTable;
   readonly #led: Float64Array;
-  readonly #pools = new Map<BrokerTable, PoolLoad>();
+  readonly #pools = new Map<BrokerTable, PoolTally>();
+  /** By leader: the hottest shard that the brokers share. */
+  readonly #hottest: ({ readonly load: number; readonly pool: BrokerTable } | undefined)[] = [];
 
   /** @param keyOf It is called only for the hottest shards. */
   constructor(brokers: BrokerTable, keyOf: (shard: Shard) => string) {
@@ -127,6 +135,7 @@ export class LoadTally<Shard> {
     if (!this.#pools.has(pool)) this.#pools.set(pool, { total: 0, hottest: [] });
     const sum = this.#pools.get(pool)!;
     sum.total += load;
+    if (load > (this.#hottest[leader]?.load ?? 0)) this.#hottest[leader] = { load, pool };
     const { hottest } = sum;
     if (hottest.length === MOST_NAMED && load < hottest[MOST_NAMED - 1]!.load) return;
     const loaded = { shard: this.#keyOf(shard), load };
@@ -136,21 +145,17 @@ export class LoadTally<Shard> {
   }
 
   groups(): LoadGroup[] {
-    let sets: Set<number>[] = [];
-    for (const { leading } of this.#pools.keys()) {
-      const met = sets.filter((set) => leading.some((b) => set.has(b)));
-      const joined = new Set([...leading, ...met.flatMap((set) => [...set])]);
-      sets = [...sets.filter((set) => !met.includes(set)), joined];
-    }
-    return sets.map((set) => {
-      const mean = this.#meanWithin(set);
+    const { weight } = this.#brokers;
+    const pools = this.#poolLoads();
+    return groupsOf(pools).map((members) => {
+      const mean = meanWithin(members, pools, weight);
       let bound = mean;
       for (const [{ leading }, { hottest }] of this.#pools) {
-        if (!set.has(leading[0]!)) continue;
+        if (!members.includes(leading[0]!)) continue;
         const alone = hottest[0]!.load / this.#largestWeight(leading);
-        bound = Math.max(bound, alone, this.#meanWithin(new Set(leading)));
+        bound = Math.max(bound, alone, meanWithin(leading, pools, weight));
       }
-      return { members: [...set].sort((a, b) => a - b), mean, bound };
+      return { members, mean, bound };
     });
   }
 
@@ -158,12 +163,19 @@ export class LoadTally<Shard> {
   levels(tolerance: number): LoadLevels | null {
     const { rows, weight } = this.#brokers;
     const groupOf = new Map(this.groups().flatMap((group) => group.members.map((b) => [b, group])));
+    const shares = this.#fairShares();
     let busiest: LoadLevels['busiest'] | undefined;
     const brokers = rows.map(({ id: broker }, b): BrokerLoad => {
       const load = this.#led[b]!;
       const bound = (groupOf.get(b)?.bound ?? 0) * weight[b]!;
-      if (bound === 0) return { broker, load, bound: null, ratio: null };
-      const row = { broker, load, bound, ratio: load / bound };
+      if (bound === 0) return { broker, load, bound: null, ratio: null, fairShare: null };
+      const row = {
+        broker,
+        load,
+        bound,
+        ratio: load / bound,
+        fairShare: Math.min(bound, shares[b]! || bound),
+      };
       if (busiest === undefined || row.ratio > busiest.ratio) busiest = row;
       return row;
     });
@@ -176,16 +188,42 @@ export class LoadTally<Shard> {
       : { brokers, busiest, tooHot: tooHot.sort(hotterFirst).slice(0, MOST_NAMED) };
   }
 
-  /** The load that only these brokers may lead, for each unit of their weight. */
-  #meanWithin(set: ReadonlySet<number>): number {
-    let load = 0;
-    for (const [{ leading }, { total }] of this.#pools) if (leading.every((b) => set.has(b))) load += total;
-    return load / [...set].reduce((sum, b) => sum + this.#brokers.weight[b]!, 0);
+  #poolLoads(without: ReadonlyMap<number, unknown> = new Map()): PoolLoad[] {
+    const apart = [...without.keys()].map((b) => this.#hottest[b]!);
+    return [...this.#pools].map(([pool, { total }]) => ({
+      members: pool.leading,
+      load: apart.reduce(
+        (rest, shard) => (shard.pool === pool ? Math.max(0, rest - shard.load) : rest),
+        total,
+      ),
+    }));
+  }
+
+  /** A shard that is too hot for the share of any broker is its leader's fair share. The other brokers share the rest. */
+  #fairShares(): Float64Array {
+    const { weight } = this.#brokers;
+    const hot = new Map<number, number>();
+    for (;;) {
+      const shares = fairShares(this.#poolLoads(hot), weight, new Set(hot.keys()));
+      const known = hot.size;
+      this.#hottest.forEach((shard, b) => {
+        if (shard === undefined || hot.has(b) || !shard.pool.leading.includes(b)) return;
+        const alone = (shard.load * weight[b]!) / this.#largestWeight(shard.pool.leading);
+        if (alone > shares[b]!) hot.set(b, alone);
+      });
+      if (hot.size === known) return shares.map((share, b) => hot.get(b) ?? share);
+    }
   }
 
   #largestWeight(among: readonly number[]): number {
     return among.reduce((most, b) => Math.max(most, this.#brokers.weight[b]!), 0);
   }
+}
+
+/** Returns the brokers whose load is more than `ratio` times their fair share, the furthest first. */
+export function aboveFairShare<Row extends BrokerLoad>(brokers: readonly Row[], ratio: number): Row[] {
+  const ratioOf = ({ load, fairShare }: Row): number => (fairShare === null ? 0 : load / fairShare);
+  return brokers.filter((row) => ratioOf(row) > ratio).sort((a, b) => ratioOf(b) - ratioOf(a));
 }
 
 /** The highest ratio that is within a tolerance in percent. It leaves room for the rounding of sums. */

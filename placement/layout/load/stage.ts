@@ -1,14 +1,33 @@
-// The last stage of a layout: hands leaderships over until no broker's load is above its bound by more than the tolerance.
-// Example: b1 leads shards with the loads 50 and 30, and b2 with 10 and 10. They exchange the 30 and a 10.
+// The last stage of a layout: hands leaderships over until load is level. It copies no data, and keeps every count of
+// leaderships within its floor and ceiling.
+//
+// Lower the busiest broker, set aside what cannot be lowered, and go on with the rest. With a tolerance of 10 %:
+//
+//             shards             load   1. set a aside   2. lower b         shards           load
+//     a       900, 10, 10         920        920                            900, 10, 10       920
+//     b       100, 100, 10        210        210         gives 100 for 10   100, 10, 10       120
+//     c       10, 10, 10           30         30         gives 10 for 100   100, 10, 10       120
+//     share                       387        120
+//
+// 1. a is the busiest. It is far above its share of 387, but within 10 % of its hottest shard, which some broker must lead.
+//    So a is set aside, and b and c have to share only 240. A broker is also set aside if no hand-overs can lower it.
+// 2. b is now more than 10 % above its share. A *chain* of hand-overs lowers it; here the chain is an exchange with c.
+//
+// Reports use two figures. A broker's *bound* is the least that the busiest broker can have: 900 for all three. Its *fair
+// share* leaves out the hot shards and zones that other brokers must carry: 900, 130 and 130.
+//
+// `levelling.ts` has that loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain. A small group
+// of brokers tries every choice instead (`exhaustive.ts`). `leaderships.ts` knows which hand-overs are allowed, and
+// `levels.ts` computes the figures for reports.
 import type { RuleConflict } from '../../model/index.ts';
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE } from '../input/sets.ts';
 import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { levelExhaustively } from './exhaustive.ts';
-import { Leaderships } from './leaderships.ts';
-import { limitOf, LoadTally, type LoadLevels } from './levels.ts';
-import { levelByChains } from './rounds.ts';
+import { Leaderships, lowersOnlyBusiest } from './leaderships.ts';
+import { Levelling } from './levelling.ts';
+import { aboveFairShare, limitOf, LoadTally, type LoadLevels } from './levels.ts';
 import { loadConflicts } from './texts.ts';
 
 /** In percent. Nearer to the bound, chains would go on for gains that nobody can measure. */
@@ -21,6 +40,8 @@ export interface LoadRatios {
   readonly after: number;
   /** If the layout that stands were walked to its end instead. */
   readonly standing: number;
+  /** Whether the layout that stands, walked to its end, is about as level as this one. */
+  readonly suitsStanding: boolean;
 }
 
 /** What the load stage makes of a layout by count. */
@@ -42,11 +63,11 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
   const tally = tallyOf(cluster, counted.leader);
   const byCount = tally.levels(tolerance);
   if (byCount === null) return null;
-  const isLevel = cluster.keepsLeaders || byCount.busiest.ratio <= limitOf(tolerance);
-  const groups = tally.groups();
-  const state = isLevel ? null : new Leaderships(cluster, targets, counted, groups);
-  const isFinished =
-    state === null || levelExhaustively(state, limitOf(tolerance)) || levelByChains(state, groups, tolerance);
+  const limit = limitOf(tolerance);
+  const state =
+    cluster.keepsLeaders || isLevel(byCount, limit)
+      ? null
+      : search(cluster, targets, counted, tally, tolerance);
   const changed =
     state === null ? [] : [...today.keys()].filter((s) => state.leader[s] !== counted.leader[s]);
   const places = changed.length === 0 ? counted : state!.places();
@@ -61,9 +82,29 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
       before: highestRatio(cluster, levels, today),
       after: levels.busiest.ratio,
       standing: highestRatio(cluster, levels, cluster.aimedLeaders()),
+      suitsStanding: isAboutAsLevel(cluster, cluster.aimedLeaders(), levels, limit),
     },
-    conflicts: loadConflicts(levels, tolerance, isFinished),
+    conflicts: loadConflicts(levels, tolerance, state?.hasBudget ?? true),
   };
+}
+
+function search(
+  cluster: LayoutInput,
+  targets: Targets,
+  counted: Places,
+  tally: LoadTally<number>,
+  tolerance: number,
+): Leaderships {
+  const groups = tally.groups();
+  const state = new Leaderships(cluster, targets, counted, groups);
+  for (const { members } of groups)
+    if (!levelExhaustively(state, members, limitOf(tolerance)))
+      new Levelling(state, members, tolerance).run();
+  return state;
+}
+
+function isLevel({ brokers }: LoadLevels, limit: number): boolean {
+  return aboveFairShare(brokers, limit).length === 0;
 }
 
 /** @param leader By shard. */
@@ -77,9 +118,33 @@ export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally<num
 }
 
 /** The highest ratio under other leaders, against the same bounds. */
-function highestRatio({ shards }: LayoutInput, { brokers }: LoadLevels, leader: Int32Array): number {
-  const { loads } = shards;
-  const carried = new Float64Array(brokers.length);
-  leader.forEach((b, s) => b !== NONE && (carried[b]! += loads[s]!));
+function highestRatio(cluster: LayoutInput, { brokers }: LoadLevels, leader: Int32Array): number {
+  const carried = carriedUnder(cluster, leader);
   return brokers.reduce((most, { bound }, b) => Math.max(most, bound === null ? 0 : carried[b]! / bound), 0);
+}
+
+/**
+ * Whether other leaders do about as well as those of `found`. The busiest brokers of both are compared, then the second
+ * busiest, and so on. Each may be within the tolerance of the fair share, or of the load found if that is above it.
+ */
+function isAboutAsLevel(cluster: LayoutInput, leader: Int32Array, found: LoadLevels, limit: number): boolean {
+  const carried = carriedUnder(cluster, leader);
+  const rows = found.brokers.flatMap(({ load, bound, fairShare }, b) => {
+    const share = lowersOnlyBusiest(cluster) ? bound : fairShare;
+    if (share === null) return [];
+    return { has: carried[b]! / bound!, may: (limit * (load <= limit * share ? share : load)) / bound! };
+  });
+  const allowed = rows.map(({ may }) => may).sort((a, b) => b - a);
+  return rows
+    .map(({ has }) => has)
+    .sort((a, b) => b - a)
+    .every((has, i) => has <= allowed[i]!);
+}
+
+/** By broker: its load under these leaders. */
+function carriedUnder({ brokers, shards }: LayoutInput, leader: Int32Array): Float64Array {
+  const { loads } = shards;
+  const carried = new Float64Array(brokers.nowhere);
+  leader.forEach((b, s) => b !== NONE && (carried[b]! += loads[s]!));
+  return carried;
 }

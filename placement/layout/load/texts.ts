@@ -1,13 +1,13 @@
 import { splitShard, type RuleConflict } from '../../model/index.ts';
-import { limitOf, type BrokerLoad, type LoadLevels } from './levels.ts';
+import { aboveFairShare, limitOf, type BrokerLoad, type LoadLevels } from './levels.ts';
 
 /**
- * The shards that are too hot, and the busiest broker if it stays above the tolerance, in percent.
+ * The shards that are too hot, and the broker that stays furthest above the tolerance, in percent.
  *
  * @param isFinished Whether the search came to its end within its budget.
  */
 export function loadConflicts(
-  { brokers, busiest, tooHot }: LoadLevels,
+  { brokers, tooHot }: LoadLevels,
   tolerance: number,
   isFinished: boolean,
 ): RuleConflict[] {
@@ -17,20 +17,27 @@ export function loadConflicts(
     shard,
     detail: `it is too hot for any placement: its load of ${loadText(load)} is ${(load / share).toFixed(2)} times a broker's share. Spread its keys over more shards`,
   }));
-  const others = brokers.filter(({ ratio }) => (ratio ?? 0) > limitOf(tolerance)).length - 1;
-  if (others < 0) return conflicts;
+  const [furthest, ...above] = aboveFairShare(brokers, limitOf(tolerance));
+  if (furthest === undefined) return conflicts;
+  const others = above.length;
   const more =
     others === 0 ? '' : `, and ${others} more ${others === 1 ? 'stays' : 'stay'} above the tolerance`;
   const why = isFinished
     ? 'no hand-over to a copy in sync was found that helps enough and keeps the counts level'
-    : 'one layout searches no further. Once its moves are done, `evenkeel placement rebalance` goes on';
-  const detail = `it ${carriesText(busiest)} in the end${more}: ${why}`;
-  return [...conflicts, { rule: 'load', broker: busiest.broker, detail }];
+    : 'one layout searches no further. Once its moves are done, run `evenkeel placement rebalance` to go on';
+  const detail = `it ${carriesText(furthest)} in the end${more}: ${why}`;
+  return [...conflicts, { rule: 'load', broker: furthest.broker, detail }];
 }
 
 /** Returns `carries a load of 130, 1.30 times its bound`. */
-export function carriesText({ load, ratio }: BrokerLoad): string {
-  return `carries a load of ${loadText(load)}${ratio === null ? '' : `, ${ratio.toFixed(2)} times its bound`}`;
+export function carriesText(row: BrokerLoad): string {
+  return `carries a load of ${loadText(row.load)}${row.ratio === null ? '' : `, ${timesText(row)}`}`;
+}
+
+/** Returns `1.30 times its bound`, or `3.88 times its fair share` where that ratio is higher. */
+function timesText({ load, ratio, fairShare }: BrokerLoad): string {
+  const [ofBound, ofShare] = [ratio ?? 0, load / (fairShare ?? Infinity)].map((each) => each.toFixed(2));
+  return ofBound === ofShare ? `${ofBound} times its bound` : `${ofShare} times its fair share`;
 }
 
 /** Returns a load with three digits, or without its fraction if it has more. */

@@ -10,7 +10,8 @@ export const SKEWS = [
   { brokers: 12, streams: 40, shards: 48, skew: 0.8, ratio: 1.04, handOvers: 26 },
   { brokers: 12, streams: 40, shards: 48, skew: 1.1, ratio: 1.05, handOvers: 100 },
   { brokers: 30, streams: 100, shards: 60, skew: 0.8, ratio: 1.05, handOvers: 200 },
-  { brokers: 30, streams: 100, shards: 60, skew: 1, ratio: 1.23, handOvers: 170 },
+  // One shard is hotter than a broker's share. Most of the hand-overs level the other 29 brokers.
+  { brokers: 30, streams: 100, shards: 60, skew: 1, ratio: 1.2, handOvers: 750 },
 ] as const;
 
 /** A cluster in three zones that is level by count, with three copies of each shard. */

@@ -26,8 +26,8 @@ it('gives each broker a bound in proportion to its weight', () => {
     ],
   );
   expect(found?.brokers).toEqual([
-    { broker: 'a', load: 20, bound: 10, ratio: 2 },
-    { broker: 'b', load: 20, bound: 30, ratio: 2 / 3 },
+    { broker: 'a', load: 20, bound: 10, ratio: 2, fairShare: 10 },
+    { broker: 'b', load: 20, bound: 30, ratio: 2 / 3, fairShare: 30 },
   ]);
   expect(found).toMatchObject({ busiest: { broker: 'a' }, tooHot: [] });
 });
@@ -43,6 +43,18 @@ it('raises the bound to the hottest shard, and names it if it is beyond the tole
     tooHot: [{ shard: 'stream:s/0', load: 60, share: 50 }],
   });
   expect(levels(TWO, led, 20)?.tooHot).toEqual([]);
+});
+
+it('counts a shard that is too hot only in the fair share of its leader', () => {
+  const found = levels(brokers('a', 'b', 'c', 'd'), [
+    ['a', 900],
+    ['b', 300],
+    ['c', 40],
+    ['c', 40],
+    ['d', 20],
+  ]);
+  expect(found?.brokers.map(({ bound }) => bound)).toEqual([900, 900, 900, 900]);
+  expect(found?.brokers.map(({ fairShare }) => fairShare)).toEqual([900, 300, 50, 50]);
 });
 
 it('shares the load of a draining broker among the others, but not that of a cordoned one', () => {

@@ -1,13 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { plan, simulate, type Assignment, type ClusterFile } from '../../../../placement/index.ts';
-import { layout, loadLevels } from '../../../../placement/layout/index.ts';
+import { layout } from '../../../../placement/layout/index.ts';
 import { objectiveList } from '../../../../placement/model/index.ts';
 import { scaled } from '../../../support/scale.ts';
 import { dice, randomCluster } from '../../support/random-cluster.ts';
 import { NO_REPORTS, snapshot } from '../../support/rows.ts';
 import { SEED } from '../../support/seed.ts';
-import { levelCluster } from '../../support/skewed.ts';
 
 const SHAPE = {
   brokers: 8,
@@ -81,49 +80,4 @@ describe(`in random clusters (seed ${SEED})`, () => {
       ).toEqual([]);
     });
   });
-});
-
-/** Every choice of leaders among the copies that is level by count, with its ratio and its hand-overs. */
-function* choices(
-  file: ClusterFile,
-  chosen: readonly Assignment[] = [],
-): Generator<{ ratio: number; moves: number }> {
-  const row = file.assignments[chosen.length];
-  if (row !== undefined) {
-    for (const leader of row.replicas) yield* choices(file, [...chosen, { ...row, leader }]);
-    return;
-  }
-  const isLevel = (rows: readonly Assignment[]) => {
-    const counts = file.brokers.map(({ id }) => rows.filter(({ leader }) => leader === id).length);
-    return Math.max(...counts) - Math.min(...counts) <= 1;
-  };
-  const streams = file.resources.map(({ name }) => chosen.filter(({ shard }) => shard.includes(`:${name}/`)));
-  if (![chosen, ...streams].every(isLevel)) return;
-  const sum = (rows: readonly Assignment[]) => rows.reduce((all, { load = 0 }) => all + load, 0);
-  const bound = Math.max(sum(chosen) / file.brokers.length, ...chosen.map(({ load = 0 }) => load));
-  const loads = file.brokers.map(({ id }) => sum(chosen.filter(({ leader }) => leader === id)));
-  const moves = chosen.filter(({ leader }, s) => leader !== file.assignments[s]!.leader).length;
-  yield { ratio: Math.max(...loads) / bound, moves };
-}
-
-it('a small cluster gets within the tolerance with the fewest hand-overs, or else as near as it can', () => {
-  for (let seed = 0; seed < scaled(120); seed++) {
-    const size = {
-      brokers: 2 + (seed % 3),
-      streams: 1 + (seed % 2),
-      shards: seed % 2 === 0 ? 7 + (seed % 4) : 4,
-    };
-    const file = withLoads(
-      levelCluster(size, { loadTolerance: 5 }, { replicationFactor: size.shards === 7 ? 3 : 2 }),
-      SEED + seed,
-    );
-    const all = [...choices(file)];
-    const within = all.filter(({ ratio }) => ratio <= 1.05);
-    const { cluster, moves } = settled(file);
-    const { ratio } = loadLevels(cluster)!.busiest;
-    expect(ratio).toBeLessThanOrEqual(
-      within.length > 0 ? 1.05 : Math.min(...all.map((each) => each.ratio)) + 0.01,
-    );
-    if (within.length > 0) expect(moves).toHaveLength(Math.min(...within.map((each) => each.moves)));
-  }
 });
