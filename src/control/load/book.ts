@@ -1,13 +1,17 @@
 import type { Measures } from '../../../placement/model/index.ts';
-import type { MeasuredRow } from '../../command/index.ts';
 import { ShardMap, type AssignmentRow } from '../../state/index.ts';
-import { REPORTS_PER_WINDOW, Trend } from './trend.ts';
+import { SizeTrend } from './size-trend.ts';
+import { REPORTS_PER_WINDOW, SPANS, Trend, type Span } from './trend.ts';
 
 /** After this many windows without a report, the earlier reports of a shard are too old to count. */
 const STALE_WINDOWS = 3;
 
+/** By span: the blocks of a shard without traffic. */
+const IDLE = new Map(SPANS.map((span) => [span, Array.from({ length: span.blocks }, () => 0)]));
+
 interface Reported {
-  readonly trend: Trend;
+  readonly loads: Trend;
+  readonly sizes: SizeTrend;
   /** A report that comes earlier is ignored, so that a broker cannot shorten the window by reporting more often. */
   notBeforeMs: number;
 }
@@ -25,49 +29,73 @@ export class LoadBook {
   readonly #shards = new ShardMap<Reported>();
   readonly #intervalMs: number;
   readonly #staleMs: number;
+  /** The time of the first report. Ticks count from there, so the blocks of all shards cover the same time. */
+  #originMs: number | undefined;
+  #suspected = new Set<Span>();
 
   constructor(windowMs: number) {
     this.#intervalMs = reportIntervalMs(windowMs);
     this.#staleMs = STALE_WINDOWS * windowMs;
   }
 
-  /** Takes a report by the row's leader. Returns whether the row should get a new value. */
-  note(row: AssignmentRow, report: Measures, nowMs: number): boolean {
+  /** Takes a report by the row's leader. Returns whether the row may need a new value. */
+  note(row: AssignmentRow, { load, sizeBytes }: Measures, nowMs: number): boolean {
     let known = this.#fresh(row, nowMs);
     if (known === undefined) {
       // A shard that has never had traffic or records takes no memory.
-      if (!report.load && !report.sizeBytes && !row.load && !row.sizeBytes) return false;
-      known = { trend: new Trend(), notBeforeMs: nowMs - this.#intervalMs / 2 };
+      if (!load && !sizeBytes && !row.load && !row.sizeBytes) return false;
+      const loads = new Trend(this.#tick(nowMs), !row.load);
+      known = { loads, sizes: new SizeTrend(), notBeforeMs: nowMs - this.#intervalMs / 2 };
       this.#shards.set(row.shard, known);
     }
     if (nowMs < known.notBeforeMs) return false;
     known.notBeforeMs = Math.max(known.notBeforeMs + this.#intervalMs, nowMs + this.#intervalMs / 2);
-    const { trend } = known;
-    trend.note(report, row);
-    return trend.newLoad(row) !== undefined || trend.newSizeBytes(row) !== undefined;
+    const { loads, sizes } = known;
+    if (sizeBytes !== undefined) sizes.add(sizeBytes, row.sizeBytes);
+    if (load !== undefined) loads.add(load, this.#tick(nowMs), row.load ?? 0);
+    const changed = load === undefined ? [] : loads.changedSpans(row.load ?? 0);
+    for (const span of changed) this.#suspected.add(span);
+    return changed.length > 0 || sizes.newSizeBytes(row.sizeBytes) !== undefined;
   }
 
-  hasNewLoad(row: AssignmentRow, nowMs: number): boolean {
-    return this.#fresh(row, nowMs)?.trend.newLoad(row) !== undefined;
+  /** Returns the spans in which some shard has seemed to change since the last call, the shortest first. */
+  takeSuspectedSpans(): Span[] {
+    const spans = SPANS.filter((span) => this.#suspected.has(span));
+    this.#suspected = new Set();
+    return spans;
   }
 
-  /** Returns what to write to the row, if anything. */
-  change(row: AssignmentRow, options: { withLoad: boolean; nowMs: number }): MeasuredRow | null {
-    const trend = this.#fresh(row, options.nowMs)?.trend;
-    const load = options.withLoad ? trend?.newLoadAlong(row) : undefined;
-    const sizeBytes = trend?.newSizeBytes(row);
-    if (load === undefined && sizeBytes === undefined) return null;
-    return {
-      shard: row.shard,
-      ...(load !== undefined && { load }),
-      ...(sizeBytes !== undefined && { sizeBytes }),
-    };
+  /** The means of a span's blocks, or `null` if they are not known. A shard without reports and without a load is idle. */
+  blocks(row: AssignmentRow, span: Span, nowMs: number): readonly number[] | null {
+    const known = this.#fresh(row, nowMs);
+    if (known !== undefined) return known.loads.blocks(span);
+    return row.load ? null : IDLE.get(span)!;
+  }
+
+  /** Whether the span is long enough to believe that the shard has this new load. */
+  believes(row: AssignmentRow, span: Span, load: number): boolean {
+    return this.#shards.get(row.shard)?.loads.believes(span, row.load ?? 0, load) ?? true;
+  }
+
+  newSizeBytes(row: AssignmentRow, nowMs: number): number | undefined {
+    return this.#fresh(row, nowMs)?.sizes.newSizeBytes(row.sizeBytes);
+  }
+
+  /** @param row The row as it was before it got the load. */
+  noteWrite(row: AssignmentRow, load: number, span: Span, nowMs: number): void {
+    this.#shards
+      .get(row.shard)
+      ?.loads.noteWrite({ from: row.load ?? 0, to: load, tick: this.#tick(nowMs), span });
   }
 
   forget(shard: string, renamedTo?: string): void {
     const known = this.#shards.get(shard);
     if (known !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, known);
     this.#shards.delete(shard);
+  }
+
+  #tick(nowMs: number): number {
+    return Math.floor((nowMs - (this.#originMs ??= nowMs)) / this.#intervalMs);
   }
 
   #fresh({ shard }: AssignmentRow, nowMs: number): Reported | undefined {

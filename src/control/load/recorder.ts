@@ -9,6 +9,8 @@ import { assignmentWithId } from '../../state/index.ts';
 import { DEFAULT_LOAD_WINDOW_MS } from '../brokers/timings.ts';
 import type { ControlOptions } from '../options.ts';
 import { LoadBook, reportIntervalMs } from './book.ts';
+import { survey, type NewLoad } from './survey.ts';
+import type { Span } from './trend.ts';
 
 /** The pause between two entries of a round, ms. */
 export const ENTRY_PAUSE_MS = 100;
@@ -20,16 +22,23 @@ interface LoadRecorderOptions extends Omit<ControlOptions, 'planner'> {
   readonly onWritten: () => void;
 }
 
+/** What one round writes to a row. */
+interface Change {
+  readonly measured: MeasuredRow;
+  readonly load?: NewLoad;
+}
+
 /**
- * Takes the reports of load and size, and writes the lasting changes to the log in rounds. A round begins half a window
- * after the first change is due, so that it has every shard of the same shift, and asks for one layout. Rounds are at
- * least a window apart.
+ * Takes the reports of load and size, and writes the lasting changes to the log in rounds. When a report suggests a change,
+ * a round checks whether one is due. It writes half a window later, so that it has every shard of the same shift, and asks
+ * for one layout. Writes are at least a window apart.
  */
 export class LoadRecorder {
   readonly #options: LoadRecorderOptions;
   readonly #windowMs: number;
   readonly #book: LoadBook;
-  /** Set from the first change that is due until the end of its round. */
+  #isInRound = false;
+  /** Set while a round waits. */
   #timer: Timer | null = null;
   #notBeforeMs = -Infinity;
   #isClosed = false;
@@ -51,14 +60,12 @@ export class LoadRecorder {
     if (this.reportMs === undefined) return;
     const { node, clock } = this.#options;
     const nowMs = clock.now();
-    let isDue = false;
+    let isSuspected = false;
     for (const report of loads) {
       const row = assignmentWithId(node.state, report.shard);
-      if (row?.leader === broker && this.#book.note(row, report, nowMs)) isDue = true;
+      if (row?.leader === broker && this.#book.note(row, report, nowMs)) isSuspected = true;
     }
-    if (!isDue || this.#timer !== null || this.#isClosed) return;
-    const waitMs = Math.max(this.#windowMs / 2, this.#notBeforeMs - nowMs);
-    this.#timer = clock.setTimeout(() => unawaited(this.#round()), waitMs);
+    if (isSuspected && !this.#isInRound && !this.#isClosed) unawaited(this.#round());
   }
 
   forget(shard: string, renamedTo?: string): void {
@@ -72,50 +79,81 @@ export class LoadRecorder {
 
   async #round(): Promise<void> {
     const { clock, log } = this.#options;
+    const writeAtMs = Math.max(clock.now() + this.#windowMs / 2, this.#notBeforeMs);
+    this.#isInRound = true;
     try {
-      const changes = await this.#changes();
+      const span = await this.#dueSpan();
+      await this.#waitUntil(writeAtMs);
+      const changes = await this.#changes(span);
       if (changes.length === 0) return;
-      await this.#write(changes).finally(this.#options.onWritten);
+      await this.#write(changes, span).finally(this.#options.onWritten);
       log.info({ shards: changes.length }, 'loads and sizes written');
       this.#notBeforeMs = clock.now() + this.#windowMs;
     } catch (error) {
       // The next report makes the rest due again.
       if (!this.#isClosed) log.warn({ error: String(error) }, 'could not write loads and sizes');
     } finally {
-      this.#timer = null;
+      this.#isInRound = false;
     }
+  }
+
+  /** Never resolves once the recorder is closed. */
+  #waitUntil(atMs: number): Promise<void> {
+    const { clock } = this.#options;
+    return new Promise((resolve) => {
+      if (!this.#isClosed) this.#timer = clock.setTimeout(resolve, Math.max(0, atMs - clock.now()));
+    });
+  }
+
+  /** The shortest span in which a new load is due. */
+  async #dueSpan(): Promise<Span | null> {
+    for (const span of this.#book.takeSuspectedSpans())
+      if ((await this.#survey(span)).length > 0) return span;
+    return null;
+  }
+
+  #survey(span: Span): Promise<NewLoad[]> {
+    const { node, clock } = this.#options;
+    return survey(span, { state: node.state, book: this.#book, clock });
   }
 
   /**
    * Returns the loads that are due last. So the last entry asks for a layout, and a round that is cut short leaves a load
    * that makes the next round due.
    */
-  async #changes(): Promise<MeasuredRow[]> {
+  async #changes(span: Span | null): Promise<Change[]> {
     const { node, clock } = this.#options;
-    const rows = node.state.assignments.list();
-    const options = { withLoad: false, nowMs: clock.now() };
-    await inSlices(rows, clock, (row) => (options.withLoad ||= this.#book.hasNewLoad(row, options.nowMs)));
-    const sizes: MeasuredRow[] = [];
-    const along: MeasuredRow[] = [];
-    const due: MeasuredRow[] = [];
-    await inSlices(rows, clock, (row) => {
-      const change = this.#book.change(row, options);
-      if (change === null) return;
-      if (change.load === undefined) sizes.push(change);
-      else (this.#book.hasNewLoad(row, options.nowMs) ? due : along).push(change);
+    const loads = new Map<string, NewLoad>();
+    await inSlices(span === null ? [] : await this.#survey(span), clock, (each) =>
+      loads.set(each.row.shard, each),
+    );
+    const nowMs = clock.now();
+    const sizes: Change[] = [];
+    const along: Change[] = [];
+    const due: Change[] = [];
+    await inSlices(node.state.assignments.list(), clock, (row) => {
+      const sizeBytes = this.#book.newSizeBytes(row, nowMs);
+      const load = loads.get(row.shard);
+      const measured = {
+        shard: row.shard,
+        ...(load && { load: load.load }),
+        ...(sizeBytes !== undefined && { sizeBytes }),
+      };
+      if (load !== undefined) (load.isDue ? due : along).push({ measured, load });
+      else if (sizeBytes !== undefined) sizes.push({ measured });
     });
     return [...sizes, ...along, ...due];
   }
 
-  async #write(changes: readonly MeasuredRow[]): Promise<void> {
+  async #write(changes: readonly Change[], span: Span | null): Promise<void> {
+    const { clock, propose } = this.#options;
+    const nowMs = clock.now();
     for (let at = 0; at < changes.length; at += MAX_MEASURED_SHARDS) {
-      if (at > 0) await sleep(this.#options.clock, ENTRY_PAUSE_MS);
-      const shards = changes.slice(at, at + MAX_MEASURED_SHARDS);
-      await this.#options.propose({
-        type: 'setMeasures',
-        shards,
-        last: at + shards.length === changes.length,
-      });
+      if (at > 0) await sleep(clock, ENTRY_PAUSE_MS);
+      const part = changes.slice(at, at + MAX_MEASURED_SHARDS);
+      const shards = part.map(({ measured }) => measured);
+      await propose({ type: 'setMeasures', shards, last: at + part.length === changes.length });
+      for (const { load } of part) if (load && span) this.#book.noteWrite(load.row, load.load, span, nowMs);
     }
   }
 }

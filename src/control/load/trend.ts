@@ -1,106 +1,137 @@
-import type { Measures } from '../../../placement/model/index.ts';
+// The reports of one shard's load, as means over spans of several lengths.
+// Example: a shard has 10 a second, and 1,000 more for 30 s in every 5 minutes. Its last eight reports are 10 or 1,010,
+// and say nothing. Its last five blocks of 32 reports are all near 110, so 110 is its load.
 
-/** Brokers report this many times in a window. */
+/** Brokers report this many times in a window. The time between two reports is a *tick*. */
 export const REPORTS_PER_WINDOW = 6;
-/** A burst that is shorter than a window touches at most one report more than a window has, so never all of these. */
-const SAMPLES = REPORTS_PER_WINDOW + 2;
 
-/** The ratio between the two ends of noise of ±20 %. Such noise never passes it, whichever value was stored. */
-const SHIFT = 1.5;
-/** A smaller change counts once it has lasted `SAMPLES` times as long. */
-const DRIFT = 1.25;
-/** A still smaller one is written along with the change of another shard, so that it causes no layout of its own later. */
-const ALONG = 1.1;
-/** A size changes by this factor and by at least this many bytes before it is written again. */
-const GROWTH = 1.25;
-const MIN_GROWTH_BYTES = 64 * 1024;
-const SIGNIFICANT_DIGITS = 3;
-
-/** The latest values of a series. */
-class Samples {
-  readonly #values: number[] = [];
-  #next = 0;
-
-  /** Returns whether this value has completed another `SAMPLES`. */
-  add(value: number): boolean {
-    this.#values[this.#next] = value;
-    this.#next = (this.#next + 1) % SAMPLES;
-    return this.#next === 0;
-  }
-
-  clear(): void {
-    this.#values.length = 0;
-    this.#next = 0;
-  }
-
-  get mean(): number {
-    return this.#values.reduce((sum, value) => sum + value, 0) / this.#values.length;
-  }
-
-  /** Returns the new level if all values are above `stored` by the factor, or all are below it by the factor. */
-  levelBeyond(stored: number, factor: number): number | undefined {
-    if (this.#values.length < SAMPLES) return undefined;
-    let lowest = Infinity;
-    let highest = 0;
-    for (const value of this.#values) {
-      lowest = Math.min(lowest, value);
-      highest = Math.max(highest, value);
-    }
-    // A burst or a pause among the values takes the result no further from the others than noise could.
-    if (lowest > stored * factor) return Math.min(this.mean, lowest * SHIFT);
-    if (highest < stored / factor) return Math.max(this.mean, highest / SHIFT);
-    return undefined;
-  }
+/** The latest `blocks` means of `ticks` reports each. A change counts if all of them differ from the stored load by `factor`. */
+export interface Span {
+  readonly ticks: number;
+  readonly blocks: number;
+  readonly factor: number;
 }
 
-/** The recent reports of one shard. It says when they differ materially and lastingly from the shard's row. */
+/**
+ * A burst that is shorter than a window touches at most seven reports, so never all of these. The factor is the ratio
+ * between the two ends of noise of ±20 %.
+ */
+const LATEST: Span = { ticks: 1, blocks: REPORTS_PER_WINDOW + 2, factor: 1.5 };
+/** About 11 windows. */
+const RECENT: Span = { ticks: 8, blocks: 8, factor: 1.25 };
+/** From 27 windows to 7 hours by default. They measure batches and rare requests. */
+const LONG = [32, 64, 128, 256, 512].map((ticks): Span => ({ ticks, blocks: 5, factor: 1.25 }));
+/** The shortest first. */
+export const SPANS = [LATEST, RECENT, ...LONG];
+
+/** Each span has a ring of slots in one array: its blocks, and the block that is being filled. */
+const SLOTS = SPANS.map(({ blocks }) => blocks + 1);
+const FIRST_SLOTS = SPANS.map((_, i) => sum(SLOTS.slice(0, i)));
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
+/** Whether all values are above `stored` by the factor, or all are below it by the factor. */
+export function isBeyond(values: readonly number[], stored: number, factor: number): boolean {
+  return values.every((value) => value > stored * factor) || values.every((value) => value < stored / factor);
+}
+
+function isNear(a: number, b: number): boolean {
+  return a <= b * LATEST.factor && b <= a * LATEST.factor;
+}
+
+/** A write of a shard's load. */
+export interface Write {
+  readonly from: number;
+  readonly to: number;
+  readonly tick: number;
+  /** The span that has measured the new load. */
+  readonly span: Span;
+}
+
+/** The reports of one shard, and what its past says about which changes to believe. */
 export class Trend {
-  readonly #loads = new Samples();
-  /** The means of `#loads`, each time it was filled again, since the row got `#storedLoad`. */
-  readonly #means = new Samples();
-  #storedLoad = 0;
-  #sizeBytes = 0;
-  /** How many reports in a row had a size that is far from that of the row. */
-  #otherSizes = 0;
+  readonly #slots: number[] = Array.from({ length: sum(SLOTS) }, () => 0);
+  #reports: number;
+  /** The tick of the next report, and the first tick that counts. Reports from before a write would argue for the old load. */
+  #tick: number;
+  #sinceTick: number;
+  /** How many reports in a row were near the stored load. */
+  #steadyReports = 0;
+  /** The shortest span that is believed about a fall. Until the shard has shown a steady load, a fall may be a pause. */
+  #trusted = LONG[0]!;
+  /** The last two writes, the latest first. */
+  #writes: readonly Write[] = [];
+  /** Set while the load swings between two levels: the ticks of one swing, and the higher level. */
+  #cycle: { readonly ticks: number; readonly peak: number } | null = null;
 
-  note({ load, sizeBytes }: Measures, row: Measures): void {
-    this.#follow(row);
-    if (load !== undefined && this.#loads.add(load)) this.#means.add(this.#loads.mean);
-    if (sizeBytes === undefined) return;
-    this.#sizeBytes = sizeBytes;
-    this.#otherSizes = isOtherSize(sizeBytes, row.sizeBytes) ? this.#otherSizes + 1 : 0;
+  /** @param wasIdle Whether the shard counts as idle until now, rather than unknown. */
+  constructor(tick: number, wasIdle: boolean) {
+    this.#tick = tick;
+    this.#sinceTick = wasIdle ? 0 : tick;
+    this.#reports = wasIdle ? LATEST.blocks : 0;
   }
 
-  /** The load to write, if it has changed enough to ask for a layout. */
-  newLoad(row: Measures): number | undefined {
-    this.#follow(row);
-    const stored = this.#storedLoad;
-    return coarse(this.#loads.levelBeyond(stored, SHIFT) ?? this.#means.levelBeyond(stored, DRIFT));
+  /** Takes a report. It also stands for the ticks that have passed without one, as during a hand-over. */
+  add(load: number, tick: number, stored: number): void {
+    this.#slots[slotOf(LATEST, this.#reports++)] = load;
+    for (const end = Math.max(this.#tick, tick); this.#tick <= end; this.#tick++) {
+      for (const span of SPANS) {
+        if (span === LATEST) continue;
+        const slot = slotOf(span, Math.floor(this.#tick / span.ticks));
+        this.#slots[slot] = (this.#tick % span.ticks === 0 ? 0 : this.#slots[slot]!) + load / span.ticks;
+      }
+    }
+    this.#steadyReports = isNear(load, stored) ? this.#steadyReports + 1 : 0;
+    if (this.#steadyReports < Math.max(LATEST.blocks, this.#cycle?.ticks ?? 0)) return;
+    this.#trusted = LATEST;
+    this.#cycle = null;
   }
 
-  /** The load to write if other shards get new loads anyway. */
-  newLoadAlong(row: Measures): number | undefined {
-    return this.newLoad(row) ?? coarse(this.#loads.levelBeyond(this.#storedLoad, ALONG));
+  /** The means of the span's blocks, or `null` while it lacks some. */
+  blocks(span: Span): number[] | null {
+    const end = span === LATEST ? this.#reports : Math.floor(this.#tick / span.ticks);
+    const first = end - span.blocks;
+    if (first * span.ticks < (span === LATEST ? 0 : this.#sinceTick)) return null;
+    const blocks = [];
+    for (let block = first; block < end; block++) blocks.push(this.#slots[slotOf(span, block)]!);
+    return blocks;
   }
 
-  newSizeBytes(row: Measures): number | undefined {
-    const isLasting = this.#otherSizes >= SAMPLES && isOtherSize(this.#sizeBytes, row.sizeBytes);
-    return isLasting ? coarse(this.#sizeBytes) : undefined;
+  /** The spans in which the shard alone seems to have changed. The long ones are looked at only when a block is full. */
+  changedSpans(stored: number): Span[] {
+    return (this.#tick % RECENT.ticks === 0 ? SPANS : [LATEST]).filter((span) => {
+      const blocks = this.blocks(span);
+      return (
+        blocks !== null && isBeyond(blocks, stored, span.factor) && this.believes(span, stored, blocks[0]!)
+      );
+    });
   }
 
-  /** Means from before the row's load was written would argue for the old load. */
-  #follow({ load = 0 }: Measures): void {
-    if (load !== this.#storedLoad) this.#means.clear();
-    this.#storedLoad = load;
+  /** Whether a span is long enough to tell this change from a pause between batches, or from the next batch. */
+  believes(span: Span, stored: number, load: number): boolean {
+    return (
+      span.ticks >= this.#trusted.ticks || load > Math.max(stored, (this.#cycle?.peak ?? 0) * LATEST.factor)
+    );
+  }
+
+  noteWrite(write: Write): void {
+    const [last, before] = this.#writes;
+    const { from, to, tick, span } = write;
+    const ticks = tick - (before?.tick ?? -Infinity);
+    // Up, down and up again are long batches. Following each would move shards back and forth.
+    const repeats = last && before && !isNear(from, to) && isNear(to, last.from) && isNear(from, before.from);
+    if (repeats && ticks <= LONG.at(-1)!.ticks) this.#cycle = { ticks, peak: Math.max(from, to) };
+    const least = Math.max(span.ticks, RECENT.ticks, this.#cycle?.ticks ?? 0);
+    this.#trusted = SPANS.find((each) => each.ticks >= least)!;
+    this.#writes = last ? [write, last] : [write];
+    this.#sinceTick = tick;
+    const latest = this.blocks(LATEST);
+    this.#steadyReports = latest?.every((load) => isNear(load, to)) ? latest.length : 0;
   }
 }
 
-function isOtherSize(reported: number, stored: number | undefined): boolean {
-  if (stored === undefined) return reported > 0;
-  const smaller = Math.min(reported, stored);
-  return Math.max(reported, stored) > Math.max(smaller * GROWTH, smaller + MIN_GROWTH_BYTES);
-}
-
-function coarse(value: number | undefined): number | undefined {
-  return value === undefined ? undefined : Number(value.toPrecision(SIGNIFICANT_DIGITS));
+function slotOf(span: Span, block: number): number {
+  return FIRST_SLOTS[SPANS.indexOf(span)]! + (block % (span.blocks + 1));
 }

@@ -1,0 +1,101 @@
+// Looks at all shards over the same span, and decides which of them get a new load.
+import { MAX_LOAD, splitShard } from '../../../placement/model/index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { inSlices, inTurns } from '../../platform/slices.ts';
+import type { AssignmentRow, StateView } from '../../state/index.ts';
+import type { LoadBook } from './book.ts';
+import { estimateOf, Noise, type Sample } from './noise.ts';
+import { sum, type Span } from './trend.ts';
+
+/** A change by this factor is written along with a larger one elsewhere, so that it causes no layout of its own later. */
+const ALONG = 1.1;
+/** A measurement is precise if its standard error is at most this part of it. */
+const PRECISE = 0.07;
+/** Cohorts that are judged between two pauses. */
+const COHORTS_PER_SLICE = 500;
+
+/** The load that a shard is to get. */
+export interface NewLoad {
+  readonly row: AssignmentRow;
+  readonly load: number;
+  /** Whether the change is large enough to be written for its own sake. */
+  readonly isDue: boolean;
+}
+
+interface ShardSample extends Sample {
+  readonly row: AssignmentRow;
+}
+
+interface Sources {
+  readonly state: StateView;
+  readonly book: LoadBook;
+  readonly clock: Clock;
+}
+
+/** Returns the new loads, or none unless one of them is due. */
+export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
+  const { book, clock } = sources;
+  const found: NewLoad[] = [];
+  for (const samples of await comparableSamples(span, sources)) {
+    const noise = new Noise(samples);
+    const cohorts = await inTurns(noise.cohorts(samples), clock);
+    const judge = (cohort: readonly ShardSample[]): void => {
+      const stored = sum(cohort.map(({ row }) => row.load ?? 0));
+      const total = noise.newTotal(cohort, stored, { ...span, factor: ALONG });
+      if (total === undefined) return;
+      const loads = divide(total, cohort, { isAlone: cohorts.length === 1 });
+      const believed = loads.filter(({ row, load }) => book.believes(row, span, load));
+      if (2 * believed.length <= loads.length) return;
+      const isDue = noise.newTotal(cohort, stored, span) !== undefined;
+      for (const each of loads) found.push({ ...each, isDue });
+    };
+    await inSlices(cohorts, clock, judge, COHORTS_PER_SLICE);
+  }
+  return found.some(({ isDue }) => isDue) ? found : [];
+}
+
+/**
+ * Sorts the shards into sets that can be compared. Resources with other constraints may have another unit of load, and
+ * shards without a stored load have no shares to keep.
+ */
+async function comparableSamples(
+  span: Span,
+  { state, book, clock }: Sources,
+): Promise<Iterable<ShardSample[]>> {
+  const constraints = new Map(
+    [...state.resources].map(([key, row]) => [key, JSON.stringify(row.constraints ?? null)]),
+  );
+  const sets = new Map<string, ShardSample[]>();
+  const nowMs = clock.now();
+  await inSlices(state.assignments.list(), clock, (row) => {
+    const blocks = book.blocks(row, span, nowMs);
+    if (blocks === null) return;
+    const key = `${Boolean(row.load)} ${constraints.get(splitShard(row.shard).resource)}`;
+    if (!sets.has(key)) sets.set(key, []);
+    const { mean, variance } = estimateOf(blocks);
+    sets.get(key)!.push({ row, weight: row.load || 1, blocks, mean, variance });
+  });
+  return sets.values();
+}
+
+/**
+ * Divides a cohort's new total among its shards. Stored loads keep their shares. First loads are equal, unless shards are
+ * known to differ and were measured precisely.
+ */
+function divide(
+  total: number,
+  cohort: readonly ShardSample[],
+  { isAlone }: { readonly isAlone: boolean },
+): Omit<NewLoad, 'isDue'>[] {
+  const isFirst = !cohort[0]!.row.load;
+  const isPrecise =
+    sum(cohort.map(({ variance }) => variance)) <= sum(cohort.map(({ mean }) => (PRECISE * mean) ** 2));
+  const weightOf = ({ mean, weight }: Sample): number => (isFirst && isPrecise && !isAlone ? mean : weight);
+  const factor = total / sum(cohort.map(weightOf));
+  // With three digits, rounding would change the shares.
+  const digits = isFirst || cohort.length === 1 ? 3 : 6;
+  return cohort.map((sample) => ({
+    row: sample.row,
+    load: Math.min(MAX_LOAD, Number((weightOf(sample) * factor).toPrecision(digits))),
+  }));
+}
