@@ -4,6 +4,10 @@ import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
 
 const MAX_HOTTEST = 10;
+/** A broker is overloaded from this many times its fair share on. */
+const FAR_ABOVE = 1.25;
+/** Its shards must also be hotter than those of another broker, on average and by this factor. Else it only leads more of them. */
+const HOTTER = 1.1;
 
 /** A shard with its load. */
 export interface LoadedShard {
@@ -21,7 +25,10 @@ export interface LoadFigures {
   /** By resource, then by leader. Sums of 0 are left out. */
   readonly resources: Readonly<Record<string, Readonly<Record<string, number>>>>;
   /** Those that are live or have a copy, by id. `sizeBytes` counts all copies on the broker. */
-  readonly brokers: readonly (LoadLevels['brokers'][number] & { readonly sizeBytes: number })[];
+  readonly brokers: readonly (LoadLevels['brokers'][number] & {
+    readonly sizeBytes: number;
+    readonly overloaded: boolean;
+  })[];
   readonly busiest: LoadLevels['busiest'] | null;
   readonly hottest: readonly LoadedShard[];
   readonly tooHot: LoadLevels['tooHot'];
@@ -35,11 +42,13 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
   const count = new LoadCount({ brokers, resources: state.resources.values(), policy });
   const byResource = new Map<string, Map<string, number>>();
   const led = new Map<string, number>();
+  const leaderships = new Map<string, number>();
   const bytes = new Map<string, number>();
   const hottest: LoadedShard[] = [];
   let measuredShards = 0;
   await inSlices(state.assignments.list(), clock, ({ shard, leader, replicas, load, sizeBytes = null }) => {
     if (sizeBytes !== null) for (const id of replicas) add(bytes, id, sizeBytes);
+    add(leaderships, leader, 1);
     if (load !== undefined) measuredShards++;
     if (!load) return;
     const resource = shard.slice(0, shard.lastIndexOf('/'));
@@ -53,6 +62,11 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
   });
   const levels = count.levels();
   const bounds = new Map(levels?.brokers.map((row) => [row.broker, row]));
+  const perShard = (id: string): number => (led.get(id) ?? 0) / (leaderships.get(id) ?? NaN);
+  const coolest = [...leaderships.keys()].reduce((least, id) => Math.min(least, perShard(id)), Infinity);
+  const isOverloaded = (id: string): boolean =>
+    (led.get(id) ?? 0) >= FAR_ABOVE * (bounds.get(id)?.fairShare ?? Infinity) &&
+    (perShard(id) > HOTTER * coolest || leaderships.size === 1);
   const sorted = [...byResource].sort(([a], [b]) => compareStrings(a, b));
   return {
     tolerance: policyInForce(policy).loadTolerance,
@@ -63,6 +77,8 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
       load: led.get(id) ?? 0,
       bound: bounds.get(id)?.bound ?? null,
       ratio: bounds.get(id)?.ratio ?? null,
+      fairShare: bounds.get(id)?.fairShare ?? null,
+      overloaded: isOverloaded(id),
       sizeBytes: bytes.get(id) ?? 0,
     })),
     busiest: levels?.busiest ?? null,

@@ -14,6 +14,19 @@ export const LOAD_METRICS = [
     { broker: [] },
   ),
   gauge(
+    'broker_load_fair_share',
+    "A broker's bound without the hot shards and zones that other brokers must carry. 0 if it has no share",
+    ({ placement }) => placement.load.brokers.map(({ broker, fairShare }) => [{ broker }, fairShare ?? 0]),
+    { broker: [] },
+  ),
+  gauge(
+    'broker_overloaded',
+    '1 if a broker has 1.25 times its fair share of load or more, and not only because it leads more shards',
+    ({ placement }) =>
+      placement.load.brokers.map(({ broker, overloaded }) => [{ broker }, Number(overloaded)]),
+    { broker: [] },
+  ),
+  gauge(
     'broker_size_bytes',
     'Known sizes of the copies on a broker',
     ({ placement }) => placement.load.brokers.map(({ broker, sizeBytes }) => [{ broker }, sizeBytes]),

@@ -37,24 +37,44 @@ describe('the figures of load', () => {
     expect(hottest.map(({ load }) => load)).toEqual([29, 28, 27, 26, 25, 24, 23, 22, 21, 20]);
   });
 
-  it('give health a line only while load is far out of level and the policy is off', async () => {
+  it('fail health while a broker is far above its bound, with the policy off or on', async () => {
     const hot = cluster([40, 20, 40]);
-    expect(loadChecks(await figuresOf(hot))).toMatchObject([
-      { name: 'load', ok: true, detail: expect.stringContaining('b1 has 1.60 times its bound') },
-    ]);
+    const finding = [
+      { name: 'load', ok: false, detail: expect.stringContaining('b1 has 1.60 times its bound') },
+    ];
+    expect(loadChecks(await figuresOf(hot))).toMatchObject(finding);
     hot.policy({ loadTolerance: 5 });
-    for (const state of [hot, cluster([30, 40, 30]), cluster([undefined])])
-      expect(loadChecks(await figuresOf(state))).toEqual([]);
+    expect(loadChecks(await figuresOf(hot))).toMatchObject(finding);
   });
+
+  it('fail health for a broker that is far above its fair share, beside a shard that is too hot', async () => {
+    const state = cluster([5_000, 200, 0, 200, 0]);
+    state.broker('b3');
+    state.shard('stream:s/4', ['b3', 'b1'], { load: 0 });
+    expect(loadChecks(await figuresOf(state))).toMatchObject([
+      {
+        ok: false,
+        detail: expect.stringContaining('b2 has a load of 400, 2.00 times its fair share of 200'),
+      },
+    ]);
+  });
+
+  it.each([[[30, 40, 30]], [[undefined]], [[10, 10, 10]]])(
+    'give health nothing to say of the loads %j',
+    async (loads) => {
+      expect(loadChecks(await figuresOf(cluster(loads)))).toEqual([]);
+    },
+  );
 
   it('read as two tables, and name a shard that is too hot', async () => {
     expect(loadText(await figuresOf(cluster([9_000, 0.5, 1_500])))).toMatchInlineSnapshot(`
-      "LOAD   b1     b2
-      s      10.5k  0.5
-      total  10.5k  0.5
-      bound  9k     9k
-      ratio  1.17   0.00
-      size   3 KiB  3 KiB
+      "LOAD        b1     b2
+      s           10.5k  0.5
+      total       10.5k  0.5
+      bound       9k     9k
+      ratio       1.17   0.00
+      fair share  9k     1.5k
+      size        3 KiB  3 KiB
 
       busiest: b1 at 1.17 times its bound; loadTolerance is off
       s/0 is too hot for any placement: it has 9k, and a broker's share is 5.25k

@@ -34,6 +34,10 @@ export function loadText(figures: LoadFigures): string {
     ['bound', ({ bound }) => (bound === null ? null : amountText(bound))],
     ['ratio', ({ ratio }) => ratio?.toFixed(2) ?? null],
   ];
+  const shareText = ({ fairShare }: LoadFigures['brokers'][number]): string | null =>
+    fairShare === null ? null : amountText(fairShare);
+  if (brokers.some((row) => row.bound !== null && shareText(row) !== amountText(row.bound)))
+    rows.push(['fair share', shareText]);
   if (brokers.some(({ sizeBytes }) => sizeBytes > 0))
     rows.push(['size', ({ sizeBytes }) => bytesText(sizeBytes)]);
   const columns: Column<Row>[] = [
@@ -44,6 +48,12 @@ export function loadText(figures: LoadFigures): string {
     table(columns, rows),
     '',
     verdict(figures),
+    ...brokers
+      .filter(({ overloaded }) => overloaded)
+      .map(
+        ({ broker, load, fairShare }) =>
+          `${broker} is overloaded: it has ${(load / fairShare!).toFixed(2)} times its fair share`,
+      ),
     ...tooHot.map(
       ({ shard, load, share }) =>
         `${resourceText(shard)} is too hot for any placement: it has ${amountText(load)}, and a broker's share is ${amountText(share)}`,

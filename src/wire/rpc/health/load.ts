@@ -1,16 +1,24 @@
+import { loadText } from '../../../../placement/layout/index.ts';
+import { counted } from '../../../platform/text/counted.ts';
 import type { LoadFigures } from '../../../views/index.ts';
 import type { Finding } from './table.ts';
 
-/** From this ratio of a broker's load to its bound on, load is far out of level. */
-const FAR = 1.25;
-
-/**
- * Returns a line while load is far out of level and the policy does not level it. The line does not fail: every shard
- * is served, and an operator may want it that way.
- */
-export function loadChecks({ busiest, tolerance }: LoadFigures): Finding[] {
-  if (busiest === null || tolerance !== null || busiest.ratio < FAR) return [];
-  const finding = `${busiest.broker} has ${busiest.ratio.toFixed(2)} times its bound of load, and load moves nothing`;
-  const advice = 'see evenkeel placement levels --by load, and set loadTolerance (docs/guides/load.md)';
-  return [{ name: 'load', ok: true, detail: `${finding}: ${advice}` }];
+/** Fails while a broker is overloaded, whether or not the policy levels load. It names the broker that is furthest above its share. */
+export function loadChecks({ brokers, tolerance }: LoadFigures): Finding[] {
+  const [worst, ...others] = brokers
+    .filter(({ overloaded }) => overloaded)
+    .map((row) => ({ ...row, times: row.load / row.fairShare! }))
+    .sort((a, b) => b.times - a.times);
+  if (worst === undefined) return [];
+  const { broker, load, ratio, times, fairShare } = worst;
+  const finding =
+    times.toFixed(2) === ratio?.toFixed(2)
+      ? `${broker} has ${times.toFixed(2)} times its bound of load`
+      : `${broker} has a load of ${loadText(load)}, ${times.toFixed(2)} times its fair share of ${loadText(fairShare!)}`;
+  const more = others.length === 0 ? '' : ` (and ${counted(others.length, 'more broker')} far above)`;
+  const advice =
+    tolerance === null
+      ? 'load moves nothing until the policy has a loadTolerance'
+      : `loadTolerance is ${tolerance} %, and evenkeel placement plan shows which hand-overs wait or why none helps`;
+  return [{ name: 'load', ok: false, detail: `${finding}${more}: ${advice}` }];
 }

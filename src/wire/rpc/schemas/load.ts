@@ -8,6 +8,9 @@ const brokerLoad = {
     .number()
     .describe('its share of the load by weight, or more if a hot shard or constraints allow no better'),
   ratio: z.number().describe('`load` divided by `bound`'),
+  fairShare: z
+    .number()
+    .describe('at most `bound`: it leaves out the hot shards and zones that other brokers must carry'),
 };
 
 const shardLoad = {
@@ -28,6 +31,14 @@ export const loadSchema = z
           ...brokerLoad,
           bound: brokerLoad.bound.nullable().describe('as in `busiest`; `null`: it has no share of any load'),
           ratio: brokerLoad.ratio.nullable().describe('`load` divided by `bound`'),
+          fairShare: brokerLoad.fairShare
+            .nullable()
+            .describe('as in `busiest`; `null`: it has no share of any load'),
+          overloaded: z
+            .boolean()
+            .describe(
+              'whether it has 1.25 times its fair share or more, and not only because it leads more shards',
+            ),
           sizeBytes: z.number().describe('the known sizes of all its copies'),
         }),
       )
