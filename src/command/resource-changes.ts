@@ -262,6 +262,8 @@ function withoutUnused(resource: Resource): Resource {
   if (row.exclusive === true) delete row.exclusive;
   if (row.constraints === null) delete row.constraints;
   if (row.leaderZones === null) delete row.leaderZones;
+  if (row.settleMs === null) delete row.settleMs;
+  if (row.movesPerBroker === null) delete row.movesPerBroker;
   return row;
 }
 

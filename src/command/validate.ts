@@ -7,6 +7,7 @@ import {
   MAX_COUNTER,
   modeChangeFields,
   MODES,
+  paceProblem,
   patchLabels,
   minInSyncProblem,
   policyFields,
@@ -38,6 +39,8 @@ import { MAX_INVENTORY_ITEMS } from './restore.ts';
 import { selectorProblem } from './selector.ts';
 import { pauseProblem } from './stops.ts';
 import type { Command, Selection } from './types.ts';
+
+const PACE_FIELDS = { settleMs: resourceSettings.settleMs, movesPerBroker: resourceSettings.movesPerBroker };
 
 /** Checks a command by itself, before it is proposed and again when it is applied. Returns null if it is valid. */
 export function commandProblem(command: Command): Problem | null {
@@ -139,7 +142,9 @@ export function resourceProblem(resource: Resource): Problem | null {
     labelsProblem(`resource ${resource.name}: constraints`, resource.constraints?.brokers ?? {}) ??
     labelsProblem(`resource ${resource.name}: constraints`, resource.constraints?.notBrokers ?? {}) ??
     wrap(rulesProblem(resource), `resource ${resource.name}: `) ??
-    wrap(minInSyncProblem(resource))
+    wrap(minInSyncProblem(resource)) ??
+    wrap(paceProblem(resource)) ??
+    fieldLimitProblem(`resource ${resource.name}:`, PACE_FIELDS, resource)
   );
 }
 

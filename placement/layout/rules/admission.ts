@@ -1,7 +1,14 @@
 // Decides which shards without a leader or a successor take part in a layout, and lists the others with a reason.
 // Example: three brokers have room for two more copies each. Of three new shards with three copies, two are admitted,
 // and the third is listed as `no_room`.
-import type { PlacementSnapshot, WaitingRow } from '../../model/index.ts';
+import {
+  coldStartOf,
+  hasOwnPace,
+  paceOf,
+  type Resource,
+  type PlacementSnapshot,
+  type WaitingRow,
+} from '../../model/index.ts';
 import type { BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import type { Shards } from '../input/shards.ts';
@@ -39,23 +46,34 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   const { shards, state, brokers, pools, free } = cluster;
   const heardOf = memoized((pool: BrokerTable) => pool.open.filter((b) => cluster.heard[b] === 1));
   const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
+  const arrivals = new Map(
+    shards.resources.map((resource, r) => [resource, settlingOf(cluster.snapshot, pools[r]!, resource)]),
+  );
+  const waitFor = ({ untilMs, detail }: Settling, s: number): void => {
+    expiresAtMs = Math.min(expiresAtMs, untilMs);
+    waits.add('waiting', s, 'settling', detail);
+  };
+  // A resource that was scaled to zero starts cold again.
+  const awaitsNewFleet = (s: number): boolean => {
+    const goneAtMs = brokers.rows[brokers.indexOf(shards.rows[s]!.leader)]?.downSinceMs ?? Infinity;
+    return goneAtMs < (arrivals.get(shards.resource(s))?.beganAtMs ?? -Infinity);
+  };
   shards.rows.forEach((row, s) => {
     if (row === undefined || state[s] !== IDLE) return;
     if (shards.resource(s).durable) listUnavailable(cluster, s, waits);
+    else if (awaitsNewFleet(s)) waitFor(arrivals.get(shards.resource(s))!, s);
     else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
     else admitEphemeral(cluster, s, heardOf(cluster.pool(s)), waits);
   });
   const mayLead = memoized((pool: BrokerTable) => heardOf(pool).some((b) => free[b]! > 0));
   const waiting: number[] = [];
-  shards.resources.forEach(({ replicationFactor }, r) => {
-    const settling = settlingOf(cluster.snapshot, pools[r]!, replicationFactor);
+  shards.resources.forEach((resource, r) => {
+    const settling = arrivals.get(resource) ?? null;
     const fits = !isTight && mayLead(pools[r]!);
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
       if (shards.rows[s] !== undefined) continue;
-      if (settling !== null) {
-        expiresAtMs = Math.min(expiresAtMs, settling.untilMs);
-        waits.add('waiting', s, 'settling', settling.detail);
-      } else if (fits) state[s] = EMPTY;
+      if (settling !== null) waitFor(settling, s);
+      else if (fits) state[s] = EMPTY;
       else waiting.push(s);
     }
   });
@@ -178,15 +196,37 @@ function refusalOf(
   return { as: 'unplaceable', reason: 'no_room', detail };
 }
 
+/** Why the shards of a resource wait for brokers, and until when. */
+interface Settling {
+  readonly untilMs: number;
+  readonly detail: string;
+  /** For a cold start: when the first of its live brokers registered. */
+  readonly beganAtMs?: number;
+}
+
+/** An ephemeral resource waits whenever all its brokers are new, and more of them are arriving. */
+function settlingOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource: Resource): Settling | null {
+  const { replicationFactor: factor } = resource;
+  if (!hasOwnPace(resource, snapshot.clusterVersion) || brokers.liveList.length < factor)
+    return settlingOfNewCluster(snapshot, brokers, factor);
+  const cold = coldStartOf(
+    brokers.liveList.map((b) => brokers.rows[b]!),
+    paceOf(resource, snapshot.policy),
+  );
+  if (cold === null || snapshot.nowMs >= cold.endsAtMs) return null;
+  const detail = `brokers are still registering; it waits for them until ${cold.endsAtMs} ms of cluster time`;
+  return { untilMs: cold.endsAtMs, detail, beganAtMs: cold.beganAtMs };
+}
+
 /**
  * In a new cluster, a shard waits for as many live brokers as it has copies, and for brokers that are still
  * registering. Placed earlier, it would have to move again. It waits no longer than `settleMs`.
  */
-function settlingOf(
+function settlingOfNewCluster(
   snapshot: PlacementSnapshot,
   brokers: BrokerTable,
   factor: number,
-): { untilMs: number; detail: string } | null {
+): Settling | null {
   const { firstRegisteredAtMs, policy, nowMs } = snapshot;
   const endMs = (firstRegisteredAtMs ?? -Infinity) + policy.settleMs;
   if (nowMs >= endMs) return null;
