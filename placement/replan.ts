@@ -1,4 +1,4 @@
-import { layout, limitOf, type ComputedLayout } from './layout/index.ts';
+import { layout, type ComputedLayout } from './layout/index.ts';
 import {
   afterMove,
   compareStrings,
@@ -59,7 +59,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     const needsMore = queue.left.needed > cluster.queue.left.needed;
     if (
       isAsGood(made, standing) &&
-      (standing.discarded || suitsLoad(made, pass)) &&
+      (standing.discarded || made.load?.suitsStanding !== false) &&
       !needsMore &&
       (standing.discarded || !aims.some((aim) => changesHome(cluster.assignments.get(aim.shard)!, aim))) &&
       !countsOnLaggard(cluster.queue) &&
@@ -133,13 +133,6 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
   const promised = namedObjective(standing.objective.after);
   return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
-}
-
-/** Whether the layout that stands still ends within the tolerance: of the bound, or else of the best that was found. */
-function suitsLoad({ load }: ComputedLayout, { policy }: Pass): boolean {
-  if (load === undefined) return true;
-  const limit = limitOf(policy.loadTolerance ?? 0);
-  return load.standing <= (load.after <= limit ? limit : load.after * limit);
 }
 
 /**

@@ -38,8 +38,6 @@ export interface LoadRatios {
   /** Once the moves in flight have finished. */
   readonly before: number;
   readonly after: number;
-  /** If the layout that stands were walked to its end instead. */
-  readonly standing: number;
   /** Whether the layout that stands, walked to its end, is about as level as this one. */
   readonly suitsStanding: boolean;
 }
@@ -81,7 +79,6 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
     ratios: {
       before: highestRatio(cluster, levels, today),
       after: levels.busiest.ratio,
-      standing: highestRatio(cluster, levels, cluster.aimedLeaders()),
       suitsStanding: isAboutAsLevel(cluster, cluster.aimedLeaders(), levels, limit),
     },
     conflicts: loadConflicts(levels, tolerance, state?.hasBudget ?? true),
