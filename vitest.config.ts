@@ -24,11 +24,7 @@ const SLOW = [
   'tests/src/broker/{hanging-leader,import,repetition}.test.ts',
   'tests/src/cli/{commands/broker/modes,commands/console/command,commands/placement/stop,framework/output/standard-output}.test.ts',
   'tests/src/client/{kit/in-sync-model,session/shutdown}.test.ts',
-<<<<<<< HEAD
-  'tests/src/control/{brokers/unresponsive,operator-service,planner/layouts,planner/live-plan,planner/open-plan,planner/worker-planner}.test.ts',
-=======
-  'tests/src/control/{brokers/unresponsive,fleet,operator-service,planner/open-plan,planner/worker-planner}.test.ts',
->>>>>>> b144651d (Let a cold start wait for arriving workers)
+  'tests/src/control/{brokers/unresponsive,fleet,operator-service,planner/layouts,planner/live-plan,planner/open-plan,planner/worker-planner}.test.ts',
   'tests/src/kafka/properties.test.ts',
   'tests/src/log/crash-points.test.ts',
   'tests/src/node/members/membership.test.ts',
