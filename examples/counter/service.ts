@@ -12,7 +12,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { EvenkeelError, joinCluster } from 'evenkeel/client';
+import { EvenkeelError, joinCluster, ownerHeaders } from 'evenkeel/client';
 
 const [id = 'w1', directory = join(tmpdir(), 'evenkeel-counters')] = process.argv.slice(2);
 mkdirSync(directory, { recursive: true });
@@ -48,11 +48,15 @@ function count(key: string, isIncrement: boolean): Promise<number> {
 }
 
 server.on('request', (request, response) => {
-  count(request.url?.slice(1) ?? '', request.method === 'POST').then(
+  const key = request.url?.slice(1) ?? '';
+  count(key, request.method === 'POST').then(
     (value) => response.end(String(value)),
-    // 421 tells the router to look for the owner.
-    (error) =>
-      response.writeHead(error instanceof EvenkeelError && error.code === 'unavailable' ? 421 : 500).end(),
+    (error) => {
+      if (!(error instanceof EvenkeelError && error.code === 'unavailable'))
+        return response.writeHead(500).end();
+      // 421 tells the router to look for the owner.
+      return response.writeHead(421, ownerHeaders(worker.ownerOf('counters', key))).end();
+    },
   );
 });
 

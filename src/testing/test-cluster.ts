@@ -60,7 +60,10 @@ export interface TestCluster {
    * abort, so that its loops end. Code that ignores them goes on, as it would in a paused process.
    */
   kill(id: string): void;
-  /** Cuts a worker off from the cluster, so that it loses its lease and its shards. Returns a function that ends the cut. */
+  /**
+   * Cuts a worker off from the cluster, so that it loses its lease and other workers get its shards. It goes on serving
+   * non-exclusive shards beside them. Returns a function that ends the cut.
+   */
   cutOff(id: string): () => void;
   /**
    * Resolves once nothing is left to move, and each shard is active on a worker that runs and is not cut off.
@@ -166,6 +169,7 @@ class LocalCluster implements TestCluster {
   cutOff(id: string): () => void {
     const { net } = this.#worker(id);
     net.cut();
+    this.#pause(false);
     return () => net.mend();
   }
 

@@ -18,7 +18,7 @@ export interface TestWorker {
   readonly net: CuttableNet;
   /** Whether the worker runs, and can reach the cluster. */
   readonly isPresent: boolean;
-  /** Whether the worker has a lease, and is not closing. */
+  /** Whether the worker has a lease and a connection, and is not closing. */
   readonly isServing: boolean;
   /** The epochs of the shards that are activated and not released, by a name such as `stream:jobs/3`. */
   readonly active: ReadonlyMap<string, number>;
@@ -77,7 +77,7 @@ export function createTestWorker<Name extends string, State>(
       return session.state !== 'stopped' && !net.isCut;
     },
     get isServing() {
-      return session.state === 'serving';
+      return session.isInTouch;
     },
     kill() {
       isKilled = true;

@@ -66,6 +66,18 @@ describe('a test cluster', () => {
     expect(await shares(w1, w2)).toEqual([3, 3]);
   });
 
+  it('shows two owners of a non-exclusive shard while one is cut off', async () => {
+    await start(2_000);
+    const sessions = (id: string) =>
+      cluster.join({ id, resources: { sessions: { shards: 2, exclusive: false } } });
+    const [w1, w2] = [await sessions('w1'), await sessions('w2')];
+    await cluster.settled();
+    const reconnect = cluster.cutOff('w1');
+    expect([await shares(w1, w2), w1.shards()[0]?.sure]).toEqual([[1, 2], false]);
+    reconnect();
+    expect(await shares(w1, w2)).toEqual([1, 1]);
+  });
+
   it('runs a singleton on one worker, and on the other after the first has gone', async () => {
     await start();
     const running = new Set<string>();

@@ -1,3 +1,5 @@
+import { OWNER_HEADER, parseOwner, type Owner } from '../owner.ts';
+
 /** Misdirected Request. */
 const NOT_THE_OWNER = 421;
 
@@ -15,6 +17,22 @@ export function misdirected(outcome: unknown): unknown {
   const has421 = (each: unknown): boolean =>
     fieldOf(each, 'status') === NOT_THE_OWNER || fieldOf(each, 'statusCode') === NOT_THE_OWNER;
   return candidates.find(has421) ?? null;
+}
+
+/** Returns the newer owner that a response with status 421 names. */
+export function ownerInResponse(response: unknown): Owner | null {
+  const headers = fieldOf(response, 'headers');
+  const get = fieldOf(headers, 'get');
+  return parseOwner(
+    typeof get === 'function' ? get.call(headers, OWNER_HEADER) : fieldOf(headers, OWNER_HEADER),
+  );
+}
+
+/** Returns the newer owner that an error names in `data.owner`, as `worker.run` and the kit do. */
+export function ownerInError(error: unknown): Owner | null {
+  const owner = fieldOf(fieldOf(error, 'data'), 'owner');
+  const [leader, epoch] = [fieldOf(owner, 'leader'), fieldOf(owner, 'epoch')];
+  return typeof leader === 'string' && Number.isSafeInteger(epoch) ? { leader, epoch: Number(epoch) } : null;
 }
 
 /** Drops the body of a response, which would keep its connection while it is unread. */

@@ -7,6 +7,7 @@ import {
   type WatchedChange,
 } from '../../protocol/index.ts';
 import { shardOf } from '../keys.ts';
+import type { Owner } from '../owner.ts';
 
 /** Where the shard of a key is served. */
 export interface Target {
@@ -32,6 +33,8 @@ interface Table {
   /** `null` while nobody serves the shard. */
   readonly leaders: ({ current: Leader | null } | null)[];
   readonly epochs: number[];
+  /** By shard: a newer owner that a refusal has named. It counts until the watch brings a row, or that owner fails too. */
+  readonly hints: Map<number, Owner>;
 }
 
 /** The leaders of some resources, with no more than a router needs. */
@@ -46,10 +49,28 @@ export class Routes {
   find(resource: string, key: string): Target | null {
     const table = this.#tables.get(resource);
     const shard = shardOf(key, Math.max(1, table?.shards ?? 1));
-    const broker = table?.leaders[shard]?.current;
-    if (table === undefined || table.shards === 0 || broker?.serves !== true) return null;
+    if (table === undefined || table.shards === 0) return null;
+    const hint = table.hints.size === 0 ? undefined : table.hints.get(shard);
+    const broker = (hint === undefined ? table.leaders[shard] : this.#brokers.get(hint.leader))?.current;
+    if (broker?.serves !== true) return null;
     const { leader, address, addresses } = broker;
-    return { shard, epoch: table.epochs[shard] ?? 0, leader, address, addresses };
+    return { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
+  }
+
+  /** Routes a shard to the owner that its target has named, if that owner is newer and known. Returns whether it does. */
+  redirect(resource: string, { shard, epoch }: Target, owner: Owner): boolean {
+    const table = this.#tables.get(resource);
+    const isNewer = owner.epoch > Math.max(epoch, table?.epochs[shard] ?? 0);
+    if (table === undefined || !isNewer || this.#brokers.get(owner.leader)?.current?.serves !== true)
+      return false;
+    table.hints.set(shard, owner);
+    return true;
+  }
+
+  /** A target has failed. If it came from `redirect`, the watch's route counts again. Returns whether it did. */
+  undoRedirect(resource: string, { shard, epoch }: Target): boolean {
+    const hints = this.#tables.get(resource)?.hints;
+    return hints?.get(shard)?.epoch === epoch && hints.delete(shard);
   }
 
   apply(change: WatchedChange): void {
@@ -81,7 +102,8 @@ export class Routes {
   #assign({ shard, name = shard, leader, inSync, state, epoch, resourceRevision }: WatchedAssignment): void {
     if (resourceRevision === null) return;
     const { resource, number } = splitShard(name);
-    const { leaders, epochs } = this.#table(resource);
+    const { leaders, epochs, hints } = this.#table(resource);
+    hints.delete(number);
     // Arrays with holes would be slower and larger.
     while (leaders.length <= number) {
       leaders.push(null);
@@ -92,7 +114,7 @@ export class Routes {
   }
 
   #table(resource: string): Table {
-    const table = this.#tables.get(resource) ?? { shards: 0, leaders: [], epochs: [] };
+    const table = this.#tables.get(resource) ?? { shards: 0, leaders: [], epochs: [], hints: new Map() };
     this.#tables.set(resource, table);
     return table;
   }

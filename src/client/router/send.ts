@@ -2,7 +2,8 @@ import { EvenkeelError, noResource } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { discard, hasCode, misdirected } from './answers.ts';
+import type { Owner } from '../owner.ts';
+import { discard, hasCode, misdirected, ownerInError, ownerInResponse } from './answers.ts';
 import type { RouteWatch } from './route-watch.ts';
 import type { Target } from './routes.ts';
 
@@ -87,15 +88,24 @@ export class Sending {
       if (this.#isLate) throw this.#late(failure);
       if (isClosed()) throw new EvenkeelError('refused', 'the router is closed');
       if (watch.covers(this.#resource) && !watch.routes.has(this.#resource)) throw noResource(this.#resource);
-      const target = this.#target();
+      let target = this.#target();
       if (target !== null) {
         const outcome = await this.#try(attempt, target);
         if ('value' in outcome) return outcome.value;
         failure = { ...outcome, isUncertain: failure.isUncertain || outcome.isUncertain };
+        target = this.#learn(target, outcome.owner);
       }
       if (clock.now() - beganAtMs >= SUSPECT_MS) watch.suspect();
       await this.#pause(backoff.next(), target);
     }
+  }
+
+  /** Corrects the routes after a failure. Returns the route that is not worth another attempt before a pause. */
+  #learn(failed: Target, owner: Owner | null = null): Target | null {
+    const { routes } = this.#host.watch;
+    if (owner !== null && routes.redirect(this.#resource, failed, owner)) return failed;
+    // The earlier target would only name this one again.
+    return routes.undoRedirect(this.#resource, failed) ? this.#target() : failed;
   }
 
   /** Rejects with the attempt's error, unless another attempt is safe. */
@@ -117,7 +127,12 @@ export class Sending {
       if (target.address === '' && hasCode(cause, ['ERR_INVALID_URL'])) throw noAddress(target, cause);
       const isRefused = hasCode(cause, ['unavailable', ...NOT_SENT]);
       if (!isRefused && !(idempotent && hasCode(cause, BROKEN))) throw cause;
-      return { why: `${target.leader}: ${String(cause)}`, isUncertain: !isRefused, cause };
+      return {
+        why: `${target.leader}: ${String(cause)}`,
+        isUncertain: !isRefused,
+        cause,
+        owner: ownerInError(cause),
+      };
     }
   }
 
@@ -161,6 +176,8 @@ interface Failure {
   /** The request may have taken effect. */
   readonly isUncertain: boolean;
   readonly cause?: unknown;
+  /** The newer owner that the target has named. */
+  readonly owner?: Owner | null;
 }
 
 /** Returns the failure if an attempt has returned or thrown status 421. */
@@ -168,7 +185,7 @@ function notTheOwner(outcome: unknown, { leader }: Target): Failure | null {
   const response = misdirected(outcome);
   if (response === null) return null;
   unawaited(discard(response));
-  return { why: `${leader} does not serve its shard`, isUncertain: false };
+  return { why: `${leader} does not serve its shard`, isUncertain: false, owner: ownerInResponse(response) };
 }
 
 function noAddress({ leader }: Target, cause: unknown): EvenkeelError {

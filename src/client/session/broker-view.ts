@@ -1,5 +1,6 @@
 import type { BrokerPush, WatchedAssignment, WatchedBroker } from '../../protocol/index.ts';
 import { hasDeparted } from '../../../placement/model/broker/shutdown.ts';
+import type { Owner } from '../owner.ts';
 
 /** What one push changed. `all`: the push completed a snapshot. */
 export type ViewUpdate =
@@ -20,6 +21,8 @@ export class BrokerView {
   #byId = new Map<string, WatchedBroker>();
   /** By name: the ids of the shards whose name is not their id. `null`: built at the next use. */
   #ids: Map<string, string> | null = null;
+  /** By shard: the leader in the row that last stopped naming this broker. Emptied by a snapshot. */
+  readonly #successors = new Map<string, Owner>();
 
   constructor(broker: string) {
     this.#broker = broker;
@@ -51,6 +54,12 @@ export class BrokerView {
     return (row?.name ?? name) === name ? row : undefined;
   }
 
+  /** Returns the leader of a shard as this broker last heard of it, also after its row has stopped naming this broker. */
+  ownerOf(shard: string): Owner | null {
+    const known = this.#shards.get(shard) ?? this.#successors.get(shard);
+    return known === undefined ? null : { leader: known.leader, epoch: known.epoch };
+  }
+
   /** The lowest incarnation of a broker whose copies a leader may count as in sync; `undefined` for an unknown broker. */
   countsFrom(broker: string): number | undefined {
     const row = this.brokers.get(broker);
@@ -75,6 +84,7 @@ export class BrokerView {
     this.#shards = this.#gathering.assignments;
     this.#byId = this.#gathering.brokers;
     this.#ids = null;
+    this.#successors.clear();
     this.#gathering = null;
     this.#publish(push.revision);
     return { kind: 'all' };
@@ -87,7 +97,9 @@ export class BrokerView {
       switch (change.kind) {
         case 'assignment': {
           const row = change.assignment;
-          this.#put(row.shard, namesBroker(row, this.#broker) ? row : undefined);
+          const isMine = namesBroker(row, this.#broker);
+          this.#put(row.shard, isMine ? row : undefined);
+          if (!isMine) this.#successors.set(row.shard, { leader: row.leader, epoch: row.epoch });
           shards.push(row.shard);
           break;
         }
@@ -115,6 +127,7 @@ export class BrokerView {
 
   #put(shard: string, row: WatchedAssignment | undefined): void {
     if (this.#shards.get(shard)?.name !== row?.name) this.#ids = null;
+    this.#successors.delete(shard);
     if (row === undefined) this.#shards.delete(shard);
     else this.#shards.set(shard, row);
   }

@@ -2,8 +2,8 @@ import { EvenkeelError } from '../../errors.ts';
 
 /**
  * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster` resolves after it.
- * - `serving`: the worker is a member with a lease, whether or not it owns a shard.
- * - `withoutLease`: the cluster is out of reach or refuses the worker. The worker owns nothing, and keeps trying.
+ * - `serving`: the worker may serve all its resources, whether or not it owns a shard. Exclusive ones need a lease.
+ * - `withoutLease`: the cluster is out of reach or refuses the worker. It owns no exclusive shard, and keeps trying.
  * - `closing`: `close` is handing the shards over.
  * - `stopped`: the worker has closed, or another process has replaced it. This state is final.
  */
@@ -32,7 +32,7 @@ export interface WorkerMetric {
 
 /** By name, without its prefix. The name of a counter ends in `_total`. */
 const HELP = {
-  has_lease: '1 while the worker may serve shards, else 0',
+  has_lease: '1 while the worker has a lease, else 0',
   shards: 'Shards that the worker owns',
   requests_in_flight: 'Calls of run that are under way',
   requests_total: 'Calls of run that began their work',
@@ -100,8 +100,11 @@ export class WorkerMonitor<Name extends string> {
     const previous = this.#state;
     if (state === previous) return;
     this.#state = state;
-    if (state === 'withoutLease') this.#counts.leases_lost_total++;
     this.#emit({ type: 'state', state, previous });
+  }
+
+  leaseLost(): void {
+    this.#counts.leases_lost_total++;
   }
 
   acquired({ resource, shard, epoch }: ShardAt<Name>): void {

@@ -6,6 +6,7 @@ import { resourceOf } from '../keys.ts';
 import {
   checkOptions,
   DURATION,
+  FLAG,
   FUNCTION,
   OBJECT,
   required,
@@ -23,13 +24,28 @@ export interface OwnedShard<Name extends string = string> {
   readonly shard: number;
   /** The fencing number: every later owner has a higher one. Send it with writes, so that a store can refuse late ones. */
   readonly epoch: number;
-  /** Aborts when the shard is handed over, and before the worker's lease ends. */
+  /** Aborts when the shard is handed over. If the resource is exclusive, it also aborts before the worker's lease ends. */
   readonly signal: AbortSignal;
+  /**
+   * Always `true` if the resource is exclusive. Otherwise it says whether the worker has a lease and an open connection at
+   * the moment when you read it; if not, another worker may serve the shard too.
+   */
+  readonly sure: boolean;
 }
 
 /** A shard with the state that `onActivate` has returned for it. */
 export interface ActiveShard<Name extends string = string, State = undefined> extends OwnedShard<Name> {
   readonly state: State;
+}
+
+/** How a worker declares one of its resources. */
+export interface ResourceOptions {
+  readonly shards: number;
+  /**
+   * `false` creates a resource whose shards stay served while the cluster is out of reach, and may then have two owners.
+   * An existing resource keeps its own setting, which the worker follows. With `true`, the worker serves only with a lease.
+   */
+  readonly exclusive?: boolean | undefined;
 }
 
 /** What `joinCluster` takes. */
@@ -39,7 +55,7 @@ export interface WorkerOptions<Name extends string = string, State = undefined> 
   /** Where routers reach this worker, in any form, such as `http://10.0.0.7:8080`. */
   readonly address?: string | undefined;
   /** The resources to work on, by name: `jobs`, or `cache:sessions`. Missing ones are created. */
-  readonly resources: Readonly<Record<Name, { readonly shards: number }>>;
+  readonly resources: Readonly<Record<Name, ResourceOptions>>;
   /**
    * Called first for each shard that the worker gets. It loads the shard and returns its state, which `run` and the other
    * handlers get. Requests wait for it. If it throws, it is called again as `onShard` is.
@@ -101,10 +117,10 @@ const RULES: Rules<WorkerOptions> = {
 };
 
 /** One entry of `resources`. */
-export interface WorkerResource<Name extends string = string> extends ReturnType<typeof resourceOf> {
+export interface WorkerResource<Name extends string = string>
+  extends ReturnType<typeof resourceOf>, ResourceOptions {
   /** As the options spell it. */
   readonly given: Name;
-  readonly shards: number;
 }
 
 /** Checks the options, and returns their resources. Throws `invalid_argument`. */
@@ -115,8 +131,11 @@ export function checkedResources<Name extends string, State>(
   const { min, max } = resourceSettings.shards;
   const resources = (Object.keys(options.resources) as Name[]).map((given) => {
     const settings = options.resources[given];
-    checkOptions(`joinCluster: resources.${given}`, settings, { shards: required(wholeNumber(min, max)) });
-    return { ...resourceOf(given), given, shards: settings.shards };
+    checkOptions(`joinCluster: resources.${given}`, settings, {
+      shards: required(wholeNumber(min, max)),
+      exclusive: FLAG,
+    });
+    return { ...resourceOf(given), given, ...settings };
   });
   if (resources.length === 0)
     throw new EvenkeelError('invalid_argument', 'joinCluster: resources is empty: name at least one');

@@ -11,8 +11,9 @@ export interface OwnershipHost<Name extends string, State> {
   readonly handOverMs: number;
   readonly handlers: ShardHandlers<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
-  /** Returns whether the lease holds. If it does not, the host interrupts every ownership. */
-  readonly confirmLease: () => boolean;
+  /** Returns whether the worker may serve the shard, by the clock. If it may not, the host interrupts the ownership. */
+  readonly confirmRight: () => boolean;
+  readonly isSure: () => boolean;
 }
 
 interface OwnershipEvents {
@@ -28,7 +29,7 @@ interface OwnershipEvents {
  * - `ending`: the shard's signal has aborted. The handlers and the requests under way finish, and then `onDeactivate` runs.
  * - `ended`: all of that is done, or has had `handOverMs`. Only now may the shard get its next owner.
  *
- * Invariants: the phase only advances; a request begins only in `active`, with a valid lease; the limit is set exactly in `ending`.
+ * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the limit is set exactly in `ending`.
  */
 type Phase = 'activating' | 'active' | 'ending' | 'ended';
 
@@ -40,8 +41,8 @@ export class Ownership<Name extends string, State> {
   readonly #events: OwnershipEvents;
   /** Aborts when the phase becomes `ending`. */
   readonly #owning = new AbortController();
-  /** Aborts when another worker may own the shard. Requests and `onDeactivate` get it, so that a hand-over lets them finish. */
-  readonly #exclusive = new AbortController();
+  /** Aborts when the worker's right to the shard ends. Requests and `onDeactivate` get it, so that a hand-over lets them finish. */
+  readonly #working = new AbortController();
   readonly #limit: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
@@ -52,11 +53,11 @@ export class Ownership<Name extends string, State> {
   #endingAtMs = 0;
 
   constructor(
-    shard: Omit<OwnedShard<Name>, 'signal'>,
+    shard: Omit<OwnedShard<Name>, 'signal' | 'sure'>,
     host: OwnershipHost<Name, State>,
     events: OwnershipEvents,
   ) {
-    this.shard = { ...shard, signal: this.#owning.signal };
+    this.shard = withSure({ ...shard, signal: this.#owning.signal }, host.isSure);
     this.#host = host;
     this.#events = events;
     this.#limit = new ResettableTimer(host.clock);
@@ -78,15 +79,14 @@ export class Ownership<Name extends string, State> {
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
   async run<T>(work: (shard: ActiveShard<Name, State>) => T | Promise<T>): Promise<{ value: T } | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    if (!this.isActive || !this.#host.confirmLease()) return null;
+    if (!this.isActive || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
-    const { signal } = this.#exclusive;
     // Any number of requests may listen.
-    setMaxListeners(0, signal);
+    setMaxListeners(0, this.#working.signal);
     this.#tasks++;
     monitor.requestBegan();
     try {
-      return { value: await work({ ...this.#active, signal }) };
+      return { value: await work(this.#forWork()) };
     } finally {
       monitor.requestEnded();
       this.#taskEnded();
@@ -110,12 +110,16 @@ export class Ownership<Name extends string, State> {
     // A listener of either signal must find that the shard is not owned.
     this.#tasks++;
     this.end();
-    this.#exclusive.abort();
+    this.#working.abort();
     this.#taskEnded();
   }
 
   get #active(): ActiveShard<Name, State> {
     return this.shard as ActiveShard<Name, State>;
+  }
+
+  #forWork(): ActiveShard<Name, State> {
+    return withSure({ ...this.#active, signal: this.#working.signal }, this.#host.isSure);
   }
 
   #enter(phase: Phase): void {
@@ -124,13 +128,13 @@ export class Ownership<Name extends string, State> {
   }
 
   async #runHandlers(): Promise<void> {
-    const { clock, handlers, monitor, confirmLease } = this.#host;
+    const { clock, handlers, monitor, confirmRight } = this.#host;
     const startedAtMs = clock.now();
     try {
       if (handlers.onActivate !== undefined)
         Object.assign(this.shard, { state: await handlers.onActivate(this.shard) });
       this.#needsDeactivation = true;
-      if (this.isOwned && confirmLease()) {
+      if (this.isOwned && confirmRight()) {
         this.#enter('active');
         monitor.activated(this.shard, clock.now() - startedAtMs);
         await handlers.onShard?.(this.#active);
@@ -155,9 +159,9 @@ export class Ownership<Name extends string, State> {
     this.#needsDeactivation = false;
     this.#tasks++;
     // After a pause of the process, the timer that notices the end of the lease may not have run yet.
-    this.#host.confirmLease();
+    this.#host.confirmRight();
     try {
-      await this.#host.handlers.onDeactivate?.({ ...this.#active, signal: this.#exclusive.signal });
+      await this.#host.handlers.onDeactivate?.(this.#forWork());
     } catch (cause) {
       this.#failedWhileEnding(cause);
     }
@@ -183,8 +187,15 @@ export class Ownership<Name extends string, State> {
     if (this.#phase === 'ended') return;
     this.#enter('ended');
     this.#limit.clear();
-    this.#exclusive.abort();
+    this.#working.abort();
     this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#endingAtMs);
     this.#events.onEnded();
   }
+}
+
+function withSure<Shard extends object>(
+  shard: Shard,
+  isSure: () => boolean,
+): Shard & { readonly sure: boolean } {
+  return Object.defineProperty(shard, 'sure', { get: isSure, enumerable: true }) as Shard & { sure: boolean };
 }

@@ -11,17 +11,24 @@ import type { WorkerResource } from './options.ts';
  */
 export async function createResource(
   connecting: Connecting,
-  { kind, name, key, shards }: WorkerResource,
+  { kind, name, key, shards, exclusive }: WorkerResource,
 ): Promise<void> {
   const admin = new AdminClient(connecting);
   try {
     const constraints = { brokers: workerLabel(key, shards) };
-    await admin.call('resource.create', { kind, name, shards, durable: false, constraints });
+    await admin.call('resource.create', {
+      kind,
+      name,
+      shards,
+      durable: false,
+      constraints,
+      ...(exclusive === false && { exclusive }),
+    });
   } catch (error) {
     if (!(error instanceof EvenkeelError)) throw error;
     if (error.code === 'already_exists') return;
     if (error.code !== 'permission_denied') throw error;
-    const command = `evenkeel ${kind} create ${name} --shards ${shards} --workers`;
+    const command = `evenkeel ${kind} create ${name} --shards ${shards} --workers${exclusive === false ? ' --no-exclusive' : ''}`;
     const message = `${key} does not exist, and the role of a worker may not create it: ask an operator to run \`${command}\``;
     throw new EvenkeelError(error.code, message, error.data);
   } finally {

@@ -6,7 +6,9 @@ import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { connectingOf, type Connecting } from '../connecting/connection-options.ts';
+import type { Owner } from '../owner.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
+import { statesNonExclusive } from './exclusivity.ts';
 import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
 import {
   checkedResources,
@@ -27,6 +29,12 @@ const LEASE_RESERVE = 1 / 8;
 const BLOCKED_MS = 250;
 /** Refusals that may pass while a worker joins: the process before it has just ended, or the cluster has just started. */
 const PASSING: ReadonlySet<ErrorCode> = new Set(['broker_connected', 'upgrade_required']);
+/** What a worker does without a lease, by how many of its resources need one. */
+const WITHOUT_LEASE = {
+  all: 'has stopped its shards and keeps trying',
+  some: 'has stopped its exclusive shards, serves the others without being sure of them, and keeps trying',
+  none: 'serves its shards without being sure of them, and keeps trying',
+};
 
 /**
  * joining → member → closing → quiescing → stopped. Each phase may also lead straight to `stopped`, which is final.
@@ -60,6 +68,7 @@ export class WorkerSession<Name extends string, State> {
   /** What has gone wrong since the last heartbeat. */
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
+  #hadLease = false;
 
   constructor(options: WorkerOptions<Name, State>) {
     this.#options = options;
@@ -74,6 +83,7 @@ export class WorkerSession<Name extends string, State> {
       random: options.random,
       clusterId: options.clusterId,
       registration: registrationOf(options, this.#resources),
+      nonExclusive: statesNonExclusive(this.#resources),
       handlers: {
         onRegistered: () => {
           this.#shards.reconnected();
@@ -84,8 +94,13 @@ export class WorkerSession<Name extends string, State> {
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
-        onRefused: (error) => this.#refused(error),
+        onRefused: (error) => {
+          this.#update([]);
+          this.#refused(error);
+        },
         onRetry: (error) => {
+          // The registration may have ended on the way.
+          this.#update([]);
           if (this.#trouble?.retriable !== false) this.#trouble = error;
         },
         onReplaced: () => this.#replaced(),
@@ -111,8 +126,16 @@ export class WorkerSession<Name extends string, State> {
 
   get state(): WorkerState {
     const { name } = this.#phase;
-    if (name === 'member') return this.#standing() === 'serving' ? 'serving' : 'withoutLease';
-    return name === 'quiescing' ? 'closing' : name;
+    if (name !== 'member') return name === 'quiescing' ? 'closing' : name;
+    const standing = this.#standing();
+    const servesAll =
+      standing === 'serving' || (standing === 'nonExclusiveOnly' && this.#shards.needLease === 'none');
+    return servesAll ? 'serving' : 'withoutLease';
+  }
+
+  /** Whether the worker is a member, with a lease and an open connection. */
+  get isInTouch(): boolean {
+    return this.#phase.name === 'member' && this.#client.isReady && this.#standing() === 'serving';
   }
 
   /** Resolves once the worker is registered and has a lease. If it rejects, the worker has stopped. */
@@ -132,9 +155,12 @@ export class WorkerSession<Name extends string, State> {
   }
 
   owns(resource: Name, key: string): OwnedShard<Name> | null {
-    const ownership = this.#shards.ownershipOf(resource, key);
-    // Timers run late after a pause of the process, so only the clock can tell.
-    return ownership !== null && this.#client.hasLease() ? ownership.shard : null;
+    return this.#shards.ownershipOf(resource, key)?.shard ?? null;
+  }
+
+  ownerOf(resource: Name, key: string): Owner | null {
+    const owner = this.#shards.ownerOf(resource, key);
+    return owner?.leader === this.#options.id && this.owns(resource, key) === null ? null : owner;
   }
 
   async run<T>(
@@ -148,7 +174,8 @@ export class WorkerSession<Name extends string, State> {
     if (outcome) return outcome.value;
     this.#monitor.requestRefused();
     const message = `worker ${this.#options.id} does not own this key of ${resource} now: send the request to its owner`;
-    throw new EvenkeelError('unavailable', message, { reason: 'not_owner' });
+    const owner = this.ownerOf(resource, key);
+    throw new EvenkeelError('unavailable', message, { reason: 'not_owner', ...(owner && { owner }) });
   }
 
   addLoad(resource: Name, key: string, amount: number): void {
@@ -165,7 +192,7 @@ export class WorkerSession<Name extends string, State> {
   }
 
   shards(): OwnedShard<Name>[] {
-    return this.#client.hasLease() ? this.#shards.list() : [];
+    return this.#shards.list();
   }
 
   metrics(): WorkerMetric[] {
@@ -193,6 +220,7 @@ export class WorkerSession<Name extends string, State> {
     const { handOverMs = DEFAULT_HAND_OVER_MS } = this.#options;
     const quiesce = (): boolean => {
       this.#enter('quiescing');
+      this.#shards.quiesce();
       return this.#shards.isIdle;
     };
     this.#enter('closing');
@@ -217,8 +245,8 @@ export class WorkerSession<Name extends string, State> {
     const { view, incarnation, isViewCurrent, leaseLeftMs } = this.#client;
     const isCurrent = isViewCurrent && view.brokers.get(this.#options.id)?.incarnation === incarnation;
     if (!isCurrent || this.#phase.name === 'stopped') return 'outdated';
-    if (!this.#leaseTimer.isSet || leaseLeftMs <= 0) return 'withoutLease';
-    return this.#phase.name === 'quiescing' ? 'quiescing' : 'serving';
+    if (this.#leaseTimer.isSet && leaseLeftMs > 0) return 'serving';
+    return this.#client.mayServeWithoutLease ? 'nonExclusiveOnly' : 'withoutLease';
   }
 
   #update(shards: readonly string[] | 'all'): void {
@@ -227,6 +255,8 @@ export class WorkerSession<Name extends string, State> {
       this.#phase.resolve();
       this.#phase = { name: 'member' };
     }
+    if (this.#hadLease && standing !== 'serving' && this.#phase.name === 'member') this.#monitor.leaseLost();
+    this.#hadLease = standing === 'serving';
     this.#monitor.stateIs(this.state);
     this.#shards.update(standing, shards);
   }
@@ -247,7 +277,8 @@ export class WorkerSession<Name extends string, State> {
       lateMs >= BLOCKED_MS
         ? 'the process was paused, or some code has blocked its event loop'
         : (this.#trouble?.message ?? 'no heartbeat was answered in time');
-    const message = `the lease was not renewed, so the worker has stopped its shards and keeps trying: ${why}`;
+    const stopped = this.#standing() === 'nonExclusiveOnly' ? this.#shards.needLease : 'all';
+    const message = `the lease was not renewed, so the worker ${WITHOUT_LEASE[stopped]}: ${why}`;
     this.#monitor.report(new EvenkeelError('unreachable', message));
   }
 

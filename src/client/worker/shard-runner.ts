@@ -79,7 +79,7 @@ export class ShardRunner<Name extends string, State> {
     const epoch = this.#epoch;
     this.#isQueued = false;
     // After a pause of the process, this may run before the timer that notices the end of the lease.
-    if (epoch === null || !this.#isDue || !this.#host.confirmLease()) return;
+    if (epoch === null || !this.#isDue || !this.#host.confirmRight()) return;
     const shard = { resource: this.#resource, shard: this.#shard, epoch };
     this.#ownership = new Ownership(shard, this.#host, {
       onFailed: (cause, ranMs) => this.#failed(cause, ranMs),

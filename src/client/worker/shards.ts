@@ -3,14 +3,19 @@ import { EvenkeelError } from '../../errors.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { shardOf } from '../keys.ts';
+import type { Owner } from '../owner.ts';
 import type { MeasuredShard } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
+import { Exclusivity } from './exclusivity.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 
-interface ShardsOptions<Name extends string, State> extends Omit<OwnershipHost<Name, State>, 'confirmLease'> {
+interface ShardsOptions<Name extends string, State> extends Omit<
+  OwnershipHost<Name, State>,
+  'confirmRight' | 'isSure'
+> {
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
   readonly client: BrokerClient;
@@ -22,15 +27,16 @@ interface ShardsOptions<Name extends string, State> extends Omit<OwnershipHost<N
 export type Standing =
   /** Nothing: they may be meant for an earlier registration. */
   | 'outdated'
-  /** Confirm and drain them, and interrupt all work: the lease is over, or about to be. */
+  /** Confirm and drain them, but serve none: the lease is over, or about to be. */
   | 'withoutLease'
-  /** Confirm and drain them, and let the work under way finish. */
-  | 'quiescing'
+  /** The same, but serve those of non-exclusive resources. */
+  | 'nonExclusiveOnly'
   | 'serving';
 
 /** A resource with the runners of the shards that the worker has led, by number. */
 interface Table<Name extends string, State> extends WorkerResource<Name> {
   readonly runners: Map<number, ShardRunner<Name, State>>;
+  readonly exclusivity: Exclusivity;
 }
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
@@ -40,11 +46,14 @@ export class WorkerShards<Name extends string, State> {
   readonly #tables = new Map<string, Table<Name, State>>();
   /** By the id of the shard. */
   readonly #runners = new Map<string, ShardRunner<Name, State>>();
+  /** By name: the ids of the shards whose name is not their id. */
+  readonly #ids = new Map<string, string>();
   readonly #confirmations: SendQueue;
   readonly #drains: SendQueue;
   readonly #releases: SendQueue;
   readonly #starts: StartQueue;
   #standing: Standing = 'outdated';
+  #isQuiescing = false;
   #onIdle = (): void => {};
 
   constructor(options: ShardsOptions<Name, State>) {
@@ -52,7 +61,8 @@ export class WorkerShards<Name extends string, State> {
     this.#options = options;
     this.#starts = new StartQueue(clock);
     for (const resource of options.resources) {
-      const table = { ...resource, runners: new Map() };
+      const exclusivity = new Exclusivity(resource, (error) => options.monitor.report(error));
+      const table = { ...resource, runners: new Map(), exclusivity };
       this.#tables.set(resource.given, table).set(resource.key, table);
     }
     this.#confirmations = new SendQueue(client, clock, (ids) =>
@@ -82,18 +92,31 @@ export class WorkerShards<Name extends string, State> {
     });
   }
 
-  /** The ownership of a key. The caller checks the lease. */
+  /** How many of the worker's resources it serves only with a lease. */
+  get needLease(): 'all' | 'some' | 'none' {
+    const needs = [...this.#tables.values()].map(({ exclusivity }) => exclusivity.needsLease);
+    if (!needs.includes(true)) return 'none';
+    return needs.includes(false) ? 'some' : 'all';
+  }
+
+  /** Returns the ownership of a key, if the worker may serve it at this moment. */
   ownershipOf(resource: string, key: string): Ownership<Name, State> | null {
-    const table = this.#tables.get(resource);
-    if (table === undefined) {
-      const known = this.#options.resources.map(({ given }) => given).join(', ');
-      throw new EvenkeelError('invalid_argument', `this worker works on ${known}, not on ${resource}`);
-    }
-    return table.runners.get(shardOf(key, table.shards))?.ownership ?? null;
+    const table = this.#table(resource);
+    const ownership = table.runners.get(shardOf(key, table.shards))?.ownership ?? null;
+    return ownership !== null && this.#mayServe(table) ? ownership : null;
+  }
+
+  /** Returns the leader of a key's shard as the worker last heard of it. */
+  ownerOf(resource: string, key: string): Owner | null {
+    const table = this.#table(resource);
+    const name = `${table.key}/${shardOf(key, table.shards)}`;
+    return this.#options.client.view.ownerOf(this.#ids.get(name) ?? name);
   }
 
   list(): OwnedShard<Name>[] {
-    return [...this.#runners.values()].flatMap(({ ownership }) => ownership?.shard ?? []);
+    return [...new Set(this.#tables.values())]
+      .filter((table) => this.#mayServe(table))
+      .flatMap(({ runners }) => [...runners.values()].flatMap(({ ownership }) => ownership?.shard ?? []));
   }
 
   measured(): MeasuredShard[] {
@@ -111,6 +134,13 @@ export class WorkerShards<Name extends string, State> {
       this.#follow(id);
   }
 
+  /** Ends every ownership in order, and begins no other. */
+  quiesce(): void {
+    if (this.#isQuiescing) return;
+    this.#isQuiescing = true;
+    this.update(this.#standing, 'all');
+  }
+
   /** Sends what could not be sent while the worker had no connection. */
   reconnected(): void {
     for (const queue of [this.#confirmations, this.#drains, this.#releases]) queue.flushSoon();
@@ -118,8 +148,11 @@ export class WorkerShards<Name extends string, State> {
 
   #follow(id: string): void {
     const row = this.#led(id);
-    if (row === undefined || this.#standing === 'withoutLease') this.#runners.get(id)?.interrupt();
-    else if (row.state === 'active' && this.#standing === 'serving') this.#runnerOf(row)?.serve(row.epoch);
+    // A shard of a resource that the worker does not name is from an earlier process, and moves away.
+    const table = row && this.#tables.get(splitShard(row.name ?? id).resource);
+    if (row !== undefined) table?.exclusivity.see(row);
+    if (row === undefined || table === undefined || !this.#stands(table)) this.#runners.get(id)?.interrupt();
+    else if (row.state === 'active' && !this.#isQuiescing) this.#runnerOf(row, table).serve(row.epoch);
     else this.#runners.get(id)?.serve(null);
     if (row?.state === 'assigning') this.#confirmations.add(id);
     if (row?.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
@@ -136,27 +169,52 @@ export class WorkerShards<Name extends string, State> {
     return ids.flatMap((id) => this.#led(id) ?? []).filter((row) => row.state === state);
   }
 
-  #confirmLease(): boolean {
-    const hasLease = this.#options.client.hasLease();
-    if (!hasLease) this.#options.onLeaseOver();
-    return hasLease;
+  #table(resource: string): Table<Name, State> {
+    const table = this.#tables.get(resource);
+    if (table !== undefined) return table;
+    const known = this.#options.resources.map(({ given }) => given).join(', ');
+    throw new EvenkeelError('invalid_argument', `this worker works on ${known}, not on ${resource}`);
+  }
+
+  /** Whether the standing lets the worker serve a resource. */
+  #stands({ exclusivity }: Table<Name, State>): boolean {
+    return this.#standing === 'serving' || (this.#standing === 'nonExclusiveOnly' && !exclusivity.needsLease);
+  }
+
+  /** Timers run late after a pause of the process, so the standing may be out of date. This reads the clock. */
+  #mayServe({ exclusivity }: Table<Name, State>): boolean {
+    const { client } = this.#options;
+    return client.hasLease() || (!exclusivity.needsLease && client.mayServeWithoutLease);
+  }
+
+  #confirmRight(table: Table<Name, State>): boolean {
+    const mayServe = this.#mayServe(table);
+    if (!mayServe) this.#options.onLeaseOver();
+    return mayServe;
+  }
+
+  #isSure(id: string, { exclusivity }: Table<Name, State>): boolean {
+    const { client } = this.#options;
+    return exclusivity.isPromised || (client.isReady && client.hasLease() && this.#led(id) !== undefined);
   }
 
   #isIdle(id: string): boolean {
     return this.#runners.get(id)?.isIdle ?? true;
   }
 
-  /** Has none for a resource that the worker does not name. Such a shard is from an earlier process, and moves away. */
-  #runnerOf({ shard: id, name = id }: WatchedAssignment): ShardRunner<Name, State> | undefined {
-    const { resource, number } = splitShard(name);
-    const table = this.#tables.get(resource);
-    if (table === undefined) return undefined;
+  #runnerOf(
+    { shard: id, name = id }: WatchedAssignment,
+    table: Table<Name, State>,
+  ): ShardRunner<Name, State> {
+    const { number } = splitShard(name);
+    if (name !== id) this.#ids.set(name, id);
     const runner =
       this.#runners.get(id) ??
       new ShardRunner(table.given, number, {
         ...this.#options,
         inOwnTurn: (start) => this.#starts.add(start),
-        confirmLease: () => this.#confirmLease(),
+        confirmRight: () => this.#confirmRight(table),
+        isSure: () => this.#isSure(id, table),
         onIdle: () => {
           if (this.#led(id)?.state === 'draining') this.#drains.add(id);
           this.#onIdle();

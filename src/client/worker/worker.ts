@@ -1,6 +1,7 @@
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
 import type { EvenkeelError } from '../../errors.ts';
 import { checkOptions, wholeNumber } from '../connecting/option-checks.ts';
+import type { Owner } from '../owner.ts';
 import type { WorkerMetric, WorkerState } from './monitor.ts';
 import type { ActiveShard, OwnedShard, WorkerOptions } from './options.ts';
 import { WorkerSession } from './session.ts';
@@ -22,16 +23,21 @@ export interface Worker<Name extends string = string, State = undefined> {
    * @param work gets the shard with its `state` and `epoch`. Its `signal` does not abort when a hand-over begins, but only
    *   when another worker may own the shard: the lease is ending, or `handOverMs` has passed.
    * @throws {EvenkeelError} `unavailable` with `data.reason === 'not_owner'`, without a call of `work`, if the worker does not
-   *   own the shard. Answer such a request with status 421.
+   *   own the shard. `data.owner` is what `ownerOf` returns, if anything. Answer such a request with status 421.
    * @example
    * const count = await worker.run('counters', key, ({ state }) => state.get(key));
    */
   run<T>(resource: Name, key: string, work: (shard: ActiveShard<Name, State>) => T | Promise<T>): Promise<T>;
   /**
-   * Returns the shard of a key if this worker owns it now, else `null`. It does no I/O, and never returns a shard on two
-   * workers at once. The answer holds for this moment: ask again after an `await`, or fence the write with `epoch`.
+   * Returns the shard of a key if this worker owns it now, else `null`. It does no I/O, and never returns a shard of an
+   * exclusive resource on two workers at once. The answer holds for this moment: ask again after an `await`, or fence the write with `epoch`.
    */
   owns(resource: Name, key: string): OwnedShard<Name> | null;
+  /**
+   * Returns the owner of a key as this worker last heard of it: itself, or the worker to which the shard went from here. It
+   * returns `null` for other shards. Pass the result to `ownerHeaders` when you refuse a request.
+   */
+  ownerOf(resource: Name, key: string): Owner | null;
   /**
    * Counts work for the shard of a key, so that the cluster can level workers by load. It does no I/O, and ignores a key
    * that this worker does not own. From the first call on, the worker reports each of its shards' work a second.
@@ -91,6 +97,7 @@ export function workerOf<Name extends string, State>(
     stopped: session.stopped,
     run: (resource, key, work) => session.run(resource, key, work),
     owns: (resource, key) => session.owns(resource, key),
+    ownerOf: (resource, key) => session.ownerOf(resource, key),
     addLoad: (resource, key, amount = 1) => session.addLoad(resource, key, amount),
     shards: () => session.shards(),
     metrics: () => session.metrics(),

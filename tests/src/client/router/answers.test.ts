@@ -3,13 +3,16 @@ import { createServer, get, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import * as undici from 'undici';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ownerHeaders } from '../../../../src/client/index.ts';
 import type { RouteWatch } from '../../../../src/client/router/route-watch.ts';
 import { Sending } from '../../../../src/client/router/send.ts';
 import { createSystemClock } from '../../../../src/platform/clock.ts';
 
+const OWNER = { leader: 'zone a/w;2', epoch: 7 };
+const named: unknown[] = [];
 const statuses: number[] = [];
 const server = createServer((_, response) =>
-  response.writeHead(statuses.shift() ?? 500).end('x'.repeat(1_000)),
+  response.writeHead(statuses.shift() ?? 500, ownerHeaders(OWNER)).end('x'.repeat(1_000)),
 );
 beforeAll(() => once(server.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => server.close().closeAllConnections());
@@ -19,7 +22,11 @@ function send<T>(request: (url: string) => Promise<T>): Promise<T> {
   const watch = {
     covers: () => false,
     suspect() {},
-    routes: { find: () => target },
+    routes: {
+      find: () => target,
+      undoRedirect: () => false,
+      redirect: (...args: unknown[]) => void named.push(args[2]),
+    },
   } as unknown as RouteWatch;
   const host = { clock: createSystemClock(), watch, listeners: new Set<() => void>(), isClosed: () => false };
   return new Sending(host, 'stream:jobs', 'a', {}).run(({ address }) => request(address));
@@ -41,10 +48,12 @@ it.each<[string, (url: string) => Promise<object>]>([
   ["undici's request that throws", (url) => undici.request(url, { throwOnError: true })],
   ['node:http', plain],
   ['a client that throws its response', throwing],
-])('send tries again after status 421 from %s', async (_, request) => {
+])('send tries again, and reads the newer owner, after status 421 from %s', async (_, request) => {
   statuses.splice(0, Infinity, 421, 421, 200);
+  named.length = 0;
   await send(request);
-  expect(statuses).toEqual([]);
+  // `fetch` repeats a request once by itself, so the router sees only one of the two refusals.
+  expect([statuses, named[0]]).toEqual([[], OWNER]);
 });
 
 it('send reads a refused response of node:http to its end, and repeats no other status', async () => {

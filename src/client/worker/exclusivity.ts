@@ -1,0 +1,51 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { WatchedAssignment } from '../../protocol/index.ts';
+import type { WorkerResource } from './options.ts';
+
+/**
+ * Returns whether a worker tells the cluster that it understands `exclusive: false`. The statement covers all its resources,
+ * so a worker that insists on an exclusive resource makes it only if it also asks for a non-exclusive one.
+ */
+export function statesNonExclusive(resources: readonly WorkerResource[]): boolean {
+  const declared = resources.map(({ exclusive }) => exclusive);
+  return declared.includes(false) || !declared.includes(true);
+}
+
+/** Whether one resource of a worker is exclusive: what its rows say, and what the program has declared. */
+export class Exclusivity {
+  readonly #resource: WorkerResource;
+  readonly #onDiffers: (error: EvenkeelError) => void;
+  /** What the last row has said; before the first, what the program has declared. */
+  #inCluster: boolean;
+  #hasReported = false;
+
+  constructor(resource: WorkerResource, onDiffers: (error: EvenkeelError) => void) {
+    this.#resource = resource;
+    this.#onDiffers = onDiffers;
+    this.#inCluster = resource.exclusive ?? true;
+  }
+
+  /** Whether the cluster promises that a shard never has two owners. */
+  get isPromised(): boolean {
+    return this.#inCluster;
+  }
+
+  /** Whether the worker serves the shards only with a lease. */
+  get needsLease(): boolean {
+    return this.#inCluster || this.#resource.exclusive === true;
+  }
+
+  /** Call this with each row before its shard is served. */
+  see(row: WatchedAssignment): void {
+    const { key, exclusive: declared = null } = this.#resource;
+    this.#inCluster = row.exclusive !== false;
+    if (declared === null || declared === this.#inCluster || this.#hasReported) return;
+    this.#hasReported = true;
+    const message = declared
+      ? `${key} is declared with exclusive: true, but the cluster has it as not exclusive, which cannot be undone. ` +
+        'This worker stops without a lease, but other workers may serve a shard beside it'
+      : `${key} is declared with exclusive: false, but the cluster has it as exclusive, so its shards need a lease. ` +
+        `To change that, run \`evenkeel resource alter ${key} --no-exclusive\``;
+    this.#onDiffers(new EvenkeelError('conflict', message, { resource: key }));
+  }
+}
