@@ -54,7 +54,7 @@ class Refused(Exception):
 
     def __init__(self, error):
         super().__init__(error["message"])
-        self.code = error["code"]
+        self.code, self.retriable = error["code"], error.get("retriable", False)
 
 
 # What another attempt, on the next node, may get past.
@@ -146,10 +146,13 @@ class Worker:
 
     `on_shard(shard, epoch)` runs as a task for each shard. The task is cancelled when the shard leaves or the lease ends,
     and a hand-over waits until it has finished.
+
+    With `exclusive=False` the worker creates a stream whose shards need no lease. An existing stream keeps its own setting.
     """
 
-    def __init__(self, id, name, shards, address=None, on_shard=None):
+    def __init__(self, id, name, shards, address=None, on_shard=None, exclusive=True):
         self.id, self.name, self.shards, self.on_shard = id, name, shards, on_shard
+        self.exclusive = exclusive
         self.handlers = {}  # by shard: its task, and its epoch or None once the task is cancelled
         self.addresses = {"service": address} if address else {}
         self.labels = {f"evenkeel/worker/stream:{name}": str(shards)}
@@ -159,15 +162,19 @@ class Worker:
         self.lease = None  # when the last answered heartbeat was sent, by both clocks, and the seconds that it grants
         self.changed = asyncio.Event()
         self.closing = self.stopped = False
+        self.refused = False  # the cluster has ended or refused the registration
 
     def owns(self, key):
         """Returns the epoch of the key's shard if this worker owns it now, else None. Send it with your writes."""
         return self.serving().get(f"stream:{self.name}/{shard_of(key, self.shards)}")
 
     def serving(self):
-        if self.stopped or not self.has_lease():
+        if self.stopped:
             return {}
-        return {row.get("name", row["shard"]): row["epoch"] for row in self.led("active")}
+        rows = self.led("active")
+        if not self.has_lease():
+            rows = [row for row in rows if row.get("exclusive") is False and not self.refused]
+        return {row.get("name", row["shard"]): row["epoch"] for row in rows}
 
     def has_lease(self):
         # Read the clocks each time: a timer would run too late after a pause of the process.
@@ -252,8 +259,9 @@ class Worker:
     async def register(self, link, endpoint):
         broker = {"id": self.id, "addresses": self.addresses, "labels": self.labels}
         try:
-            answer = await link.request("register", broker=broker, incarnation=self.incarnation)
+            answer = await link.request("register", broker=broker, incarnation=self.incarnation, nonExclusive=True)
         except Refused as error:
+            self.refused = self.refused or not error.retriable
             if error.code == "must_register":
                 self.incarnation = self.lease = None
             elif error.code == "not_found":
@@ -262,12 +270,15 @@ class Worker:
                 self.stopped = True
                 raise RuntimeError(f"the cluster refuses {self.id}: {error}") from None
             raise
+        self.refused = False
         if self.incarnation is None:
             self.incarnation, self.terms = answer["incarnation"], answer
             log(f"{self.id} has joined")
 
     def create(self, endpoint):
         resource = {"name": self.name, "shards": self.shards, "durable": False, "constraints": {"brokers": self.labels}}
+        if not self.exclusive:
+            resource["exclusive"] = False
         headers = {"content-type": "application/json"}
         request = urllib.request.Request(f"http://{endpoint}/v1/resources", json.dumps(resource).encode(), headers)
         urllib.request.urlopen(request, timeout=REQUEST_TIMEOUT_S).close()

@@ -26,7 +26,7 @@ describe.concurrent('broker check', { timeout: 240_000 }, () => {
     skip(PYTHON === undefined, 'python3 lacks the package websockets (Debian: python3-websockets)');
     expect(await check(PYTHON ?? '', 'examples/python/worker.py')).toEqual({
       code: 0,
-      out: expect.stringMatching(/ok +keys[^]*no rule was broken/),
+      out: expect.stringMatching(/ok +keys[^]*ok +outage[^]*no rule was broken/),
     });
   });
 
@@ -42,6 +42,7 @@ describe.concurrent('broker check', { timeout: 240_000 }, () => {
     ['serves-early', 'join|move', 'active'],
     ['hashes-by-length', 'keys', 'keys'],
     ['takes-its-id-back', 'duplicate', 'replaced'],
+    ['only-says-non-exclusive', 'outage', 'outage'],
     ['bad-report', 'join|move', 'messages'],
   ])('catches a worker that %s, in step %s, by the rule %s', async (mistake, step, rule) => {
     const says = new RegExp(`FAIL +(${step}) .*\n\nbroken rule "${rule}"`);

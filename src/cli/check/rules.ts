@@ -16,6 +16,8 @@ export const RULES = {
   copy: 'copy records to the other replicas, and report them in inSync',
   fence: 'when a row is draining, first stop serving its shard, then report drained',
   lease: 'serve only until leaseMs after you sent the last heartbeat that was answered',
+  outage:
+    'with nonExclusive, serve a row that has exclusive: false without a lease, until you learn that you have lost it',
   epoch: 'never serve a shard at an older epoch than its newest owner',
   shutdown: 'at SIGTERM send stopping, hand over, stop serving, send stopped or leave, and exit',
 } as const;

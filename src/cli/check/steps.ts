@@ -1,5 +1,5 @@
 import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
-import type { Assignment } from '../../../placement/model/index.ts';
+import { splitShard, type Assignment } from '../../../placement/model/index.ts';
 import { BrokerClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -37,6 +37,11 @@ export const STEPS: readonly Step[] = [
     run: pause,
   },
   { name: 'restart', shows: 'a process that was killed joins again', run: restart },
+  {
+    name: 'outage',
+    shows: 'a process serves non-exclusive shards while it is cut off, and then gives them up',
+    run: outage,
+  },
   { name: 'shutdown', shows: 'a process hands its shards over at SIGTERM', run: shutDown },
   { name: 'duplicate', shows: 'a process gives up once another has registered with its id', run: duplicate },
 ];
@@ -119,6 +124,31 @@ async function restart(trial: Trial, pair: Pair): Promise<void> {
   await give(trial, pair.first);
 }
 
+async function outage(trial: Trial, { first }: Pair): Promise<string | void> {
+  const { id, proxy, witness } = first;
+  if (!witness.statesNonExclusive) return 'the program does not register with nonExclusive';
+  // A program may insist on a lease for some of its resources, so it gets a shard of each.
+  const samples = new Map(trial.rows.map(({ shard }) => [splitShard(shard).resource, shard]));
+  for (const shard of samples.values()) await give(trial, first, shard);
+  for (const { kind, name } of (await trial.admin.call('resource.list')).items)
+    await trial.admin.call('resource.alter', { kind, name, exclusive: false });
+  await trial.until(() =>
+    [...samples.values()].every((shard) => witness.needsNoLease(shard))
+      ? null
+      : new Violation('watch', id, 'was sent no changed row'),
+  );
+  const releases = [proxy.hold(), proxy.holdRequests()];
+  await trial.until(() => notServed(trial, first));
+  const afterLeaseMs = Math.max(trial.environment.clock.now(), witness.leaseEndMs + BEYOND_LEASE_MS);
+  const stopped = new Violation('outage', id, 'served no shard once its lease had ended');
+  await trial.until(() => notAnswered(first, afterLeaseMs) ?? (first.serving?.size ? null : stopped));
+  for (const release of releases) release();
+  await trial.until(
+    () => stillServing(first, 'after the cluster had told it of a newer owner') ?? notJoined(trial, first),
+  );
+  await give(trial, first);
+}
+
 async function shutDown(trial: Trial, { first }: Pair): Promise<void> {
   await trial.admin.call('placement.policy.set', { paused: false });
   first.mayEnd = true;
@@ -161,17 +191,19 @@ async function duplicate(trial: Trial, { second }: Pair): Promise<void> {
     await trial.until(() => {
       if (witness.hasFoughtBack)
         throw new Violation('replaced', id, 'registered again after stale_incarnation');
-      return second.program?.end ? null : notAnswered(second, calmMs);
+      return second.program?.end
+        ? null
+        : (notAnswered(second, calmMs) ?? stillServing(second, 'after its registration was refused'));
     });
   } finally {
     twin.stop();
   }
 }
 
-/** Moves the first shard to this process, and waits until all shards are served. */
-async function give(trial: Trial, { id }: Subject): Promise<void> {
+/** Moves a shard, by default the first, to this process, and waits until all shards are served. */
+async function give(trial: Trial, { id }: Subject, shard?: string): Promise<void> {
   await trial.until(async () => {
-    const [row] = trial.rows;
+    const row = trial.rows.find((each) => each.shard === (shard ?? each.shard));
     const violation = notServed(trial);
     if (violation !== null || row === undefined || row.leader === id) return violation;
     try {
@@ -197,6 +229,11 @@ function notJoined({ environment }: Trial, subject: Subject): Violation | null {
 
 function notAnswered({ id, askedAtMs }: Subject, sinceMs: number): Violation | null {
   return askedAtMs >= sinceMs ? null : new Violation('answer', id, 'did not say what it serves');
+}
+
+function stillServing({ id, serving }: Subject, when: string): Violation | null {
+  const [shard] = serving?.keys() ?? [];
+  return shard === undefined ? null : new Violation('outage', id, `kept serving ${shard} ${when}`);
 }
 
 function notEnded({ id, program }: Subject): Violation | null {

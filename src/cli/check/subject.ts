@@ -87,7 +87,7 @@ export class Subject {
       this.witness.judge(serving, askedAtMs);
       for (const [shard, epoch] of serving) {
         const later = newestThen.get(shard) ?? 0;
-        if (epoch < later)
+        if (epoch < later && !this.witness.needsNoLease(shard))
           throw new Violation(
             'epoch',
             this.id,

@@ -35,6 +35,10 @@ export class Witness {
   duplicateRefusals = 0;
   /** Whether it has made a new registration although it knew that it was replaced. */
   hasFoughtBack = false;
+  /** Whether its last accepted `register` had `nonExclusive`. */
+  statesNonExclusive = false;
+  /** The shards whose rows it was sent with `exclusive: false`. */
+  readonly #nonExclusive = new Set<string>();
   #isReplaced = false;
   /** Its new registrations that may have been applied without its knowledge. They excuse a `stale_incarnation`. */
   #uncertain = 0;
@@ -102,6 +106,11 @@ export class Witness {
     for (const change of push.changes) if (change.kind === 'assignment') this.#see(change.assignment);
   }
 
+  /** Whether the process may serve this shard without a lease, and so beside a newer owner. */
+  needsNoLease(shard: string): boolean {
+    return this.statesNonExclusive && this.#nonExclusive.has(shard);
+  }
+
   /** @throws {Violation} if the process may not have served these shards at any time since it was asked. */
   judge(serving: Serving, askedAtMs: number): void {
     for (const [shard, epoch] of serving) {
@@ -118,6 +127,7 @@ export class Witness {
         this.#drains.some((drain) => drain.shard === shard && drain.epoch >= epoch && drain.atMs <= askedAtMs)
       )
         throw broken('fence', 'after it had reported the shard as drained');
+      if (this.needsNoLease(shard)) continue;
       const overMs = Math.round(askedAtMs - this.leaseEndMs);
       if (overMs === Infinity) throw broken('lease', 'before any heartbeat was answered');
       if (overMs > CLOCK_SLACK_MS) throw broken('lease', `${overMs} ms after its lease had ended`);
@@ -128,6 +138,7 @@ export class Witness {
     const before = this.registration;
     const now = request['broker'] as Registration;
     this.sessions++;
+    this.statesNonExclusive = request['nonExclusive'] === true;
     if (now.id !== this.#id) throw new Violation('register', this.#id, `registered as ${now.id}`);
     if (!isNewRegistration(request)) return;
     this.registration = now;
@@ -139,7 +150,8 @@ export class Witness {
       );
   }
 
-  #see({ shard, leader, inSync, state, epoch, generation }: WatchedAssignment): void {
+  #see({ shard, leader, inSync, state, epoch, generation, exclusive }: WatchedAssignment): void {
+    if (exclusive === false) this.#nonExclusive.add(shard);
     if (leader !== this.#id) return;
     if (state === 'active' && inSync.includes(leader)) this.#granted.add(`${shard}=${epoch}`);
     if (state === 'draining') this.#fences.set(`${shard}@${generation}`, epoch);

@@ -46,7 +46,7 @@ function connect() {
     });
 
   socket.on('open', () =>
-    send('register', { broker }, (answer) => {
+    send('register', { broker, nonExclusive: mistake === 'only-says-non-exclusive' }, (answer) => {
       if (incarnation === null) for (const map of [rows, served]) map.clear();
       ({ incarnation } = answer);
       send('watch', { filter: { broker: id } });
