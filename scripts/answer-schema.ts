@@ -27,6 +27,17 @@ const newGroup = z.object({
   fromRevision: count.describe('the last revision that it has of the old one'),
 });
 
+const setAside = z.array(
+  z.looseObject({
+    id: count.describe('its number in the directory'),
+    shard: z.string(),
+    resourceRevision: count,
+    end: count.describe('the offset after its last record'),
+    droppedAtMs: count.describe('ms since 1970'),
+    kept: z.boolean().describe('whether only an operator deletes it'),
+  }),
+);
+
 const kafkaNotes = z
   .array(z.object({ code: z.string(), detail: z.string(), names: z.array(z.string()) }))
   .describe('what the operator should know; each code is stable');
@@ -159,6 +170,16 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   'resource alter': resourceChanges,
   'resource protect': resourceChanges,
   'resource unprotect': resourceChanges,
+  'broker kept': [
+    z.object({
+      copies: setAside,
+      records: z
+        .array(z.object({ offset: count, epoch: count, value: z.string(), base64: z.string().optional() }))
+        .optional()
+        .describe('with a shard: the records of its copy'),
+    }),
+  ],
+  'broker delete-kept': [z.object({ copies: setAside })],
   'broker undrop': [
     z.object({ shards: z.array(z.string()).describe('the ids of the shards that got a copy back') }),
   ],
