@@ -31,10 +31,14 @@ import { STOP_METHODS } from './stop.ts';
 const COUNTS_PER_SLICE = 20_000;
 
 const counts = z.record(z.string(), counterSchema);
+const bytes = z.record(z.string(), z.number());
 const levelsAnswer = {
   leaders: z.record(z.string(), counts).describe('leaderships by resource, then by broker'),
   leadersTotal: counts.describe('leaderships by broker'),
   copiesTotal: counts.describe('copies by broker'),
+  bytesTotal: bytes
+    .exactOptional()
+    .describe('the known sizes of all copies, by broker; absent if no shard has a size'),
   maxLeaderSpreadPerResource: counterSchema.describe(
     'most leaderships minus fewest among the brokers that should lead a resource, for the worst one',
   ),
@@ -186,7 +190,14 @@ const plan = defineRead({
       .nullable()
       .describe('the minimum of leadership moves still needed; `null` if it cannot be proven'),
     nextDeadlineMs: z.number().nullable().describe('the cluster time at which a waiting step may be due'),
-    levels: z.object(levelsAnswer).describe('leaderships and copies by broker'),
+    levels: z
+      .object({
+        ...levelsAnswer,
+        bytesAfterMoves: bytes
+          .exactOptional()
+          .describe('`bytesTotal` once the moves have finished, if there are any'),
+      })
+      .describe('leaderships, copies and bytes by broker'),
     paused: z.boolean().describe('whether placement is paused'),
   },
   http: { verb: 'GET', path: '/placement/plan' },
