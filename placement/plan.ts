@@ -66,9 +66,22 @@ export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports |
     nextDeadlineMs,
     // A table of resources by brokers: built only if the caller reads it.
     get levels() {
-      return (levels ??= levelsOf(snapshot));
+      return (levels ??= withBytesAfter(levelsOf(snapshot), entries));
     },
   };
+}
+
+function withBytesAfter(levels: Levels, moves: readonly QueuedMove[]): Levels {
+  if (levels.bytesTotal === undefined || moves.length === 0) return levels;
+  const bytes = new Map(Object.entries(levels.bytesTotal));
+  const add = (id: string | null, change: number): void => {
+    if (id !== null) bytes.set(id, (bytes.get(id) ?? 0) + change);
+  };
+  for (const { row, to, drops, adds } of moves) {
+    if (adds) add(to, row.sizeBytes ?? 0);
+    add(drops, -(row.sizeBytes ?? 0));
+  }
+  return { ...levels, bytesAfterMoves: Object.fromEntries(bytes) };
 }
 
 /** Explains each placement with the counts that all of them lead to. */

@@ -2,6 +2,9 @@ import { layout, type ComputedLayout } from './layout/index.ts';
 import {
   afterMove,
   compareStrings,
+  COPY_CAUSES,
+  copyCauseOf,
+  emptyPrice,
   EVENTS,
   homeOf,
   LASTING_PARTS,
@@ -9,10 +12,14 @@ import {
   MAX_COUNTER,
   namedObjective,
   objectiveList,
+  PRICES_SINCE,
+  storedBytes,
   withAim,
   type AimRow,
   type Assignment,
   type Cause,
+  type CopyCause,
+  type Cost,
   type DecidedLayout,
   type LayoutHeader,
   type PlacementSnapshot,
@@ -92,8 +99,27 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     ...(made.minimumLeaderMovesForCopies !== undefined && {
       minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + done('cutOver'),
     }),
+    ...pricesOf(pass, made, queue),
   };
   return { decided: { header, aims, answers }, queue };
+}
+
+/** What the header says about the copies of a layout. It counts those in flight too. */
+function pricesOf(
+  { cluster }: Pass,
+  made: ComputedLayout,
+  queue: MoveQueue,
+): Pick<LayoutHeader, 'price' | 'gain' | 'deferred'> {
+  if ((cluster.facts.clusterVersion ?? PRICES_SINCE) < PRICES_SINCE) return {};
+  const price = emptyPrice();
+  const add = (cause: CopyCause, { copies, bytes }: Cost): void => {
+    price[cause] = { copies: price[cause].copies + copies, bytes: storedBytes(price[cause].bytes + bytes) };
+  };
+  for (const cause of COPY_CAUSES) add(cause, made.price[cause]);
+  for (const { reason, row } of queue.lanes.flying.filter(({ copied }) => copied))
+    add(copyCauseOf(reason), { copies: 1, bytes: row.sizeBytes ?? 0 });
+  const { gain, deferred } = made;
+  return { ...(queue.left.copies > 0 && { price }), ...(gain && { gain }), ...(deferred && { deferred }) };
 }
 
 /** A shard that breaks a constraint can put a nearly idle broker further above its bound than the log can store. */
@@ -132,6 +158,8 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 
 function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
   const promised = namedObjective(standing.objective.after);
+  // What is left of a budget may buy other copies than those that are left of the layout.
+  if (standing.deferred !== undefined) return objective.after.unmet === promised.unmet;
   return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
 }
 

@@ -1,12 +1,16 @@
 import {
   objectiveList,
+  type Cost,
   type Findings,
   type LayoutHeader,
   type Objective,
   type PlacementSnapshot,
 } from '../model/index.ts';
+import { sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
 import { levelLoad, type LoadRatios } from './load/stage.ts';
+import { pricesOf, type Prices } from './price/price.ts';
+import { weighCopies, type Weighed } from './price/stage.ts';
 import { aimsOf, firstLeaders, type ShardAim } from './report/aims.ts';
 import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
 import { figuresOf, type LayoutFigures } from './report/figures.ts';
@@ -16,14 +20,14 @@ import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absenc
 import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { withFewestHandOvers } from './rules/hand-overs.ts';
-import { compareObjectives, leadersMoved, objectiveOf } from './rules/objective.ts';
+import { compareObjectives, leadersMoved, objectiveOf, type Places } from './rules/objective.ts';
 import { evenPairs } from './rules/pairs.ts';
-import { search } from './rules/search.ts';
-import { targetsOf } from './rules/targets.ts';
+import { search, type Proofs } from './rules/search.ts';
+import { targetsOf, type Targets } from './rules/targets.ts';
 import { wholeSets } from './rules/whole-sets.ts';
 
 /** Where every shard should be. */
-export interface ComputedLayout extends Findings, LayoutFigures {
+export interface ComputedLayout extends Findings, LayoutFigures, Prices {
   /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
   readonly aims: readonly ShardAim[];
   /** The shards that have a `home`. */
@@ -34,6 +38,8 @@ export interface ComputedLayout extends Findings, LayoutFigures {
   readonly objective: { readonly before: Objective; readonly after: Objective };
   /** Absent unless the policy has a `loadTolerance` and some shard has a load. */
   readonly load?: LoadRatios;
+  /** What `copyBudget` or `copyBudgetBytes` leaves for later layouts, if anything. */
+  readonly deferred?: Cost;
   readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
   /**
    * The cluster time (ms) at which time alone asks for a new layout: a restore is due, a failure stops
@@ -72,11 +78,7 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
   const { cluster, places, proofs } = search(start, targets);
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
   evenPairs(cluster, targets, places);
-  const found = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
-  const isFitted =
-    !cluster.copiesFirst || proofs.leadersFit || leadersMoved(cluster, found) === proofs.fewestMoves;
-  const fitted = isFitted ? found : withFewestHandOvers(cluster, targets, found);
-  const whole = fitted ?? found;
+  const whole = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
   if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
     return null;
   const reached = objectiveOf(cluster, targets, whole);
@@ -86,10 +88,15 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
   // Nothing else moves for the sake of a tie-break.
   const isWorthIt = returns || compareObjectives(objectiveList(reached), objectiveList(before)) < 0;
   const counted = isWorthIt ? whole : cluster;
-  const load = levelLoad(cluster, targets, counted);
-  const chosen = load?.places ?? counted;
-  const byCount = isWorthIt ? reached : before;
-  const after = chosen === counted ? byCount : objectiveOf(cluster, targets, chosen);
+  const weighed = weighCopies(cluster, targets, counted);
+  const fitted = withFittingLeaders(cluster, targets, weighed, {
+    ...proofs,
+    leadersFit: proofs.leadersFit && weighed.places === whole,
+  });
+  const byCount = fitted ?? weighed.places;
+  const load = levelLoad(cluster, targets, byCount);
+  const chosen = load?.places ?? byCount;
+  const after = chosen === counted ? (isWorthIt ? reached : before) : objectiveOf(cluster, targets, chosen);
   const { leader, copies } = chosen;
   const end = { leader, copies, firstLeader: firstLeaders(cluster, chosen), objective: after };
   return {
@@ -97,9 +104,15 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
-    ...figuresOf(cluster, targets, end, { ...proofs, leadersFit: fitted !== null && chosen === counted }),
+    ...figuresOf(cluster, targets, end, {
+      fewestMoves: proofs.fewestMoves,
+      fewestCopies: weighed.isCut ? 0 : proofs.fewestCopies,
+      leadersFit: fitted !== null && chosen === byCount,
+    }),
     // The proof knows only counts.
-    ...(chosen !== counted && { minimumLeaderMoves: null }),
+    ...(chosen !== byCount && { minimumLeaderMoves: null }),
+    ...pricesOf(cluster, targets, end),
+    ...(weighed.deferred && { deferred: weighed.deferred }),
     objective: { before, after },
     ...(load && { load: load.ratios }),
     unspread: listUnmet(cluster, targets, end, waits),
@@ -109,8 +122,21 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
       ...conflictsOf(cluster, targets),
       ...ruleConflictsOf(cluster, targets, end, waits),
       ...(load?.conflicts ?? []),
+      ...sizeConflicts(cluster, end),
     ],
     skipBalancingCopies: cluster.skipBalancingCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };
+}
+
+/** The copies with the fewest hand-overs that they allow; `null` if that is not proven. */
+function withFittingLeaders(
+  cluster: LayoutInput,
+  targets: Targets,
+  { places, isCut }: Weighed,
+  proofs: Proofs,
+): Places | null {
+  const fit = !cluster.copiesFirst || isCut || proofs.leadersFit || places === cluster;
+  if (fit || leadersMoved(cluster, places) === proofs.fewestMoves) return places;
+  return withFewestHandOvers(cluster, targets, places);
 }

@@ -5,6 +5,7 @@ import {
   countDown,
   dampingOnReturn,
   loadEvent,
+  sizeEvent,
   modeRefusal,
   overridesOver,
   minInSyncProblem,
@@ -367,16 +368,19 @@ function setInSync(cluster: WhatIfCluster, row: Assignment, named: readonly stri
 
 function measure(cluster: WhatIfCluster, changes: readonly MeasureChange[]): void {
   let hasNewLoad = false;
+  let hasNewSize = false;
   for (const change of changes) {
     for (const { load: oldLoad = null, sizeBytes: oldSize = null, ...row } of rowsOf(cluster, change.shard)) {
       const { load = oldLoad, sizeBytes = oldSize } = change;
       hasNewLoad ||= load !== oldLoad;
+      hasNewSize ||= sizeBytes !== oldSize;
       cluster.put(
         withMeasures(row, { ...(load !== null && { load }), ...(sizeBytes !== null && { sizeBytes }) }),
       );
     }
   }
   if (hasNewLoad) cluster.note(loadEvent(cluster.facts.policy));
+  if (hasNewSize) cluster.note(sizeEvent(cluster.facts.policy));
 }
 
 function brokerOf(cluster: WhatIfCluster, id: string): Broker {

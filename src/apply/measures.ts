@@ -1,4 +1,4 @@
-import { loadEvent, withMeasures } from '../../placement/model/index.ts';
+import { loadEvent, sizeEvent, withMeasures } from '../../placement/model/index.ts';
 import { MAX_PLACED_STATE_BYTES, type CommandOf } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -18,7 +18,8 @@ export function* setMeasures(
     if (next && (next.load !== row.load || next.sizeBytes !== row.sizeBytes)) state.putAssignment(next);
     yield;
   }
-  const asksForLayout = last && state.changes.length > 0 && shards.some(({ load }) => load !== undefined);
-  if (asksForLayout) state.noteEvent(loadEvent(state.policy));
+  if (!last || state.changes.length === 0) return done(null);
+  if (shards.some(({ load }) => load !== undefined)) state.noteEvent(loadEvent(state.policy));
+  if (shards.some(({ sizeBytes }) => sizeBytes !== undefined)) state.noteEvent(sizeEvent(state.policy));
   return done(null);
 }

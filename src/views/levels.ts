@@ -23,7 +23,7 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
   const shown = [...table.brokers.entries()].filter(
     ([, { id, lifecycle }]) => lifecycle === 'live' || table.hasCopies(id),
   );
-  const byId = (counts: Int32Array): Record<string, number> =>
+  const byId = (counts: ArrayLike<number>): Record<string, number> =>
     Object.fromEntries(shown.map(([b, { id }]) => [id, counts[b] ?? 0]));
   const { resourcesOutOfLevel: _figure, ...spreads } = await spreadsOf(table, clock);
   const leaders: Record<string, Record<string, number>> = {};
@@ -34,7 +34,8 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
     Math.max(1, Math.floor(NAMES_PER_SLICE / Math.max(1, shown.length))),
   );
   const [led, copies] = table.counts(null);
-  return { leaders, leadersTotal: byId(led), copiesTotal: byId(copies), ...spreads };
+  const bytes = table.bytes && { bytesTotal: byId(table.bytes) };
+  return { leaders, leadersTotal: byId(led), copiesTotal: byId(copies), ...bytes, ...spreads };
 });
 
 /**

@@ -81,10 +81,12 @@ export class Bounds {
     else this.#rowOf[s] = NONE;
   }
 
-  /** Whether an arc of the shard is cheaper than that of a typical shard. */
+  /** Whether an arc of the shard is cheaper than that of a typical shard, or leads where few others do. */
   isCheap(s: number): boolean {
+    if (this.#problem.hasRareArc?.[s] === 1) return true;
     const row = this.rowOf(s);
-    return row !== TYPICAL && [WITHIN, ACROSS, KNOWN].some((entry) => this.#compare(row, TYPICAL, entry) < 0);
+    const isBelow = (entry: number): boolean => this.#compare(row, TYPICAL, entry) < 0;
+    return row !== TYPICAL && (isBelow(WITHIN) || isBelow(ACROSS) || isBelow(KNOWN));
   }
 
   /** The first shard from `from` on that is atypical or has known brokers to go to, or `end`. */

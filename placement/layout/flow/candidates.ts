@@ -68,8 +68,10 @@ export class Candidates {
     const mustTry = this.#mustTry[b]!;
     const typical = this.#typical[b]!;
     const turn = this.#draws[b]!++;
-    if (left < mustTry.length) return mustTry[turn % mustTry.length]!;
-    if (left < mustTry.length + patience(typical.length)) return typical[(turn * STRIDE) % typical.length]!;
+    // Rare arcs come first, or a search would reach every broker before it finds one.
+    const nth = this.#network.problem.hasRareArc === undefined ? left : Math.max(0, this.count(b) - 1 - left);
+    if (nth < mustTry.length) return mustTry[turn % mustTry.length]!;
+    if (nth < mustTry.length + patience(typical.length)) return typical[(turn * STRIDE) % typical.length]!;
     return this.#stock.broker[this.#stock.first[b]! + ((turn * STRIDE) % this.#stock.size(b))]!;
   }
 }

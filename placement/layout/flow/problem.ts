@@ -21,6 +21,8 @@ export interface FlowProblem {
   readonly firstShard: Int32Array;
   /** By shard: the brokers that may cost less than `ShardCosts.nonReplica`, or are not in `groups`. */
   readonly known: Sets;
+  /** By shard: 1 if it knows a broker that few shards know. A search tries these shards first. */
+  readonly hasRareArc?: Uint8Array;
   /** The brokers that accept new positions, grouped by zone. */
   readonly groups: Groups;
   /** By resource: the same groups, with only the brokers that accept its positions. */

@@ -7,7 +7,7 @@ import {
   type PlacementSnapshot,
 } from '../../model/index.ts';
 import { NONE } from './sets.ts';
-import { sizeClassesOf } from './sizes.ts';
+import { sizeClassesOf, sizesOf } from './sizes.ts';
 
 /** The shards of a snapshot, by resource and then by number. Elsewhere a shard or resource is its index here. */
 export class Shards {
@@ -21,6 +21,9 @@ export class Shards {
   readonly rows: readonly (Assignment | undefined)[];
   readonly #index: ReadonlyMap<string, number>;
   #loads: Float64Array | undefined;
+  #knownSizes: Float64Array | undefined;
+  #sizes: Float64Array | undefined;
+  #hasSizes: boolean | undefined;
   #sizeClasses: Uint8Array | undefined;
 
   /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
@@ -63,7 +66,27 @@ export class Shards {
     return (this.#loads ??= new Float64Array(this.count).map((_, s) => this.rows[s]?.load ?? 0));
   }
 
-  /** By shard: what a copy of it weighs, below `SIZE_CLASSES`. */
+  /** Whether some shard has a size above 0. */
+  get hasSizes(): boolean {
+    return (this.#hasSizes ??= this.rows.some((row) => (row?.sizeBytes ?? 0) > 0));
+  }
+
+  /** By shard, in bytes; 0 if it is unknown. */
+  get knownSizes(): Float64Array {
+    if (this.#knownSizes !== undefined) return this.#knownSizes;
+    const sizes = (this.#knownSizes = new Float64Array(this.count));
+    if (this.hasSizes) this.rows.forEach((row, s) => (sizes[s] = row?.sizeBytes ?? 0));
+    return sizes;
+  }
+
+  /** By shard: the bytes that a copy of it is taken to have. */
+  get sizes(): Float64Array {
+    return (this.#sizes ??= this.hasSizes
+      ? sizesOf(this.rows, (s) => this.resource(s).durable)
+      : this.knownSizes);
+  }
+
+  /** By shard: what a copy of it weighs below cluster version 4, less than `SIZE_CLASSES`. */
   get sizeClasses(): Uint8Array {
     return (this.#sizeClasses ??= sizeClassesOf(this.rows));
   }

@@ -101,3 +101,10 @@ export function squaredStep({ floor, ceiling }: Shares, b: number, count: number
   if (count < floor[b]!) return 2 * (count - floor[b]!) + 1;
   return count < ceiling[b]! ? 0 : 2 * (count - ceiling[b]!) + 1;
 }
+
+/** The same for the leaderships of a resource, whose distance is squared only beside a `rankPenalty`. */
+export function leaderStep(shares: Shares, b: number, count: number): number {
+  const step = squaredStep(shares, b, count);
+  if (shares.rankPenalty === undefined) return Math.sign(step);
+  return step > 0 ? step + shares.rankPenalty[b]! : step;
+}

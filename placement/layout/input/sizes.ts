@@ -1,5 +1,23 @@
 import type { Assignment } from '../../model/index.ts';
 
+/** Returns by shard its size in bytes. A durable shard of unknown size counts as one of the median size. */
+export function sizesOf(
+  rows: readonly (Assignment | undefined)[],
+  isDurable: (s: number) => boolean,
+): Float64Array {
+  const sizes = new Float64Array(rows.length);
+  const unknown: number[] = [];
+  const known: number[] = [];
+  rows.forEach((row, s) => {
+    if (row === undefined || !isDurable(s)) return;
+    if (row.sizeBytes === undefined) unknown.push(s);
+    else known.push((sizes[s] = row.sizeBytes));
+  });
+  const median = unknown.length === 0 ? 0 : (Float64Array.from(known).sort()[known.length >> 1] ?? 0);
+  for (const s of unknown) sizes[s] = median;
+  return sizes;
+}
+
 /** A size class has one part in proportion to the size, and one that keeps small sizes apart beside a huge one. */
 const CLASSES = { bySize: 192, byOrder: 63 };
 
@@ -7,8 +25,8 @@ const CLASSES = { bySize: 192, byOrder: 63 };
 export const SIZE_CLASSES = CLASSES.bySize + CLASSES.byOrder + 1;
 
 /**
- * Returns by shard a small whole number that grows with its size, for the costs of a flow. A shard of unknown size
- * counts as one of the median size. If no sizes differ, all classes are 0.
+ * Returns by shard a small whole number that grows with its size, for the flows of cluster versions below 4. A shard
+ * of unknown size counts as one of the median size. If no sizes differ, all classes are 0.
  */
 export function sizeClassesOf(rows: readonly (Assignment | undefined)[]): Uint8Array {
   const classes = new Uint8Array(rows.length);

@@ -108,7 +108,8 @@ function whyLeftOut(pool: BrokerTable, b: number, isPresent: boolean): string {
   return whyNoNewCopies(row) ?? (row.damping === undefined ? 'leader_zones' : 'damping');
 }
 
-function spreadOf(counts: Int32Array, among: readonly number[]): number {
+/** Most minus fewest among some brokers. */
+export function spreadOf(counts: Int32Array, among: readonly number[]): number {
   let least = Infinity;
   let most = 0;
   for (const b of among) {
@@ -124,7 +125,7 @@ export function levelsOf(snapshot: PlacementSnapshot): Levels {
   for (const row of snapshot.assignments) table.add(row);
   const balance = new Balance(snapshot.brokers, snapshot.policy, (id) => !table.hasCopies(id));
   for (const resource of snapshot.resources) balance.add(resource, ...table.counts(resourceKey(resource)));
-  const byId = (counts: Int32Array): Record<string, number> =>
+  const byId = (counts: ArrayLike<number>): Record<string, number> =>
     Object.fromEntries(table.brokers.map(({ id }, b) => [id, counts[b]!]));
   const [led, copies] = table.counts(null);
   const keys = table.resources.sort(compareStrings);
@@ -132,6 +133,7 @@ export function levelsOf(snapshot: PlacementSnapshot): Levels {
     leaders: Object.fromEntries(keys.map((key) => [key, byId(table.counts(key)[0])])),
     leadersTotal: byId(led),
     copiesTotal: byId(copies),
+    ...(table.bytes && { bytesTotal: byId(table.bytes) }),
     ...balance.spreads(led, copies),
     minZonesPerShard: table.minZonesPerShard,
   };

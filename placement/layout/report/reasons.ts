@@ -7,7 +7,7 @@ import { outside, type Shares } from '../input/shares.ts';
 import type { LoadLevels } from '../load/levels.ts';
 import { tallyOf } from '../load/stage.ts';
 import { carriesText, loadText } from '../load/texts.ts';
-import { targetsOf, type Targets } from '../rules/targets.ts';
+import { targetsOf, type RoleShares, type Targets } from '../rules/targets.ts';
 
 /** A reason lists this many other brokers, the nearest rivals first. */
 const MOST_REJECTED = 5;
@@ -40,6 +40,7 @@ const RULES = {
   zone: 'too many of its copies are in one zone (objective zoneViolations)',
   copies: "the resource's copies are uneven (objective copiesPerResource)",
   copies_total: 'the totals of copies are uneven, or another move needs the place (objective copyTotals)',
+  size: 'it is part of an exchange that relieves a broker with too many bytes (policy sizeTolerance)',
   operator: 'an operator asked for it',
   shutdown: 'its leader is stopping',
 };
@@ -93,8 +94,9 @@ export class Reasons {
     const text = reason === 'load' ? (b: number) => this.#carries(b) : countsText;
     const ends = [from, to].filter((b) => b !== NONE);
     const isUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
-    const uneven =
+    const byCount =
       role === 'leader' ? (isUneven ? 'resource' : 'cluster') : isUneven ? 'copies' : 'copies_total';
+    const uneven = !isUneven && this.#relieves(s, { role, from, to }) ? 'size' : byCount;
     const { rank: ranks, live } = brokers;
     const choice = ranks[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
     const promoted = this.#cluster.brokers.isDraining(to) ? 'draining_last_choice' : choice;
@@ -163,6 +165,16 @@ export class Reasons {
       ...lines,
       ...load,
     ];
+  }
+
+  /** Whether the move copies data although the totals ask for nothing at its ends, so that only bytes explain it. */
+  #relieves(s: number, { role, from, to }: { role: MoveRole; from: number; to: number }): boolean {
+    const { snapshot, shards, copies } = this.#cluster;
+    if ((snapshot.policy.sizeTolerance ?? null) === null || !shards.hasSizes) return false;
+    const isLevel = (own: MoveRole, { totals }: RoleShares): boolean =>
+      [from, to].every((b) => b !== NONE && outside(totals, b, this.#totals[own][b]!) === 0);
+    const isCopy = role === 'follower' || (!copies.has(s, to) && isLevel('leader', this.#targets.leaders));
+    return isCopy && isLevel('follower', this.#targets.copies);
   }
 
   #carries(b: number): string {

@@ -27,6 +27,7 @@ export class ShareTable {
   readonly #counts: Record<ShareRole, Int32Array>;
   #shares: Record<ShareRole, RoleShares> | undefined;
   #minZones = Infinity;
+  #bytes: Float64Array | null = null;
 
   constructor(rows: Rows) {
     this.rows = rows;
@@ -51,8 +52,13 @@ export class ShareTable {
     return this.#minZones === Infinity ? 0 : this.#minZones;
   }
 
+  /** By broker: the known sizes of its copies. `null` if no shard has a size. */
+  get bytes(): Float64Array | null {
+    return this.#bytes;
+  }
+
   /** Counts one shard. All must be counted before anything is read. An unknown broker or resource has no count. */
-  add({ shard, leader, replicas }: Assignment): void {
+  add({ shard, leader, replicas, sizeBytes }: Assignment): void {
     const r = this.#numbers.get(shard.slice(0, shard.lastIndexOf('/')));
     const width = this.brokers.length;
     const totals = this.#numbers.size * width;
@@ -64,6 +70,7 @@ export class ShareTable {
       const zone = this.#brokers.zone[b]!;
       if (!zones.includes(zone)) zones.push(zone);
       copies[totals + b]!++;
+      if (sizeBytes !== undefined) (this.#bytes ??= new Float64Array(width))[b]! += sizeBytes;
       if (r !== undefined) copies[r * width + b]!++;
       if (id !== leader) continue;
       leaders[totals + b]!++;

@@ -90,7 +90,9 @@ export class Attempts {
 
   /** The copies without those that have no broker, or wait for one that is away. */
   copiesMadeNow(places: Places): number {
-    return copiesMade(this.cluster, { ...places, copies: wholeSets(this.cluster, this.targets, places) });
+    const { cluster, targets } = this;
+    const isWhole = !defersBalance(cluster) && !places.copies.broker.includes(cluster.brokers.nowhere);
+    return copiesMade(cluster, isWhole ? places : { ...places, copies: wholeSets(cluster, targets, places) });
   }
 
   #rank(places: Places): number[] {

@@ -71,9 +71,14 @@ export function minorFor(cluster: LayoutInput, positions: number, order: Order =
   return LEVELS[order][isSmall(cluster, positions) ? 'small' : 'large'];
 }
 
-/** The cost of a new copy of the shard. Its size class adds less than a quarter. */
-export function copyCost({ shards }: LayoutInput, s: number, { copy, emptyCopy }: Minor): number {
-  return shards.resource(s).durable ? copy + (shards.sizeClasses[s]! * copy) / (4 * SIZE_CLASSES) : emptyCopy;
+/** The cost of a new copy of the shard. Below cluster version 4 its size adds up to a quarter, so small shards move. */
+export function copyCost(
+  { shards, copiesFirst }: LayoutInput,
+  s: number,
+  { copy, emptyCopy }: Minor,
+): number {
+  if (!shards.resource(s).durable) return emptyCopy;
+  return copiesFirst ? copy : copy + (shards.sizeClasses[s]! * copy) / (4 * SIZE_CLASSES);
 }
 
 /** The higher the score, the lower its cost. */

@@ -6,7 +6,7 @@ import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
 import { levelPromotions } from './promotions.ts';
 import { NONE, Sets } from '../input/sets.ts';
-import { squaredStep, type Shares } from '../input/shares.ts';
+import { leaderStep, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
 import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor, type Order } from './costs.ts';
 import { Spread } from './zones.ts';
@@ -58,7 +58,7 @@ export function chooseLeaders(
   cluster.pins.forEach((pin, s) => {
     if (pin?.leader === true) problem.pinned[s] = 1;
   });
-  solve(planned === undefined ? problem : { ...problem, known: cluster.copies.union(planned.copies) });
+  solve(planned === undefined ? problem : { ...problem, ...arcsTo(cluster, planned) });
   const leader = cluster.leader.map((today, s) => {
     const b = problem.positions.broker[s]!;
     if (cluster.state[s] === IDLE) return NONE;
@@ -66,6 +66,13 @@ export function chooseLeaders(
   });
   levelPromotions(cluster, leader, lastChoices(cluster, leader, penalty));
   return leader;
+}
+
+function arcsTo({ copies, state }: LayoutInput, planned: Planned): Pick<FlowProblem, 'known' | 'hasRareArc'> {
+  return {
+    known: copies.union(planned.copies),
+    hasRareArc: state.map((_, s) => Number(planned.copies.beyond(s, copies) > 0)),
+  };
 }
 
 /** Also forbids every leader but the one that a shard is aimed at, or has. If that cannot be, the leadership stays. */
@@ -138,9 +145,7 @@ function leaderProblem(
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
-  const step = squaredStep(shares, b, count);
-  if (shares.rankPenalty === undefined) return MAJOR.resourceShare * Math.sign(step);
-  return MAJOR.resourceShare * (step > 0 ? step + shares.rankPenalty[b]! : step);
+  return MAJOR.resourceShare * leaderStep(shares, b, count);
 }
 
 /** Says which brokers may lead a shard, and at what cost. A vacant position stays with its draining broker. */

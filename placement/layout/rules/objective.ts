@@ -52,10 +52,7 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, { leader, co
         allCopied[copies.broker[position]!]!++;
       }
       sum.zoneViolations += spread.violations(rule);
-      sum.zonesLost += Math.max(
-        0,
-        Math.min(spread.live, rule.factor) - (spread.live - spread.doubled) - targets.mayDouble[s]!,
-      );
+      sum.zonesLost += spread.zonesLost(rule, targets.mayDouble[s]!);
     }
     for (const b of excluded) {
       misplaced[b]! += copied[b]!;
@@ -78,10 +75,9 @@ export function leaderParts({ unmet, leadersPerResource, leaderTotals }: Objecti
 }
 
 /** The parts that the choice of copies decides, in the order of the zone policies. */
-export function copyParts({ zones }: Targets, objective: Objective): number[] {
+export function copyParts({ keepsZones }: Targets, objective: Omit<Objective, 'unmet'>): number[] {
   const { zoneViolations, copiesPerResource, zonesLost, copyTotals } = objective;
-  const isStrict = zones.every(({ policy }) => policy !== 'broker');
-  const perResource = isStrict ? [zonesLost, copiesPerResource] : [copiesPerResource, zonesLost];
+  const perResource = keepsZones ? [zonesLost, copiesPerResource] : [copiesPerResource, zonesLost];
   return [zoneViolations, ...perResource, copyTotals];
 }
 
@@ -96,15 +92,22 @@ export function compareObjectives(a: readonly number[], b: readonly number[]): n
 }
 
 /** The hand-overs. Promotions and placements are none. */
-export function leadersMoved({ state, leader: today, successors }: LayoutInput, { leader }: Places): number {
-  const stays = (b: number, s: number): boolean =>
-    b === today[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
-  return leader.reduce((sum, b, s) => sum + Number(!stays(b, s)), 0);
+export function leadersMoved(cluster: LayoutInput, { leader }: Places): number {
+  let moved = 0;
+  for (let s = 0; s < leader.length; s++) if (!staysWith(cluster, s, leader[s]!)) moved++;
+  return moved;
+}
+
+/** Whether the broker can lead the shard without a hand-over. */
+export function staysWith({ state, leader, successors }: LayoutInput, s: number, b: number): boolean {
+  return b === leader[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
 }
 
 /** The copies of data. New and ephemeral shards have no data to copy. */
-export function copiesMade(cluster: LayoutInput, { leader, copies }: Places): number {
-  return leader.reduce((sum, _, s) => sum + madeOf(cluster, copies, s), 0);
+export function copiesMade(cluster: LayoutInput, { copies }: Places): number {
+  let made = 0;
+  for (let s = 0; s < cluster.shards.count; s++) made += madeOf(cluster, copies, s);
+  return made;
 }
 
 /** The known sizes of these copies. */
@@ -116,5 +119,6 @@ export function bytesCopied(cluster: LayoutInput, { copies }: Places): number {
 }
 
 export function madeOf(cluster: LayoutInput, copies: Sets, s: number): number {
-  return cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : copies.beyond(s, cluster.copies);
+  const added = copies.beyond(s, cluster.copies);
+  return added === 0 || cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : added;
 }

@@ -19,6 +19,8 @@ export interface Targets {
   readonly copies: RoleShares;
   /** By resource. */
   readonly zones: readonly ZoneLimits[];
+  /** Whether every resource's policy puts `zonesLost` before `copiesPerResource`. */
+  readonly keepsZones: boolean;
   /** By shard: how many copies may double up in a zone before it spans fewer zones than today. */
   readonly mayDouble: Uint8Array;
   /** By broker: its cap, less the copies of idle shards. */
@@ -68,8 +70,10 @@ export function targetsOf(cluster: LayoutInput): Targets {
     counted[r]!.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
   });
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
+  const shares = sharesFor(cluster, counted, cap);
   return {
-    ...sharesFor(cluster, counted, cap),
+    ...shares,
+    keepsZones: shares.zones.every(({ policy }) => policy !== 'broker'),
     mayDouble,
     cap,
     hardCap: cap.map((most, b) => Math.max(most, active[b]!)),

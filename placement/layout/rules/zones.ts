@@ -108,6 +108,11 @@ export class Spread {
     return this.doubled === 0 ? 0 : this.#missingZones(rule) + this.#overLimits(rule);
   }
 
+  /** `zonesLost` of the objective, for a shard of which `mayDouble` copies may share a zone with another. */
+  zonesLost({ factor }: ZoneLimits, mayDouble: number): number {
+    return Math.max(0, Math.min(this.live, factor) - (this.live - this.doubled) - mayDouble);
+  }
+
   /** The fewest copies that must leave to end all violations. One copy may end two. */
   tooMany(rule: ZoneLimits): number {
     return this.doubled === 0 ? 0 : Math.max(this.#missingZones(rule), this.#overLimits(rule));

@@ -3,7 +3,7 @@ import { isServing, MODES, type Broker } from '../broker/broker.ts';
 import { MOST_TRIES } from '../shard/failures.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { isTemporarilyAbsent } from '../shard/home.ts';
-import { MEASURES_SINCE } from '../shard/measures.ts';
+import { MEASURES_SINCE, PRICES_SINCE } from '../shard/measures.ts';
 import { resourceKey } from '../fields/names.ts';
 import type { Policy } from '../policy.ts';
 import { resourceRow, type Resource } from '../resource/resource.ts';
@@ -51,6 +51,7 @@ export const EVENTS = {
   imported: { settles: false, replaces: true },
   rebalance: { settles: false, replaces: true },
   load_changed: { settles: true, replaces: false },
+  size_changed: { settles: true, replaces: false },
 } as const;
 
 const EVENT_NAMES = Object.keys(EVENTS) as (keyof typeof EVENTS)[];
@@ -60,7 +61,7 @@ export const causeFields = {
   event: {
     type: 'oneOf',
     of: EVENT_NAMES,
-    added: { load_changed: MEASURES_SINCE },
+    added: { load_changed: MEASURES_SINCE, size_changed: PRICES_SINCE },
     meaning: 'what happened',
   },
   broker: { type: 'id', optional: true, meaning: 'the broker that it happened to' },
@@ -153,13 +154,21 @@ export function policyEvent(before: Policy, after: Policy): Cause | null {
     'approval',
     'leaderZones',
     'loadTolerance',
+    'sizeTolerance',
+    'copyBudget',
+    'copyBudgetBytes',
   ]);
   return counts ? { event: 'policy_changed' } : null;
 }
 
-/** The event in new loads of some shards. New sizes ask for no layout. */
+/** The event in new loads of some shards. */
 export function loadEvent({ loadTolerance = null }: Policy): Cause | null {
   return loadTolerance === null ? null : { event: 'load_changed' };
+}
+
+/** The event in new sizes of some shards. */
+export function sizeEvent({ sizeTolerance = null }: Policy): Cause | null {
+  return sizeTolerance === null ? null : { event: 'size_changed' };
 }
 
 /** The event in a leader's report of the in-sync set. The destination of a move is expected to change. */

@@ -1,4 +1,5 @@
 import { causeFields, isOutdated, type PendingEvent } from './event.ts';
+import { costFields, gainFields, priceFields } from './price.ts';
 import type { Aim, Assignment } from '../shard/assignment.ts';
 import { MAX_COUNTER, type FieldTable, type RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
@@ -84,6 +85,30 @@ export const layoutFields = {
     since: PRICES_SINCE,
     meaning:
       'only if `minimumLeaderMoves` is `null`: the proven minimum of `leaderMoves` among the layouts that have the same copies',
+  },
+  price: {
+    type: 'record',
+    of: priceFields,
+    optional: true,
+    since: PRICES_SINCE,
+    meaning:
+      'if it makes copies: their `copies` and `bytes` by cause, which is `drain`, `repair`, `zones` or `levelling`',
+  },
+  gain: {
+    type: 'record',
+    of: gainFields,
+    optional: true,
+    since: PRICES_SINCE,
+    meaning:
+      'if it makes optional copies: how level the cluster ends `without` its optional moves, and `with` them',
+  },
+  deferred: {
+    type: 'record',
+    of: costFields,
+    optional: true,
+    since: PRICES_SINCE,
+    meaning:
+      'the `copies` and `bytes` that `copyBudget` or `copyBudgetBytes` leaves for later layouts, if there are any',
   },
 } as const satisfies FieldTable;
 

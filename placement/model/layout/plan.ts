@@ -61,6 +61,7 @@ export const CONFLICT_RULES = [
   'resting',
   'load',
   'hot_shard',
+  'size',
 ] as const;
 
 /** What a rule of one resource, broker or shard costs. */
@@ -107,6 +108,10 @@ export interface Levels extends Spreads {
   readonly leaders: Readonly<Record<string, Readonly<Record<string, number>>>>;
   readonly leadersTotal: Readonly<Record<string, number>>;
   readonly copiesTotal: Readonly<Record<string, number>>;
+  /** The known sizes of all copies on each broker. Absent if no shard has a size. */
+  readonly bytesTotal?: Readonly<Record<string, number>>;
+  /** Only in a plan that has moves: `bytesTotal` once they have finished. */
+  readonly bytesAfterMoves?: Readonly<Record<string, number>>;
   /** The spreads among all brokers that are not `down`, `left` or `drained`. */
   readonly actual: Spreads;
   readonly leftOut: readonly LeftOut[];

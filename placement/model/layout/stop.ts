@@ -100,6 +100,7 @@ const ROUTINE: ReadonlySet<Cause['event']> = new Set([
   'aim_missed',
   'in_sync_changed',
   'load_changed',
+  'size_changed',
   'row_refused',
   'time_passed',
   'leader_needed',

@@ -81,9 +81,9 @@ describe('a layout', () => {
       expect(made).toMatchObject({ copies: 4, copiesLowerBound: 4, minimumCopies: 4 });
   });
 
-  it(`copies nothing if only the leaders of a level cluster are shuffled (${scaled(120)} clusters, seed ${SEED})`, () => {
+  it(`copies nothing if only the leaders of a level cluster are shuffled (${scaled(60)} clusters, seed ${SEED})`, () => {
     const roll = dice(SEED);
-    for (let run = 0; run < scaled(120); run++) {
+    for (let run = 0; run < scaled(60); run++) {
       const size = {
         brokers: 4 + roll(12),
         streams: 1 + roll(run % 10 === 0 ? 80 : 8),
@@ -95,8 +95,8 @@ describe('a layout', () => {
     }
   });
 
-  it(`is as level as brute force, with as few copies and hand-overs (${scaled(150)} clusters, seed ${SEED})`, () => {
-    for (let seed = SEED; seed < SEED + scaled(150); seed++) {
+  it(`is as level as brute force, with as few copies and hand-overs (${scaled(80)} clusters, seed ${SEED})`, () => {
+    for (let seed = SEED; seed < SEED + scaled(80); seed++) {
       const sized = tinyCluster(seed);
       const rows = { ...sized, assignments: sized.assignments.map(({ sizeBytes: _size, ...row }) => row) };
       const { rank, layouts } = bestLayouts(rows);

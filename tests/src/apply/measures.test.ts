@@ -64,6 +64,20 @@ describe('setMeasures', () => {
     expect(asked()).toBe(true);
   });
 
+  it('asks for a layout for a new size only under a sizeTolerance, which needs cluster version 4', () => {
+    const h = placed();
+    const asked = () => h.state.events.some(({ cause }) => cause.event === 'size_changed');
+    const setTolerance = { type: 'setPolicy', expectedRevision: null, patch: { sizeTolerance: 5 } } as const;
+    h.ok(measures({ sizeBytes: 1 }));
+    expect(requirementOf(setTolerance).version).toBe(4);
+    h.ok({ type: 'raiseVersion', to: 4 });
+    h.ok(setTolerance);
+    h.ok(measures({ load: 1 }));
+    expect(asked()).toBe(false);
+    h.ok(measures({ sizeBytes: 2 }));
+    expect(asked()).toBe(true);
+  });
+
   it('skips a shard that is gone, refuses values out of range, and needs cluster version 3', () => {
     const h = placed();
     const { revision } = h.state;

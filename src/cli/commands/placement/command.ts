@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import type { LeftOut, Levels, Spreads } from '../../../../placement/model/index.ts';
 import type { ReplicationRow } from '../../../views/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -55,16 +56,18 @@ export function levelsText(levels: Levels): string {
   return [...lines, '', levelsTable(levels)].join('\n');
 }
 
-/** Returns a table of leaderships per broker, copies, and how far apart brokers are. */
+/** Returns a table of leaderships per broker, copies, bytes, and how far apart brokers are. */
 export function levelsTable(levels: Levels): string {
-  const { leaders, leadersTotal, copiesTotal } = levels;
+  const { leaders, leadersTotal, copiesTotal, bytesTotal } = levels;
   const brokers = Object.keys(leadersTotal);
-  type Row = readonly [string, Readonly<Record<string, number>>];
+  type Row = readonly [string, Readonly<Record<string, number | string>>];
   const rows: Row[] = [
     ...Object.entries(leaders).map(([key, counts]): Row => [resourceText(key), counts]),
     ['total', leadersTotal],
     ['copies', copiesTotal],
   ];
+  if (bytesTotal !== undefined)
+    rows.push(['size', Object.fromEntries(brokers.map((id) => [id, bytesText(bytesTotal[id] ?? 0)]))]);
   const columns: Column<Row>[] = [
     { name: 'LEADERS', cell: ([name]) => name },
     ...brokers.map((id) => ({ name: id, cell: ([, counts]: Row) => counts[id] ?? 0 })),

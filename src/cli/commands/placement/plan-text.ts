@@ -12,6 +12,7 @@ import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
 import type { MoveTotals } from '../../../views/index.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
+import { bytesTables, priceLines } from './price-text.ts';
 
 const WHAT: readonly Column<PlannedMove | Step>[] = [
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -44,8 +45,12 @@ const STEP_COLUMNS: readonly Column<Step>[] = [
   ...WHY,
 ];
 
-/** Returns one line with the layout's id, its cause and its size. */
+/** Returns a line with the layout's id, its cause and its size, and below it the price of its copies. */
 export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {
+  return [headline(layout, name), ...priceLines(layout).map((line) => `  ${line}`)].join('\n');
+}
+
+function headline(layout: LayoutHeader, name: string): string {
   const { because, leaderMoves, copies, minimumLeaderMoves, copiesLowerBound, copyBytes, discarded } = layout;
   const head = because.length === 0 ? name : `${name} (${causesText(because)})`;
   if (leaderMoves + copies === 0) return `${head}: no leader moves, no copies${loadText(layout)}`;
@@ -128,6 +133,7 @@ export function planText(
     totalsTable('REASON', totals.byReason, moved),
     totalsTable('RESOURCE', totals.byResource, moved),
     totalsTable('BROKER', totals.byBroker, flow),
+    ...bytesTables(plan.levels),
   ];
   const tail = [
     steps.length === 0 ? 'the next pass writes nothing' : table(STEP_COLUMNS, steps, wide),

@@ -2,6 +2,7 @@ import type { Field } from '../../../../placement/model/index.ts';
 import { policyFields } from '../../../../placement/model/policy.ts';
 import { quote } from '../../../command/names.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import { parseBytes } from '../../../platform/text/byte-sizes.ts';
 import { exactDuration, parseDurationMs } from '../../../platform/text/durations.ts';
 import { didYouMean, similar } from '../../../platform/text/similar.ts';
 import { parseList } from '../../framework/arguments.ts';
@@ -47,6 +48,7 @@ export function parseSetting(text: string): [string, unknown] {
   if (field.type === 'list') return [key, value === 'any' ? null : parseList(value)];
   if (field.type !== 'integer')
     throw invalid(`${name} must be ${words.map(String).join(' or ')}, not ${quote(value)}`);
+  if (key.endsWith('Bytes')) return [key, sizeSetting(name, value, field.max)];
   const isDuration = key.endsWith('Ms');
   // Under the short key, a number without a unit could mean seconds as well.
   const isNumber = /^\d+$/.test(value) && (name === key || value === '0');
@@ -55,6 +57,13 @@ export function parseSetting(text: string): [string, unknown] {
   const range = `from ${settingText(key, field.min)[1]} to ${settingText(key, field.max)[1]}`;
   const duration = number === null ? 'a duration like 500ms, 10s or 5m' : range;
   throw invalid(`${name} must be ${isDuration ? duration : `a whole number ${range}`}, not ${quote(value)}`);
+}
+
+function sizeSetting(name: string, value: string, max: number): number {
+  const bytes = parseBytes(value);
+  if (bytes !== null && bytes <= max) return bytes;
+  const wanted = bytes === null ? 'a size like 500GB or 2TiB, or null' : `at most ${max} bytes`;
+  throw invalid(`${name} must be ${wanted}, not ${quote(value)}`);
 }
 
 /** Returns the keys, or once a key is typed, its values. */

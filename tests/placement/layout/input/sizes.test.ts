@@ -1,8 +1,6 @@
 import { expect, it } from 'vitest';
-import { planFile, type ClusterFile } from '../../../../placement/index.ts';
-import { sizeClassesOf } from '../../../../placement/layout/input/sizes.ts';
-import { assignment, broker, brokers, clusterOf, resource } from '../../support/rows.ts';
-import { levelCluster, skewed } from '../../support/skewed.ts';
+import { sizeClassesOf, sizesOf } from '../../../../placement/layout/input/sizes.ts';
+import { assignment } from '../../support/rows.ts';
 
 const sized = (sizes: (number | undefined)[]) =>
   sizes.map((sizeBytes, i) =>
@@ -16,28 +14,7 @@ it('keeps small sizes apart beside a huge one, and takes an unknown size for the
   expect(unknown).toBe(two);
 });
 
-it('a joining broker gets the smallest shards, and the plan states their bytes', () => {
-  const assignments = sized([900, 20, 500, 10, 700, 30]);
-  const { moves, layout } = planFile(
-    clusterOf({ brokers: brokers('b1', 'b2'), resources: [resource('s', 6)], assignments }),
-  );
-  expect(moves.map(({ sizeBytes }) => sizeBytes)).toEqual([20, 10, 30]);
-  expect(layout?.copyBytes).toBe(60);
-});
-
-it('a join with skewed sizes is as level with as many moves, and copies under half the bytes', () => {
-  const level = levelCluster({ brokers: 6, streams: 16, shards: 24 });
-  const blind: ClusterFile = { ...level, brokers: [...level.brokers, broker('b7', { zone: 'z0' })] };
-  const file = skewed(blind, 'sizeBytes', { skew: 1, seed: 1 });
-  const sizes = new Map(file.assignments.map(({ shard, sizeBytes }) => [shard, sizeBytes!]));
-  const { moves, layout: without } = planFile(blind);
-  const { layout } = planFile(file);
-  expect(layout).toMatchObject({
-    objective: without?.objective,
-    leaderMoves: without?.leaderMoves,
-    copies: without?.copies,
-  });
-  expect(layout?.copyBytes).toBeLessThan(
-    moves.reduce((sum, { shard, copies }) => sum + (copies ? sizes.get(shard)! : 0), 0) / 2,
-  );
+it('takes an unknown size for the median, and gives no size to a shard without data', () => {
+  const rows = [...sized([1, 5, undefined, 9, 100]), undefined];
+  expect([...sizesOf(rows, (s) => s !== 4)]).toEqual([1, 5, 5, 9, 0, 0]);
 });

@@ -30,13 +30,13 @@ describe('events', () => {
     expect(NAMES.filter((event) => dueAtMs([pending(event, 5)], DEFAULT_POLICY) > 0).join(' ')).toBe(
       'broker_joined broker_registered broker_changed broker_drained broker_undrained broker_removed ' +
         'cordon_ended damping_began damping_ended broker_readmitted disk_recovered resource_created ' +
-        'resource_changed resource_renamed resource_deleted policy_changed move_cancelled in_sync_changed load_changed',
+        'resource_changed resource_renamed resource_deleted policy_changed move_cancelled in_sync_changed load_changed size_changed',
     );
   });
 
   it('end the layout that stands, except those that may leave its worth as it is', () => {
     expect(NAMES.filter((event) => !isOutdated([pending('time_passed'), pending(event)])).join(' ')).toBe(
-      'broker_readmitted resource_renamed move_failed in_sync_changed row_refused time_passed load_changed',
+      'broker_readmitted resource_renamed move_failed in_sync_changed row_refused time_passed load_changed size_changed',
     );
   });
 
@@ -127,7 +127,7 @@ it.each<[Partial<Resource>, Event | null]>([
 it('a change of the policy is an event only if a layout depends on the setting', () => {
   const counts = (key: string) => policyEvent(DEFAULT_POLICY, { ...DEFAULT_POLICY, [key]: 'other' }) !== null;
   expect(Object.keys(policyFields).filter(counts).join(' ')).toBe(
-    'zonePolicy restoreAfterMs approval copyTolerance leaderZones loadTolerance',
+    'zonePolicy restoreAfterMs approval copyTolerance leaderZones loadTolerance sizeTolerance copyBudget copyBudgetBytes',
   );
 });
 

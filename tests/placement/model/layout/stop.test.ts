@@ -41,7 +41,7 @@ it('a cancellation outlasts only the events that come with moving shards, a rena
   const stops = [cancelled('all')];
   const names = Object.keys(EVENTS) as Cause['event'][];
   expect(names.filter((event) => stopsAfter(stops, { event }) === stops).join(' ')).toBe(
-    'resource_renamed move_requested move_cancelled move_failed aim_missed in_sync_changed row_refused time_passed leader_needed load_changed',
+    'resource_renamed move_requested move_cancelled move_failed aim_missed in_sync_changed row_refused time_passed leader_needed load_changed size_changed',
   );
 });
 

@@ -43,10 +43,10 @@ it('refuses the loads of another cluster, and loads beside --only remove', () =>
   expect(() => planOf(PAIRS, { ...on('abc'), loads, only: 'remove', remove: [1] })).toThrow('make two plans');
 });
 
-it('gives a new broker the smallest partitions', () => {
+it('gives a new broker about half of the bytes', () => {
   const sizes = new Map(valuesOf('t', [900, 20, 500, 10, 700, 30]));
   expect(planOf(topic('t', times(6, '1')), { ...on('aa'), sizes }).summary.changes).toMatchObject({
     copies: 3,
-    bytes: 60,
+    bytes: 930,
   });
 });

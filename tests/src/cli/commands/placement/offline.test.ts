@@ -41,6 +41,28 @@ describe('plan', () => {
     expect(out).toMatch(/minimum leader moves: 4/);
   });
 
+  it('prints the price of the copies, what the budget leaves, and the bytes on each broker', async () => {
+    const cluster = {
+      version: 1,
+      brokers: [{ id: 'b1' }, { id: 'b2' }, { id: 'b3', drain: true }],
+      resources: [{ name: 's', shards: 6, replicationFactor: 1 }],
+      assignments: ['b1', 'b1', 'b1', 'b1', 'b1', 'b3'].map((leader, n) => ({
+        shard: `stream:s/${n}`,
+        leader,
+        replicas: [leader],
+        sizeBytes: 1_024,
+      })),
+      policy: { copyBudget: 2 },
+    };
+    const { out } = await cli(['plan', '-f', 'c.json'], { 'c.json': cluster });
+    expect(out).toContain('price: 1 copy (1 KiB) for drain, 1 copy (1 KiB) for levelling');
+    expect(out).toContain('copy spread in total 4 -> 2, fullest broker 5 KiB -> 4 KiB');
+    expect(out).toContain('over the budget: 1 copy (1 KiB)');
+    expect(out).toMatch(/^BROKER +SIZE NOW +SIZE AFTER\nb1 +5 KiB +4 KiB\nb2 +0 B +2 KiB\nb3 +1 KiB +0 B$/m);
+    const simulated = await cli(['simulate', '-f', 'c.json'], { 'c.json': cluster });
+    expect(simulated.out).toMatch(/^size +4 KiB +2 KiB +0 B$/m);
+  });
+
   it.each([
     'Topic: t\tTopicId: x\tPartitionCount: 1\n\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1\tIsr: 1\n',
     'Metadata for all topics (from broker 1: k1:9092/1):\n 1 brokers:\n',

@@ -1,0 +1,67 @@
+import { Sets } from '../input/sets.ts';
+import type { Disks } from './disks.ts';
+
+/** A prime. Positions this far apart belong to different resources. */
+const STRIDE = 1_000_003;
+
+/** Some positions of each broker, as they were when the lists were made. They are sorted, so those of a resource are together. */
+export class Holdings {
+  readonly #disks: Disks;
+  readonly #lists: Sets;
+  /** Counts the samples, so that each is another. */
+  #turn = 0;
+
+  /** @param shards Ascending. */
+  constructor(disks: Disks, shards: readonly number[]) {
+    const { copies, cluster } = disks;
+    const counts = cluster.brokers.counts();
+    for (const s of shards) copies.tally(counts, s, s + 1);
+    const first = new Int32Array(counts.length + 1);
+    counts.forEach((count, b) => (first[b + 1] = first[b]! + count));
+    this.#disks = disks;
+    this.#lists = new Sets(first);
+    for (const s of shards) {
+      for (let position = copies.first[s]!; position < copies.end[s]!; position++)
+        this.#lists.add(copies.broker[position]!, position);
+    }
+  }
+
+  of(b: number): number[] {
+    return this.#lists.of(b);
+  }
+
+  /** Visits up to `most` positions of the broker that belong to the shard's resource, and as many of any resource. */
+  sample(b: number, s: number, most: number, visit: (position: number) => void): void {
+    const { copies, cluster } = this.#disks;
+    const { first, end } = this.#lists;
+    const r = cluster.shards.resourceOf[s]!;
+    if (end[b]! - first[b]! > most) {
+      const from = this.#firstFrom(b, copies.first[cluster.shards.first[r]!]!);
+      this.#visit(from, this.#firstFrom(b, copies.first[cluster.shards.first[r + 1]!]!), most, visit);
+    }
+    this.#visit(first[b]!, end[b]!, most, visit);
+  }
+
+  #visit(from: number, to: number, most: number, visit: (position: number) => void): void {
+    const length = to - from;
+    if (length === 0) return;
+    const step = STRIDE % length;
+    let at = (this.#turn++ * most * step) % length;
+    for (let left = Math.min(length, most); left > 0; left--) {
+      visit(this.#lists.broker[from + at]!);
+      at += at + step < length ? step : step - length;
+    }
+  }
+
+  /** The index of the broker's first position that is not below the given one. */
+  #firstFrom(b: number, position: number): number {
+    let low = this.#lists.first[b]!;
+    let high = this.#lists.end[b]!;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.#lists.broker[middle]! < position) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,133 @@
+// Levels bytes per broker, by weight, among the layouts that are equally level by count. It levels first, and then copies
+// the fewest bytes that keep every broker within 2 % of that.
+// Example: a new broker gets 3 of 6 shards with 900, 700, 500, 30, 20 and 10 GB. It gets 930 GB, not the smallest 60.
+import type { Cost, RuleConflict } from '../../model/index.ts';
+import type { LayoutInput } from '../input/input.ts';
+import { leadersAmong } from '../rules/hand-overs.ts';
+import {
+  compareObjectives,
+  leaderParts,
+  leadersHaveCopies,
+  objectiveOf,
+  type Places,
+} from '../rules/objective.ts';
+import type { Targets } from '../rules/targets.ts';
+import { chooseMovingCopies } from './choose.ts';
+import { Disks } from './disks.ts';
+import type { Goal } from './exchange.ts';
+import { levelled } from './level.ts';
+import { relieve } from './relieve.ts';
+import { bytesOn, byteShares } from './shares.ts';
+
+/** How far a broker may end from the most level layout so that fewer bytes are copied, as a part of its share. */
+const SLACK = 0.02;
+/** One byte off a broker above its limit is worth this many bytes copied. So shards of nearly one size are not exchanged. */
+const WORTH_OF_RELIEF = 50;
+/** A cluster with more shards has enough choice among the exchanges that take no further hand-over. */
+const MOST_FOR_OTHER_LEADERS = 100;
+
+/** By broker, in bytes. */
+type Range = Readonly<Record<'least' | 'most', Float64Array>>;
+
+/** Returns a layout with the same counts and as many copies, whose disks are more level. It is `counted` if it finds none. */
+export function levelDisks(cluster: LayoutInput, targets: Targets, counted: Places): Places {
+  if (!cluster.shards.hasSizes || counted.copies === cluster.copies) return counted;
+  const kept = levelled(new Disks(cluster, targets, counted), { ignoresLeaders: false })[0]!;
+  const mayGain =
+    cluster.shards.count <= MOST_FOR_OTHER_LEADERS && !cluster.keepsLeaders && kept.fullest > 1 + SLACK;
+  const disks = (mayGain ? withOtherLeaders(kept, counted) : null) ?? kept;
+  return saveBytes(disks, rangeAround(disks));
+}
+
+/** A small cluster has few shards to choose from, so it also tries those that take more hand-overs. */
+function withOtherLeaders(kept: Disks, counted: Places): Disks | null {
+  const { cluster, targets } = kept;
+  const wanted = leaderParts(objectiveOf(cluster, targets, counted));
+  const withLeaders = ({ copies }: Places): Places | null => {
+    const places = { leader: leadersAmong(cluster, targets, copies), copies };
+    const order = compareObjectives(leaderParts(objectiveOf(cluster, targets, places)), wanted);
+    return order <= 0 && leadersHaveCopies(cluster, places) ? places : null;
+  };
+  for (const free of levelled(new Disks(cluster, targets, kept), { ignoresLeaders: true })) {
+    const places = free.fullest < kept.fullest - SLACK ? withLeaders(free) : null;
+    if (places !== null) return new Disks(cluster, targets, places);
+  }
+  return null;
+}
+
+/** By broker: the bytes with which it counts as about as level as it is now. */
+function rangeAround({ bytes, share }: Disks): Range {
+  return {
+    least: share.map((own, b) => Math.min(own, bytes[b]!) - SLACK * own),
+    most: share.map((own, b) => Math.max(own, bytes[b]!) + SLACK * own),
+  };
+}
+
+/** Copies the fewest bytes that keep every broker within its range. */
+function saveBytes(disks: Disks, { least, most }: Range): Places {
+  const { bytes, change } = disks;
+  // Half an exchange may leave the range, so its cost is finite, but above any saving.
+  const barrier = 4 * bytes.reduce((highest, own) => Math.max(highest, own), 0);
+  const goal: Goal = {
+    cost: (b, own) => (least[b]! <= own && own <= most[b]! ? 0 : barrier),
+    perByteCopied: 1,
+    leastGain: disks.noise,
+    most: { ...change },
+  };
+  chooseMovingCopies(disks, goal, (position, to) => disks.copiesAdded(position, to) < 0);
+  return { leader: disks.leader, copies: disks.copies };
+}
+
+/**
+ * Makes further copies, until no broker is more than `sizeTolerance` above its share. Returns `start` if it makes none.
+ *
+ * @param budget The most that these copies may cost.
+ */
+export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Places, budget: Cost): Places {
+  const limit = limitsOf(cluster, start);
+  if (limit === null) return start;
+  const disks = new Disks(cluster, targets, start);
+  const before = disks.bytes.slice();
+  // The step finishes a broker that is nearly within its limit. The square lets the fuller of two such brokers give.
+  const cost = (b: number, bytes: number): number => {
+    const excess = bytes - limit[b]!;
+    return excess <= 0 ? 0 : disks.share[b]! + WORTH_OF_RELIEF * excess * (1 + excess / disks.share[b]!);
+  };
+  const most = { ...budget, handOvers: Infinity };
+  relieve(disks, { cost, perByteCopied: 1, leastGain: disks.noise, most }, limit);
+  const isSame = start.leader.every((_, s) => disks.copies.beyond(s, start.copies) === 0);
+  if (isSame) return start;
+  // A broker may go back towards where it was, but not above its limit.
+  const range = rangeAround(disks);
+  return saveBytes(disks, {
+    least: range.least.map((own, b) => Math.min(own, before[b]!)),
+    most: range.most.map((own, b) =>
+      Math.max(disks.bytes[b]!, Math.min(limit[b]!, Math.max(own, before[b]!))),
+    ),
+  });
+}
+
+/** Names the brokers that end above `sizeTolerance`. */
+export function sizeConflicts(cluster: LayoutInput, end: Places): RuleConflict[] {
+  const limit = limitsOf(cluster, end);
+  if (limit === null) return [];
+  const { brokers, shards, snapshot } = cluster;
+  const bytes = bytesOn(cluster, end.copies, shards.sizes);
+  const share = byteShares(cluster, end.copies);
+  return brokers.open
+    .filter((b) => bytes[b]! > limit[b]!)
+    .map((b) => ({
+      rule: 'size',
+      broker: brokers.id(b),
+      detail: `it ends with ${(bytes[b]! / share[b]!).toFixed(2)} times its share of bytes, above the sizeTolerance of ${snapshot.policy.sizeTolerance} %; the planner found no further exchange that keeps the counts, the zones and any budget`,
+    }));
+}
+
+/** By broker: the most bytes that `sizeTolerance` allows. `null` if that is off, or nobody is above it. */
+function limitsOf(cluster: LayoutInput, { copies }: Places): Float64Array | null {
+  const { sizeTolerance = null } = cluster.snapshot.policy;
+  if (sizeTolerance === null || !cluster.shards.hasSizes) return null;
+  const bytes = bytesOn(cluster, copies, cluster.shards.sizes);
+  const limit = byteShares(cluster, copies).map((share) => (share * (100 + sizeTolerance)) / 100 || Infinity);
+  return limit.some((most, b) => bytes[b]! > most) ? limit : null;
+}

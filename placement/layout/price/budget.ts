@@ -1,0 +1,125 @@
+// Keeps a layout within `copyBudget` and `copyBudgetBytes`. It takes every needed copy, and then those optional copies of
+// the whole layout that gain most. So no copy is wasted, and the next layout finds the rest.
+// Example: a drain needs 30 copies, and levelling 492 more. A budget of 100 leaves 70 for the most uneven resources.
+import { isOutdated, type Cost } from '../../model/index.ts';
+import type { LayoutInput } from '../input/input.ts';
+import { NONE } from '../input/sets.ts';
+import type { Draft } from '../rules/draft.ts';
+import { leadersAmong } from '../rules/hand-overs.ts';
+import { compareObjectives, copyParts, madeOf, type Places } from '../rules/objective.ts';
+import type { Targets } from '../rules/targets.ts';
+import { withoutOptional, type CopyMove } from './optional.ts';
+
+/** With more moves than this to choose from, a pass takes all that gain nearly as much as the best, not only that one. */
+const MOST_TAKEN_SINGLY = 200;
+/** Such moves fall short of the best by at most this part of its gain. */
+const NEARLY = 0.125;
+
+export const NO_BUDGET: Cost = { copies: Infinity, bytes: Infinity };
+
+/** What the copies that have not started may cost. */
+export function budgetOf({ snapshot, shards, moves }: LayoutInput): Cost {
+  const { policy, layout, events } = snapshot;
+  const budget = { copies: policy.copyBudget ?? Infinity, bytes: policy.copyBudgetBytes ?? Infinity };
+  const flying = [...moves].filter(([, { copied }]) => copied).map(([s]) => shards.sizes[s]!);
+  const left = less(budget, { copies: flying.length, bytes: flying.reduce((sum, size) => sum + size, 0) });
+  if (layout?.deferred === undefined || isOutdated(events)) return left;
+  // The layout that stands has spent the budget. Routine events, such as new loads, must not spend it again.
+  const aimed = { copies: 0, bytes: 0 };
+  shards.rows.forEach((row, s) => {
+    const copies = row?.aim?.replicas.filter((id) => !row.replicas.includes(id)).length ?? 0;
+    aimed.copies += copies;
+    aimed.bytes += copies * shards.sizes[s]!;
+  });
+  return {
+    copies: Math.min(left.copies, aimed.copies),
+    bytes: left.bytes === Infinity ? Infinity : aimed.bytes,
+  };
+}
+
+/** The copies that a layout makes. A shard of unknown size counts as one of the median size. */
+export function costOf(cluster: LayoutInput, { copies }: Places): Cost {
+  const cost = { copies: 0, bytes: 0 };
+  cluster.shards.sizes.forEach((size, s) => {
+    const made = madeOf(cluster, copies, s);
+    cost.copies += made;
+    cost.bytes += made * size;
+  });
+  return cost;
+}
+
+export function less(cost: Cost, part: Cost): Cost {
+  return { copies: Math.max(0, cost.copies - part.copies), bytes: Math.max(0, cost.bytes - part.bytes) };
+}
+
+export function isWithin(cost: Cost, budget: Cost): boolean {
+  return cost.copies <= budget.copies && cost.bytes <= budget.bytes;
+}
+
+/** Returns the part of a layout that the budget pays for, with the most level leaders that its copies allow. */
+export function withinBudget(cluster: LayoutInput, targets: Targets, whole: Places, budget: Cost): Places {
+  const { draft, optional } = withoutOptional(cluster, targets, whole);
+  if (optional.length === 0) return whole;
+  const needed = draft.copies.clone();
+  const spent = costOf(cluster, draft);
+  // A needed copy beyond the budget leaves nothing, not even for shards of no size.
+  if (isWithin(spent, budget)) spend(draft, optional, less(budget, spent));
+  const { copies } = draft;
+  const leader = leadersAmong(cluster, targets, copies);
+  leader.forEach((b, s) => {
+    if (
+      b === whole.leader[s]
+        ? copies.has(s, b) || b === NONE
+        : copies.has(s, b) && cluster.pool(s).live[b] === 1
+    )
+      return;
+    // None of these copies can lead the shard. It waits as a whole if its leader can stay, and else moves as a whole.
+    const canWait = needed.has(s, b) && cluster.pool(s).live[b] === 1;
+    copies.set(s, (canWait ? needed : whole.copies).of(s));
+    leader[s] = canWait ? b : whole.leader[s]!;
+  });
+  return { leader, copies };
+}
+
+/** Makes moves, the largest gain first, as long as the budget lasts. */
+function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
+  const { change, cluster, targets } = draft;
+  const most = { copies: change.copies + budget.copies, bytes: change.bytes + budget.bytes };
+  const sizeOf = ({ position }: CopyMove): number => cluster.shards.sizes[draft.shardOf[position]!]!;
+  const isAffordable = (move: CopyMove): boolean =>
+    draft.copies.broker[move.position] !== move.to &&
+    change.copies < most.copies &&
+    change.bytes + sizeOf(move) <= most.bytes;
+  const fits = ({ to }: CopyMove): boolean => draft.copiesOn(to) < targets.cap[to]!;
+  /** Lower is better. Under a budget in bytes it counts for each byte. */
+  const rankOf = (move: CopyMove): number[] =>
+    changeBy(draft, move).map((part) => (budget.bytes === Infinity ? part : part / (1 + sizeOf(move))));
+  for (let left = moves.filter(isAffordable); ; left = left.filter(isAffordable)) {
+    const ranked = left.filter(fits).map((move) => ({ move, rank: rankOf(move) }));
+    const [best] = ranked.sort((a, b) => compareObjectives(a.rank, b.rank));
+    if (best === undefined) return;
+    draft.move(best.move.position, best.move.to);
+    if (ranked.length <= MOST_TAKEN_SINGLY) continue;
+    // The totals change with every move, so a large cluster allows them some copies for each broker in a pass.
+    const slack = (NEARLY * ranked.length) / cluster.brokers.open.length;
+    const perCopy = budget.bytes === Infinity ? 1 : 1 / (1 + sizeOf(best.move));
+    const enough = best.rank.map(
+      (part, i, all) => part + NEARLY * Math.abs(part) + (i === all.length - 1 ? slack * perCopy : 0),
+    );
+    const isEnough = (rank: readonly number[]): boolean => rank.every((part, i) => part <= enough[i]!);
+    for (const { move, rank } of ranked) {
+      if (isEnough(rank) && isAffordable(move) && fits(move) && isEnough(rankOf(move)))
+        draft.move(move.position, move.to);
+    }
+  }
+}
+
+/** How the move would change the parts of the objective that copies decide. */
+function changeBy(draft: Draft, { position, to }: CopyMove): number[] {
+  const from = draft.copies.broker[position]!;
+  const before = copyParts(draft.targets, draft.change);
+  draft.move(position, to);
+  const after = copyParts(draft.targets, draft.change);
+  draft.move(position, from);
+  return after.map((part, i) => part - before[i]!);
+}

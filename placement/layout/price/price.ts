@@ -1,0 +1,130 @@
+// Says why a layout makes each of its copies, and what the optional ones buy.
+// Example: a drain makes 522 copies. 30 replace those of the broker, and 492 take a topic's spread of copies from 3 to 1.
+import {
+  emptyPrice,
+  storedBytes,
+  type CopyCause,
+  type Evenness,
+  type Gain,
+  type Price,
+} from '../../model/index.ts';
+import { bytesOn } from '../disks/shares.ts';
+import { RANK } from '../input/brokers.ts';
+import type { LayoutInput } from '../input/input.ts';
+import { Sets } from '../input/sets.ts';
+import type { FinalPlaces } from '../report/figures.ts';
+import { Balance, spreadOf } from '../report/levels.ts';
+import { madeOf, type Places } from '../rules/objective.ts';
+import type { Targets } from '../rules/targets.ts';
+import { Spread } from '../rules/zones.ts';
+import { couldStay, withoutOptional } from './optional.ts';
+
+/** What the copies of a layout cost and buy. All bytes are sums of the known sizes. */
+export interface Prices {
+  /** The copies that have not started, by cause. */
+  readonly price: Price;
+  /** Absent unless some of them are optional. */
+  readonly gain?: Gain;
+  /** By broker: its bytes once the moves in flight have finished, and at the end. Absent if no shard has a size. */
+  readonly bytes?: Readonly<Record<'before' | 'after', Readonly<Record<string, number>>>>;
+}
+
+export function pricesOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Prices {
+  const price = priceOf(cluster, targets, end);
+  const hasGain = cluster.copiesFirst && price.zones.copies + price.levelling.copies > 0;
+  return {
+    price,
+    ...(hasGain && { gain: gainOf(cluster, targets, end) }),
+    ...(cluster.shards.hasSizes && {
+      bytes: { before: bytesById(cluster, cluster), after: bytesById(cluster, end) },
+    }),
+  };
+}
+
+function priceOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Price {
+  const { shards, copies: today } = cluster;
+  const price = emptyPrice();
+  const spread = new Spread(cluster);
+  for (let s = 0; s < shards.count; s++) {
+    const made = madeOf(cluster, copies, s);
+    if (made === 0) continue;
+    const add = (cause: CopyCause, count: number): void => {
+      price[cause].copies += count;
+      price[cause].bytes += count * (shards.rows[s]?.sizeBytes ?? 0);
+    };
+    const staying = couldStay(cluster, copies, s).length;
+    const optional = Math.min(made, staying);
+    const drained = today.of(s).filter((b) => cluster.pool(s).isDraining(b) && !copies.has(s, b));
+    const drain = Math.min(made - optional, drained.length);
+    const rule = targets.zones[shards.resourceOf[s]!]!;
+    const mended = spread.read(today, s).tooMany(rule) - spread.read(copies, s).tooMany(rule);
+    // A surplus copy that leaves mends a zone for nothing.
+    const zones = Math.max(0, Math.min(optional, mended - (staying - optional)));
+    add('drain', drain);
+    add('repair', made - optional - drain);
+    add('zones', zones);
+    add('levelling', optional - zones);
+  }
+  return price;
+}
+
+/** Compares the end of a layout with the end of its needed moves alone. */
+function gainOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain {
+  const { copies } = withoutOptional(cluster, targets, end).draft;
+  const leader = end.firstLeader.map((b, s) => {
+    const { live, rank } = cluster.pool(s);
+    return live[b] === 1 && rank[b] !== RANK.barred ? b : end.leader[s]!;
+  });
+  return {
+    without: evennessOf(cluster, targets, { leader, copies }),
+    with: evennessOf(cluster, targets, end),
+  };
+}
+
+function evennessOf(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): Evenness {
+  const { brokers, shards, snapshot, pools } = cluster;
+  const leaders = Sets.ofOne(leader);
+  const totals = [leaders.tally(brokers.counts()), copies.tally(brokers.counts())] as const;
+  const balance = new Balance(snapshot.brokers, snapshot.policy);
+  // One resource of each pool tells which brokers are peers.
+  for (const r of new Map(pools.map((pool, r) => [pool, r])).values())
+    balance.add(shards.resources[r]!, ...totals);
+  const { leaderSpreadTotal, copySpreadTotal } = balance.spreads(...totals);
+  const spread = new Spread(cluster);
+  let shardsBreakingZones = 0;
+  for (let s = 0; s < shards.count; s++)
+    if (spread.read(copies, s).violations(targets.zones[shards.resourceOf[s]!]!) > 0) shardsBreakingZones++;
+  return {
+    maxLeaderSpreadPerResource: widestSpread(cluster, leaders, 'leading'),
+    leaderSpreadTotal,
+    maxCopySpreadPerResource: widestSpread(cluster, copies, 'open'),
+    copySpreadTotal,
+    shardsBreakingZones,
+    fullestBytes: shards.hasSizes ? storedBytes(Math.max(...bytesOn(cluster, copies, shards.knownSizes))) : 0,
+  };
+}
+
+/** Most minus fewest in the worst resource. It reads all brokers only for a resource that could be worse than the last. */
+function widestSpread(
+  { brokers, shards, pools }: LayoutInput,
+  sets: Sets,
+  among: 'leading' | 'open',
+): number {
+  const counts = brokers.counts();
+  let widest = 0;
+  pools.forEach((pool, r) => {
+    let most = 0;
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      for (let position = sets.first[s]!; position < sets.end[s]!; position++)
+        most = Math.max(most, ++counts[sets.broker[position]!]!);
+    }
+    if (most > widest) widest = Math.max(widest, spreadOf(counts, pool[among]));
+    counts.fill(0);
+  });
+  return widest;
+}
+
+function bytesById(cluster: LayoutInput, { copies }: Places): Record<string, number> {
+  const bytes = bytesOn(cluster, copies, cluster.shards.knownSizes);
+  return Object.fromEntries(cluster.brokers.rows.map(({ id }, b) => [id, bytes[b]!]));
+}

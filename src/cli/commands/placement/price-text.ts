@@ -1,0 +1,60 @@
+import {
+  COPY_CAUSES,
+  type Cost,
+  type Evenness,
+  type Gain,
+  type LayoutHeader,
+  type Levels,
+} from '../../../../placement/model/index.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
+import { counted, table } from '../../framework/output/output.ts';
+
+const FIGURES: readonly (readonly [figure: keyof Evenness, name: string])[] = [
+  ['shardsBreakingZones', 'shards that break a zone rule'],
+  ['maxLeaderSpreadPerResource', 'leader spread of the worst resource'],
+  ['leaderSpreadTotal', 'leader spread in total'],
+  ['maxCopySpreadPerResource', 'copy spread of the worst resource'],
+  ['copySpreadTotal', 'copy spread in total'],
+  ['fullestBytes', 'fullest broker'],
+];
+
+/** Returns why a layout makes its copies, what the optional ones buy, and what its budget leaves for later. */
+export function priceLines({ price, gain, deferred }: LayoutHeader): string[] {
+  const causes = COPY_CAUSES.flatMap((cause) =>
+    price === undefined || price[cause].copies === 0 ? [] : `${costText(price[cause])} for ${cause}`,
+  );
+  const lines = causes.length === 0 ? [] : [`price: ${causes.join(', ')}`];
+  if (gain !== undefined) lines.push(`the optional moves buy: ${gainText(gain)}`);
+  if (deferred !== undefined)
+    lines.push(
+      `over the budget: ${costText(deferred)}; the next layout goes on (evenkeel placement rebalance)`,
+    );
+  return lines;
+}
+
+function costText({ copies, bytes }: Cost): string {
+  return counted(copies, 'copy', 'copies') + (bytes === 0 ? '' : ` (${bytesText(bytes)})`);
+}
+
+function gainText(gain: Gain): string {
+  const changes = FIGURES.flatMap(([figure, name]) => {
+    const [from, to] = [gain.without[figure], gain.with[figure]].map(
+      figure === 'fullestBytes' ? bytesText : String,
+    );
+    return from === to ? [] : `${name} ${from} -> ${to}`;
+  });
+  return (
+    changes.join(', ') || 'some brokers come nearer to their shares, but the worst spreads stay as they are'
+  );
+}
+
+/** Returns the bytes on each broker before and after the moves of a plan, or nothing if they are not known. */
+export function bytesTables({ bytesTotal: now, bytesAfterMoves: after }: Levels): string[] {
+  if (now === undefined || after === undefined) return [];
+  const columns = [
+    { name: 'BROKER', cell: (id: string) => id },
+    { name: 'SIZE NOW', cell: (id: string) => bytesText(now[id] ?? 0) },
+    { name: 'SIZE AFTER', cell: (id: string) => bytesText(after[id] ?? 0) },
+  ];
+  return [table(columns, Object.keys(after))];
+}
