@@ -1,7 +1,7 @@
 // Looks at all shards over the same span, and decides which of them get a new load.
 import { MAX_LOAD, splitShard } from '../../../placement/model/index.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { inSlices, inTurns } from '../../platform/slices.ts';
+import { inSlices, inTurns, nextTurn } from '../../platform/slices.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LoadBook } from './book.ts';
 import { estimateOf, Noise, type Sample } from './noise.ts';
@@ -11,6 +11,8 @@ import { sum, type Span } from './trend.ts';
 const ALONG = 1.1;
 /** A measurement is precise if its standard error is at most this part of it. */
 const PRECISE = 0.07;
+/** No more shards than this are compared at once, so that the Raft leader is never busy for long. */
+const MOST_COMPARED = 20_000;
 /** Cohorts that are judged between two pauses. */
 const COHORTS_PER_SLICE = 500;
 
@@ -37,6 +39,7 @@ export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
   const { book, clock } = sources;
   const found: NewLoad[] = [];
   for (const samples of await comparableSamples(span, sources)) {
+    if (samples.length === MOST_COMPARED) await nextTurn(clock);
     const noise = new Noise(samples);
     const cohorts = await inTurns(noise.cohorts(samples), clock);
     const judge = (cohort: readonly ShardSample[]): void => {
@@ -58,24 +61,23 @@ export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
  * Sorts the shards into sets that can be compared. Resources with other constraints may have another unit of load, and
  * shards without a stored load have no shares to keep.
  */
-async function comparableSamples(
-  span: Span,
-  { state, book, clock }: Sources,
-): Promise<Iterable<ShardSample[]>> {
+async function comparableSamples(span: Span, { state, book, clock }: Sources): Promise<ShardSample[][]> {
   const constraints = new Map(
     [...state.resources].map(([key, row]) => [key, JSON.stringify(row.constraints ?? null)]),
   );
   const sets = new Map<string, ShardSample[]>();
+  const full: ShardSample[][] = [];
   const nowMs = clock.now();
   await inSlices(state.assignments.list(), clock, (row) => {
     const blocks = book.blocks(row, span, nowMs);
     if (blocks === null) return;
     const key = `${Boolean(row.load)} ${constraints.get(splitShard(row.shard).resource)}`;
-    if (!sets.has(key)) sets.set(key, []);
+    if (sets.get(key)?.length === MOST_COMPARED) full.push(sets.get(key)!);
+    if ((sets.get(key)?.length ?? MOST_COMPARED) === MOST_COMPARED) sets.set(key, []);
     const { mean, variance } = estimateOf(blocks);
     sets.get(key)!.push({ row, weight: row.load || 1, blocks, mean, variance });
   });
-  return sets.values();
+  return [...full, ...sets.values()];
 }
 
 /**
