@@ -8,6 +8,7 @@ import { broker, snapshot } from '../../tests/placement/support/rows.ts';
 import { levelCluster, skewed, SKEWS } from '../../tests/placement/support/skewed.ts';
 import { layout, loadLevels, type ComputedLayout } from '../../placement/layout/index.ts';
 import { LayoutInput } from '../../placement/layout/input/input.ts';
+import { aboveFairShare, limitOf } from '../../placement/layout/load/levels.ts';
 import { levelLoad } from '../../placement/layout/load/stage.ts';
 import { targetsOf } from '../../placement/layout/rules/targets.ts';
 
@@ -17,7 +18,9 @@ const { values } = parseArgs({
 });
 const shardCount = Number(values.shards);
 
-console.log('| brokers, streams × shards, skew | before | after | hand-overs | copies | leader spread |');
+console.log(
+  '| brokers, streams × shards, skew | before | after | above fair share | hand-overs | copies | leader spread |',
+);
 for (const row of SKEWS) {
   const level = levelCluster(row, ON);
   const runs = Array.from({ length: Number(values.seeds) }, (_, i) => {
@@ -25,9 +28,9 @@ for (const row of SKEWS) {
     const { cluster, moves, levels } = simulate(file, { events: [], maxPasses: 1_000 }).phases[0]!;
     const copies = moves.filter(({ copied }) => copied).length;
     const spread = Math.max(levels.maxLeaderSpreadPerResource, levels.leaderSpreadTotal);
-    return [ratioOf(file), ratioOf(cluster), moves.length, copies, spread];
+    return [ratioOf(file), ratioOf(cluster), aboveShareOf(cluster), moves.length, copies, spread];
   });
-  const cells = [2, 2, 0, 0, 0].map((digits, at) =>
+  const cells = [2, 2, 0, 0, 0, 0].map((digits, at) =>
     rangeText(
       runs.map((run) => run[at]!),
       digits,
@@ -66,6 +69,11 @@ for (const size of [
 
 function ratioOf(file: ClusterFile): number {
   return loadLevels(file)?.busiest.ratio ?? NaN;
+}
+
+/** How many brokers are above their fair share by more than the tolerance. */
+function aboveShareOf(file: ClusterFile): number {
+  return aboveFairShare(loadLevels(file)?.brokers ?? [], limitOf(ON.loadTolerance)).length;
 }
 
 /** The median, and the range if there is one. */
