@@ -20,6 +20,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
    * `mayServeWithoutLease` holds, and its lease is not waited for.
    */
   readonly nonExclusive?: boolean | undefined;
+  /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
+  readonly otherBrokers?: boolean;
   readonly encoding?: 'json' | 'msgpack';
   /** @deprecated Ignored: the cluster sets the margin of a lease (`serve --margin-ms`). */
   readonly marginMs?: number;
@@ -32,6 +34,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   clusterId: TEXT,
   store: OBJECT,
   nonExclusive: FLAG,
+  otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
   marginMs: DURATION,
   random: OBJECT,

@@ -35,6 +35,7 @@ import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
 export class BrokerClient {
   readonly view: BrokerView;
   readonly #id: string;
+  readonly #seesOtherBrokers: boolean;
   readonly #clock: Clock;
   readonly #handlers: BrokerClientHandlers;
   readonly #lease: Lease;
@@ -51,6 +52,7 @@ export class BrokerClient {
     const { registration, handlers, random = createSystemRandom() } = given;
     const subprotocol = given.encoding === 'json' ? JSON_SUBPROTOCOL : MSGPACK_SUBPROTOCOL;
     this.#id = registration.id;
+    this.#seesOtherBrokers = given.otherBrokers ?? true;
     this.#clock = connecting.clock;
     this.#handlers = handlers;
     this.view = new BrokerView(this.#id);
@@ -245,9 +247,11 @@ export class BrokerClient {
   }
 
   async #depart(type: 'shutdown' | 'leave', last: object, options: CloseOptions): Promise<Closed> {
-    const shutdown = new Shutdown(this.#id, this, this.#clock);
-    const send = (name: typeof type, fields: object) => () =>
-      this.#request(name, { incarnation: this.incarnation, ...fields });
+    const shutdown = new Shutdown(this.#id, this, this.#clock, { seesOtherBrokers: this.#seesOtherBrokers });
+    const send =
+      <Name extends typeof type>(name: Name, fields: object) =>
+      () =>
+        this.#request(name, { incarnation: this.incarnation, ...fields });
     const stillLed = await shutdown.handOver(send('shutdown', { step: 'stopping' }), options);
     const leaseEnded = await shutdown.endLease(this.#lease, send(type, last));
     const { gaveUp } = shutdown;
@@ -308,7 +312,8 @@ export class BrokerClient {
     await this.#registrar.storeLineage();
     const { revision } = this.view;
     const from = revision > 0 ? { fromRevision: revision } : {};
-    await connection.request('watch', { filter: { broker: this.#id }, ...from }, REQUEST_TIMEOUT_MS);
+    const filter = { broker: this.#id, ...(!this.#seesOtherBrokers && { otherBrokers: false }) };
+    await connection.request('watch', { filter, ...from }, REQUEST_TIMEOUT_MS);
   }
 
   #take(push: BrokerPush): void {

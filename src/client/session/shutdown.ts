@@ -4,6 +4,8 @@ import { EvenkeelError } from '../../errors.ts';
 import { timedOut } from '../../platform/give-up.ts';
 import { firstOf } from '../../platform/text/lists.ts';
 import { sleep } from '../../platform/waits.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import type { BrokerAnswers, WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerView } from './broker-view.ts';
 
 /** Below the 30 s after which Kubernetes kills a process, ms. */
@@ -14,6 +16,8 @@ const FAREWELL_MS = 3_000;
 const QUIESCE_MS = 1_000;
 const RECHECK_MS = 10;
 const RETRY_MS = 100;
+/** The longest pause between two questions whether a worker is still needed, ms. Each is a line of the audit log. */
+const ASK_AGAIN_MS = 2_000;
 
 /** How a controlled shutdown runs. */
 export interface CloseOptions {
@@ -54,7 +58,13 @@ export class Shutdown {
   readonly #session: Session;
   readonly #clock: Clock;
 
-  constructor(id: string, session: Session, clock: Clock) {
+  /** A worker that does not see the others cannot tell whether one can take its shards, so it goes by the node's word. */
+  #isSaidToBeNeeded: boolean;
+  readonly #pauses = new Backoff({ firstMs: RETRY_MS, maxMs: ASK_AGAIN_MS });
+  #askAtMs = -Infinity;
+
+  constructor(id: string, session: Session, clock: Clock, { seesOtherBrokers = true } = {}) {
+    this.#isSaidToBeNeeded = !seesOtherBrokers;
     this.#id = id;
     this.#session = session;
     this.#clock = clock;
@@ -62,7 +72,7 @@ export class Shutdown {
 
   /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
   async handOver(
-    announce: () => Promise<unknown>,
+    announce: () => Promise<BrokerAnswers['shutdown']>,
     { timeoutMs = DEFAULT_TIMEOUT_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
   ): Promise<string[]> {
     if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
@@ -80,7 +90,7 @@ export class Shutdown {
     const wasCutOff = this.#isCutOff;
     const beganAtMs = this.#clock.now();
     await this.#repeat(
-      async () => (isAnnounced() ? null : announce()),
+      async () => (isAnnounced() && !this.#shouldAsk() ? null : this.#note(await announce())),
       () => this.#isCutOff || (isAnnounced() && !this.#isNeeded()),
       timeoutMs,
     );
@@ -138,16 +148,33 @@ export class Shutdown {
     return !this.#session.isReady && !this.#session.hasLease();
   }
 
+  /** A hand-over in flight shows that the worker is needed, without a question. */
+  #shouldAsk(): boolean {
+    const rows = [...this.#session.view.assignments.values()];
+    return (
+      this.#isSaidToBeNeeded && this.#clock.now() >= this.#askAtMs && rows.every(({ move }) => move === null)
+    );
+  }
+
+  /** A node that does not say `needed` sends all brokers. */
+  #note({ needed = false }: BrokerAnswers['shutdown']): void {
+    this.#isSaidToBeNeeded &&= needed;
+    this.#askAtMs = this.#clock.now() + this.#pauses.next();
+  }
+
+  #needs(row: WatchedAssignment): boolean {
+    const takesPart = row.leader === this.#id || row.move?.to === this.#id;
+    return (this.#isSaidToBeNeeded && takesPart) || delaysShutdown(row, this.#id, this.#session.view.brokers);
+  }
+
   #isNeeded(): boolean {
-    const { assignments, brokers } = this.#session.view;
-    for (const row of assignments.values()) if (delaysShutdown(row, this.#id, brokers)) return true;
+    for (const row of this.#session.view.assignments.values()) if (this.#needs(row)) return true;
     return false;
   }
 
   #shardsInNeed(): string[] {
-    const { assignments, brokers } = this.#session.view;
-    return [...assignments.values()]
-      .filter((row) => delaysShutdown(row, this.#id, brokers))
+    return [...this.#session.view.assignments.values()]
+      .filter((row) => this.#needs(row))
       .map(({ shard }) => shard);
   }
 

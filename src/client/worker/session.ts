@@ -84,6 +84,7 @@ export class WorkerSession<Name extends string, State> {
       clusterId: options.clusterId,
       registration: registrationOf(options, this.#resources),
       nonExclusive: statesNonExclusive(this.#resources),
+      otherBrokers: false,
       handlers: {
         onRegistered: () => {
           this.#shards.reconnected();
