@@ -30,6 +30,9 @@ export class Load {
   #last = 0;
   /** The longest time in which any shard took no write, ms. */
   longestGapMs = 0;
+  /** Attempts to append, and those of them that were not acknowledged. */
+  appends = 0;
+  failedAppends = 0;
 
   constructor(options: {
     readonly client: ShardClient;
@@ -100,7 +103,9 @@ export class Load {
     const answer = await this.#client.ask(shard, { type: 'append', records }, ({ offset, epoch }, by) => {
       this.#ledger.acknowledge(shard, { offset: Number(offset), epoch: Number(epoch), by }, records);
     });
+    this.appends++;
     if (answer === null) {
+      this.failedAppends++;
       this.#noteGap(shard);
       return false;
     }
