@@ -25,7 +25,10 @@ export function failover(snapshot: PlacementSnapshot, reports: Reports): readonl
   for (const row of [...vacancies(pass).values()].sort((a, b) => compareShards(a.shard, b.shard))) {
     const able = row.replicas.filter((id) => mayLead(pass, row, id)).map((id) => cluster.brokers.get(id)!);
     if (able.length === 0) continue;
-    const pool = new BrokerTable(able, null, reports.late).poolOf(cluster.resourceOf(row.shard), pass.policy);
+    const pool = new BrokerTable(able, null, { late: reports.late }).poolOf(
+      cluster.resourceOf(row.shard),
+      pass.policy,
+    );
     const load = (b: number): number =>
       pool.id(b) === row.aim?.leader ? 0 : ((promoted.get(pool.id(b)) ?? 0) + 1) / pool.weight[b]!;
     const score = (b: number): number => scoreOf(hashText(row.shard), pool.hash[b]!);

@@ -18,6 +18,7 @@ import {
 } from './model/index.ts';
 import {
   advanceMove,
+  handOverFailing,
   handOverForShutdown,
   mayLead,
   Pass,
@@ -111,6 +112,7 @@ export class Planner {
     const { dueAtMs: atMs, isOutdated } = settlingOf(cluster, events, pass.nowMs);
     const hold = holdOn(pass, header, isOutdated);
     handOverForShutdown(pass, adopted?.decided.aims ?? []);
+    handOverFailing(pass);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
     const stops = pass.stopped.count(queue);

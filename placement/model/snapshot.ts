@@ -69,6 +69,8 @@ export interface ShardReport {
   readonly destinationRenewed?: boolean;
   /** Whether the destination was in sync during this fence, and no longer is. Default: false. */
   readonly destinationFellBehind?: boolean;
+  /** Whether the destination has reported that it has prepared for the shard. Default: false. */
+  readonly destinationPrepared?: boolean;
   /** Cluster time (ms) at which the destination's offset last rose; `null` if not known. */
   readonly progressAtMs: number | null;
 }

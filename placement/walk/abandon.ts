@@ -1,4 +1,11 @@
-import { whyLeadsNothing, withFailure, type Assignment, type Move, type Step } from '../model/index.ts';
+import {
+  fenceTimeoutOf,
+  whyLeadsNothing,
+  withFailure,
+  type Assignment,
+  type Move,
+  type Step,
+} from '../model/index.ts';
 import { canCutOver } from './fence.ts';
 import { byRule, type Pass } from './pass.ts';
 
@@ -53,11 +60,12 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
 }
 
 function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
-  const until = move.progressAtMs + pass.policy.fenceTimeoutMs;
+  const timeoutMs = fenceTimeoutOf(pass.cluster.brokers.get(row.leader), pass.policy);
+  const until = move.progressAtMs + timeoutMs;
   if (canCutOver(pass, row)) return null;
   pass.wakeAt(until);
   if (until > pass.nowMs) return null;
-  const detail = `${row.leader} did not report drained within ${pass.policy.fenceTimeoutMs} ms (fenceTimeoutMs) of the fence`;
+  const detail = `${row.leader} did not report drained within ${timeoutMs} ms (${timeoutMs === pass.policy.fenceTimeoutMs ? 'fenceTimeoutMs' : 'its handOverMs'}) of the fence`;
   return { rule: 'fence_timeout', detail, failedAt: 'destination' };
 }
 

@@ -3,6 +3,7 @@ import {
   compareShards,
   DEFAULT_POLICY,
   hasOwnPace,
+  isFailing,
   isServing,
   resourceKey,
   splitShard,
@@ -32,6 +33,7 @@ export class Cluster {
   readonly #assignments = new Map<string, Assignment>();
   readonly #copies = new Map<string, number>();
   readonly #moving = new Map<string, Assignment>();
+  readonly #failing = new Map<string, Assignment>();
   /** Rows with an aim or a move. */
   readonly #underWay = new Map<string, Assignment>();
   /** By broker: the shards that it leads once the moves in flight have finished. */
@@ -83,6 +85,11 @@ export class Cluster {
       isStopping(this.#brokers.get(leader)),
     );
     return (this.#ofStopping = new Map(rows.map((row) => [row.shard, row])));
+  }
+
+  /** By shard: the rows whose handler fails on their owner. */
+  get failing(): ReadonlyMap<string, Assignment> {
+    return this.#failing;
   }
 
   /** The moves to the layout that stands. */
@@ -154,6 +161,7 @@ export class Cluster {
     put(this.#assignments, shard, row);
     if (this.#ofStopping !== null)
       put(this.#ofStopping, shard, row && isStopping(this.#brokers.get(row.leader)) ? row : undefined);
+    put(this.#failing, shard, row && isFailing(row) ? row : undefined);
     put(this.#moving, shard, row?.move ? row : undefined);
     if (this.#unserved !== null) put(this.#unserved, shard, row && !this.leaderServes(row) ? row : undefined);
     const underWay = row?.move || row?.aim ? row : undefined;

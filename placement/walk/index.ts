@@ -6,6 +6,7 @@ export { byRule, Pass } from './pass.ts';
 export { mayLead, place, placeStep, promote, vacancies } from './promote.ts';
 export { MoveQueue, type QueuedMove } from './queue.ts';
 export { obstacleTo, startMoves } from './start.ts';
+export { handOverFailing } from './failing.ts';
 export { handOverForShutdown } from './shutdown.ts';
 export { stopWait } from './stopped.ts';
 export { settlingOf } from './settling.ts';

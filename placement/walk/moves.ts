@@ -1,4 +1,12 @@
-import type { Assignment, DecidedAssignment, Move, Step, Why } from '../model/index.ts';
+import {
+  isFailing,
+  prepareMsOf,
+  type Assignment,
+  type DecidedAssignment,
+  type Move,
+  type Step,
+  type Why,
+} from '../model/index.ts';
 import { abandon, groundsToAbandon } from './abandon.ts';
 import { canCutOver, isNearEnough } from './fence.ts';
 import { byRule, type Pass } from './pass.ts';
@@ -26,9 +34,29 @@ export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why)
  * Whether the destination gets time to prepare before the fence. If not, the write that starts the move also fences the
  * leader. An operator's move is always staged first, as its answer says.
  */
-function needsStaging(pass: Pass, row: Assignment, { reason }: NewMove): boolean {
+function needsStaging(pass: Pass, row: Assignment, { reason, to }: NewMove): boolean {
   const mayFence = pass.cluster.leaderServes(row) && row.state === 'active';
-  return !mayFence || reason === 'operator' || !pass.cluster.hasOwnPace(row.shard);
+  return (
+    !mayFence || reason === 'operator' || !pass.cluster.hasOwnPace(row.shard) || prepareMs(pass, row, to) > 0
+  );
+}
+
+/** How long the fence waits for the destination to prepare. A shard that nobody serves has nothing to gain by that. */
+function prepareMs({ cluster }: Pass, row: Assignment, to: string): number {
+  return cluster.hasOwnPace(row.shard) && !isFailing(row) ? prepareMsOf(cluster.brokers.get(to)) : 0;
+}
+
+function isPreparing(pass: Pass, row: Assignment, { to, startedAtMs }: Move): boolean {
+  const forMs = prepareMs(pass, row, to);
+  if (forMs === 0) return false;
+  // It may have crashed over the shard. Then the move is abandoned, and the old owner has served throughout.
+  if (!pass.isHeard(to)) {
+    pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
+    return true;
+  }
+  if (pass.report(row)?.destinationPrepared === true) return false;
+  pass.wakeAt(startedAtMs + forMs);
+  return pass.nowMs < startedAtMs + forMs;
 }
 
 export function including(ids: readonly string[], id: string): readonly string[] {
@@ -55,7 +83,7 @@ function seatIfJoined(pass: Pass, row: Assignment, move: Move): void {
 
 function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
   const { to } = staged;
-  if (!pass.cluster.leaderServes(row) || row.state !== 'active') return;
+  if (!pass.cluster.leaderServes(row) || row.state !== 'active' || isPreparing(pass, row, staged)) return;
   const report = pass.report(row);
   const synced = row.inSync.includes(to);
   if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;

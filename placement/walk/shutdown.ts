@@ -1,16 +1,13 @@
 import {
   compareStrings,
-  isSuccessor,
   SHUTDOWN_HANDOVERS,
   splitShard,
-  successorsOf,
-  whyNoNewLeaders,
   type AimRow,
   type Assignment,
 } from '../model/index.ts';
-import { worksOn } from '../model/broker/workers.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
+import { Successors } from './successors.ts';
 
 /**
  * Starts to hand over the leaderships of stopping brokers. Their processes end soon whatever the cluster does, so no
@@ -66,63 +63,4 @@ function rowsInTurn(pass: Pass): Assignment[] {
         compareStrings(a.group, b.group) || compareStrings(a.resource, b.resource) || a.number - b.number,
     )
     .map(({ row }) => row);
-}
-
-/** Chooses the brokers that take over, and counts what this pass has given to each. */
-class Successors {
-  readonly #pass: Pass;
-  readonly #given = new Map<string, number>();
-  /** The resources for which no worker is left. */
-  readonly #withoutWorker = new Set<string>();
-
-  constructor(pass: Pass) {
-    this.#pass = pass;
-  }
-
-  count(id: string): void {
-    this.#given.set(id, (this.#given.get(id) ?? 0) + 1);
-  }
-
-  choose(row: Assignment, aim: string | undefined): string | undefined {
-    const pass = this.#pass;
-    const { brokers } = pass.cluster;
-    const mayTake = (id: string): boolean =>
-      pass.isHeard(id) && (row.replicas.includes(id) || (pass.mayHold(row, id) && pass.hasCapacity(id)));
-    const failed = (id: string): number => pass.failures(row).find(({ to }) => to === id)?.times ?? 0;
-    // A failover would give the shard to a cordoned or damped broker too, if no other has it.
-    const isLastChoice = (id: string): boolean => whyNoNewLeaders(brokers.get(id)) !== null;
-    // Nothing ranks before such an aim, so the other workers need no look.
-    const isIdeal = (id: string): boolean => failed(id) === 0 && !pass.isLate(id) && !isLastChoice(id);
-    if (aim !== undefined && isSuccessor(row, aim, brokers) && mayTake(aim) && isIdeal(aim)) return aim;
-    return this.#all(row)
-      .filter(mayTake)
-      .sort(
-        (a, b) =>
-          failed(a) - failed(b) ||
-          Number(pass.isLate(a)) - Number(pass.isLate(b)) ||
-          Number(isLastChoice(a)) - Number(isLastChoice(b)) ||
-          Number(b === aim) - Number(a === aim) ||
-          this.#load(a) - this.#load(b) ||
-          compareStrings(a, b),
-      )[0];
-  }
-
-  /** When a whole fleet stops, each of its shards would look at each of its workers in vain. */
-  #all(row: Assignment): string[] {
-    const { brokers } = this.#pass.cluster;
-    const { resource } = splitShard(row.shard);
-    const isAsAny =
-      row.move === null &&
-      row.inSync.includes(row.leader) &&
-      worksOn(brokers.get(row.leader)?.labels, resource);
-    if (isAsAny && this.#withoutWorker.has(resource)) return [];
-    const found = successorsOf(row, brokers);
-    if (isAsAny && found.length === 0) this.#withoutWorker.add(resource);
-    return found;
-  }
-
-  #load(id: string): number {
-    const { cluster } = this.#pass;
-    return (cluster.leadershipsOf(id) + (this.#given.get(id) ?? 0)) / (cluster.brokers.get(id)?.weight ?? 1);
-  }
 }

@@ -1,4 +1,12 @@
-import { confirmed, inSyncEvent, synced, withCondition } from '../../placement/model/index.ts';
+import {
+  confirmed,
+  dampingAfterFailure,
+  failedOnLeader,
+  inSyncEvent,
+  isFailing,
+  synced,
+  withCondition,
+} from '../../placement/model/index.ts';
 import type { CommandOf, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
@@ -71,6 +79,7 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
   const { shard } = reported;
   const row = currentRow(state, broker, shard, reported.generation);
   if (!('leader' in row)) return row;
+  if (reported.failing !== undefined) return reportHandler(state, row, reported.failing);
   const named = new Set(reported.inSync ?? row.inSync);
   const leaderProblem = named.has(broker) ? null : selfReportedOutProblem(row, named);
   if (leaderProblem !== null) return { shard, result: 'stale', detail: leaderProblem };
@@ -95,6 +104,21 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
   }
   state.noteEvent(inSyncEvent(row, inSync));
   rewrite(state, row, { ...change, drained });
+  return accepted(shard);
+}
+
+/** A shard's first failure counts against its worker. If it fails on the next one too, the fault may be the shard's. */
+function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean): RowResult {
+  const { shard, leader } = row;
+  if (row.state !== 'active') return { shard, result: 'stale', detail: 'it is not active' };
+  const { failed: before, ...working } = row;
+  if (fails && !isFailing(row)) {
+    const failed = failedOnLeader(row, servingIn(state));
+    const worker = state.brokers.get(leader)!;
+    const damping = failed.on.length === 1 ? dampingAfterFailure(worker, state.timeMs, state.policy) : {};
+    if (damping.damping !== undefined) state.putBroker({ ...worker, ...damping });
+    rewrite(state, { ...row, failed }, {});
+  } else if (!fails && before !== undefined) rewrite(state, working, {});
   return accepted(shard);
 }
 

@@ -53,7 +53,14 @@ export { shardOf } from './keys.ts';
 export { ownerHeaders, type Owner } from './owner.ts';
 export { joinCluster, type Worker } from './worker/worker.ts';
 export type { WorkerEvent, WorkerMetric, WorkerState } from './worker/monitor.ts';
-export type { ActiveShard, OwnedShard, ResourceOptions, WorkerOptions } from './worker/options.ts';
+export type {
+  ActiveShard,
+  IncomingShard,
+  NewShard,
+  OwnedShard,
+  ResourceOptions,
+  WorkerOptions,
+} from './worker/options.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
 export type { Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';

@@ -70,7 +70,7 @@ const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(nul
 export const assignmentSchema = z
   .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })
   .transform((row): Assignment => {
-    const { move, aim, home, failures } = row;
+    const { move, aim, home, failures, failed } = row;
     const inSync = row.inSync ?? row.replicas;
     const assignment: Assignment = {
       shard: row.shard,
@@ -93,6 +93,7 @@ export const assignmentSchema = z
       ...(aim === undefined ? {} : { aim }),
       ...(home === undefined ? {} : { home }),
       ...(failures === undefined ? {} : { failures }),
+      ...(failed === undefined ? {} : { failed }),
     };
     return withMeasures(assignment, row);
   });

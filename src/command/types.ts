@@ -4,6 +4,7 @@ import {
   layoutFields,
   measureFields,
   MEASURES_SINCE,
+  SICK_WORKERS_SINCE,
   newResourceFields,
   modeChangeFields,
   overrideFields,
@@ -87,6 +88,8 @@ const reportedFields = {
   generation: counter,
   inSync: { type: 'list', of: broker, nullable: true },
   drained: flag,
+  /** Whether its handler keeps failing, or works. Absent: the leader does not say. */
+  failing: { ...flag, optional: true, since: SICK_WORKERS_SINCE },
 } as const satisfies FieldTable;
 
 const measuredFields = { shard, ...measureFields } as const satisfies FieldTable;
@@ -135,6 +138,10 @@ const SINGLE_COMMANDS = {
     broker: { type: 'record', of: registrationFields },
     /** Becomes the lineage of a cluster that has none. */
     lineage: { ...counter, optional: true },
+    /** Cluster time of the last sign of life of the process that it replaces, if that is not declared gone, in ms. */
+    silentSinceMs: { ...counter, optional: true, since: SICK_WORKERS_SINCE },
+    /** The worker that has crashed, and whose place it takes. */
+    follows: { ...broker, optional: true, since: SICK_WORKERS_SINCE },
   },
   setLifecycle: {
     broker,

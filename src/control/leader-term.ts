@@ -225,6 +225,11 @@ export class LeaderTerm {
     }
   }
 
+  /** When an incarnation was last heard, or this leader started to listen, cluster time in ms. */
+  silentSinceMs(broker: string, incarnation: number): number {
+    return Math.max(0, Math.ceil(this.nowMs() - this.liveness.silentForMs(broker, incarnation)));
+  }
+
   /** Declares an incarnation gone. The entry carries its last sign of life, from which the end of its lease follows. */
   async declare(
     broker: string,
@@ -232,8 +237,8 @@ export class LeaderTerm {
     lifecycle: 'down' | 'left',
     { leaseEnded = false } = {},
   ): Promise<void> {
-    const silentForMs = lifecycle === 'left' ? 0 : this.liveness.silentForMs(broker, incarnation);
-    const silentSinceMs = Math.max(0, Math.ceil(this.nowMs() - silentForMs));
+    const silentSinceMs =
+      lifecycle === 'left' ? Math.ceil(this.nowMs()) : this.silentSinceMs(broker, incarnation);
     const unheard = this.#unheardBut(broker);
     const others = unheard.length === 0 ? {} : { unheard };
     const command = {

@@ -1,4 +1,4 @@
-import { assignmentRow, splitShard } from '../../placement/model/index.ts';
+import { assignmentRow, fenceTimeoutOf, splitShard } from '../../placement/model/index.ts';
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { type RowResult } from '../command/index.ts';
 import type {
@@ -78,7 +78,9 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     ...(spared.length > 0 && { spared }),
     ...(plan?.stops && { stops: plan.stops }),
     blocked: blocked(leaderTerm),
-    stuck: leaderTerm.inactive.longerThan(state.policy.fenceTimeoutMs),
+    stuck: leaderTerm.inactive.longerThan((shard) =>
+      fenceTimeoutOf(state.brokers.get(state.assignments.get(shard)?.leader ?? ''), state.policy),
+    ),
     unheard,
     downAfterMs: silenceUntilFreeMs(timings),
   };

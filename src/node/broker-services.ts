@@ -92,6 +92,7 @@ export interface ShardReportParams extends OffsetReport {
   readonly inSync: readonly string[] | null;
   readonly drained: boolean;
   readonly release?: true;
+  readonly failing?: boolean;
 }
 
 export interface ReportParams extends SessionParams {
@@ -101,6 +102,7 @@ export interface ReportParams extends SessionParams {
   readonly loads?: readonly LoadReportMessage[];
   readonly discards?: readonly DiscardMessage[];
   readonly kept?: KeptMessage;
+  readonly prepared?: ConfirmParams['shards'];
 }
 
 export interface ConfirmParams extends SessionParams {

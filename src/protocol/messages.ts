@@ -115,6 +115,8 @@ export interface ShardReportMessage {
   readonly drained?: true;
   /** The leader cannot serve this ephemeral shard, and asks that it be moved. */
   readonly release?: true;
+  /** Whether the handler of this ephemeral shard keeps failing, or works. Such a report changes nothing else. */
+  readonly failing?: boolean;
 }
 
 /** A broker's own copy of a shard that no copy in sync serves, in a `report`. */

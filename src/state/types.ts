@@ -56,6 +56,12 @@ export const brokerRowFields = {
       'it came with an import and has not registered since: its first registration keeps what the file gave it',
   },
   kept: { type: 'record', of: keptFields, optional: true, meaning: 'the copies that it keeps aside' },
+  earlierHeardAtMs: {
+    type: 'counter',
+    optional: true,
+    meaning:
+      'when an earlier process that may still have a lease was last heard; 0: there is none. Absent: at the registration',
+  },
   revision,
 } as const satisfies FieldTable;
 

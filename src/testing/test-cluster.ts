@@ -43,8 +43,8 @@ export interface TestCluster {
   readonly endpoints: string;
   readonly admin: AdminClient;
   /** Works like `joinCluster`, with this cluster in place of the connection options. You can pass it on as a function. */
-  readonly join: <Name extends string, State = undefined>(
-    options: WorkerOptions<Name, State>,
+  readonly join: <Name extends string, State = undefined, Prepared = unknown>(
+    options: WorkerOptions<Name, State, Prepared>,
   ) => Promise<Worker<Name, State>>;
   /** Works like `connectRouter`. The router closes with the cluster. */
   readonly router: (options?: Pick<RouterOptions, 'resources' | 'timeoutMs' | 'onError'>) => Promise<Router>;
@@ -132,9 +132,11 @@ class LocalCluster implements TestCluster {
     this.admin = new AdminClient(this.#connection);
   }
 
-  readonly join: TestCluster['join'] = async (options) => {
+  readonly join = async <Name extends string, State, Prepared>(
+    options: WorkerOptions<Name, State, Prepared>,
+  ): Promise<Worker<Name, State>> => {
     const host = { ...this.#connection, onStateChange: () => this.#pause(false) };
-    const { session, control } = createTestWorker(options, host);
+    const { session, control } = createTestWorker(options as WorkerOptions<Name, State>, host);
     this.#closers.push(() => control.kill());
     await session.join();
     this.#workers.set(options.id, control);

@@ -6,6 +6,7 @@ export { countLoads, emptyLoad, type Load } from './loads.ts';
 export { countBelowMinInSync, countReplication, sumReplication, type ReplicationRow } from './replication.ts';
 export { MOVE_RESULTS, moveResult, type MoveResult, MoveCount, type MoveTotals } from './move-totals.ts';
 export { perRevisionInSlices } from './per-revision.ts';
+export { listServices, type ServiceRow } from './services.ts';
 export { SHARD_PROBLEMS, shardProblem, unservedReason, type ShardProblem } from './unserved.ts';
 export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { countRules, type RulesRow } from './rules.ts';

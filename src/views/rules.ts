@@ -1,5 +1,6 @@
 import {
   compareStrings,
+  hasWorkerLabel,
   isLive,
   mayHold,
   resourceKey,
@@ -12,7 +13,7 @@ import { perRevisionInSlices } from './per-revision.ts';
 /** How well a resource keeps its constraints and leader zones. */
 export interface RulesRow {
   readonly resource: string;
-  /** Its replication factor minus the live brokers that meet its constraints; at least 0. */
+  /** Its replication factor minus the live brokers that meet its constraints; at least 0. A service without workers lacks none. */
   readonly brokersLacking: number;
   /** Copies on brokers that do not meet its constraints. */
   readonly misplaced: number;
@@ -45,7 +46,8 @@ export const countRules = perRevisionInSlices(async (state, clock): Promise<Rule
   const add = (rules: Resource): void => {
     const fitting = rules.constraints ? live.filter((broker) => mayHold(broker, rules)).length : Infinity;
     const resource = resourceKey(rules);
-    const brokersLacking = Math.max(0, rules.replicationFactor - fitting);
+    const isUnused = fitting === 0 && hasWorkerLabel(rules.constraints?.brokers);
+    const brokersLacking = isUnused ? 0 : Math.max(0, rules.replicationFactor - fitting);
     tallies.set(resource, {
       rules,
       firstZone: firstZoneOf(rules),

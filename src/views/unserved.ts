@@ -1,8 +1,8 @@
-import { splitShard } from '../../placement/model/index.ts';
+import { isFailing, splitShard } from '../../placement/model/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
 
 /** Why a placed shard has no serving leader now. */
-export type UnservedReason = 'leader_gone' | 'leader_out_of_sync' | 'opening' | 'fenced';
+export type UnservedReason = 'leader_gone' | 'leader_out_of_sync' | 'opening' | 'fenced' | 'handler_failed';
 
 /** The reasons that pass without an operator: a hand-over, or a new leader that is opening the shard. */
 export const PASSING: ReadonlySet<UnservedReason> = new Set(['opening', 'fenced'] as const);
@@ -12,13 +12,14 @@ export const PASSING: ReadonlySet<UnservedReason> = new Set(['opening', 'fenced'
  * @returns the reason why not, or null if the leader serves the shard
  */
 export function unservedReason(
-  { leader, inSync, state }: Pick<AssignmentRow, 'leader' | 'inSync' | 'state'>,
+  row: Pick<AssignmentRow, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed'>,
   lifecycleOf: (broker: string) => BrokerRow['lifecycle'] | undefined,
 ): UnservedReason | null {
+  const { leader, inSync, state } = row;
   const lifecycle = lifecycleOf(leader);
   if (lifecycle !== 'live' && lifecycle !== 'draining') return 'leader_gone';
   if (!inSync.includes(leader)) return 'leader_out_of_sync';
-  if (state === 'active') return null;
+  if (state === 'active') return isFailing(row) ? 'handler_failed' : null;
   return state === 'assigning' ? 'opening' : 'fenced';
 }
 
@@ -28,6 +29,7 @@ export const SHARD_PROBLEMS = [
   'opening',
   'fenced',
   'too_few_in_sync',
+  'handler_failed',
 ] as const;
 export type ShardProblem = (typeof SHARD_PROBLEMS)[number];
 

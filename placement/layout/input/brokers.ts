@@ -2,15 +2,18 @@ import {
   brokenConstraint,
   compareStrings,
   constraintsRow,
+  deployAmong,
   hashText,
   hasWorkerLabel,
   isLive,
+  isReplacedBy,
   isServing,
   mayHold,
   whyLeadsNothing,
   whyNoNewCopies,
   whyNoNewLeaders,
   type Broker,
+  type Deploy,
   type Lifecycle,
   type Policy,
   type Ruled,
@@ -24,6 +27,14 @@ export const VACANT = 1;
 
 /** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
 export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 21 } as const;
+
+/** What ranks brokers besides their rows. */
+interface Circumstances {
+  /** The brokers that have missed a deadline to confirm. */
+  readonly late?: ReadonlySet<string> | undefined;
+  /** Cluster time, ms. Without it no deploy is under way. */
+  readonly nowMs?: number;
+}
 
 /**
  * The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. A *pool* is the same brokers as one
@@ -52,7 +63,10 @@ export class BrokerTable {
   readonly excluded: readonly number[];
   /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
   readonly takes: Uint8Array;
-  /** 1 if the broker has missed a deadline to confirm. It keeps what it has, and is the last to get more. */
+  /**
+   * 1 if the broker keeps what it has, and is the last to get more. It has missed a deadline to confirm, or it is a worker
+   * that is damped or that a deploy is about to replace.
+   */
   readonly late: Uint8Array;
   /** The live brokers that are not late. */
   readonly punctual: readonly number[];
@@ -65,14 +79,18 @@ export class BrokerTable {
   readonly rank: Int32Array;
   /** The open brokers of the lowest rank. They share the leaderships. */
   readonly leading: readonly number[];
+  /** `null` unless this is a pool of workers with several releases. */
+  readonly deploy: Deploy | null;
+  /** Whether this is the pool of a resource for workers, and none of them runs. */
+  readonly lacksWorkers: boolean;
   /** `null` unless this is a pool. */
   readonly #rules: Ruled | null;
   readonly #hasWorkers: boolean;
-  readonly #lateIds: ReadonlySet<string>;
+  readonly #circumstances: Circumstances;
   readonly #pools = new Map<string, BrokerTable>();
   readonly #index: ReadonlyMap<string, number>;
 
-  constructor(brokers: readonly Broker[], rules: Ruled | null = null, late: ReadonlySet<string> = new Set()) {
+  constructor(brokers: readonly Broker[], rules: Ruled | null = null, circumstances: Circumstances = {}) {
     const rows = (this.rows = brokers.toSorted((a, b) => compareStrings(a.id, b.id)));
     const column = (of: (row: Broker, b: number) => number, nowhere: number): Int32Array =>
       new Int32Array([...rows.map(of), nowhere]);
@@ -108,8 +126,13 @@ export class BrokerTable {
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
     this.#hasWorkers = rows.some(({ labels }) => hasWorkerLabel(labels));
-    this.#lateIds = late;
-    this.late = new Uint8Array(column((row) => Number(late.has(row.id)), 0));
+    this.#circumstances = circumstances;
+    const { nowMs } = circumstances;
+    const isOfWorkers = rules !== null && hasWorkerLabel(rules.constraints?.brokers);
+    const workers = isOfWorkers ? rows.filter((row) => mayHold(row, rules)) : [];
+    this.lacksWorkers = isOfWorkers && !workers.some(isServing);
+    this.deploy = nowMs === undefined ? null : deployAmong(workers, nowMs);
+    this.late = new Uint8Array(column((row) => Number(this.#whyLate(row) !== null), 0));
     this.punctual = this.liveList.filter((b) => this.late[b] === 0);
     this.leaderZones = rules?.leaderZones ?? [];
     this.rank = column((row, b) => {
@@ -126,7 +149,7 @@ export class BrokerTable {
     if (constraints === null && leaderZones.length === 0 && !this.#hasWorkers) return this;
     const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
     if (!this.#pools.has(key))
-      this.#pools.set(key, new BrokerTable(this.rows, { constraints, leaderZones }, this.#lateIds));
+      this.#pools.set(key, new BrokerTable(this.rows, { constraints, leaderZones }, this.#circumstances));
     return this.#pools.get(key)!;
   }
 
@@ -153,13 +176,14 @@ export class BrokerTable {
     return this.rank[b]! >= RANK.damped && !this.leading.includes(b);
   }
 
-  /** Whether a leadership may move. A cordoned or late broker keeps its own, and a damped one only relieves a worse rank. */
+  /** Whether a leadership may move. A cordoned or late broker keeps its own, and a damped one only relieves a worse rank. Balance waits for a deploy. */
   mayHandOver(from: number, to: number): boolean {
     const { rank, takes } = this;
     return (
       takes[to] === 1 &&
       rank[from] !== RANK.cordoned &&
       rank[from] !== RANK.late &&
+      (this.deploy === null || rank[from]! > RANK.cordoned) &&
       (rank[to]! < RANK.damped || rank[from]! > RANK.damped)
     );
   }
@@ -210,7 +234,14 @@ export class BrokerTable {
     return isLive(row)
       ? ((this.#rules && brokenConstraint(row, this.#rules)) ??
           whyNoNewLeaders(row) ??
-          (this.late[b] === 1 ? 'late to confirm' : 'live'))
+          this.#whyLate(row) ??
+          'live')
       : this.lifecycle(b);
+  }
+
+  #whyLate(row: Broker): string | null {
+    if (this.#circumstances.late?.has(row.id) === true) return 'late to confirm';
+    if (row.damping !== undefined && hasWorkerLabel(row.labels)) return 'damping';
+    return isReplacedBy(this.deploy, row) ? 'of the release that a deploy replaces' : null;
   }
 }

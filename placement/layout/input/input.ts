@@ -101,7 +101,7 @@ export class LayoutInput {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
     this.copiesFirst = (snapshot.clusterVersion ?? PRICES_SINCE) >= PRICES_SINCE;
-    const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, late));
+    const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, { late, nowMs: snapshot.nowMs }));
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
     this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
@@ -124,6 +124,7 @@ export class LayoutInput {
     });
     this.free = this.free.map((free) => Math.max(0, free));
     this.#expireAt(this.failures.untilMs);
+    for (const { deploy } of this.pools) this.#expireAt(deploy?.endsAtMs ?? Infinity);
     if (keepsLeaders) this.#expireAt(snapshot.layout?.expiresAtMs ?? Infinity);
     this.awaited = Uint8Array.from(this.copies.tally(brokers.counts()), (count, b) => {
       const dueMs =

@@ -16,6 +16,7 @@ import { memoized } from './targets.ts';
 
 /** The part of `settleMs` without a new registration after which a starting cluster counts as complete. */
 const CALM_PART = 0.2;
+const NO_WORKER = 'no worker of its resource is running';
 const SOON = 'heard again or declared down within seconds';
 
 /** The shards that a layout leaves waiting, each with its reason. */
@@ -142,6 +143,7 @@ function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[
     const [roomiest] = heard.filter((b) => free[b]! > 0).sort((a, b) => free[b]! - free[a]!);
     if (roomiest === undefined) {
       const detail = `${shards.rows[s]?.leader} led it and does not serve; no live broker has free capacity`;
+      if (brokers.lacksWorkers) return waits.add('waiting', s, 'no_worker', NO_WORKER);
       return waits.add('unplaceable', s, brokers.open.length > 0 ? 'no_room' : 'no_live_broker', detail);
     }
     free[roomiest]!--;
@@ -178,6 +180,7 @@ function refusalOf(
   mayLead: boolean,
 ): { as: 'waiting' | 'unplaceable'; reason: string; detail: string } {
   const { open, rows, cap } = brokers;
+  if (brokers.lacksWorkers) return { as: 'waiting', reason: 'no_worker', detail: NO_WORKER };
   if (open.length === 0) {
     const each = rows.map(({ id }, b) => `${id} ${brokers.standing(b)}`).join(', ');
     const detail =

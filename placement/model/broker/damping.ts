@@ -3,6 +3,11 @@ import { lostAtMs } from './eligibility.ts';
 import { policyInForce, type Policy } from '../policy.ts';
 
 const MOST_DOUBLINGS = 5;
+/** How long a worker must stay up after one crash before it gets shards that others can take, ms. */
+const PROBATION_MS = 10_000;
+const HANDLERS_FAIL = 'its handlers failed';
+
+type Damping = Pick<Broker, 'damping' | 'downsAtMs'>;
 
 /** Returns the fields that count a broker's silence since `atMs` (cluster time). In maintenance it is expected. */
 export function countDown(broker: Broker, atMs: number, policy: Policy): Pick<Broker, 'downsAtMs'> {
@@ -27,4 +32,29 @@ export function dampingOnReturn(before: Broker, nowMs: number, policy: Policy): 
   if (downs === 1 && lostAtMs(before, policy) <= nowMs) return {};
   const quietMs = dampForMs * 2 ** Math.min(downs - dampAfterDowns - 1, MOST_DOUBLINGS);
   return { damping: { untilMs: nowMs + quietMs, reason: '' } };
+}
+
+/**
+ * Returns the damping of a worker that registers at `nowMs` (cluster time) in the place of one that has crashed. Each
+ * further crash doubles it, up to `dampForMs`, so a process that never stays up that long gets no shard.
+ */
+export function dampingAfterCrash(crashed: Broker, nowMs: number, policy: Policy): Damping {
+  const isCounted = crashed.downSinceMs !== null && crashed.downsAtMs?.at(-1) === crashed.downSinceMs;
+  const { downsAtMs } = isCounted ? crashed : countDown(crashed, nowMs, policy);
+  if (downsAtMs === undefined) return {};
+  const quietMs = Math.min(PROBATION_MS * 2 ** (downsAtMs.length - 1), policyInForce(policy).dampForMs);
+  return { downsAtMs, damping: { untilMs: nowMs + quietMs, reason: '' } };
+}
+
+/** Returns the damping of a worker on which a shard fails at `nowMs` (cluster time). Each relapse doubles it. */
+export function dampingAfterFailure(worker: Broker, nowMs: number, policy: Policy): Damping {
+  const { downsAtMs } = hasFailingHandlers(worker) ? {} : countDown(worker, nowMs, policy);
+  if (downsAtMs === undefined) return {};
+  const quietMs = policyInForce(policy).dampForMs * 2 ** Math.min(downsAtMs.length - 1, MOST_DOUBLINGS);
+  return { downsAtMs, damping: { untilMs: nowMs + quietMs, reason: HANDLERS_FAIL } };
+}
+
+/** Whether the worker is damped because shards have failed on it. */
+export function hasFailingHandlers({ damping }: Broker): boolean {
+  return damping?.reason === HANDLERS_FAIL;
 }

@@ -2,7 +2,7 @@ import type { Assignment } from '../shard/assignment.ts';
 import { isServing, MODES, type Broker } from '../broker/broker.ts';
 import { MOST_TRIES } from '../shard/failures.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
-import { isTemporarilyAbsent } from '../shard/home.ts';
+import { isRestricted } from '../shard/home.ts';
 import { MEASURES_SINCE, PRICES_SINCE } from '../shard/measures.ts';
 import { resourceKey } from '../fields/names.ts';
 import type { Policy } from '../policy.ts';
@@ -206,7 +206,7 @@ export function stepEvent(
   // A stale surplus copy goes whatever zones and balance say. Its broker may be the best place for a new one.
   if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };
   // A leadership that is away, or should be, goes only to copies that exist. This one may suit it better.
-  if (step === 'seat' && (before.home !== undefined || isTemporarilyAbsent(leader)))
+  if (step === 'seat' && (before.home !== undefined || isRestricted(leader)))
     return { event: 'in_sync_changed', shard };
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;
   const dropsKept = isOther && dropped !== null && (before.aim?.replicas.includes(dropped) ?? true);

@@ -86,6 +86,17 @@ export const failureFields = {
 
 export interface Failure extends RowOf<typeof failureFields> {}
 
+/** The cluster version from which rows say whose handlers fail, and crashes of workers count whatever their ids. */
+export const SICK_WORKERS_SINCE = 4;
+/** A shard whose handler has failed on this many workers in a row stays where it is. */
+export const MOST_FAILED_OWNERS = 3;
+
+/** The workers on which the handler of a shard has failed since it last worked. */
+export const failedFields = {
+  on: { type: 'list', of: id, min: 1, max: MOST_FAILED_OWNERS, meaning: 'the workers, latest last' },
+  epoch: { type: 'counter', meaning: 'the epoch at which it failed last' },
+} as const satisfies FieldTable;
+
 /** Where the layout wants a shard. */
 export const aimFields = {
   leader: { ...id, meaning: 'the broker that is to lead the shard' },
@@ -167,6 +178,14 @@ export const assignmentFields = {
       'the broker among `replicas` that gave the leadership away for maintenance, damping or its disk, and is to get it back. Layouts set it',
   },
   ...measureFields,
+  failed: {
+    type: 'record',
+    of: failedFields,
+    optional: true,
+    since: SICK_WORKERS_SINCE,
+    meaning:
+      '`on`, `epoch`: the workers on which its handler has failed since it last worked. While `epoch` is that of the assignment, nobody serves the shard. `import` drops it',
+  },
 } as const satisfies FieldTable;
 
 export interface Assignment extends RowOf<typeof assignmentFields> {}

@@ -1,10 +1,19 @@
 import type { Assignment } from './assignment.ts';
 import type { Broker } from '../broker/broker.ts';
+import { hasWorkerLabel } from '../broker/workers.ts';
 import { afterMove } from './route.ts';
 
-/** Whether the broker gives its leaderships away only for a while, and remains their `home`. */
-export function isTemporarilyAbsent(broker: Broker | undefined): boolean {
+/** Whether a mode or its disk keeps the broker from leaderships for a while. */
+export function isRestricted(broker: Broker | undefined): boolean {
   return (broker?.maintenance ?? broker?.disk ?? broker?.damping) !== undefined && broker?.drain === false;
+}
+
+/** Whether the broker gives its leaderships away only for a while, and remains their `home`. A damped worker keeps its own. */
+export function isTemporarilyAbsent(broker: Broker | undefined): boolean {
+  return (
+    isRestricted(broker) &&
+    ((broker?.maintenance ?? broker?.disk) !== undefined || !hasWorkerLabel(broker?.labels))
+  );
 }
 
 /**

@@ -53,6 +53,7 @@ export function writeStep(
     failedMoves,
     ...(failures === undefined ? {} : { failures }),
     move,
+    ...(current?.failed && { failed: current.failed }),
   };
   const isBack = leader === current?.home && leader !== current.leader;
   const isByHand = move?.reason === 'operator' && move.role === 'leader';

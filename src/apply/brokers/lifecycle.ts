@@ -1,15 +1,20 @@
 import {
   countDown,
+  dampingAfterCrash,
   dampingOnReturn,
+  hasWorkerLabel,
+  isServing,
   MAX_COUNTER,
   modesOf,
   overridesOver,
   policyOfLog,
   reopened,
+  SICK_WORKERS_SINCE,
   silenced,
   withDrain,
   withoutCondition,
   withoutCopy,
+  type Broker,
 } from '../../../placement/model/index.ts';
 import {
   evictionProblem,
@@ -33,7 +38,7 @@ import { noneNamed } from '../../errors.ts';
 /** Registers a broker as a new incarnation (`docs/reference/protocol.md`). */
 export function* registerBroker(
   state: ClusterState,
-  { broker, lineage }: CommandOf<'registerBroker'>,
+  { broker, lineage, silentSinceMs, follows }: CommandOf<'registerBroker'>,
 ): Sliced<Outcome> {
   const before = state.brokers.get(broker.id);
   const barred = evictionProblem(before, state.timeMs);
@@ -58,11 +63,9 @@ export function* registerBroker(
   const store = storeOf(before, broker);
   const row: Omit<BrokerRow, 'revision'> = {
     ...broker,
-    ...(before && {
-      ...overridesOver(before, broker),
-      ...modesOf(before),
-      ...dampingOnReturn(before, state.timeMs, policyOfLog(state.policy)),
-    }),
+    ...(before && overridesOver(before, broker)),
+    ...modesOnRegistration(state, broker, follows),
+    ...(state.clusterVersion >= SICK_WORKERS_SINCE && earlierLease(before, silentSinceMs)),
     ...(store !== 'other' && before?.kept !== undefined && { kept: before.kept }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',
@@ -81,6 +84,33 @@ export function* registerBroker(
     } else yield* dropCopies(state, broker.id, incarnation);
   }
   return done({ incarnation, lifecycle: row.lifecycle });
+}
+
+/** Modes outlast a process. The damping of a worker does not: it depends on how the process before it ended. */
+function modesOnRegistration(
+  { brokers, clusterVersion, timeMs, policy }: ClusterState,
+  { id, labels }: CommandOf<'registerBroker'>['broker'],
+  follows: string | undefined,
+): Partial<Broker> {
+  const before = brokers.get(id);
+  if (clusterVersion < SICK_WORKERS_SINCE || !hasWorkerLabel(labels))
+    return before ? { ...modesOf(before), ...dampingOnReturn(before, timeMs, policyOfLog(policy)) } : {};
+  const { damping: _damping, downsAtMs: _downs, ...modes } = before ? modesOf(before) : {};
+  const crashed = follows === undefined ? undefined : brokers.get(follows);
+  return { ...modes, ...(crashed && dampingAfterCrash(crashed, timeMs, policy)) };
+}
+
+/** A process that stops ends only its own lease. The one that it replaced may still have one. */
+function earlierLease(
+  before: BrokerRow | undefined,
+  silentSinceMs: number | undefined,
+): Pick<BrokerRow, 'earlierHeardAtMs'> {
+  if (before === undefined) return { earlierHeardAtMs: 0 };
+  if (before.imported) return {};
+  const { downSinceMs, earlierHeardAtMs = before.registeredAtMs } = before;
+  if (before.shutdown === 'stopped') return { earlierHeardAtMs };
+  const heardAtMs = isServing(before) ? silentSinceMs : (downSinceMs ?? undefined);
+  return heardAtMs === undefined ? {} : { earlierHeardAtMs: Math.max(heardAtMs, earlierHeardAtMs) };
 }
 
 /**

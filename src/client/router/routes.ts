@@ -1,5 +1,6 @@
 import { isServing } from '../../../placement/model/broker/broker.ts';
 import { splitShard } from '../../../placement/model/fields/names.ts';
+import { isFailing } from '../../../placement/model/shard/failing.ts';
 import {
   SERVICE_ADDRESS,
   type WatchedAssignment,
@@ -99,7 +100,8 @@ export class Routes {
     for (const [resource, table] of earlier.#tables) if (isKept(resource)) this.#tables.set(resource, table);
   }
 
-  #assign({ shard, name = shard, leader, inSync, state, epoch, resourceRevision }: WatchedAssignment): void {
+  #assign(row: WatchedAssignment): void {
+    const { shard, name = shard, leader, inSync, state, epoch, resourceRevision } = row;
     if (resourceRevision === null) return;
     const { resource, number } = splitShard(name);
     const { leaders, epochs, hints } = this.#table(resource);
@@ -109,7 +111,8 @@ export class Routes {
       leaders.push(null);
       epochs.push(0);
     }
-    leaders[number] = state === 'active' && inSync.includes(leader) ? this.#broker(leader) : null;
+    const isServed = state === 'active' && inSync.includes(leader) && !isFailing(row);
+    leaders[number] = isServed ? this.#broker(leader) : null;
     epochs[number] = epoch;
   }
 

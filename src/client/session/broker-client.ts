@@ -170,6 +170,13 @@ export class BrokerClient {
     return this.#inParts('confirm', shards);
   }
 
+  /** Reports that this broker is ready for at most 1,000 shards that are staged to move to it. */
+  async reportPrepared(
+    prepared: readonly { readonly shard: string; readonly generation: number }[],
+  ): Promise<void> {
+    await this.#request('report', { incarnation: this.incarnation, shards: [], prepared });
+  }
+
   /** Registers again. A broker calls this when its store has a new id. */
   registerAgain(): void {
     this.#registrar.startOver();

@@ -39,7 +39,7 @@ const HELP = {
   requests_refused_total: 'Calls of run for a shard that the worker did not own',
   shards_acquired_total: 'Times that the worker began to own a shard',
   shards_released_total: 'Times that the worker was done with a shard',
-  handler_failures_total: 'Errors thrown by onActivate, onShard or onDeactivate',
+  handler_failures_total: 'Errors thrown by onPrepare, onActivate, onShard or onDeactivate',
   hand_over_timeouts_total: 'Times that a shard stopped waiting for its work after handOverMs',
   leases_lost_total: 'Times that the worker lost its lease',
 } as const;

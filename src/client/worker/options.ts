@@ -1,3 +1,4 @@
+import { MAX_TRAIT_MS } from '../../../placement/model/broker/traits.ts';
 import { resourceSettings } from '../../../placement/model/resource/resource.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
@@ -48,19 +49,50 @@ export interface ResourceOptions {
   readonly exclusive?: boolean | undefined;
 }
 
+/** A shard that is about to move to this worker. */
+export interface IncomingShard<Name extends string = string> extends Pick<
+  OwnedShard<Name>,
+  'resource' | 'shard'
+> {
+  /** The id of the worker that still owns and changes the shard. */
+  readonly from: string;
+  /** Aborts when `onActivate` will not get the result: the move is called off, or `prepareMs` is over. */
+  readonly signal: AbortSignal;
+}
+
+/** A shard that a worker has just got. */
+export interface NewShard<Name extends string = string, Prepared = unknown> extends OwnedShard<Name> {
+  /** What `onPrepare` has returned. Absent after a failover, and whenever `onPrepare` has not finished. */
+  readonly prepared?: Prepared;
+}
+
 /** What `joinCluster` takes. */
-export interface WorkerOptions<Name extends string = string, State = undefined> extends ConnectionOptions {
+export interface WorkerOptions<
+  Name extends string = string,
+  State = undefined,
+  Prepared = unknown,
+> extends ConnectionOptions {
   /** Names this worker among the brokers of the cluster. No two running processes may share it. */
   readonly id: string;
   /** Where routers reach this worker, in any form, such as `http://10.0.0.7:8080`. */
   readonly address?: string | undefined;
   /** The resources to work on, by name: `jobs`, or `cache:sessions`. Missing ones are created. */
   readonly resources: Readonly<Record<Name, ResourceOptions>>;
+  /** The version of your service, such as `1.4.2` or a commit. With it, a deploy moves each shard about once. */
+  readonly release?: string | undefined;
+  /**
+   * Called before a planned move to this worker, while the old owner still serves the shard. Do the slow part of loading
+   * here, and only read. `onActivate` gets the result as `prepared`, and catches up. A failover skips it.
+   */
+  readonly onPrepare?: ((shard: IncomingShard<NoInfer<Name>>) => Prepared | Promise<Prepared>) | undefined;
+  /** How long a move waits for `onPrepare`, ms; 10,000 by default. */
+  readonly prepareMs?: number | undefined;
   /**
    * Called first for each shard that the worker gets. It loads the shard and returns its state, which `run` and the other
    * handlers get. Requests wait for it. If it throws, it is called again as `onShard` is.
    */
-  readonly onActivate?: ((shard: OwnedShard<NoInfer<Name>>) => State | Promise<State>) | undefined;
+  readonly onActivate?:
+    ((shard: NewShard<NoInfer<Name>, NoInfer<Prepared>>) => State | Promise<State>) | undefined;
   /**
    * Called for each shard that the worker gets. It may work until the signal aborts, and a hand-over waits for it. If it
    * returns earlier, the worker still owns the shard. If it throws, it is called again after a pause, and after three
@@ -76,7 +108,7 @@ export interface WorkerOptions<Name extends string = string, State = undefined> 
   readonly onEvent?: ((event: WorkerEvent<NoInfer<Name>>) => void) | undefined;
   /** Gets failed handlers, refusals and lost leases. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
-  /** How long a hand-over waits for the handlers and requests of a shard, ms; 5,000 by default. Keep it below `fenceTimeoutMs` of the policy. */
+  /** How long a hand-over waits for the handlers and requests of a shard, ms; 5,000 by default, at most 60,000. */
   readonly handOverMs?: number | undefined;
   /** How long joining may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
@@ -94,19 +126,22 @@ export interface WorkerOptions<Name extends string = string, State = undefined> 
 
 export type ShardHandlers<Name extends string, State> = Pick<
   WorkerOptions<Name, State>,
-  'onActivate' | 'onShard' | 'onDeactivate'
+  'onPrepare' | 'onActivate' | 'onShard' | 'onDeactivate'
 >;
 
 const RULES: Rules<WorkerOptions> = {
   id: required(TEXT),
   address: TEXT,
   resources: required({ ...OBJECT, expected: 'an object such as { jobs: { shards: 64 } }' }),
+  release: TEXT,
+  onPrepare: FUNCTION,
+  prepareMs: wholeNumber(1, MAX_TRAIT_MS),
   onActivate: FUNCTION,
   onShard: FUNCTION,
   onDeactivate: FUNCTION,
   onEvent: FUNCTION,
   onError: FUNCTION,
-  handOverMs: wholeNumber(0, 60_000),
+  handOverMs: wholeNumber(0, MAX_TRAIT_MS),
   timeoutMs: DURATION,
   zone: TEXT,
   weight: wholeNumber(1, 1_000),

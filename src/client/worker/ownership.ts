@@ -4,7 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { WorkerMonitor } from './monitor.ts';
-import type { ActiveShard, OwnedShard, ShardHandlers } from './options.ts';
+import type { ActiveShard, NewShard, OwnedShard, ShardHandlers } from './options.ts';
 
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
@@ -71,9 +71,10 @@ export class Ownership<Name extends string, State> {
     return this.#phase === 'active';
   }
 
-  start(): void {
+  /** @param prepared what `onPrepare` has returned */
+  start(prepared: unknown): void {
     this.#tasks++;
-    unawaited(this.#runHandlers());
+    unawaited(this.#runHandlers(prepared === undefined ? this.shard : { ...this.shard, prepared }));
   }
 
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
@@ -127,12 +128,12 @@ export class Ownership<Name extends string, State> {
     for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  async #runHandlers(): Promise<void> {
+  async #runHandlers(shard: NewShard<Name>): Promise<void> {
     const { clock, handlers, monitor, confirmRight } = this.#host;
     const startedAtMs = clock.now();
     try {
       if (handlers.onActivate !== undefined)
-        Object.assign(this.shard, { state: await handlers.onActivate(this.shard) });
+        Object.assign(this.shard, { state: await handlers.onActivate(shard) });
       this.#needsDeactivation = true;
       if (this.isOwned && confirmRight()) {
         this.#enter('active');

@@ -1,3 +1,4 @@
+import { traitLabels } from '../../../placement/model/broker/traits.ts';
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
@@ -23,6 +24,8 @@ import { WorkerShards, type Standing } from './shards.ts';
 const DEFAULT_JOIN_MS = 10_000;
 /** Half of the default `fenceTimeoutMs`. */
 const DEFAULT_HAND_OVER_MS = 5_000;
+/** Half of the time that `close` takes at most by default. */
+const DEFAULT_PREPARE_MS = 10_000;
 /** Signals abort when this part of the lease is left. */
 const LEASE_RESERVE = 1 / 8;
 /** A timer that is this late shows that the process did not run, ms. */
@@ -113,6 +116,7 @@ export class WorkerSession<Name extends string, State> {
       client: this.#client,
       clock: this.#connecting.clock,
       handOverMs: options.handOverMs ?? DEFAULT_HAND_OVER_MS,
+      prepareMs: options.prepareMs ?? DEFAULT_PREPARE_MS,
       handlers: options,
       monitor: this.#monitor,
       onLeaseOver: () => this.#update([]),
@@ -326,15 +330,17 @@ function causeOf({ code, message }: EvenkeelError): string {
   return code === 'evicted' ? code : message;
 }
 
-function registrationOf(
-  { id, address, zone, weight, labels }: Pick<WorkerOptions, 'id' | 'address' | 'zone' | 'weight' | 'labels'>,
+function registrationOf<Name extends string, State>(
+  options: WorkerOptions<Name, State>,
   resources: readonly WorkerResource[],
 ): Registration {
+  const { id, address, zone, weight, labels, release, handOverMs, onPrepare } = options;
+  const prepareMs = onPrepare && (options.prepareMs ?? DEFAULT_PREPARE_MS);
   const named = resources.flatMap(({ key, shards }) => Object.entries(workerLabel(key, shards)));
   return {
     id,
     addresses: address === undefined ? {} : { [SERVICE_ADDRESS]: address },
-    labels: { ...labels, ...Object.fromEntries(named) },
+    labels: { ...labels, ...Object.fromEntries(named), ...traitLabels({ release, handOverMs, prepareMs }) },
     ...(zone !== undefined && { zone }),
     ...(weight !== undefined && { weight }),
   };

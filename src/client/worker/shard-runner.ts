@@ -6,14 +6,18 @@ import { Ownership, type OwnershipHost } from './ownership.ts';
 const BACKOFF = { firstMs: 500, maxMs: 30_000 };
 /** After this many failures the worker asks the cluster to give the shard to another. */
 const FAILURES_PER_RELEASE = 3;
+/** A handler that has failed counts as working once it has run this long, ms, and twice as long as before its last failure. */
+const RECOVERY_MS = 1_000;
 
 export interface RunnerHost<Name extends string, State> extends OwnershipHost<Name, State> {
   /** Runs the task in a turn of the event loop in which no other shard starts. */
   readonly inOwnTurn: (task: () => void) => void;
   /** An ownership has ended: nothing of it runs any more, or the wait for it is over. */
   readonly onIdle: () => void;
-  /** The handler keeps failing. */
-  readonly onFailing: () => void;
+  /** `isFailing` has a value that the cluster may not know. */
+  readonly onVerdict: () => void;
+  /** Returns what `onPrepare` has left for the next ownership. */
+  readonly takePrepared: () => unknown;
 }
 
 /**
@@ -28,16 +32,20 @@ export class ShardRunner<Name extends string, State> {
   readonly #host: RunnerHost<Name, State>;
   readonly #backoff = new Backoff(BACKOFF);
   readonly #retry: ResettableTimer;
+  readonly #trial: ResettableTimer;
   #epoch: number | null = null;
   #ownership: Ownership<Name, State> | null = null;
   #isQueued = false;
   #failures = 0;
+  #lastRanMs = 0;
+  #isFailing: boolean | null = null;
 
   constructor(resource: Name, shard: number, host: RunnerHost<Name, State>) {
     this.#resource = resource;
     this.#shard = shard;
     this.#host = host;
     this.#retry = new ResettableTimer(host.clock);
+    this.#trial = new ResettableTimer(host.clock);
   }
 
   /** The present ownership, unless it is ending. */
@@ -49,20 +57,50 @@ export class ShardRunner<Name extends string, State> {
     return this.#ownership === null;
   }
 
+  /** Whether the handler keeps failing or has proved to work at this epoch; `null` if neither is known. */
+  get isFailing(): boolean | null {
+    return this.#isFailing;
+  }
+
+  /**
+   * Watches whether the handler of a shard that has failed works now.
+   *
+   * @param hasFailedHere if not, nobody waits for the verdict, so the handler must run as long as for a clean record
+   */
+  verify(hasFailedHere: boolean): void {
+    if (this.#epoch === null || this.#isFailing === false) return;
+    const watched = this.#ownership?.isActive === true ? this.#ownership : null;
+    const forMs =
+      hasFailedHere || watched === null ? Math.max(RECOVERY_MS, 2 * this.#lastRanMs) : BACKOFF.maxMs;
+    this.#trial.set(
+      () => {
+        if (watched?.isActive !== true) return this.verify(hasFailedHere);
+        this.#isFailing = false;
+        this.#host.onVerdict();
+      },
+      Math.min(forMs, BACKOFF.maxMs),
+    );
+  }
+
   /** Serves the shard at this epoch, or with `null` hands it over. The shard is not owned at another epoch when this returns. */
   serve(epoch: number | null): void {
     if (epoch === this.#epoch) return;
-    this.#epoch = epoch;
-    this.#retry.clear();
+    this.#turnTo(epoch);
     this.#ownership?.end();
     this.#queueIfDue();
   }
 
   /** Stops at once, because another worker may own the shard at any moment. */
   interrupt(): void {
-    this.#epoch = null;
-    this.#retry.clear();
+    this.#turnTo(null);
     this.#ownership?.interrupt();
+  }
+
+  #turnTo(epoch: number | null): void {
+    this.#epoch = epoch;
+    this.#isFailing = null;
+    this.#retry.clear();
+    this.#trial.clear();
   }
 
   get #isDue(): boolean {
@@ -90,19 +128,22 @@ export class ShardRunner<Name extends string, State> {
       },
     });
     this.#host.monitor.acquired(shard);
-    this.#ownership.start();
+    this.#ownership.start(this.#host.takePrepared());
   }
 
   #failed(cause: unknown, ranMs: number): void {
-    const { monitor, onFailing } = this.#host;
+    const { monitor, onVerdict } = this.#host;
     if (ranMs >= BACKOFF.maxMs) {
       this.#failures = 0;
       this.#backoff.reset();
     }
+    this.#lastRanMs = ranMs;
     const delayMs = this.#backoff.next();
     this.#retry.set(() => this.#queueIfDue(), delayMs);
     const shard = { resource: this.#resource, shard: this.#shard };
     monitor.handlerFailed(shard, `failed, and is called again in ${delayMs} ms`, cause);
-    if (++this.#failures % FAILURES_PER_RELEASE === 0) onFailing();
+    if (++this.#failures % FAILURES_PER_RELEASE !== 0) return;
+    this.#isFailing = true;
+    onVerdict();
   }
 }

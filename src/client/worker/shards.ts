@@ -1,4 +1,5 @@
 import { splitShard } from '../../../placement/model/fields/names.ts';
+import { isFailing } from '../../../placement/model/shard/failing.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
@@ -9,6 +10,7 @@ import { SendQueue } from '../session/send-queue.ts';
 import { Exclusivity } from './exclusivity.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
+import { Preparations } from './preparations.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 
@@ -19,6 +21,7 @@ interface ShardsOptions<Name extends string, State> extends Omit<
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
   readonly client: BrokerClient;
+  readonly prepareMs: number;
   /** The lease has turned out to be over. The callback must change the standing. */
   readonly onLeaseOver: () => void;
 }
@@ -50,7 +53,9 @@ export class WorkerShards<Name extends string, State> {
   readonly #ids = new Map<string, string>();
   readonly #confirmations: SendQueue;
   readonly #drains: SendQueue;
-  readonly #releases: SendQueue;
+  readonly #verdicts: SendQueue;
+  readonly #prepared: SendQueue;
+  readonly #preparations: Preparations<Name> | null;
   readonly #starts: StartQueue;
   #standing: Standing = 'outdated';
   #isQuiescing = false;
@@ -72,9 +77,24 @@ export class WorkerShards<Name extends string, State> {
       const rows = this.#rows(ids, 'draining').filter(({ shard }) => this.#isIdle(shard));
       return client.report(rows.map((row) => ({ ...reportOf(row), drained: true })));
     });
-    this.#releases = new SendQueue(client, clock, (ids) =>
-      client.report(this.#rows(ids, 'active').map((row) => ({ ...reportOf(row), release: true }))),
+    this.#verdicts = new SendQueue(client, clock, (ids) =>
+      client.report(this.#rows(ids, 'active').flatMap((row) => this.#verdictOn(row) ?? [])),
     );
+    this.#prepared = new SendQueue(client, clock, (ids) => {
+      const ready = ids.filter((id) => this.#preparations?.isReady(id) === true);
+      const rows = ready.flatMap((id) => client.view.assignments.get(id) ?? []);
+      return client.reportPrepared(rows.map(({ shard, generation }) => ({ shard, generation })));
+    });
+    const { onPrepare } = options.handlers;
+    this.#preparations =
+      onPrepare === undefined
+        ? null
+        : new Preparations({
+            ...options,
+            onPrepare,
+            inOwnTurn: (start) => this.#starts.add(start),
+            onReady: (id) => this.#prepared.add(id),
+          });
   }
 
   /** Whether no handler or request is waited for. */
@@ -130,8 +150,9 @@ export class WorkerShards<Name extends string, State> {
     const isAll = shards === 'all' || standing !== this.#standing;
     this.#standing = standing;
     const { assignments } = this.#options.client.view;
-    for (const id of isAll ? new Set([...this.#runners.keys(), ...assignments.keys()]) : shards)
-      this.#follow(id);
+    const all = (): Set<string> =>
+      new Set([...this.#runners.keys(), ...(this.#preparations?.ids ?? []), ...assignments.keys()]);
+    for (const id of isAll ? all() : shards) this.#follow(id);
   }
 
   /** Ends every ownership in order, and begins no other. */
@@ -143,10 +164,14 @@ export class WorkerShards<Name extends string, State> {
 
   /** Sends what could not be sent while the worker had no connection. */
   reconnected(): void {
-    for (const queue of [this.#confirmations, this.#drains, this.#releases]) queue.flushSoon();
+    for (const queue of [this.#confirmations, this.#drains, this.#verdicts, this.#prepared])
+      queue.flushSoon();
   }
 
   #follow(id: string): void {
+    const mayTake = this.#standing !== 'outdated' && !this.#isQuiescing;
+    const seen = mayTake ? this.#options.client.view.assignments.get(id) : undefined;
+    this.#preparations?.follow(id, seen, () => (seen && this.#placeOf(seen)) ?? null);
     const row = this.#led(id);
     // A shard of a resource that the worker does not name is from an earlier process, and moves away.
     const table = row && this.#tables.get(splitShard(row.name ?? id).resource);
@@ -156,6 +181,15 @@ export class WorkerShards<Name extends string, State> {
     else this.#runners.get(id)?.serve(null);
     if (row?.state === 'assigning') this.#confirmations.add(id);
     if (row?.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
+    if (row?.failed !== undefined) this.#runners.get(id)?.verify(isFailing(row));
+    if (row !== undefined && this.#verdictOn(row) !== null) this.#verdicts.add(id);
+  }
+
+  /** Returns the report about a shard's handler, unless its row says the same. `release` is for clusters below version 4. */
+  #verdictOn(row: WatchedAssignment): ShardReportMessage | null {
+    const failing = this.#runners.get(row.shard)?.isFailing;
+    if (failing === true && !isFailing(row)) return { ...reportOf(row), failing, release: true };
+    return failing === false && row.failed !== undefined ? { ...reportOf(row), failing } : null;
   }
 
   /** Returns the row if this registration leads the shard. A new one is not in sync until the old lease is over. */
@@ -202,6 +236,12 @@ export class WorkerShards<Name extends string, State> {
     return this.#runners.get(id)?.isIdle ?? true;
   }
 
+  #placeOf({ shard: id, name = id }: WatchedAssignment): { resource: Name; shard: number } | undefined {
+    const { resource, number } = splitShard(name);
+    const table = this.#tables.get(resource);
+    return table && { resource: table.given, shard: number };
+  }
+
   #runnerOf(
     { shard: id, name = id }: WatchedAssignment,
     table: Table<Name, State>,
@@ -219,7 +259,8 @@ export class WorkerShards<Name extends string, State> {
           if (this.#led(id)?.state === 'draining') this.#drains.add(id);
           this.#onIdle();
         },
-        onFailing: () => this.#releases.add(id),
+        onVerdict: () => this.#verdicts.add(id),
+        takePrepared: () => this.#preparations?.take(id),
       });
     this.#runners.set(id, runner);
     table.runners.set(number, runner);

@@ -75,10 +75,10 @@ export interface Worker<Name extends string = string, State = undefined> {
  * });
  * process.once('SIGTERM', () => worker.close());
  */
-export async function joinCluster<Name extends string, State = undefined>(
-  options: WorkerOptions<Name, State>,
+export async function joinCluster<Name extends string, State = undefined, Prepared = unknown>(
+  options: WorkerOptions<Name, State, Prepared>,
 ): Promise<Worker<Name, State>> {
-  const session = new WorkerSession(options);
+  const session = new WorkerSession(options as WorkerOptions<Name, State>);
   await session.join();
   return workerOf(options.id, session);
 }

@@ -44,14 +44,14 @@ export class InactiveShards {
     this.#sinceMs.delete(shard);
   }
 
-  /** Counts the shards that have not been active for at least `ms`, and names the one that waits longest. */
-  longerThan(ms: number): StuckShards {
+  /** Counts the shards that have not been active for as long as their limit, and names the one that waits longest. */
+  longerThan(limitMs: (shard: string) => number): StuckShards {
     const nowMs = this.#clock.now();
     let count = 0;
     let longest: StuckShards['longest'] = null;
     for (const [shard, sinceMs] of this.#sinceMs) {
       const forMs = nowMs - sinceMs;
-      if (forMs < ms) continue;
+      if (forMs < limitMs(shard)) continue;
       count++;
       if (longest === null || forMs > longest.forMs) longest = { shard, forMs };
     }

@@ -188,7 +188,7 @@ export class Liveness {
 
 /**
  * Returns until when each broker may still serve on an old lease. For a broker that is down or left, expiry and
- * margin count from its last sign of life; for one that registered again, from that registration. Replicated times
+ * margin count from its last sign of life; for one that registered again, from that of its earlier process. Replicated times
  * are enough, because the leader grants no lease once it has proposed `down`, `left` or a registration.
  *
  * @returns cluster time in ms by broker id, without brokers whose time has passed
@@ -210,7 +210,8 @@ export function leasedUntil(
 export function leaseEndMs(row: BrokerRow, timings: BrokerTimings): number {
   const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
   // A process ends only its own lease: the one that it replaced may still have one.
-  const lastMs =
-    gone && row.shutdown !== 'stopped' ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;
-  return lastMs + silenceUntilFreeMs(timings);
+  if (gone && row.shutdown !== 'stopped')
+    return (row.downSinceMs ?? row.registeredAtMs) + silenceUntilFreeMs(timings);
+  const { earlierHeardAtMs = row.registeredAtMs } = row;
+  return earlierHeardAtMs === 0 ? 0 : earlierHeardAtMs + silenceUntilFreeMs(timings);
 }

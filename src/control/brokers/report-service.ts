@@ -1,3 +1,4 @@
+import { hasOwnPace, splitShard } from '../../../placement/model/index.ts';
 import type { ShardResult } from '../../protocol/index.ts';
 import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
@@ -24,8 +25,8 @@ interface ReportedChange {
   readonly at: number;
   readonly shard: ShardReportParams;
   readonly row: AssignmentRow;
-  /** If not, the report only says that the shard has drained. */
-  readonly changesSet: boolean;
+  /** Whether the report says nothing new but that the shard has drained. */
+  readonly onlyDrains: boolean;
 }
 
 /**
@@ -45,8 +46,9 @@ export async function report(
   if (disk !== known) await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, disk });
   if (params.loads !== undefined) leaderTerm.loads.note(broker, params.loads);
   if (params.kept !== undefined) await noteKept(leaderTerm, state, params, params.kept);
-  const { copies = [], discards } = params;
-  if (isAhead(state, params.shards) || isAhead(state, copies)) await leaderTerm.readBarrier();
+  const { copies = [], prepared = [], discards } = params;
+  if ([params.shards, copies, prepared].some((shards) => isAhead(state, shards)))
+    await leaderTerm.readBarrier();
   for (const copy of copies) {
     const row = assignmentWithId(state, copy.shard);
     if (row?.generation !== copy.generation || !row.replicas.includes(broker)) continue;
@@ -55,16 +57,20 @@ export async function report(
   const results = new Map<number, ShardResult>();
   const changes: ReportedChange[] = [];
   const released: AssignmentRow[] = [];
-  let affectsPlan = false;
+  let affectsPlan = notePrepared(leaderTerm, state, params);
   params.shards.forEach((reported, at) => {
     const checked = check(state, broker, reported);
     if (typeof checked === 'string') {
       results.set(at, checked);
       return;
     }
-    if (reported.release) released.push(checked);
+    const { failing, ...facts } = reported;
+    const isAboutHandler =
+      failing !== undefined &&
+      hasOwnPace(state.resources.get(splitShard(checked.shard).resource), state.clusterVersion);
+    if (reported.release && !isAboutHandler) released.push(checked);
     // Brokers report by id, and the log knows shards by key.
-    const shard = { ...reported, shard: checked.shard };
+    const shard = { ...facts, shard: checked.shard, ...(isAboutHandler && { failing }) };
     const options = {
       destination: checked.move === null ? undefined : state.brokers.get(checked.move.to),
       nowMs: leaderTerm.nowMs(),
@@ -72,8 +78,8 @@ export async function report(
     };
     if (leaderTerm.reports.note(shard, checked, options)) affectsPlan = true;
     const changesSet = shard.inSync !== null && !sameCopies(shard.inSync, checked.inSync);
-    if (changesSet || (shard.drained && !checked.drained))
-      changes.push({ at, shard, row: checked, changesSet });
+    if (changesSet || isAboutHandler || (shard.drained && !checked.drained))
+      changes.push({ at, shard, row: checked, onlyDrains: !changesSet && !isAboutHandler });
     else results.set(at, 'accepted');
   });
   if (affectsPlan) leaderTerm.passes.wake();
@@ -81,6 +87,22 @@ export async function report(
   for (const row of released) await release(leaderTerm, state, row);
   const keep = discards && (await displacedAmong(leaderTerm, state, discards));
   return { ...inOrder(params.shards, results), ...(keep && { keep }) };
+}
+
+/** Returns whether some hand-over has waited for this report. */
+function notePrepared(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { broker, prepared = [] }: ReportParams,
+): boolean {
+  let isAwaited = false;
+  for (const { shard, generation } of prepared) {
+    const row = assignmentWithId(state, shard);
+    if (row?.generation !== generation || row.move?.to !== broker) continue;
+    leaderTerm.reports.notePrepared(row.shard, row.move);
+    isAwaited = true;
+  }
+  return isAwaited;
 }
 
 /** Returns the result of each change by its position. */
@@ -91,7 +113,7 @@ async function writeChanges(
 ): Promise<Map<number, ShardResult>> {
   const { cutOvers } = leaderTerm;
   const drained = new Set(
-    changes.flatMap(({ row, changesSet }) => (!changesSet && cutOvers?.suits(row) === true ? [row] : [])),
+    changes.flatMap(({ row, onlyDrains }) => (onlyDrains && cutOvers?.suits(row) === true ? [row] : [])),
   );
   const cutOver = drained.size === 0 ? undefined : await cutOvers?.write([...drained]);
   const results = new Map<number, ShardResult>();
@@ -107,6 +129,7 @@ async function writeChanges(
       generation: shard.generation,
       inSync: shard.inSync,
       drained: shard.drained,
+      ...(shard.failing !== undefined && { failing: shard.failing }),
     }));
     const rows = await write(leaderTerm, { type: 'report', broker, incarnation, shards });
     part.forEach(({ at }, n) => results.set(at, resultOf(rows[n])));

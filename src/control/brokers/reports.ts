@@ -1,5 +1,5 @@
 import { isNearEnough } from '../../../placement/walk/index.ts';
-import type { Assignment, Policy, Reports, ShardReport } from '../../../placement/model/index.ts';
+import type { Assignment, Move, Policy, Reports, ShardReport } from '../../../placement/model/index.ts';
 import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { OffsetReport } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow } from '../../state/index.ts';
@@ -37,6 +37,8 @@ interface ShardOffsets {
  */
 export class ReportBook {
   readonly #shards = new Map<string, ShardOffsets>();
+  /** By shard: the last move whose destination has reported that it has prepared. */
+  readonly #prepared = new Map<string, Move>();
   readonly #beganAtMs: number;
 
   /** @param beganAtMs cluster time at which this node became leader */
@@ -88,11 +90,16 @@ export class ReportBook {
     return to !== undefined && wasNear !== isNear(now, to, options.policy);
   }
 
+  notePrepared(shard: string, move: Move): void {
+    this.#prepared.set(shard, move);
+  }
+
   /** A renamed shard keeps its offsets: without them its move would count as stalled. */
   forget(shard: string, renamedTo?: string): void {
     const known = this.#shards.get(shard);
     if (known !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, known);
     this.#shards.delete(shard);
+    this.#prepared.delete(shard);
   }
 
   /** Returns what the planner needs to know about the shards with a move in flight. */
@@ -125,6 +132,7 @@ export class ReportBook {
     const known = this.#shards.get(row.shard);
     const to = row.move?.to ?? '';
     const current = known !== undefined && known.generation === row.generation ? known : null;
+    const prepared = this.#prepared.get(row.shard);
     const reported = ownValue(current?.followers ?? {}, to);
     return {
       generation: row.generation,
@@ -135,6 +143,8 @@ export class ReportBook {
       // The move was staged for one incarnation of the destination. It must not make a newer one leader.
       destinationRenewed: destination !== undefined && destination.incarnation !== row.stagedIncarnation,
       destinationFellBehind: this.destinationFellBehind(row),
+      ...(prepared?.to === to &&
+        prepared.startedAtMs === row.move?.startedAtMs && { destinationPrepared: true }),
       progressAtMs: Math.max(
         this.#beganAtMs,
         known?.destination?.startsWith(`${to}#`) === true ? known.progressAtMs : 0,

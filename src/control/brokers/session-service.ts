@@ -1,3 +1,4 @@
+import { SICK_WORKERS_SINCE } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type {
@@ -10,6 +11,7 @@ import type {
 } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
+import { crashedPredecessor } from './crashes.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 import {
   awaitedBrokers,
@@ -89,6 +91,7 @@ export async function register(
       type: 'registerBroker',
       broker,
       ...(state.origin.lineage === undefined && { lineage: leaderTerm.newLineage() }),
+      ...(state.clusterVersion >= SICK_WORKERS_SINCE && predecessorOf(leaderTerm, state, broker)),
     },
     { onUnknown: (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }) },
   );
@@ -98,6 +101,20 @@ export async function register(
     throw new EvenkeelError('unavailable', `broker ${broker.id} was just removed; retry`);
   leaderTerm.leaving.delete(broker.id);
   return openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
+}
+
+/** What only the leader knows about the process whose place a registration takes. */
+function predecessorOf(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  broker: RegisterParams['broker'],
+): { silentSinceMs?: number; follows?: string } {
+  const known = state.brokers.get(broker.id);
+  const follows = crashedPredecessor(state, leaderTerm.liveness, broker, leaderTerm.nowMs());
+  return {
+    ...(known && { silentSinceMs: leaderTerm.silentSinceMs(known.id, known.incarnation) }),
+    ...(follows !== null && { follows }),
+  };
 }
 
 /**

@@ -57,6 +57,7 @@ export type BrokerRequest =
       readonly loads?: readonly LoadReportMessage[];
       readonly discards?: readonly DiscardMessage[];
       readonly kept?: KeptMessage;
+      readonly prepared?: readonly { readonly shard: string; readonly generation: number }[];
     }
   | {
       readonly type: 'confirm';
@@ -129,6 +130,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       const loads = optional(f, 'loads', shards);
       const discards = optional(f, 'discards', shards);
       const kept = optional(f, 'kept', map);
+      const prepared = optional(f, 'prepared', shards);
       return {
         type,
         incarnation: integer(f, 'incarnation'),
@@ -138,6 +140,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         ...(loads && { loads: loads.map(readLoad) }),
         ...(discards && { discards: discards.map(readDiscard) }),
         ...(kept && { kept: readKept(kept) }),
+        ...(prepared && { prepared: prepared.map(readShard) }),
       };
     }
     case 'confirm':
@@ -290,6 +293,7 @@ function readShardReport(f: Fields): ShardReportParams {
   }
   const followers = map(f, 'followers');
   for (const id of Object.keys(followers)) integer(followers, id);
+  const failing = optional(f, 'failing', boolean);
   return {
     ...readShard(f),
     inSync: inSync ?? null,
@@ -297,6 +301,7 @@ function readShardReport(f: Fields): ShardReportParams {
     followers: followers as Readonly<Record<string, number>>,
     drained: optional(f, 'drained', boolean) ?? false,
     ...(optional(f, 'release', boolean) === true && { release: true }),
+    ...(failing !== null && { failing }),
   };
 }
 

@@ -1,3 +1,4 @@
+import { isFailing } from '../../../placement/model/shard/failing.ts';
 import type { ResourceKind } from '../../../placement/model/index.ts';
 import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
@@ -40,6 +41,11 @@ export function leaderOf(
   const shard = `${key}/${number}`;
   const row = state.assignments.get(shard);
   if (row === undefined) throw new EvenkeelError('unavailable', `${shard} has not been placed yet; retry`);
+  if (isFailing(row))
+    throw new EvenkeelError(
+      'unavailable',
+      `nobody serves ${shard}: its handler fails on ${row.leader}; retry`,
+    );
   return {
     shard,
     shardId: shardIdOf(row),

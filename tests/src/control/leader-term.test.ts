@@ -69,6 +69,7 @@ describe('a leader term', () => {
     expect(l.planned[0]?.reports).toEqual({
       leasedUntilMs: new Map([['b3', beganAtMs + 6_500]]),
       leaderLeasedUntilMs: new Map(),
+      nonExclusive: new Set(),
       unheard: new Set(['b2']),
       unconfirmed: new Map([[S0, 'before']]),
       late: new Set(['b1']),
@@ -84,7 +85,7 @@ describe('what a leader term knows of the shards', () => {
     l.term.confirmations.scanMore(l.state.view, l.nowMs);
     await l.run(10_000);
     const { moving, inactive } = l.term;
-    return [[...moving.keys()], inactive.longerThan(0).count, [...l.term.overdue(l.nowMs).keys()]];
+    return [[...moving.keys()], inactive.longerThan(() => 0).count, [...l.term.overdue(l.nowMs).keys()]];
   }
 
   function report(row: AssignmentRow): void {

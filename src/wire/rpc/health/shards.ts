@@ -4,6 +4,7 @@ import {
   blame,
   compareStrings,
   failureCounts,
+  hasWorkerLabel,
   isServing,
   MOST_TRIES,
   replacedAtMs,
@@ -19,16 +20,19 @@ import {
   countSpreads,
   durationText,
   listDue,
+  listServices,
   perRevisionInSlices,
   sumReplication,
   unservedReason,
   type Load,
+  type ServiceRow,
 } from '../../../views/index.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import { inSlices } from '../../../platform/slices.ts';
 import { modeChecks } from './modes.ts';
 import { conditionChecks } from './conditions.ts';
 import { stopChecks } from './stops.ts';
+import { workerChecks } from './workers.ts';
 import type { Finding } from './table.ts';
 import { counterSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
@@ -64,7 +68,15 @@ export async function shardChecks(
   clock: Clock,
   concerns: Concerns | string,
 ): Promise<readonly Finding[]> {
-  const counts = sumReplication(await countReplication(state, clock));
+  const services = await listServices(state, clock);
+  const unused = new Set(
+    services.flatMap(({ resource, isScaledToZero }) => (isScaledToZero ? [resource] : [])),
+  );
+  const replication = (await countReplication(state, clock)).filter(({ resource }) => !unused.has(resource));
+  const counts = sumReplication(replication);
+  // Workers keep no records, so `leaders` says all about their shards.
+  const ofWorkers = new Set(services.map(({ resource }) => resource));
+  const { short } = sumReplication(replication.filter(({ resource }) => !ofWorkers.has(resource)));
   const failing = await failingMoves(state, clock);
   const { resourcesOutOfLevel } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
@@ -72,10 +84,11 @@ export async function shardChecks(
   const waiting = await countWaiting(state, clock);
   const leaderless = counts.leaderless + (await countLapsed(state, clock, known));
   return [
-    leadersCheck({ ...counts, leaderless, waiting }, known, state, loads),
-    copiesCheck({ short: counts.short, waiting }, state, loads),
+    leadersCheck({ ...counts, leaderless, waiting, services }, known, state, loads),
+    copiesCheck({ short, waiting }, state, loads),
     ...(await conditionChecks(state, clock, known)),
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
+    ...workerChecks(state, services),
     ...(await modeChecks(state, clock, known)),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
@@ -104,7 +117,12 @@ async function countLapsed(state: StateView, clock: Clock, concerns: Concerns | 
 }
 
 function leadersCheck(
-  { leaderless, handingOver, waiting }: { leaderless: number; handingOver: number; waiting: number },
+  {
+    leaderless,
+    handingOver,
+    waiting,
+    services,
+  }: Record<'leaderless' | 'handingOver' | 'waiting', number> & { services: readonly ServiceRow[] },
   concerns: Concerns | null,
   state: StateView,
   loads: ReadonlyMap<string, Load>,
@@ -128,14 +146,26 @@ function leadersCheck(
       `${concerns?.stuck.count} for too long: ${longest.shard} has waited ${forText} for ${who} to ${task}; check the log of ${who}`,
     );
   } else if (unserved > waiting) {
-    const gone = brokersWith(state, (row) => !isServing(row) && (loads.get(row.id)?.leaders ?? 0) > 0);
-    const unheard = (concerns?.unheard ?? []).map(({ broker }) => `${broker} is not heard`);
-    const missing = [...gone.map(absenceText), ...unheard];
-    parts.push(
-      missing.length === 0
-        ? 'evenkeel placement plan says what they wait for'
-        : `start the brokers that have their copies: ${firstOf(missing)}`,
-    );
+    const gone = brokersWith(state, (row) => isMissing(row) && (loads.get(row.id)?.leaders ?? 0) > 0);
+    const unheard = (concerns?.unheard ?? []).map(({ broker }) => broker);
+    const isWorker = (id: string): boolean => hasWorkerLabel(state.brokers.get(id)?.labels);
+    const missing = [
+      ...gone.map(absenceText),
+      ...unheard.flatMap((id) => (isWorker(id) ? [] : [`${id} is not heard`])),
+    ];
+    const silent = unheard.filter(isWorker);
+    const advice = [
+      ...(missing.length > 0 ? [`start the brokers that have their copies: ${firstOf(missing)}`] : []),
+      ...(silent.length > 0
+        ? [`other workers take over once the leases of ${firstOf(silent)} have ended`]
+        : []),
+      ...(services.some(
+        ({ failing, workers, crashed }) => failing.length > 0 || (workers === 0 && crashed.length > 0),
+      )
+        ? ['see the check workers']
+        : []),
+    ];
+    parts.push(...(advice.length > 0 ? advice : ['evenkeel placement plan says what they wait for']));
   }
   const shards = unserved + Math.min(handingOver, concerns?.stuck.count ?? 0);
   return { name, ok: unserved === 0 && longest === null, detail: parts.join('; '), shards };
@@ -148,13 +178,21 @@ function copiesCheck(
 ): Finding {
   const name = 'copies';
   if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
-  const behind = brokersWith(state, ({ id }) => (loads.get(id)?.outOfSync ?? 0) > 0);
+  const behind = brokersWith(
+    state,
+    ({ id, labels }) => (loads.get(id)?.outOfSync ?? 0) > 0 && !hasWorkerLabel(labels),
+  );
   const parts = [`${shardsText(short)} with too few in-sync copies`];
   if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}` };
   if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
   if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');
   return { name, ok: false, detail: parts.join('; '), shards: short };
+}
+
+/** A worker that is gone is not missed: any other can take its shards. */
+function isMissing(row: BrokerRow): boolean {
+  return !isServing(row) && !hasWorkerLabel(row.labels);
 }
 
 function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): BrokerRow[] {
@@ -178,7 +216,7 @@ const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${coun
 /** Names the missing brokers, since when they are missing, and when their copies are replaced. */
 function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly DueRow[]): Finding {
   const gone = brokersWith(state, (row) => !isServing(row));
-  const needed = gone.filter(({ id }) => state.copies.has(id));
+  const needed = gone.filter((row) => isMissing(row) && state.copies.has(row.id));
   const lines = needed.map((row) => {
     const isStuck = due.some(
       ({ event, name, copies }) => event === 'restore' && name === row.id && copies === 0,

@@ -27,13 +27,13 @@ test('the time of an inactive shard counts from when it stopped being active, wh
   await clock.advance(4_000);
   shards.note({ ...row, state: 'draining' });
   await clock.advance(6_000);
-  expect(shards.longerThan(10_000)).toEqual({ count: 1, longest: { shard: row.shard, forMs: 10_000 } });
-  expect(shards.longerThan(10_001)).toEqual({ count: 0, longest: null });
+  expect(shards.longerThan(() => 10_000)).toEqual({ count: 1, longest: { shard: row.shard, forMs: 10_000 } });
+  expect(shards.longerThan(() => 10_001)).toEqual({ count: 0, longest: null });
   shards.note({ ...row, state: 'active' });
-  expect(shards.longerThan(0).count).toBe(0);
+  expect(shards.longerThan(() => 0).count).toBe(0);
   shards.note({ ...row, state: 'assigning' });
   shards.forget(row.shard);
-  expect(shards.longerThan(0).count).toBe(0);
+  expect(shards.longerThan(() => 0).count).toBe(0);
 });
 
 test('a new leader finds the shards that were inactive before its term', async () => {
@@ -46,8 +46,8 @@ test('a new leader finds the shards that were inactive before its term', async (
   if (later === undefined) throw new Error('rows were imported');
   // This shard becomes active before the scan reaches it.
   now.set(later.shard, later);
-  expect(shards.longerThan(0).count).toBeLessThan(all.length - 1);
+  expect(shards.longerThan(() => 0).count).toBeLessThan(all.length - 1);
   await clock.advance(1);
   await scanned;
-  expect(shards.longerThan(0).count).toBe(all.length - 1);
+  expect(shards.longerThan(() => 0).count).toBe(all.length - 1);
 });

@@ -1,0 +1,55 @@
+import type { Broker } from './broker.ts';
+import type { Policy } from '../policy.ts';
+
+/** A worker states these in labels, as it does its resources. So a node that does not know one ignores it. */
+const LABELS = {
+  release: 'evenkeel/release',
+  handOverMs: 'evenkeel/hand-over-ms',
+  prepareMs: 'evenkeel/prepare-ms',
+} as const;
+
+/** The longest time that a worker may state, ms. */
+export const MAX_TRAIT_MS = 60_000;
+/** How much longer than its `handOverMs` a fence waits for a worker's report, ms. */
+const REPORT_MS = 2_000;
+
+/** What a worker says about its software. */
+export interface Traits {
+  /** Which version it runs. Only equality counts. */
+  readonly release?: string | undefined;
+  /** How long it may take to give a shard up, ms. */
+  readonly handOverMs?: number | undefined;
+  /** How long it may take to prepare for a shard while the old owner still serves, ms. */
+  readonly prepareMs?: number | undefined;
+}
+
+type Labelled = Pick<Broker, 'labels'> | undefined;
+
+/** Returns the labels that state these traits. */
+export function traitLabels(traits: Traits): Record<string, string> {
+  const names = Object.keys(LABELS) as (keyof Traits)[];
+  return Object.fromEntries(
+    names.flatMap((name) => (traits[name] === undefined ? [] : [[LABELS[name], String(traits[name])]])),
+  );
+}
+
+/** Workers that name no release count as having the same one. */
+export function releaseOf(worker: Labelled): string {
+  return worker?.labels?.[LABELS.release] ?? '';
+}
+
+/** How long a hand-over to this broker waits for it to prepare, ms; 0 if it does not prepare. */
+export function prepareMsOf(broker: Labelled): number {
+  return timeOf(broker, LABELS.prepareMs);
+}
+
+/** How long this broker may take to drain a fenced shard, ms. */
+export function fenceTimeoutOf(broker: Labelled, { fenceTimeoutMs }: Pick<Policy, 'fenceTimeoutMs'>): number {
+  const handOverMs = timeOf(broker, LABELS.handOverMs);
+  return handOverMs === 0 ? fenceTimeoutMs : Math.max(fenceTimeoutMs, handOverMs + REPORT_MS);
+}
+
+function timeOf(broker: Labelled, label: string): number {
+  const ms = Number(broker?.labels?.[label]);
+  return ms > 0 ? Math.min(Math.ceil(ms), MAX_TRAIT_MS) : 0;
+}
