@@ -22,6 +22,7 @@ import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
 import { type WhatIfObserver, WhatIfCluster, type WhatIfMove } from './cluster.ts';
 import { finishShutdowns } from './departures.ts';
+import { OutageLog, type Outage } from './outages.ts';
 import { checkOlderPlanner, type OlderPlanner } from './deprecated.ts';
 
 /** The most passes in one phase, unless the caller sets another limit. */
@@ -83,6 +84,8 @@ export interface Simulation {
   readonly settled: boolean;
   readonly passes: number;
   readonly phases: readonly Phase[];
+  /** What clients notice on the way, the earliest first. Absent if they notice nothing. */
+  readonly outages?: readonly Outage[];
 }
 
 /**
@@ -102,15 +105,20 @@ export function simulate(
 ): Simulation {
   if (typeof plannerOf !== 'function') checkOlderPlanner(plannerOf);
   const cluster = new WhatIfCluster(whole(file));
-  cluster.observer = observer;
+  const log = new OutageLog(cluster);
+  cluster.observer = (change, timeMs) => {
+    log.note(change);
+    observer?.(change, timeMs);
+  };
   const planner = typeof plannerOf === 'function' ? plannerOf(cluster) : new Planner(cluster);
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
     const byHand = event === null ? [] : happen(cluster, event, i);
+    log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
     const untilPass = events[i + 1]?.afterPasses ?? Infinity;
-    const { end, passes, steps, ...run } = runPhase(cluster, planner, { maxPasses, untilMs, untilPass });
+    const { end, passes, steps, ...run } = runPhase(cluster, planner, log, { maxPasses, untilMs, untilPass });
     const { waiting, unplaceable, unspread, conflicts, levels } = plan(cluster.snapshot(), cluster.reports());
     const head = {
       event: event?.source ?? null,
@@ -124,7 +132,9 @@ export function simulate(
     if (untilMs < Infinity) cluster.nowMs = untilMs;
   }
   const settled = phases.length === events.length && phases.at(-1)?.settled === true;
-  return { settled, passes: phases.reduce((sum, phase) => sum + phase.passes, 0), phases };
+  const passes = phases.reduce((sum, phase) => sum + phase.passes, 0);
+  const outages = log.list(phases.at(-1)?.unplaceable ?? []);
+  return { settled, passes, phases, ...(outages.length > 0 && { outages }) };
 }
 
 /**
@@ -173,6 +183,7 @@ interface Run extends Pick<Phase, 'passes' | 'steps' | 'layouts' | 'moves' | 'mi
 function runPhase(
   cluster: WhatIfCluster,
   planner: Pick<Planner, 'pass'>,
+  log: OutageLog,
   { maxPasses, untilMs, untilPass }: { maxPasses: number; untilMs: number; untilPass: number },
 ): Run {
   const run = {
@@ -203,7 +214,9 @@ function runPhase(
       run.steps.push(printed(step, run.passes));
     }
     const isBusy = steps.length > 0 || cluster.awaitsCopies || cluster.stops !== stops;
-    if (finishShutdowns(cluster, { isLate: !isBusy }) || isBusy) continue;
+    const hasStopped = finishShutdowns(cluster, { isLate: !isBusy });
+    log.update();
+    if (hasStopped || isBusy) continue;
     const nextDeadlineMs = nextStopMs(cluster, result.nextDeadlineMs, untilMs);
     if (nextDeadlineMs === null) return ended('settled');
     if (nextDeadlineMs <= cluster.nowMs) {
