@@ -72,13 +72,15 @@ export function sumReplication(
   return sum;
 }
 
-/** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, and names the first. */
+/** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, also by resource, and names the first. */
 export const countBelowMinInSync = perRevisionInSlices(async (state, clock) => {
-  const below = { count: 0, first: '' };
+  const below = { count: 0, first: '', byResource: new Map<string, number>() };
   const demanding = [...state.resources].filter(([, { minInSync = 1 }]) => minInSync > 1);
   const needed = new Map(demanding.map(([key, { minInSync }]) => [key, minInSync]));
   await inSlices(needed.size === 0 ? [] : state.assignments.list(), clock, ({ shard, inSync }) => {
-    if (inSync.length >= (needed.get(splitShard(shard).resource) ?? 0)) return;
+    const { resource } = splitShard(shard);
+    if (inSync.length >= (needed.get(resource) ?? 0)) return;
+    below.byResource.set(resource, (below.byResource.get(resource) ?? 0) + 1);
     if (below.count++ === 0 || compareShards(shard, below.first) < 0) below.first = shard;
   });
   return below;

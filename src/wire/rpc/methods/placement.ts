@@ -7,8 +7,22 @@ import {
 } from '../../../../placement/model/index.ts';
 import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { countLevels, countReplication, countRules, MoveCount, sumShardLoad } from '../../../views/index.ts';
-import { causesSchema, counterSchema, layoutSchema, policySchema, stopSchema } from '../schemas/common.ts';
+import {
+  countBelowMinInSync,
+  countLevels,
+  countReplication,
+  countRules,
+  MoveCount,
+  sumShardLoad,
+} from '../../../views/index.ts';
+import {
+  causesSchema,
+  counterSchema,
+  layoutSchema,
+  policySchema,
+  resourceKeySchema,
+  stopSchema,
+} from '../schemas/common.ts';
 import { dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import {
@@ -110,6 +124,9 @@ const replicationRow = z.object({
     'those of them that a leader is opening, or that are fenced for a move',
   ),
   short: counterSchema.describe('shards with fewer in-sync copies than wanted'),
+  refusingAppends: counterSchema
+    .optional()
+    .describe('shards with fewer in-sync copies than `minInSync`, if there are any'),
   leaders: counts.describe('leaderships by broker'),
   brokersLacking: counterSchema
     .optional()
@@ -125,24 +142,30 @@ const replication = defineRead({
   name: 'placement.replication',
   summary:
     'Returns for each resource the copies wanted, present and in sync, shards without leader or copies, and leaderships by broker',
-  params: {},
+  params: {
+    resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
+    omitLeaders: z.boolean().default(false).describe('leave `leaders` empty, for a much shorter answer'),
+  },
   answer: { items: z.array(replicationRow).describe('sorted by resource') },
   http: { verb: 'GET', path: '/placement/replication' },
-  async handler({ node: { state }, clock, admitLarge }) {
+  async handler({ node: { state }, clock, admitLarge }, { resource, omitLeaders }) {
     await admitLarge();
     const { revision } = state;
     // All counts begin in this turn, so they are of the same revision.
-    const [{ leaders }, rows, ruled] = await Promise.all([
-      countLevels(state, clock),
+    const [levels, rows, ruled, { byResource: refusing }] = await Promise.all([
+      omitLeaders ? null : countLevels(state, clock),
       countReplication(state, clock),
       countRules(state, clock),
+      countBelowMinInSync(state, clock),
     ]);
+    const wanted = resource === undefined ? rows : rows.filter((row) => row.resource === resource);
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,
-      items: await mapInSlices(rows, clock, (row) => ({
+      items: await mapInSlices(wanted, clock, (row) => ({
         ...row,
-        leaders: leaders[row.resource] ?? {},
+        ...(refusing.has(row.resource) && { refusingAppends: refusing.get(row.resource) }),
+        leaders: levels?.leaders[row.resource] ?? {},
         ...rules.get(row.resource),
       })),
     };

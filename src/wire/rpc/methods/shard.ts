@@ -6,10 +6,12 @@ import {
   compareStrings,
   shardKey,
   splitShard,
+  tooFewInSync,
   type Assignment,
   type ResourceKind,
 } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
+import type { AnswerOf } from '../../../node/index.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
   filterHistory,
@@ -37,6 +39,7 @@ import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;
+const MAX_SEARCH_CHARS = 512;
 
 const decision = z
   .object({
@@ -52,6 +55,9 @@ const offsets = z.object({
   generation: counterSchema.describe('the generation of the report'),
   leaderOffset: counterSchema.describe("the end of the leader's log"),
   followers: z.record(z.string(), counterSchema).describe("the end of each follower's log"),
+  ageMs: counterSchema
+    .optional()
+    .describe('the age of the report, if known; a leader reports only while a shard moves or lacks a copy'),
   ...deprecatedOffsetFields,
 });
 
@@ -91,6 +97,21 @@ const list = defineRead({
       .boolean()
       .default(false)
       .describe('only shards that are not served or have too few copies in sync'),
+    withProblems: z.boolean().default(false).describe('add `problems` and `refusingAppends` to the answer'),
+    moving: z
+      .boolean()
+      .default(false)
+      .describe('only shards with a move in flight, or one to come in the layout'),
+    search: z
+      .string()
+      .min(1)
+      .max(MAX_SEARCH_CHARS)
+      .optional()
+      .describe('only shards whose key contains this text, in any letter case'),
+    top: z
+      .enum(['load', 'sizeBytes'])
+      .optional()
+      .describe('only the `limit` shards with the most of this, in that order; `next` is then `null`'),
     limit: z.int().min(1).max(MAX_SHARD_ROWS).default(MAX_SHARD_ROWS).describe('the most rows to return'),
     after: shardSchema.optional().describe('begin after this shard: the `next` of the last call'),
   },
@@ -100,14 +121,19 @@ const list = defineRead({
     problems: z
       .record(z.string(), z.enum(SHARD_PROBLEMS))
       .optional()
-      .describe('with `unhealthy`: the worst problem of each item, by shard'),
+      .describe('with `unhealthy` or `withProblems`: the worst problem of each item that has one, by shard'),
+    refusingAppends: z
+      .array(z.string())
+      .optional()
+      .describe('with `withProblems`: the items with fewer copies in sync than `minInSync`'),
     unplaced: counterSchema
       .optional()
       .describe('with `unhealthy`: how many shards of the cluster have no assignment'),
   },
   http: { verb: 'GET', path: '/shard-assignments' },
   async handler({ node: { state }, clock, admitLarge }, params) {
-    const { kind, resource, leader, broker, unhealthy, limit, after } = params;
+    const { kind, resource, leader, broker, unhealthy, withProblems, moving, top, limit, after } = params;
+    const search = params.search?.toLowerCase();
     await admitLarge();
     const { revision } = state;
     const wanted = { kind, resource, after };
@@ -115,30 +141,53 @@ const list = defineRead({
     const matches = (row: AssignmentRow): boolean => {
       if (leader !== undefined && row.leader !== leader) return false;
       if (broker !== undefined && !row.replicas.includes(broker)) return false;
+      if (moving && row.move === null && row.aim === undefined) return false;
+      if (search !== undefined && !row.shard.toLowerCase().includes(search)) return false;
+      if (top !== undefined && row[top] === undefined) return false;
       const problem = unhealthy ? shardProblem(state, row) : null;
       if (problem !== null) problems.set(row.shard, problem);
       return !unhealthy || problem !== null;
     };
-    const rows =
-      leader === undefined && broker === undefined && !unhealthy
-        ? assignmentsInOrder(state, wanted)
-        : await assignmentsWhere(state, wanted, matches, clock);
+    const isFiltered = unhealthy || moving || (leader ?? broker ?? search ?? top) !== undefined;
+    const found = isFiltered
+      ? await assignmentsWhere(state, wanted, matches, clock)
+      : assignmentsInOrder(state, wanted);
+    const rows = top === undefined ? found : largest([...found], top, limit);
     const page: AssignmentRow[] = [];
     for (const row of rows) if (page.push(row) > limit) break;
     const next = page.length > limit ? (page[limit - 1]?.shard ?? null) : null;
     const items = await mapInSlices<AssignmentRow, Assignment>(page.slice(0, limit), clock, assignmentRow);
-    if (!unhealthy) return { revision, items, next };
+    const judged = withProblems ? problemsOf(state, page.slice(0, limit)) : {};
+    if (!unhealthy) return { revision, items, next, ...judged };
     const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
     const listed = Object.fromEntries(items.map(({ shard }) => [shard, problems.get(shard)]));
     return {
       revision,
       items,
       next,
+      ...judged,
       problems: listed,
       unplaced: Math.max(0, shards - state.assignments.size),
     };
   },
 });
+
+function problemsOf(
+  state: StateView,
+  rows: readonly AssignmentRow[],
+): { problems: Record<string, ShardProblem>; refusingAppends: string[] } {
+  const problems: Record<string, ShardProblem> = {};
+  const refusingAppends: string[] = [];
+  for (const row of rows) {
+    const problem = shardProblem(state, row);
+    if (problem === null) continue;
+    problems[row.shard] = problem;
+    const resource = state.resources.get(splitShard(row.shard).resource);
+    if (resource !== undefined && tooFewInSync(row.inSync, resource) !== null)
+      refusingAppends.push(row.shard);
+  }
+  return { problems, refusingAppends };
+}
 
 /** Returns the matching assignments in order, as they are now. It filters and sorts them over several turns. */
 async function assignmentsWhere(
@@ -156,6 +205,18 @@ async function assignmentsWhere(
   return ordered.filter(
     ({ shard }) => isWanted(shard) && (after === undefined || compareShards(shard, after) > 0),
   );
+}
+
+/** Returns the rows with the most of a measure, the largest first. Only numbers are sorted, which is quick for any cluster. */
+function largest(
+  rows: readonly AssignmentRow[],
+  measure: 'load' | 'sizeBytes',
+  limit: number,
+): AssignmentRow[] {
+  const amountOf = (row: AssignmentRow): number => row[measure] ?? 0;
+  const least = Float64Array.from(rows, amountOf).sort().at(-limit) ?? 0;
+  const above = rows.filter((row) => amountOf(row) > least).sort((a, b) => amountOf(b) - amountOf(a));
+  return [...above, ...rows.filter((row) => amountOf(row) === least)].slice(0, limit);
 }
 
 /** Returns a filter for shards of resources with this kind and name. */
@@ -227,9 +288,16 @@ const explain = defineRead({
     const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
     const place = [...explained.place, ...holders.flatMap((row) => modeLines(row, nowMs))];
-    return { ...explained, place, history: history.map(worded) };
+    return { ...explained, offsets: withAge(explained.offsets, nowMs), place, history: history.map(worded) };
   },
 });
+
+function withAge(report: AnswerOf<'shard.explain'>['offsets'], nowMs: number | null): object | null {
+  if (report === null) return null;
+  const { reportedAtMs, ...rest } = report;
+  if (reportedAtMs === undefined || nowMs === null) return rest;
+  return { ...rest, ageMs: Math.max(0, Math.round(nowMs - reportedAtMs)) };
+}
 
 const abandon = defineWrite({
   role: 'admin',

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { SHARE_ROLES } from '../../../../placement/layout/index.ts';
 import { rankShares } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
-import { counterSchema } from '../schemas/common.ts';
+import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
 
 const MAX_PAGE_ROWS = 200;
 const MAX_SEARCH_CHARS = 512;
@@ -29,6 +29,7 @@ const shares = defineRead({
       .max(MAX_SEARCH_CHARS)
       .optional()
       .describe('only resources whose key contains this text, in any letter case'),
+    resource: resourceKeySchema.optional().describe('only this resource, such as `orders` or `cache:kv`'),
     offset: counterSchema.default(0).describe('leave out this many rows'),
     limit: z.int().min(0).max(MAX_PAGE_ROWS).default(50).describe('the most rows to return'),
   },
@@ -42,12 +43,14 @@ const shares = defineRead({
     outOfLevel: counterSchema.describe('how many of them have a `distance`'),
   },
   http: { verb: 'GET', path: '/placement/shares' },
-  async handler({ node: { state }, clock, admitLarge }, { by, search = '', offset, limit }) {
+  async handler({ node: { state }, clock, admitLarge }, { by, search = '', resource: only, offset, limit }) {
     await admitLarge();
     const { revision } = state;
     const { table, ranking } = await rankShares[by](state, clock);
     const text = search.toLowerCase();
-    const found = ranking.filter(({ resource }) => resource.toLowerCase().includes(text));
+    const found = ranking.filter(
+      ({ resource }) => (only ?? resource) === resource && resource.toLowerCase().includes(text),
+    );
     return {
       revision,
       brokers: table.brokers.map(({ id }) => id),
