@@ -1,4 +1,11 @@
-import { CLIENT_VARIABLES, CliExit, joinList, type CliCommand, type CliEnvironment } from './cli/index.ts';
+import {
+  CLIENT_VARIABLES,
+  CliExit,
+  demoOfParent,
+  joinList,
+  type CliCommand,
+  type CliEnvironment,
+} from './cli/index.ts';
 import { createSystemClock } from './platform/clock.ts';
 import { readServeConfig, SERVE_OPTIONS, type ServeConfig } from './config.ts';
 import { SplitPlanner } from './control/index.ts';
@@ -83,6 +90,7 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
     logger,
     planner: (state, feed, turns) => new SplitPlanner(state, feed, { clock: turns, log: logger }),
     processMetrics: createProcessMetrics(config.nodeId),
+    demo: demoOfParent(),
     onFatal: (error) => stoppedItself(error),
   });
   const hasAuditFile = (config.access?.auditLog?.path ?? '-') !== '-';

@@ -51,11 +51,13 @@ import { upgradeNodeDirectory } from './upgrade/index.ts';
 import { VERSION } from './version.ts';
 import { ChangeRing, type ChangeFeed } from './watch/index.ts';
 import {
+  ConsoleFiles,
   createAdminSurface,
   createBrokerSurface,
   PeerTransport,
   prepareListeners,
   statingVersions,
+  type Demo,
   type ListenerSettings,
 } from './wire/index.ts';
 
@@ -71,6 +73,8 @@ export interface NodeOptions {
   readonly planner?: (state: StateView, feed: ChangeFeed, clock: Clock) => PlannerHost;
   /** Metrics of the process, shown with the node's own. Give them only if the node is alone in its process. */
   readonly processMetrics?: ProcessMetrics;
+  /** Handles the buttons that the console shows under `evenkeel dev`. */
+  readonly demo?: Demo | undefined;
   /** Lets a test harness watch or replace the parts that consensus rests on. */
   readonly observe?: {
     /** Returns the storage to use instead. */
@@ -154,7 +158,10 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   // The storage must be closed here until Raft owns it.
   stoppers.add(() => storage?.close());
   const clientNet = waitingForOwnName(options.net, clock, (reason) => logger.warn({}, reason));
-  const clients = await ClientListener.open(clientNet, config.listen, listeners.client);
+  const early = new ConsoleFiles({ isDemo: options.demo !== undefined });
+  const clients = await ClientListener.open(clientNet, config.listen, listeners.client, (request, response) =>
+    early.serveEarly(request, response),
+  );
   stoppers.add(() => clients.close());
   const peerNet = waitingForOwnName(options.net, clock, (reason) => {
     logger.warn({}, reason);
@@ -302,6 +309,7 @@ function startSurfaces(
     health: { storageOpen: () => health.isStorageOpen, draining: () => health.isDraining },
     metrics,
     version: VERSION,
+    demo: options.demo,
     onFault: (error, where) =>
       logger.error({ error: String(error), where }, 'a request failed because of an internal error'),
   });

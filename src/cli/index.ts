@@ -4,3 +4,4 @@ export { processEnvironment, type CliEnvironment } from './framework/environment
 export { CliExit, runProgram } from './framework/run.ts';
 export { joinList } from './framework/arguments.ts';
 export { CLIENT_VARIABLES } from './framework/connection.ts';
+export { demoOfParent } from './dev/demo-channel.ts';

@@ -9,6 +9,7 @@ import {
 import type { Connection, Listener, ListenOptions, Net, Route } from '../platform/net/net.ts';
 import { adviceFor } from '../platform/net/refusal.ts';
 import { CLOSE } from '../platform/net/close-codes.ts';
+import { unawaited } from '../platform/unawaited.ts';
 
 /** The handlers of a node that serves. */
 export interface Surfaces {
@@ -22,6 +23,9 @@ interface Serving {
   surfaces: Surfaces | null;
   waitsFor: string;
 }
+
+/** May serve a request while the node is starting. Resolves with whether it has. */
+type EarlyHandler = (request: IncomingMessage, response: ServerResponse) => Promise<boolean>;
 
 /** A synchronous WebSocket library replies to pings only inside a call. It gets as long as a slow reader. */
 const CLIENT_SILENCE_MS = 30_000;
@@ -44,6 +48,7 @@ export class ClientListener {
     net: Net,
     address: string,
     settings: Omit<ListenOptions, 'routes'> = {},
+    early: EarlyHandler = async () => false,
   ): Promise<ClientListener> {
     const serving: Serving = { surfaces: null, waitsFor: 'starting' };
     const admit = (pick: 'broker' | 'rpc') => (connection: Connection) => {
@@ -70,7 +75,12 @@ export class ClientListener {
       },
       http: (request, response) => {
         if (serving.surfaces !== null) serving.surfaces.http(request, response);
-        else starting(request, response, serving.waitsFor);
+        else
+          unawaited(
+            early(request, response).then(
+              (isServed) => isServed || starting(request, response, serving.waitsFor),
+            ),
+          );
       },
     });
     return new ClientListener(listener, serving);

@@ -3,6 +3,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Guard } from '../access/index.ts';
 import type { ControlNode } from '../node/index.ts';
 import type { Route } from '../platform/net/net.ts';
+import type { Demo } from './http/demo.ts';
 import type { NodeHealth } from './http/health.ts';
 import { createHttpHandler, type MetricsSource } from './http/server.ts';
 import { Caller } from './rpc/call.ts';
@@ -17,6 +18,8 @@ export interface AdminSurfaceOptions {
   readonly metrics: MetricsSource;
   /** The version of this package. */
   readonly version: string;
+  /** Only under `evenkeel dev`. */
+  readonly demo?: Demo | undefined;
   /** Called with every internal error; `where` is the method or the request line. */
   onFault(error: unknown, where: string): void;
 }

@@ -1,4 +1,6 @@
 export { createAdminSurface, type AdminSurface, type AdminSurfaceOptions } from './admin-surface.ts';
+export { ConsoleFiles } from './http/console.ts';
+export type { Demo, DemoRequest } from './http/demo.ts';
 export type { NodeHealth } from './http/health.ts';
 export { PeerTransport, type PeerService, type PeerTransportOptions } from './peer/transport.ts';
 export type { PeerIdentity } from './peer/codec.ts';

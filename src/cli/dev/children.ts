@@ -4,7 +4,9 @@ import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { EvenkeelError } from '../../errors.ts';
 import { timedOut } from '../../platform/give-up.ts';
+import type { Demo } from '../../wire/index.ts';
 import { CREDENTIAL_VARIABLES } from '../framework/connection.ts';
+import { CHILD_VARIABLE, serveDemo } from './demo-channel.ts';
 
 const STOP_TIMEOUT_MS = 5_000;
 /** How many lines of a child's log an error shows. */
@@ -19,7 +21,7 @@ export class Child {
   /** Where it listens, once it has said that it is ready. */
   address: string | null = null;
 
-  constructor(name: string, args: readonly string[], logPath: string) {
+  constructor(name: string, args: readonly string[], logPath: string, demo: Demo) {
     this.name = name;
     this.logPath = logPath;
     const [main = ''] = process.argv.slice(1);
@@ -28,7 +30,11 @@ export class Child {
     const child = spawn(process.execPath, [...process.execArgv, '--import', preload.href, main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       // The user's shell may have the credentials of another cluster.
-      env: { ...process.env, ...Object.fromEntries(CREDENTIAL_VARIABLES.map((name) => [name, undefined])) },
+      env: {
+        ...process.env,
+        ...Object.fromEntries(CREDENTIAL_VARIABLES.map((name) => [name, undefined])),
+        [CHILD_VARIABLE]: '1',
+      },
       // Ctrl-C must reach only `dev`, which stops the brokers before the nodes.
       detached: true,
     });
@@ -37,6 +43,7 @@ export class Child {
       ?.pipe(createWriteStream(this.logPath, { flags: 'a' }))
       .on('error', () => child.stderr?.resume());
     this.#process = child;
+    serveDemo(child, demo);
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
       child.once('error', () => resolve());
@@ -57,6 +64,12 @@ export class Child {
     const log = await readFile(this.logPath, 'utf8').catch(() => '');
     const last = log.trimEnd().split('\n').slice(-LINES_OF_LOG).join('\n');
     throw new EvenkeelError('internal', `${this.name} ended during the start; see ${this.logPath}:\n${last}`);
+  }
+
+  /** Ends the process as a crash would. */
+  kill(): Promise<void> {
+    this.#process.kill('SIGKILL');
+    return this.#exited;
   }
 
   /** Resolves with an error if the process had to be killed. */

@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
 import { tlsPathsIn } from '../../platform/tls/files.ts';
+import type { Demo } from '../../wire/index.ts';
 import type { SecurityDirectory } from '../commands/security/directory.ts';
 import { Child } from './children.ts';
 import type { DevBroker } from './topology.ts';
@@ -25,6 +26,8 @@ export class Group {
   readonly #options: GroupOptions;
   readonly nodes: Child[] = [];
   readonly brokers: Child[] = [];
+  /** Handles the console's buttons. */
+  demo: Demo = () => Promise.reject(new EvenkeelError('unavailable', 'the cluster is still starting'));
   #stopped = false;
 
   constructor(options: GroupOptions) {
@@ -63,6 +66,7 @@ export class Group {
     }
   }
 
+  /** A broker that has run before starts again, with its data. */
   startBrokers(brokers: readonly DevBroker[]): void {
     const { dataDirectory, copyRate, secrets } = this.#options;
     for (const { id, ...settings } of brokers) {
@@ -75,13 +79,18 @@ export class Group {
         'copy-rate': copyRate ?? null,
         ...(secrets !== null && tlsPathsIn(secrets.directoryOf(`broker/${id}`))),
       });
-      this.brokers.push(this.#start(id, ['broker', 'run', ...args], `broker-${id}`));
+      const earlier = this.brokers.findIndex(({ name }) => name === id);
+      this.brokers[earlier < 0 ? this.brokers.length : earlier] = this.#start(
+        id,
+        ['broker', 'run', ...args],
+        `broker-${id}`,
+      );
     }
   }
 
   #start(name: string, args: readonly string[], log: string): Child {
     if (this.#stopped) throw new EvenkeelError('unavailable', `dev was interrupted before ${name} started`);
-    return new Child(name, args, join(this.logDirectory, `${log}.log`));
+    return new Child(name, args, join(this.logDirectory, `${log}.log`), (request) => this.demo(request));
   }
 
   /** Resolves with an error for each process that had to be killed. */

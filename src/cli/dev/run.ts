@@ -9,6 +9,7 @@ import { connectionFrom } from '../framework/connection.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { counted, pairsText } from '../framework/output/output.ts';
 import { waitingReasons } from '../framework/wait/reasons.ts';
+import { createDemo } from './demo.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
 import type { Frame, Setting } from './screen/frame.ts';
@@ -159,6 +160,7 @@ async function show(dev: Dev, dataDirectory: string, limitMs: number | null, see
     await client.call('placement.policy.get');
   }
   await keepTopology(dataDirectory, { ...topology, isNew: false });
+  group.demo = createDemo(dev);
   const beganAtMs = environment.clock.now();
   while (group.nodes.some(({ running }) => running)) {
     const frame = await take();

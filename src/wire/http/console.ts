@@ -4,7 +4,7 @@ import { extname } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { EvenkeelError } from '../../errors.ts';
-import { sendJson } from './respond.ts';
+import { sendJson, verbOf } from './respond.ts';
 
 /** Where the build puts the console. Sources and built files are at different depths. */
 const BUILT = new URL(
@@ -28,6 +28,9 @@ const INDEX = {
   paths: ['/v1/openapi.json', '/rpc', '/metrics', '/livez', '/readyz', '/version'],
 };
 
+/** Tells the page to show the buttons of the demo. */
+const DEMO_MARK = '<meta name="evenkeel-demo" />';
+
 interface StaticFile {
   readonly type: string;
   readonly plain: Buffer;
@@ -42,10 +45,26 @@ export function isConsolePath(path: string): boolean {
 /** Serves the console's files. They are read together at the first request, so a path never reaches the disk. */
 export class ConsoleFiles {
   readonly #directory: URL;
+  readonly #isDemo: boolean;
   #files: Promise<ReadonlyMap<string, StaticFile>> | null = null;
 
-  constructor(directory: URL = BUILT) {
+  constructor({ directory = BUILT, isDemo = false }: { directory?: URL; isDemo?: boolean } = {}) {
     this.#directory = directory;
+    this.#isDemo = isDemo;
+  }
+
+  /**
+   * Serves a browser while the node is starting, so that the page can wait for the node.
+   * @returns false if the request is not a browser's, or the console does not have the file
+   */
+  async serveEarly(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    const [path = ''] = (request.url ?? '').split('?', 1);
+    const isWanted = path === '/' ? accepts(request.headers.accept, 'text/html') : isConsolePath(path);
+    if (!isWanted || verbOf(request) !== 'GET') return false;
+    return this.serve(request, response, path).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** @throws EvenkeelError `not_found` for an unknown file, or if the console is not built */
@@ -68,7 +87,7 @@ export class ConsoleFiles {
   }
 
   #read(): Promise<ReadonlyMap<string, StaticFile>> {
-    return (this.#files ??= readFiles(this.#directory).catch((error: NodeJS.ErrnoException) => {
+    return (this.#files ??= readFiles(this.#directory, this.#isDemo).catch((error: NodeJS.ErrnoException) => {
       this.#files = null;
       if (error.code !== 'ENOENT') throw error;
       throw new EvenkeelError('not_found', 'the console is not built: run npm run build');
@@ -77,16 +96,20 @@ export class ConsoleFiles {
 }
 
 /** Returns the files by their paths in a request. */
-async function readFiles(directory: URL): Promise<ReadonlyMap<string, StaticFile>> {
-  const files = new Map([['/', await readStatic(new URL('index.html', directory))]]);
+async function readFiles(directory: URL, isDemo: boolean): Promise<ReadonlyMap<string, StaticFile>> {
+  const page = await readFile(new URL('index.html', directory), 'utf8');
+  const marked = isDemo ? page.replace('<title>', `${DEMO_MARK}<title>`) : page;
+  const files = new Map([['/', await staticFile('index.html', Buffer.from(marked))]]);
   for (const name of await readdir(new URL('assets/', directory)))
-    files.set(`/assets/${name}`, await readStatic(new URL(`assets/${name}`, directory)));
+    files.set(
+      `/assets/${name}`,
+      await staticFile(name, await readFile(new URL(`assets/${name}`, directory))),
+    );
   return files;
 }
 
-async function readStatic(file: URL): Promise<StaticFile> {
-  const plain = await readFile(file);
-  const type = TYPES[extname(file.pathname)] ?? 'application/octet-stream';
+async function staticFile(name: string, plain: Buffer): Promise<StaticFile> {
+  const type = TYPES[extname(name)] ?? 'application/octet-stream';
   return { type, plain, gzipped: await promisify(gzip)(plain) };
 }
 

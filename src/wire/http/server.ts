@@ -5,6 +5,7 @@ import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { admitted, isOpenPath, PATH_ROLES } from './admit.ts';
 import { ConsoleFiles, isConsolePath } from './console.ts';
+import { DEMO_PATH, parseDemoRequest, type Demo } from './demo.ts';
 import { livenessChecks, readinessChecks, sendChecks, type NodeHealth } from './health.ts';
 import {
   dropUnlessRead,
@@ -35,6 +36,7 @@ export interface HttpServerOptions {
   readonly metrics: MetricsSource;
   /** The version of this package. */
   readonly version: string;
+  readonly demo?: Demo | undefined;
   onFault(error: unknown, where: string): void;
 }
 
@@ -42,7 +44,7 @@ type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
 /** Returns the HTTP handler of one node: console, health, metrics, version, JSON-RPC by POST, and `/v1`. It never throws. */
 export function createHttpHandler(options: HttpServerOptions): Handler {
-  const consoleFiles = new ConsoleFiles();
+  const consoleFiles = new ConsoleFiles({ isDemo: options.demo !== undefined });
   return (request, response) => {
     closeWithConnection(request, response);
     dropUnlessRead(response, options.clock);
@@ -66,7 +68,7 @@ async function serve(
   options: HttpServerOptions,
   consoleFiles: ConsoleFiles,
 ): Promise<void> {
-  const { caller, clock } = options;
+  const { caller, clock, demo } = options;
   const { guard } = caller;
   const url = parseTarget(request.url ?? '/');
   const { pathname: path, searchParams: query } = url;
@@ -84,6 +86,11 @@ async function serve(
         clock,
         authorization,
       });
+    } else if (path === DEMO_PATH && demo !== undefined) {
+      authorization.require('operate', { method: `${request.method} ${path}` });
+      if (!takes(request, response, caller, 'POST')) return;
+      const asked = parseDemoRequest(await readJsonBody(request, clock, authorization.quota));
+      sendJson(response, 200, { text: await demo(asked) });
     } else if (path !== '/rpc') {
       authorization.require(PATH_ROLES.get(path) ?? 'view', { method: `${request.method} ${path}` });
       await servePage(request, response, url, options);

@@ -27,7 +27,7 @@ function get(path: string, headers = {}, method = 'GET'): Promise<Response> {
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'evenkeel-console-'));
-  const files = new ConsoleFiles(pathToFileURL(`${directory}/`));
+  const files = new ConsoleFiles({ directory: pathToFileURL(`${directory}/`) });
   server = createServer((request, response) => {
     files.serve(request, response, request.url!).catch(({ message }) => response.writeHead(404).end(message));
   });
