@@ -13,8 +13,18 @@ const WIDTH_PX = 1_280;
 const STREAMS =
   'orders payments clicks audit telemetry inventory sessions emails searches invoices shipments prices reviews carts fraud locations alerts ledger catalog returns';
 
+interface Sketch {
+  readonly version: number;
+  readonly brokers: readonly { readonly id: string }[];
+  readonly resources: readonly object[];
+  readonly assignments: readonly {
+    readonly leader: string | undefined;
+    readonly replicas: readonly string[];
+  }[];
+}
+
 /** Three zones with `perZone` brokers each. Every third stream prefers one broker of each zone. */
-function unevenCluster(perZone: number): object {
+function unevenCluster(perZone: number): Sketch {
   const brokers = Array.from({ length: 3 * perZone }, (_, b) => ({
     id: `b${b + 1}`,
     zone: 'abc'[Math.floor(b / perZone)],
@@ -37,6 +47,23 @@ function unevenCluster(perZone: number): object {
     }),
   );
   return { version: 1, brokers, resources, assignments };
+}
+
+/** The cluster after the loss of b1. Followers have taken over, except in a stream that had only one copy. */
+function afterCrash({ brokers, resources, assignments, ...rest }: Sketch): object {
+  const failedOver = assignments.map((row) => {
+    const inSync = row.replicas.filter((id) => id !== 'b1');
+    return { ...row, inSync, leader: row.leader === 'b1' ? inSync[0] : row.leader };
+  });
+  return {
+    ...rest,
+    brokers: brokers.map((row) => (row.id === 'b1' ? { ...row, lifecycle: 'down' } : row)),
+    resources: [...resources, { name: 'thumbnails', shards: brokers.length }],
+    assignments: [
+      ...failedOver,
+      ...brokers.map(({ id }, s) => ({ shard: `stream:thumbnails/${s}`, leader: id, replicas: [id] })),
+    ],
+  };
 }
 
 /** Runs a command of evenkeel that prints the console's address, for as long as `use` takes. */
@@ -98,18 +125,22 @@ try {
     JSON.stringify({ ...example, policy: { ...example.policy, approval: 'rebalance' } }),
   );
   await serving(['dev', '--port', '0', '--cluster', waiting], async (address) => {
-    await take(browser, `${address}#/plan`, { name: 'plan', heightPx: 660, shows: 'Awaits approval' });
+    await take(browser, `${address}#/plan`, { name: 'plan', heightPx: 740, shows: 'Awaits approval' });
     await take(browser, address, { name: 'overview', heightPx: 870, shows: 'wait for approval' });
   });
   await writeFile(join(folder, 'cluster.json'), JSON.stringify(unevenCluster(4)));
   await serving(['console', '-f', 'cluster.json'], (address) =>
     take(browser, `${address}#/levels`, { name: 'levels', heightPx: 820, shows: 'out of level' }),
   );
+  await writeFile(join(folder, 'cluster.json'), JSON.stringify(afterCrash(unevenCluster(2))));
+  await serving(['console', '-f', 'cluster.json'], (address) =>
+    take(browser, address, { name: 'outage', heightPx: 860, shows: 'Shards not served' }),
+  );
   await writeFile(join(folder, 'cluster.json'), JSON.stringify(unevenCluster(2)));
   await serving(['console', '-f', 'cluster.json'], (address) =>
     take(browser, `${address}#/what-if?change=lose-zone:a`, {
       name: 'what-if',
-      heightPx: 890,
+      heightPx: 980,
       shows: 'Promotions',
       colorScheme: 'dark',
     }),

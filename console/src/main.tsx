@@ -4,8 +4,11 @@ import { App } from './shell/app.tsx';
 import './styles/base.css';
 import './styles/shell.css';
 import './styles/parts.css';
+import './styles/table.css';
+import './styles/health.css';
 import './styles/heat.css';
 import './styles/pages.css';
 
+document.getElementById('not-loaded')?.remove();
 connect(null);
 render(<App />, document.body);

@@ -1,9 +1,5 @@
-import { expect, it, vi } from 'vitest';
-
-vi.stubGlobal('location', { hash: '' });
-vi.stubGlobal('addEventListener', () => {});
-const { readChanges } = await import('../../console/src/what-if/changes.ts');
-vi.unstubAllGlobals();
+import { expect, it } from 'vitest';
+import { readChanges } from '../../console/src/what-if/changes.ts';
 
 it.each([
   ['add', 'Add brokers: "How many" must be a whole number from 1 to 500'],

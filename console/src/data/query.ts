@@ -15,8 +15,20 @@ const MAX_REST_MS = 15_000;
 /** Ages and times left change without a revision, so a read is also repeated by time. */
 const REPEAT_MS = 3_000;
 /** These visit every shard and tell no ages, so time alone repeats them rarely. */
-const LARGE_READS: ReadonlySet<AdminMethod> = new Set(['placement.plan', 'placement.levels']);
+const LARGE_READS: ReadonlySet<AdminMethod> = new Set([
+  'placement.plan',
+  'placement.levels',
+  'placement.replication',
+  'resource.list',
+]);
 const REPEAT_LARGE_MS = 60_000;
+
+/** A method and its params. A view names its first reads this way, so that the shell can read them ahead. */
+export type Read<M extends AdminMethod = AdminMethod> = readonly [method: M, params: Params<M>];
+
+export function readOf<M extends AdminMethod>(method: M, params: Params<M>): Read<M> {
+  return [method, params];
+}
 
 /** The last answer of a read. With an `error`, it is older than the last attempt. */
 export interface Query<T> {
@@ -34,22 +46,27 @@ type Answered<M extends AdminMethod> = Query<AdminResult<M>> & {
 /**
  * Reads this node's own state, and again whenever it changes. Whether that state is current is the session's to say.
  * A hidden tab reads nothing.
+ *
+ * @param minRestMs - the least time between two reads.
  */
-export function useQuery<M extends AdminMethod>(method: M, params: Params<M>): Answered<M> {
+export function useQuery<M extends AdminMethod>(
+  method: M,
+  params: Params<M>,
+  minRestMs = MIN_REST_MS,
+): Answered<M> {
   const [query, setQuery] = useState<Answered<M>>({});
   useEffect(() => {
     const controller = new AbortController();
-    follow(method, params, setQuery, controller.signal).catch(reportError);
+    follow([method, params], setQuery, { signal: controller.signal, minRestMs }).catch(reportError);
     return () => controller.abort();
-  }, [method, JSON.stringify(params)]);
+  }, [method, JSON.stringify(params), minRestMs]);
   return query;
 }
 
 async function follow<M extends AdminMethod>(
-  method: M,
-  params: Params<M>,
+  [method, params]: Read<M>,
   update: (next: (last: Answered<M>) => Answered<M>) => void,
-  signal: AbortSignal,
+  { signal, minRestMs }: { signal: AbortSignal; minRestMs: number },
 ): Promise<void> {
   const earlier = (): Answered<M> => {
     const answer = lastAnswer(method, params);
@@ -76,7 +93,7 @@ async function follow<M extends AdminMethod>(
     }
     // The wait for a lost node says nothing about the cost of the read, and the next connection must get one at once.
     const costMs = wasCutOff ? 0 : performance.now() - start;
-    await pause(Math.min(MAX_REST_MS, Math.max(MIN_REST_MS, REST_FACTOR * costMs)));
+    await pause(Math.min(MAX_REST_MS, Math.max(minRestMs, REST_FACTOR * costMs)));
     if (changes.value === seen) await pause(repeatMs, changes);
   }
 }

@@ -38,13 +38,19 @@ export function href(path: string, settings: Settings = {}): string {
 
 /** Returns the address of the present view with some settings changed. */
 export function hrefWith(changed: Settings): string {
-  const { page, query } = route.value;
+  const { page, subject, query } = route.value;
   const kept = Object.fromEntries([...query.keys()].map((name) => [name, query.getAll(name)]));
-  return href(page, { ...kept, ...changed });
+  return href(subject === '' ? page : `${page}/${subject}`, { ...kept, ...changed });
+}
+
+/** Opens a view at once. A link opens it only with the next event, too late for the next letter that somebody types. */
+export function openView(path: string, settings: Settings): void {
+  history.pushState(null, '', href(path, settings));
+  route.set(readRoute());
 }
 
 /** Changes settings without a new entry in the browser's history, as typing in a search field should. */
 export function replaceSettings(changed: Settings): void {
-  history.replaceState(null, '', hrefWith(changed));
+  history.replaceState(history.state, '', hrefWith(changed));
   route.set(readRoute());
 }

@@ -1,6 +1,9 @@
 import type { AdminMethod, AdminParams, AdminResult } from '../../../src/client/index.ts';
 import { BEARER_SUBPROTOCOL_PREFIX, RPC_SUBPROTOCOL } from '../../../src/protocol/admin.ts';
 
+/** The WebSocket close code of a node that does not serve yet. */
+const TRY_LATER = 1013;
+
 /** How long a node may work on a call, and how much longer the page waits for its answer. */
 const DEADLINE_MS = 30_000;
 const GRACE_MS = 3_000;
@@ -34,6 +37,8 @@ interface Pending {
 export class Rpc {
   /** Resolves once the connection has ended, for whatever reason. */
   readonly closed: Promise<void>;
+  /** Whether the node has ended the connection because it is starting. */
+  isStarting = false;
   onNotification: (method: string) => void = () => {};
   readonly #socket: WebSocket;
   readonly #pending = new Map<number, Pending>();
@@ -44,7 +49,10 @@ export class Rpc {
     this.#socket = socket;
     this.closed = new Promise((resolve) => (this.#resolveClosed = resolve));
     socket.addEventListener('message', ({ data }) => this.#receive(JSON.parse(data as string) as Message));
-    socket.addEventListener('close', () => this.close());
+    socket.addEventListener('close', ({ code }) => {
+      this.isStarting = code === TRY_LATER;
+      this.close();
+    });
   }
 
   /** The token travels as a subprotocol, because a browser cannot set a header here. */

@@ -1,6 +1,6 @@
 // The one connection of the page: who is signed in, whether the node is there, and whether its state is current.
 import type { AdminMethod, AdminResult } from '../../../src/client/index.ts';
-import { asCallError, disconnected, Rpc, type Params } from './rpc.ts';
+import { asCallError, CallError, disconnected, Rpc, type Params } from './rpc.ts';
 import { pause, Store } from './store.ts';
 
 const RECONNECT_MS = 1_000;
@@ -16,6 +16,8 @@ export interface Session {
   readonly identity: Identity | null;
   /** `behind`: the node answers, but no quorum confirms its state. */
   readonly link: 'connecting' | 'live' | 'behind' | 'lost' | 'needs-token';
+  /** Whether the node has turned the page away because it is starting. */
+  readonly isStarting: boolean;
   /** Why the last token was refused. */
   readonly refusal: string | null;
   /** Whether the node has let the page in without a token, and not refused that since. */
@@ -27,6 +29,7 @@ export interface Session {
 export const session = new Store<Session>({
   identity: null,
   link: 'connecting',
+  isStarting: false,
   refusal: null,
   isTokenOptional: false,
   staleSinceMs: null,
@@ -39,6 +42,7 @@ export function noteChange(): void {
 }
 
 let rpc: Rpc | null = null;
+let usedToken: string | null = null;
 let wantsToken = false;
 let confirmedAtMs = Date.now();
 
@@ -46,12 +50,24 @@ export function call<M extends AdminMethod>(method: M, params: Params<M>): Promi
   return rpc?.call(method, params) ?? Promise.reject(disconnected());
 }
 
+/** Posts JSON to a path of the node, as the caller who is signed in. */
+export async function post<Answer>(path: string, body: object): Promise<Answer> {
+  const headers = {
+    'content-type': 'application/json',
+    ...(usedToken !== null && { authorization: `Bearer ${usedToken}` }),
+  };
+  const response = await fetch(path, { method: 'POST', headers, body: JSON.stringify(body) });
+  const answer = (await response.json()) as Answer & { error?: { code: string; message: string } };
+  if (answer.error !== undefined) throw new CallError(answer.error.code, answer.error.message);
+  return answer;
+}
+
 /** Whether to offer the actions of an operator. The node checks each call itself. */
 export function mayOperate({ identity }: Session): boolean {
   return identity !== null && identity.role !== 'view';
 }
 
-/** Stays connected until the node refuses the token. The token is only ever in this call's memory. */
+/** Stays connected until the node refuses the token. The token is only ever in this page's memory. */
 export function connect(token: string | null): void {
   if (token !== null && !TOKEN_CHARACTERS.test(token)) {
     signOut({
@@ -60,6 +76,7 @@ export function connect(token: string | null): void {
     return;
   }
   session.set({ ...session.value, link: 'connecting', refusal: null });
+  usedToken = token;
   stayConnected(token).catch(reportError);
 }
 
@@ -79,6 +96,8 @@ async function stayConnected(token: string | null): Promise<void> {
       if (code === 'unauthenticated' || code === 'permission_denied')
         return token === null ? signOut({ isTokenOptional: false }) : signOut({ refusal: message });
     } finally {
+      const isStarting = rpc?.isStarting === true;
+      if (isStarting !== session.value.isStarting) session.set({ ...session.value, isStarting });
       rpc?.close();
       rpc = null;
     }
@@ -119,5 +138,6 @@ function setLink(link: 'live' | 'behind' | 'lost'): void {
 
 function signOut(why: Partial<Pick<Session, 'refusal' | 'isTokenOptional'>>): void {
   wantsToken = false;
+  usedToken = null;
   session.set({ ...session.value, identity: null, link: 'needs-token', staleSinceMs: null, ...why });
 }

@@ -1,5 +1,6 @@
 import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
 import type { Broker } from '../../../placement/model/index.ts';
+import { isGone, modesOf } from '../brokers/state.ts';
 import { href } from '../data/route.ts';
 import { compareNames, numberText, shortName } from '../ui/text.ts';
 
@@ -28,22 +29,6 @@ export interface HeatRow {
   /** The figure by which rows are sorted. */
   readonly summary: string;
   readonly cell: (column: Column) => Cell;
-}
-
-/** Returns everything that sets a broker apart from a live one, the gravest first. */
-export function modesOf(broker: Broker): string[] {
-  return [
-    broker.evicted && 'evicted',
-    broker.lifecycle !== 'live' && broker.lifecycle,
-    broker.shutdown,
-    broker.maintenance && 'maintenance',
-    broker.cordon && 'cordoned',
-    broker.damping && 'damped',
-  ].filter((mode) => typeof mode === 'string');
-}
-
-export function isGone({ lifecycle }: Broker): boolean {
-  return lifecycle === 'down' || lifecycle === 'left';
 }
 
 /** Groups brokers by zone. `ids` is the order of the lists in each row. */
@@ -78,11 +63,18 @@ export function lookOf(offset: number, share: number): string {
   return `${offset > 0 ? 'over' : 'under'} depth-${1 + Number(part >= 0.25) + Number(part >= 0.75)}`;
 }
 
-function countCell(row: ShareRow, role: ShareRole, { id, index, isGone }: Column): Cell {
+function countCell(row: ShareRow, role: ShareRole, column: Column): Cell {
+  const { id, index } = column;
   const count = row.counts[index] ?? 0;
   const text = numberText(count);
   const has = `${id} ${role === 'leaders' ? 'leads' : 'has'} ${text}`;
-  if (isGone) return { text, look: 'gone', description: `${has}, and is gone` };
+  // Nobody serves the shards that a lost broker still leads.
+  if (column.isGone)
+    return {
+      text,
+      look: role === 'leaders' && count > 0 ? 'unserved' : 'gone',
+      description: `${has}, and is gone`,
+    };
   const offset = offsetOf(row, index);
   const description = `${has}, its share is ${shareText(row, index)}`;
   if (offset === 0) return { text, look: count === 0 ? 'zero' : 'level', description };
@@ -105,7 +97,7 @@ export function countRow(row: ShareRow, { role, resource, isLinked }: RowOptions
   const filter = role === 'leaders' ? 'leader' : 'broker';
   return {
     name: resource === null ? `All ${role}` : shortName(resource),
-    href: isLinked ? href('shards', { resource }) : undefined,
+    href: isLinked ? href(resource === null ? 'shards' : `resource/${resource}`) : undefined,
     summary: row.distance === 0 ? '–' : numberText(row.distance),
     cell: (column) => ({
       ...countCell(row, role, column),

@@ -1,17 +1,22 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { ShareRole } from '../../../placement/layout/index.ts';
-import { both, useQuery } from '../data/query.ts';
+import { useBrokers } from '../brokers/reads.ts';
+import { both, readOf, useQuery, type Read } from '../data/query.ts';
 import { Card, Loaded } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
 import { columnsOf, countRow } from './cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from './heat-table.tsx';
-import { NoStreams } from './no-streams.tsx';
+import { NoResources } from './no-resources.tsx';
 import { useRowWindow } from './window.ts';
 
 /** Rows are read in pages that begin at a multiple of `PAGE_STEP`, and reach a screen above and below the view. */
-export const PAGE_ROWS = 160;
+const PAGE_ROWS = 160;
 const PAGE_STEP = 40;
+
+export function countsRead(role: ShareRole, search = '', offset = 0): Read<'placement.shares'> {
+  return readOf('placement.shares', { by: role, ...(search !== '' && { search }), offset, limit: PAGE_ROWS });
+}
 
 interface Props {
   readonly role: ShareRole;
@@ -22,13 +27,8 @@ interface Props {
 export function CountMap({ role, search }: Props): JSX.Element {
   const view = useRowWindow();
   const offset = Math.max(0, Math.floor(view.first / PAGE_STEP) - 1) * PAGE_STEP;
-  const shares = useQuery('placement.shares', {
-    by: role,
-    ...(search !== '' && { search }),
-    offset,
-    limit: PAGE_ROWS,
-  });
-  const brokers = useQuery('broker.list', {});
+  const shares = useQuery(...countsRead(role, search, offset));
+  const brokers = useBrokers();
   const { data } = shares;
   const columns = useMemo(
     () => columnsOf(data?.brokers ?? [], brokers.data?.items ?? []),
@@ -44,13 +44,13 @@ export function CountMap({ role, search }: Props): JSX.Element {
   const first = Math.max(loadedFrom, view.first);
   return (
     <Card
-      title={data ? summaryOf(data.outOfLevel, data.matches) : 'Streams'}
+      title={data ? summaryOf(data.outOfLevel, data.matches) : 'Resources'}
       aside={<Legend texts={COUNT_LEGEND} />}
     >
       <Loaded query={both(shares, brokers)}>
         {([{ matches }]) =>
           matches === 0 ? (
-            <NoStreams search={search} />
+            <NoResources search={search} />
           ) : (
             <HeatTable
               label={`Heat map of ${role}`}
@@ -68,7 +68,7 @@ export function CountMap({ role, search }: Props): JSX.Element {
   );
 }
 
-function summaryOf(outOfLevel: number, streams: number): string {
-  if (outOfLevel === 0) return `${counted(streams, 'stream')}${streams === 0 ? '' : ', all level'}`;
-  return `${numberText(outOfLevel)} of ${counted(streams, 'stream')} out of level`;
+function summaryOf(outOfLevel: number, resources: number): string {
+  if (outOfLevel === 0) return `${counted(resources, 'resource')}${resources === 0 ? '' : ', all level'}`;
+  return `${numberText(outOfLevel)} of ${counted(resources, 'resource')} out of level`;
 }

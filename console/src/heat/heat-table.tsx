@@ -1,7 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { href as hrefOf } from '../data/route.ts';
 import type { Cell, Column, HeatRow } from './cells.ts';
-import { labelsOf } from './labels.ts';
+import { abbreviate, labelsOf } from './labels.ts';
 
 /** The style sheet takes the height of a row from here, because scrolling computes with it. */
 export const ROW_PX = 28;
@@ -13,6 +14,9 @@ const LABEL_GAP_PX = 8;
 /** A name that may not fit is cut before this many last letters, since names often differ only there. */
 const END_CHARS = 6;
 const MAX_WHOLE_NAME_CHARS = 12;
+/** The longest name of a row: on a phone, beside another map, and otherwise. */
+const NAME_CHARS = { narrow: 16, half: 22, whole: 44 };
+const NARROW_PX = 760;
 const FEW_BROKERS = 8;
 const DIGIT_PX = 8;
 const ARROWS_PX = 26;
@@ -28,6 +32,8 @@ interface Props {
   /** For a part of a long table: how many rows come before `rows`, and how many there are in all. */
   readonly window?: { readonly first: number; readonly count: number };
   readonly onScroll?: (topPx: number) => void;
+  /** Whether it shares its width with another map. */
+  readonly isHalf?: boolean;
 }
 
 /** Resources by brokers. It is one stop for the Tab key; the arrow keys move between its cells. */
@@ -39,6 +45,7 @@ export function HeatTable({
   rows,
   window,
   onScroll,
+  isHalf = false,
 }: Props): JSX.Element {
   const { first, count } = window ?? { first: 0, count: rows.length };
   // A new table is at the top, wherever the one before it was scrolled to.
@@ -52,6 +59,10 @@ export function HeatTable({
     () => <Heads columns={columns} labels={labels} summaryName={summaryName} />,
     [columns, summaryName],
   );
+  const names = abbreviate(
+    rows.map(({ name }) => name),
+    NAME_CHARS[innerWidth <= NARROW_PX ? 'narrow' : isHalf ? 'half' : 'whole'],
+  );
   const span = { columns, left, right };
   return (
     <div
@@ -62,6 +73,7 @@ export function HeatTable({
       style={{
         '--row': `${ROW_PX}px`,
         '--columns': columns.length,
+        '--longest-name': `${LETTER_PX * Math.max(0, ...names.map(({ length }) => length))}px`,
         '--cell': `${widthPx}px`,
       }}
       onScroll={({ currentTarget: { scrollLeft, scrollTop } }) => {
@@ -79,13 +91,13 @@ export function HeatTable({
         <thead>
           {heads}
           {totals.map((row) => (
-            <Row key={row.name} row={row} {...span} />
+            <Row key={row.name} row={row} name={row.name} {...span} />
           ))}
         </thead>
         <tbody>
           <Gap rows={first} />
-          {rows.map((row) => (
-            <Row key={row.name} row={row} {...span} />
+          {rows.map((row, i) => (
+            <Row key={row.name} row={row} name={names[i]!} {...span} />
           ))}
           <Gap rows={count - first - rows.length} />
         </tbody>
@@ -116,7 +128,7 @@ function Heads({ columns, labels, summaryName }: HeadsProps): JSX.Element {
       {columns.some(({ zone }) => zone !== null) && <Zones columns={columns} />}
       <tr>
         <th scope="col" class="name">
-          Stream
+          Resource
         </th>
         <th scope="col" class="summary">
           {summaryName}
@@ -125,7 +137,9 @@ function Heads({ columns, labels, summaryName }: HeadsProps): JSX.Element {
           const title = mode === null ? id : `${id}: ${mode}`;
           return (
             <th key={id} scope="col" title={title} aria-label={title}>
-              <span class={isUpright ? 'upright' : ''}>{labels[i]}</span>
+              <a href={hrefOf(`broker/${id}`)} tabIndex={-1} class={isUpright ? 'upright' : ''}>
+                {labels[i]}
+              </a>
               {mode !== null && <small>{mode}</small>}
             </th>
           );
@@ -160,19 +174,21 @@ function Zones({ columns }: Pick<Props, 'columns'>): JSX.Element {
 
 interface RowProps {
   readonly row: HeatRow;
+  /** As it is shown. */
+  readonly name: string;
   readonly columns: readonly Column[];
   /** The first column that gets a cell, and the one after the last. */
   readonly left: number;
   readonly right: number;
 }
 
-function Row({ row, columns, left, right }: RowProps): JSX.Element {
+function Row({ row, name, columns, left, right }: RowProps): JSX.Element {
   // A row that stays in view while the table scrolls is not rendered again.
   return useMemo(
     () => (
       <tr class="cells">
         <th scope="row" class="name" aria-label={row.name}>
-          <Content text={<Name text={row.name} />} description={row.name} href={row.href} />
+          <Content text={name} description={row.name} href={row.href} />
         </th>
         <td class="summary">{row.summary}</td>
         {left > 0 && <td colSpan={left} />}
@@ -186,7 +202,7 @@ function Row({ row, columns, left, right }: RowProps): JSX.Element {
         })}
       </tr>
     ),
-    [row, columns, left, right],
+    [row, name, columns, left, right],
   );
 }
 

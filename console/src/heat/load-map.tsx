@@ -1,31 +1,37 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
-import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { isHot, USUAL_TOLERANCE } from '../brokers/columns.tsx';
+import { LOADS, useBrokers, type Loads as Load } from '../brokers/reads.ts';
+import { isWorker, nounsOf } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
-import { Badge, Card, Command, Empty, Loaded, ShardLink } from '../ui/parts.tsx';
+import { Badge, BrokerLink, Card, Command, Empty, Loaded, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
-import { compactText, compareNames, shortName } from '../ui/text.ts';
+import { compactText, compareNames, shortName, sum } from '../ui/text.ts';
 import { columnsOf, lookOf, type HeatRow } from './cells.ts';
 import { HeatTable, Legend } from './heat-table.tsx';
-import { NoStreams } from './no-streams.tsx';
+import { NoResources } from './no-resources.tsx';
 import { useRowWindow } from './window.ts';
 
-type Load = NonNullable<AdminResult<'placement.levels'>['load']>;
-
-/** How far above its bound a broker is marked while the policy has no `loadTolerance`, in percent. */
-const USUAL_TOLERANCE = 10;
+/** Below this part of its bound, a broker is marked as idle. */
+const IDLE_RATIO = 0.5;
 
 /** The heat map of load, and the hottest shards. */
 export function LoadMap({ search }: { readonly search: string }): JSX.Element {
-  const query = both(useQuery('placement.levels', { by: 'load' }), useQuery('broker.list', {}));
+  const query = both(useQuery(...LOADS), useBrokers());
   return (
     <Loaded query={query}>
       {([{ load }, { items }]) =>
         load?.busiest ? (
           <>
+            {load.tooHot.map(({ shard, load: amount, share }) => (
+              <p key={shard} class="notice warn">
+                <ShardLink shard={shard} /> is too hot for any placement: it has a load of{' '}
+                {compactText(amount)}, and a fair share is {compactText(share)}.
+              </p>
+            ))}
             <Brokers load={load} busiest={load.busiest} brokers={items} search={search} />
             <Hottest load={load} />
           </>
@@ -54,17 +60,23 @@ function Brokers({ load, busiest, brokers, search }: Props): JSX.Element {
   const tolerance = load.tolerance ?? USUAL_TOLERANCE;
   const ids = load.brokers.map(({ broker }) => broker);
   const columns = useMemo(() => columnsOf(ids, brokers), [load]);
-  const totals = useMemo(() => totalRows(load, tolerance), [load]);
+  const totals = useMemo(() => totalRows(load, !brokers.some(isWorker)), [load]);
   const rows = useMemo(() => streamRows(load, search), [load, search]);
   return (
     <Card
-      title={`The busiest broker, ${busiest.broker}, is at ${busiest.ratio.toFixed(2)} times its bound`}
+      title={`The busiest ${nounsOf(brokers.filter(({ id }) => id === busiest.broker)).one}, ${busiest.broker}, is at ${busiest.ratio.toFixed(2)} times its bound`}
       aside={
-        <Legend texts={{ over: `over ${tolerance} % above its bound`, busy: 'deeper with more load' }} />
+        <Legend
+          texts={{
+            over: `over ${tolerance} % above its bound`,
+            under: 'below half of it',
+            busy: 'deeper with more load in its row',
+          }}
+        />
       }
     >
       {rows.length === 0 ? (
-        <NoStreams search={search} />
+        <NoResources search={search} />
       ) : (
         <HeatTable
           label="Heat map of load"
@@ -86,7 +98,9 @@ function Brokers({ load, busiest, brokers, search }: Props): JSX.Element {
   );
 }
 
-function totalRows({ brokers }: Load, tolerance: number): HeatRow[] {
+/** @param hasOneUnit - services count load in units of their own, which cannot be added up. */
+function totalRows(all: Load, hasOneUnit: boolean): HeatRow[] {
+  const { brokers } = all;
   const row = (name: string, summary: string, textOf: (of: Load['brokers'][number]) => string): HeatRow => ({
     name,
     summary,
@@ -96,33 +110,32 @@ function totalRows({ brokers }: Load, tolerance: number): HeatRow[] {
       const above = (ratio ?? 0) - 1;
       return {
         text: textOf(brokers[index]!),
-        look: 100 * above > tolerance ? lookOf(above, 1) : 'level',
+        look: isHot(ratio, all) || (ratio ?? 1) < IDLE_RATIO ? lookOf(above, 1) : 'level',
         description: `${id} has a load of ${compactText(load)}, and ${bound === null ? 'no share' : `a bound of ${compactText(bound)}`}`,
         href: href('shards', { leader: id }),
       };
     },
   });
-  const sum = brokers.reduce((all, { load }) => all + load, 0);
+  const total = hasOneUnit ? compactText(sum(brokers.map(({ load }) => load))) : '';
   return [
-    row('All load', compactText(sum), ({ load }) => compactText(load)),
+    row('All load', total, ({ load }) => compactText(load)),
     row('÷ bound', '', ({ ratio }) => ratio?.toFixed(2) ?? '–'),
   ];
 }
 
-/** The busiest stream comes first. Colours are relative to the busiest cell of the cluster. */
+/** The busiest resource comes first. Colours are relative to the busiest cell of the row. */
 function streamRows({ resources }: Load, search: string): HeatRow[] {
   const streams = Object.entries(resources).map(([resource, byLeader]) => {
     const loads = new Map(Object.entries(byLeader));
-    return { resource, loads, sum: [...loads.values()].reduce((all, load) => all + load, 0) };
+    return { resource, loads, total: sum(loads.values()), most: Math.max(...loads.values()) };
   });
-  const most = streams.reduce((all, { loads }) => Math.max(all, ...loads.values()), 0);
   return streams
     .filter(({ resource }) => resource.toLowerCase().includes(search.toLowerCase()))
-    .sort((a, b) => b.sum - a.sum || compareNames(a.resource, b.resource))
-    .map(({ resource, loads, sum }) => ({
+    .sort((a, b) => b.total - a.total || compareNames(a.resource, b.resource))
+    .map(({ resource, loads, total, most }) => ({
       name: shortName(resource),
-      href: href('shards', { resource }),
-      summary: compactText(sum),
+      href: href(`resource/${resource}`),
+      summary: compactText(total),
       cell: ({ id }) => {
         const load = loads.get(id) ?? 0;
         return {
@@ -138,7 +151,7 @@ function streamRows({ resources }: Load, search: string): HeatRow[] {
 function Hottest({ load: { hottest, tooHot } }: Pick<Props, 'load'>): JSX.Element {
   const isTooHot = (shard: string): boolean => tooHot.some((row) => row.shard === shard);
   return (
-    <Card title="Hottest shards">
+    <Card title="Hottest shards" aside={<a href={href('shards', { top: 'load' })}>More of them</a>}>
       <Table
         label="List of the hottest shards"
         rows={hottest}
@@ -149,11 +162,11 @@ function Hottest({ load: { hottest, tooHot } }: Pick<Props, 'load'>): JSX.Elemen
             cell: ({ shard }) => (
               <span class="row">
                 <ShardLink shard={shard} />
-                {isTooHot(shard) && <Badge tone="warn">too hot for any broker</Badge>}
+                {isTooHot(shard) && <Badge tone="warn">too hot</Badge>}
               </span>
             ),
           },
-          { name: 'Leader', cell: ({ leader }) => leader },
+          { name: 'Leader', kind: 'name', cell: ({ leader }) => <BrokerLink id={leader} /> },
           { name: 'Load', kind: 'number', cell: ({ load }) => compactText(load) },
           {
             name: 'Size',

@@ -1,5 +1,7 @@
 import type { JSX } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { href } from '../data/route.ts';
+import { labelsOf } from '../heat/labels.ts';
 import { counted } from '../ui/text.ts';
 import type { Journey, TimeLine } from './time-line.ts';
 
@@ -24,9 +26,14 @@ export function Lanes({ line }: { readonly line: TimeLine }): JSX.Element {
   const middle = (lane: number): number => (lane + 0.5) * LANE_PX;
   const y = (broker: string | null): number => middle(lanes.get(broker ?? '') ?? HEAD_LANES.length - 1);
   const x = (at: number): string => `${2 + 92 * at}%`;
+  const view = useRef<HTMLDivElement>(null);
+  // Where the line does not fit, it opens at its newest end.
+  useLayoutEffect(() => view.current?.scrollTo({ left: view.current.scrollWidth }), []);
+  const labels = labelsOf(brokers);
   return (
     <>
       <div
+        ref={view}
         class="lanes scroll"
         role="group"
         aria-label="Lanes of the brokers"
@@ -37,9 +44,9 @@ export function Lanes({ line }: { readonly line: TimeLine }): JSX.Element {
           {HEAD_LANES.map((name) => (
             <span key={name}>{name}</span>
           ))}
-          {brokers.map((broker) => (
-            <a key={broker} href={href('history', { broker })}>
-              {broker}
+          {brokers.map((broker, i) => (
+            <a key={broker} href={href('history', { broker })} title={broker}>
+              {labels[i]}
             </a>
           ))}
         </div>

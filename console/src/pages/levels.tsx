@@ -1,6 +1,8 @@
 import type { JSX } from 'preact';
+import { fleetNouns } from '../brokers/reads.ts';
 import { hrefWith, replaceSettings, type Route } from '../data/route.ts';
-import { CountMap } from '../heat/count-map.tsx';
+import { useStore } from '../data/store.ts';
+import { CountMap, countsRead } from '../heat/count-map.tsx';
 import { LoadMap } from '../heat/load-map.tsx';
 import { Choice, Page, Search } from '../ui/parts.tsx';
 
@@ -8,19 +10,21 @@ const MODES = [
   {
     by: 'leaders',
     text: 'Leaders',
-    lead: 'The shards that each broker leads, for every stream, the worst first.',
+    lead: (one: string) => `The shards that each ${one} leads, the least level resource first.`,
   },
   {
     by: 'copies',
     text: 'Copies',
-    lead: 'The copies that each broker has, for every stream, the worst first.',
+    lead: (one: string) => `The copies that each ${one} has, the least level resource first.`,
   },
   {
     by: 'load',
     text: 'Load',
-    lead: 'The load of the shards that each broker leads, the busiest stream first.',
+    lead: (one: string) => `The load of the shards that each ${one} leads, the busiest resource first.`,
   },
 ] as const;
+
+export const LEVELS_READS = [countsRead('leaders'), countsRead('copies')];
 
 export function Levels({ query }: Route): JSX.Element {
   const mode = MODES.find(({ by }) => by === query.get('by')) ?? MODES[0];
@@ -29,10 +33,10 @@ export function Levels({ query }: Route): JSX.Element {
   return (
     <Page
       title="Levels"
-      lead={`${mode.lead} A cell leads to its shards.`}
+      lead={`${mode.lead(useStore(fleetNouns).one)} A cell leads to its shards.`}
       aside={
         <>
-          <Search label="Search streams" value={search} onSearch={(q) => replaceSettings({ q })} />
+          <Search label="Filter resources" value={search} onSearch={(q) => replaceSettings({ q })} />
           <Choice label="What is counted" options={options} />
         </>
       }

@@ -1,38 +1,46 @@
 import type { JSX } from 'preact';
+import { useContext } from 'preact/hooks';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { both, useQuery } from '../data/query.ts';
+import { BROKERS, useBrokers } from '../brokers/reads.ts';
+import { nounsOf, type BrokerItem } from '../brokers/state.ts';
+import { both, readOf, useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
-import { columnsOf, countRow, isGone } from '../heat/cells.ts';
+import { Attention } from '../health/attention.tsx';
+import { Figures } from '../health/figures.tsx';
+import { Health } from '../health/health.ts';
+import { approvalCheck } from '../health/verdict.ts';
+import { columnsOf, countRow } from '../heat/cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
-import { NoStreams } from '../heat/no-streams.tsx';
-import { Progress } from '../plan/progress.tsx';
-import { Attention } from './attention.tsx';
-import { Badge, Card, Figure, Loaded, Page } from '../ui/parts.tsx';
-import { Table } from '../ui/table.tsx';
-import { counted, numberText } from '../ui/text.ts';
+import { NoResources } from '../heat/no-resources.tsx';
+import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
+import { Card, Loaded, Page } from '../ui/parts.tsx';
+import { Quorum } from './nodes.tsx';
 
-export const WORST_STREAMS = 6;
-
-type Shares = AdminResult<'placement.shares'>;
-type Brokers = AdminResult<'broker.list'>;
+const WORST = readOf('placement.shares', { limit: 6 });
+export const OVERVIEW_READS = [BROKERS, WORST, PLACEMENT_STATUS];
 
 export function Overview(): JSX.Element {
   const isFile = useStore(session).identity?.file !== null;
-  const levels = both(useQuery('placement.shares', { limit: WORST_STREAMS }), useQuery('broker.list', {}));
-  const status = useQuery('placement.status', {});
+  const health = useContext(Health);
+  const levels = both(useQuery(...WORST), useBrokers());
+  const status = useQuery(...PLACEMENT_STATUS);
   return (
-    <Page
-      title="Overview"
-      lead="A stream is level when every broker leads its share of that stream's shards."
-    >
-      {levels.data && (
-        <Figures shares={levels.data[0]} brokers={levels.data[1]} moves={status.data?.movesInFlight} />
+    <Page title="Overview">
+      <Loaded query={health}>
+        {({ checks }) => <Attention checks={[...checks, ...approvalCheck(status.data)]} />}
+      </Loaded>
+      {levels.data && health.data && (
+        <Figures
+          checks={health.data.checks}
+          shares={levels.data[0]}
+          brokers={levels.data[1].items}
+          moves={status.data?.movesInFlight}
+        />
       )}
-      <Attention status={status.data} />
-      <Card title="Worst streams" aside={<a href={href('levels')}>All levels</a>}>
-        <Loaded query={levels}>{([shares, brokers]) => <Worst shares={shares} brokers={brokers} />}</Loaded>
+      <Card title="Least level resources" aside={<a href={href('levels')}>All levels</a>}>
+        <Loaded query={levels}>{([shares, { items }]) => <Worst shares={shares} brokers={items} />}</Loaded>
       </Card>
       <div class="halves">
         <Card title="Layout" aside={<a href={href('plan')}>The whole plan</a>}>
@@ -44,97 +52,30 @@ export function Overview(): JSX.Element {
   );
 }
 
-function Figures(props: {
-  readonly shares: Shares;
-  readonly brokers: Brokers;
-  readonly moves: number | undefined;
+function Worst(props: {
+  readonly shares: AdminResult<'placement.shares'>;
+  readonly brokers: readonly BrokerItem[];
 }): JSX.Element {
-  const { shares, brokers, moves } = props;
-  const gone = brokers.items.filter(isGone).length;
-  const zones = new Set(brokers.items.flatMap(({ zone }) => zone ?? [])).size;
-  const sum = (counts: readonly number[]): number => counts.reduce((all, count) => all + count, 0);
-  // The last copy in sync stays in its set when its broker is gone.
-  const lacking = sum(brokers.items.map((broker) => (isGone(broker) ? broker.copies : broker.outOfSync)));
-  return (
-    <dl class="figures">
-      <Figure
-        label="Streams level"
-        value={`${numberText(shares.matches - shares.outOfLevel)} of ${numberText(shares.matches)}`}
-      >
-        {shares.total.distance === 0 ? 'the totals are level' : 'the totals are not level'}
-      </Figure>
-      <Figure
-        label="Brokers up"
-        value={`${numberText(brokers.items.length - gone)} of ${numberText(brokers.items.length)}`}
-      >
-        {zones === 0 ? 'no zones' : `in ${counted(zones, 'zone')}`}
-      </Figure>
-      <Figure label="Shards placed" value={numberText(sum(shares.total.counts))}>
-        {lacking === 0
-          ? 'every copy is in sync'
-          : `${counted(lacking, 'copy', 'copies')} down or out of sync`}
-      </Figure>
-      <Figure label="Moves" value={moves === undefined ? 'unknown' : numberText(moves)}>
-        in flight
-      </Figure>
-    </dl>
-  );
-}
-
-function Worst({ shares, brokers }: { readonly shares: Shares; readonly brokers: Brokers }): JSX.Element {
-  if (shares.matches === 0) return <NoStreams />;
+  const { shares, brokers } = props;
+  if (shares.matches === 0) return <NoResources />;
   const how = { role: 'leaders', isLinked: true } as const;
+  const { one } = nounsOf(brokers);
   return (
     <>
       <HeatTable
-        label="Leaders of the worst streams"
-        columns={columnsOf(shares.brokers, brokers.items)}
+        label="Leaders of the least level resources"
+        columns={columnsOf(shares.brokers, brokers)}
         summaryName="To move"
         totals={[countRow(shares.total, { ...how, resource: null })]}
         rows={shares.items.map((row) => countRow(row, { ...how, resource: row.resource }))}
       />
       <footer class="row apart">
         <Legend texts={COUNT_LEGEND} />
-        <span class="muted">Each cell counts the shards that a broker leads.</span>
+        <span class="muted">
+          Each cell counts the shards that a {one} leads. A resource is level when every {one} leads its
+          share.
+        </span>
       </footer>
     </>
-  );
-}
-
-function Quorum(): JSX.Element {
-  const query = useQuery('cluster.status', {});
-  return (
-    <Card title="Quorum" aside={query.data && <span class="muted">Raft term {query.data.term}</span>}>
-      <Loaded query={query}>
-        {({ members }) => (
-          <Table
-            label="Nodes"
-            rows={members}
-            columns={[
-              { name: 'Node', cell: ({ id }) => <strong>{id}</strong> },
-              {
-                name: 'Role',
-                cell: ({ role, ready }) => (
-                  <Badge
-                    tone={
-                      role === 'unreachable' ? 'bad' : !ready ? 'warn' : role === 'leader' ? 'good' : 'plain'
-                    }
-                  >
-                    {ready || role === 'unreachable' ? role : `${role}, not ready`}
-                  </Badge>
-                ),
-              },
-              { name: 'Peer address', cell: ({ address }) => address },
-              { name: 'Release', cell: ({ version }) => version ?? 'unknown' },
-              {
-                name: 'Applied',
-                kind: 'number',
-                cell: ({ appliedIndex }) => (appliedIndex === null ? 'unknown' : numberText(appliedIndex)),
-              },
-            ]}
-          />
-        )}
-      </Loaded>
-    </Card>
   );
 }

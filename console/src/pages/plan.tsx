@@ -1,23 +1,34 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { both, useQuery } from '../data/query.ts';
+import { BROKERS, COPY_TOTALS, LOADS, useBrokers } from '../brokers/reads.ts';
+import { both, readOf, useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { planActions } from '../plan/actions.ts';
-import { COMPARED_STREAMS, Comparison } from '../plan/comparison.tsx';
+import { COMPARED_STREAMS, Comparison, type Sides } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
+import { amountsAfter, measuresOf } from '../plan/measures.ts';
 import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
-import { Progress } from '../plan/progress.tsx';
+import { POLICY, PolicyCard } from '../plan/policy.tsx';
+import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
 import { sidesOf } from '../plan/sides.ts';
 import { Confirm, type Action } from '../ui/confirm.tsx';
 import { Card, Empty, Loaded, Loading, Page } from '../ui/parts.tsx';
+import { timeText } from '../ui/text.ts';
 import { Simulated } from '../what-if/simulated.tsx';
 
+export const PLAN = readOf('placement.plan', { omitZeros: true });
+const COMPARED = readOf('placement.shares', { limit: COMPARED_STREAMS });
+/** Without the plan itself, which only a small cluster reads ahead. */
+export const PLAN_READS = [PLACEMENT_STATUS, COMPARED, COPY_TOTALS, BROKERS, POLICY];
+
+type Planned = AdminResult<'placement.plan'>;
+
 export function Plan(): JSX.Element {
-  const plan = useQuery('placement.plan', { omitZeros: true });
-  const status = useQuery('placement.status', {});
+  const plan = useQuery(...PLAN);
+  const status = useQuery(...PLACEMENT_STATUS);
   const isOperator = mayOperate(useStore(session));
   // The action is kept as it was offered, so that an approval names the layout that the operator has seen.
   const [asked, setAsked] = useState<Action | null>(null);
@@ -40,7 +51,10 @@ export function Plan(): JSX.Element {
       <Loaded query={both(plan, status)}>
         {([found, progress]) => (
           <>
-            <Outlook plan={found} />
+            <Outlook
+              plan={found}
+              isBehind={found.revision < progress.revision && progress.movesInFlight > 0}
+            />
             <div class="halves">
               <Card title="Layout">
                 <Progress status={progress} />
@@ -60,15 +74,19 @@ export function Plan(): JSX.Element {
           </>
         )}
       </Loaded>
+      <PolicyCard />
       {asked && <Confirm action={asked} onClose={() => setAsked(null)} />}
     </Page>
   );
 }
 
-function Outlook({ plan }: { readonly plan: AdminResult<'placement.plan'> }): JSX.Element {
-  const leaders = useQuery('placement.shares', { limit: COMPARED_STREAMS });
-  const copies = useQuery('placement.shares', { by: 'copies', limit: 0 });
-  const brokers = useQuery('broker.list', {});
+/** @param props.isBehind - moves have finished since the plan was read, because a plan takes longer than a status. */
+function Outlook({ plan, isBehind }: { readonly plan: Planned; readonly isBehind: boolean }): JSX.Element {
+  const leaders = useQuery(...COMPARED);
+  const copies = useQuery(...COPY_TOTALS);
+  const brokers = useBrokers();
+  const readAtMs = useMemo(Date.now, [plan]);
+  const age = isBehind ? ` As of ${timeText(readAtMs)}.` : '';
   const note = plan.pending === null ? '' : 'This is a preview: more events may change it. ';
   const isFile = useStore(session).identity?.file !== null;
   const placesShards = plan.steps.some(({ step }) => step === 'place');
@@ -83,7 +101,7 @@ function Outlook({ plan }: { readonly plan: AdminResult<'placement.plan'> }): JS
   return (
     <Card
       title={headline(plan.moves, plan.minimumLeaderMoves)}
-      aside={<span class="muted">{note + costText(plan.moves)}</span>}
+      aside={<span class="muted">{note + costText(plan.moves) + age}</span>}
     >
       {plan.moves.length === 0 ? (
         <Empty title="No move is planned">
@@ -93,10 +111,34 @@ function Outlook({ plan }: { readonly plan: AdminResult<'placement.plan'> }): JS
         <Loaded query={both(both(leaders, copies), brokers)}>
           {([shares, { items }]) => {
             const sides = sidesOf(plan, ...shares, items);
-            return sides ? <Comparison {...sides} /> : <Loading />;
+            if (sides === null) return <Loading />;
+            return isAboutMeasures(plan) ? <Measured plan={plan} sides={sides} /> : <Comparison {...sides} />;
           }}
         </Loaded>
       )}
     </Card>
+  );
+}
+
+function isAboutMeasures({ layout, moves }: Planned): boolean {
+  return (
+    layout?.load !== undefined ||
+    moves.some(({ reason, sizeBytes }) => reason === 'load' || sizeBytes !== undefined)
+  );
+}
+
+/** Adds load and size to both sides. A plan that levels these leaves the counts as they are. */
+function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
+  const now = useQuery(...LOADS).data?.load?.brokers;
+  const moving = useQuery('shard.list', { moving: true }).data?.items;
+  const [before, after] = [[], plan.moves].map((moves) => now && moving && amountsAfter(now, moves, moving));
+  if (!before || !after) return <Comparison {...sides} />;
+  const { brokers } = sides.before;
+  return (
+    <Comparison
+      more={sides.more}
+      before={{ ...sides.before, ...measuresOf(brokers, before) }}
+      after={{ ...sides.after, ...measuresOf(brokers, after) }}
+    />
   );
 }

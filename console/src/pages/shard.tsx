@@ -1,23 +1,32 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { durationText } from '../../../src/views/duration.ts';
+import { unservedReason } from '../../../src/views/unserved.ts';
+import { useBrokers } from '../brokers/reads.ts';
+import { isGone } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
-import { isGone } from '../heat/cells.ts';
 import { EventList } from '../history/event-list.tsx';
 import { MoveList } from '../plan/moves.tsx';
-import { Badge, Card, Command, Empty, Figure, Loaded, Page, Sentence } from '../ui/parts.tsx';
-import { Table } from '../ui/table.tsx';
-import { commandLine, compactText, numberText, shortName } from '../ui/text.ts';
+import { shardStateOf } from '../shards/state.ts';
+import {
+  Badge,
+  BrokerLink,
+  Card,
+  Command,
+  Empty,
+  Figure,
+  Loaded,
+  Page,
+  ResourceLink,
+  Sentence,
+} from '../ui/parts.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { commandLine, compactText, counted, numberText, shortName, splitResource } from '../ui/text.ts';
 
 type Explained = AdminResult<'shard.explain'>;
 type Assignment = NonNullable<Explained['assignment']>;
-
-const STATES: Readonly<Record<Assignment['state'], string>> = {
-  active: 'the leader has confirmed',
-  assigning: 'the leader has not confirmed yet',
-  draining: 'the leader is fenced',
-};
 
 export function Shard({ subject: shard }: Route): JSX.Element {
   const query = useQuery('shard.explain', { shard });
@@ -30,7 +39,7 @@ export function Shard({ subject: shard }: Route): JSX.Element {
           <a href={href('shards')}>See all shards</a>
         ) : (
           <>
-            A shard of <a href={href('shards', { resource })}>{shortName(resource)}</a>.
+            A shard of <ResourceLink resource={resource} />.
           </>
         )
       }
@@ -48,7 +57,11 @@ export function Shard({ subject: shard }: Route): JSX.Element {
                   </li>
                 ))}
                 {found.assignment === null && <li>It is not placed yet.</li>}
-                {found.decision && <li>Last decision: {found.decision.detail}</li>}
+                {found.decision && (
+                  <li>
+                    Last decision: <Sentence text={found.decision.detail} />
+                  </li>
+                )}
               </ul>
             </Card>
             {found.moves.length > 0 && (
@@ -71,29 +84,31 @@ export function Shard({ subject: shard }: Route): JSX.Element {
 }
 
 function Place({ row, found }: { readonly row: Assignment; readonly found: Explained }): JSX.Element {
-  const brokers = new Map(useQuery('broker.list', {}).data?.items.map((broker) => [broker.id, broker]));
+  const brokers = new Map(useBrokers().data?.items.map((broker) => [broker.id, broker]));
+  const resource = useQuery('resource.show', splitResource(row.shard.replace(/\/\d+$/, ''))).data?.resource;
+  const { replicationFactor = row.replicas.length, minInSync = 1, durable = true } = resource ?? {};
   const isLost = (id: string): boolean => brokers.has(id) && isGone(brokers.get(id)!);
-  const { offsets, copies } = found;
-  const ends = new Map(Object.entries({ ...offsets?.followers, ...copies }));
-  if (offsets !== null) ends.set(row.leader, offsets.leaderOffset);
-  const behind = (id: string): string =>
-    offsets !== null && ends.has(id)
-      ? numberText(Math.max(0, offsets.leaderOffset - ends.get(id)!))
-      : 'unknown';
+  const inSync = row.inSync.filter((id) => !isLost(id)).length;
+  const unserved = unservedReason(row, (id) => brokers.get(id)?.lifecycle ?? 'live');
+  const seen = shardStateOf(
+    unserved ?? (inSync < replicationFactor ? 'too_few_in_sync' : null),
+    inSync < minInSync,
+  );
   return (
     <>
       <dl class="figures">
-        <Figure label="Leader" value={row.leader}>
-          at epoch {row.epoch}
+        <Figure label="State" value={seen.text} tone={seen.tone}>
+          {seen.why}
         </Figure>
-        <Figure label="State" value={isLost(row.leader) ? 'not served' : row.state}>
-          {isLost(row.leader) ? 'the leader is gone' : STATES[row.state]}
+        <Figure label="Leader" value={row.leader} href={href(`broker/${row.leader}`)}>
+          at epoch {row.epoch}
         </Figure>
         <Figure
           label="Copies in sync"
-          value={`${row.inSync.filter((id) => !isLost(id)).length} of ${row.replicas.length}`}
+          value={`${inSync} of ${replicationFactor}`}
+          tone={inSync < replicationFactor && 'warn'}
         >
-          on brokers that are up
+          {minInSync > 1 ? `appends need ${minInSync}` : 'on brokers that are up'}
         </Figure>
         {row.load !== undefined && (
           <Figure label="Load" value={compactText(row.load)}>
@@ -106,12 +121,12 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
           </Figure>
         )}
       </dl>
-      <Card title="Copies" aside={<span class="muted">Offsets are as the leader last reported them.</span>}>
+      <Card title="Copies">
         <Table
           label="List of copies"
           rows={row.replicas}
           columns={[
-            { name: 'Broker', cell: (id) => <a href={href('brokers', { q: id })}>{id}</a> },
+            { name: 'Broker', kind: 'name', cell: (id) => <BrokerLink id={id} /> },
             { name: 'Zone', cell: (id) => brokers.get(id)?.zone ?? '–' },
             {
               name: 'Role',
@@ -121,22 +136,47 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
               name: 'State',
               cell: (id) =>
                 isLost(id) ? (
-                  <Badge tone="bad">{brokers.get(id)?.lifecycle}</Badge>
+                  <Badge tone={id === row.leader ? 'bad' : 'warn'}>{brokers.get(id)?.lifecycle}</Badge>
                 ) : row.inSync.includes(id) ? (
                   <Badge tone="good">in sync</Badge>
                 ) : (
                   <Badge tone="warn">out of sync</Badge>
                 ),
             },
-            {
-              name: 'Offset',
-              kind: 'number',
-              cell: (id) => (ends.has(id) ? numberText(ends.get(id)!) : 'unknown'),
-            },
-            { name: 'Behind', kind: 'number', cell: behind },
+            ...(durable ? progressColumns(row, found) : []),
           ]}
         />
+        {durable && (
+          <footer class="muted">
+            A copy in sync has every acknowledged record. A leader reports offsets only while its shard moves
+            or lacks a copy, so each offset has its age.
+          </footer>
+        )}
       </Card>
     </>
   );
+}
+
+function progressColumns(row: Assignment, { offsets, copies = {} }: Explained): Column<string>[] {
+  const reported = new Map(Object.entries(offsets?.followers ?? {}));
+  // A report of an earlier generation may be that of another leader.
+  const isCurrent = offsets?.generation === row.generation;
+  if (offsets !== null && isCurrent) reported.set(row.leader, offsets.leaderOffset);
+  const own = new Map(Object.entries(copies));
+  const age = offsets?.ageMs === undefined ? 'of unknown age' : `${durationText(offsets.ageMs)} ago`;
+  const behind = (id: string): string => {
+    if (row.inSync.includes(id)) return 'nothing';
+    const end = own.get(id) ?? (isCurrent ? reported.get(id) : undefined);
+    return offsets === null || end === undefined
+      ? 'unknown'
+      : counted(Math.max(0, offsets.leaderOffset - end), 'record');
+  };
+  const offset = (id: string): string => {
+    if (own.has(id)) return `${numberText(own.get(id)!)}, by its own report`;
+    return reported.has(id) ? `${numberText(reported.get(id)!)}, ${age}` : 'not reported';
+  };
+  return [
+    { name: 'Lacks', kind: 'number', cell: behind },
+    { name: 'Last reported offset', kind: 'number', cell: offset },
+  ];
 }

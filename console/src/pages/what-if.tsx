@@ -1,9 +1,11 @@
 import type { JSX } from 'preact';
 import type { Broker, Policy } from '../../../placement/model/index.ts';
+import { BROKERS, useBrokers } from '../brokers/reads.ts';
 import { both, useQuery } from '../data/query.ts';
 import { hrefWith, type Route } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { POLICY } from '../plan/policy.tsx';
 import { Card, Command, Empty, Loaded, Page } from '../ui/parts.tsx';
 import { commandLine } from '../ui/text.ts';
 import { ChangeForm } from '../what-if/change-form.tsx';
@@ -12,8 +14,10 @@ import { Simulated } from '../what-if/simulated.tsx';
 
 const EVENTS_FILE = 'events.json';
 
+export const WHAT_IF_READS = [BROKERS, POLICY];
+
 export function WhatIf({ query }: Route): JSX.Element {
-  const cluster = both(useQuery('broker.list', {}), useQuery('placement.policy.get', {}));
+  const cluster = both(useBrokers(), useQuery(...POLICY));
   return (
     <Page
       title="What if"

@@ -1,9 +1,11 @@
 import type { JSX } from 'preact';
 import type { ShareRow } from '../../../placement/layout/index.ts';
 import type { Broker } from '../../../placement/model/index.ts';
-import { columnsOf, countRow } from '../heat/cells.ts';
+import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { nounsOf } from '../brokers/state.ts';
+import { columnsOf, countRow, lookOf, type HeatRow } from '../heat/cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
-import { counted } from '../ui/text.ts';
+import { compactText, counted } from '../ui/text.ts';
 
 /** The most streams in a comparison. */
 export const COMPARED_STREAMS = 8;
@@ -15,7 +17,20 @@ export interface Side {
   readonly copies: ShareRow;
   /** The leaderships of the streams that are compared. */
   readonly streams: readonly (ShareRow & { readonly resource: string })[];
+  /** The load of the shards that each broker leads, if any shard has one. */
+  readonly load?: Measure | undefined;
+  /** The bytes of each broker's copies, if any shard has a size. */
+  readonly size?: Measure | undefined;
 }
+
+export interface Measure {
+  readonly amounts: readonly number[];
+  /** What each broker would have if all were level; `null` if it should have none. */
+  readonly bounds: readonly (number | null)[];
+}
+
+/** An amount is marked if it is this far from its bound. */
+const MARKED_PART = 0.1;
 
 export interface Sides {
   readonly before: Side;
@@ -34,8 +49,8 @@ export function Comparison({ before, after, more }: Sides): JSX.Element {
       <footer class="row apart">
         <Legend texts={COUNT_LEGEND} />
         <span class="muted">
-          Streams show the shards that each broker leads.
-          {more > 0 && ` Not shown: ${counted(more, 'more stream')} with moves.`}
+          Resources show the shards that each {nounsOf(after.brokers).one} leads.
+          {more > 0 && ` Not shown: ${counted(more, 'more resource')} with moves.`}
         </span>
       </footer>
     </>
@@ -54,13 +69,37 @@ function Half(props: {
       <h3>{title}</h3>
       <HeatTable
         label={title}
-        columns={columnsOf(ids, side.brokers)}
-        summaryName="To move"
-        totals={(['leaders', 'copies'] as const).map((role) =>
-          countRow(side[role], { role, resource: null, isLinked }),
+        isHalf
+        columns={columnsOf(
+          ids,
+          side.brokers.map((broker, b) => ({ ...broker, copies: side.copies.counts[b] })),
         )}
+        summaryName="To move"
+        totals={[
+          ...(['leaders', 'copies'] as const).map((role) =>
+            countRow(side[role], { role, resource: null, isLinked }),
+          ),
+          ...(side.load ? [measureRow('Load', side.load, compactText)] : []),
+          ...(side.size ? [measureRow('Size', side.size, bytesText)] : []),
+        ]}
         rows={side.streams.map((row) => countRow(row, { role: 'leaders', resource: row.resource, isLinked }))}
       />
     </div>
   );
+}
+
+function measureRow(name: string, { amounts, bounds }: Measure, format: (amount: number) => string): HeatRow {
+  return {
+    name,
+    summary: '',
+    cell: ({ id, index, isGone }) => {
+      const text = format(amounts[index] ?? 0);
+      const bound = bounds[index] ?? 0;
+      if (isGone || bound === 0)
+        return { text, look: isGone ? 'gone' : 'zero', description: `${id} has ${text}` };
+      const above = (amounts[index] ?? 0) / bound - 1;
+      const look = Math.abs(above) > MARKED_PART ? lookOf(above, 1) : 'level';
+      return { text, look, description: `${id} has ${text}, and level would be ${format(bound)}` };
+    },
+  };
 }

@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import type { Findings } from '../../../placement/model/index.ts';
-import { Badge, Card, Sentence, ShardLink, type Tone } from '../ui/parts.tsx';
+import { Badge, Card, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
-import { numberText, shortName, words } from '../ui/text.ts';
+import { numberText, shortName, words, type Tone } from '../ui/text.ts';
 
 interface Line {
   readonly kind: string;

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import type { PlannedMove } from '../../../placement/model/index.ts';
 import { WAITS } from '../../../placement/model/layout/plan.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
-import { Badge, ShardLink } from '../ui/parts.tsx';
+import { Badge, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { counted, numberText, words } from '../ui/text.ts';
 
@@ -12,7 +12,7 @@ export type Move = Omit<PlannedMove, 'state' | 'why'> & Partial<Pick<PlannedMove
 const REASONS: Readonly<Record<string, string>> = {
   new: 'a shard has no place yet',
   failover: 'the leader is gone',
-  drain: 'a broker is being emptied',
+  drain: 'a broker is drained, or hands over for maintenance',
   restore: 'a shard lacks a copy',
   surplus: 'a shard has a copy too many',
   balance: 'a broker leads more than its share',
@@ -23,6 +23,11 @@ const REASONS: Readonly<Record<string, string>> = {
   constraint: 'a broker does not meet the constraints',
   shutdown: 'a broker is stopping',
 };
+
+/** In the manual, "restore" means loading a backup. */
+function reasonText(reason: string): string {
+  return reason === 'restore' ? 're-replicate' : reason;
+}
 
 /** Returns `13 moves, the proven minimum`. `minimum` counts leaderships. */
 export function headline(moves: readonly Move[], minimum: number | null): string {
@@ -42,7 +47,7 @@ export function costText(moves: readonly Move[]): string {
   const bytes = sizes.reduce<number>((sum, size) => sum + (size ?? 0), 0);
   const total =
     bytes === 0 ? '' : `, ${sizes.includes(undefined) ? 'at least ' : ''}${bytesText(bytes)} in all`;
-  return `${counted(sizes.length, 'copy is', 'copies are')} made${total}.`;
+  return `${counted(sizes.length, 'copy is', 'copies are')} to be made${total}.`;
 }
 
 export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): JSX.Element {
@@ -57,10 +62,10 @@ export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): J
       label="Totals by reason"
       rows={reasons}
       columns={[
-        { name: 'Reason', cell: (reason) => <strong>{reason}</strong> },
+        { name: 'Reason', cell: (reason) => <strong>{reasonText(reason)}</strong> },
         { name: 'Meaning', kind: 'text', cell: (reason) => <span class="muted">{REASONS[reason]}</span> },
         column('Leader moves', ({ role }) => role === 'leader'),
-        column('Copies', ({ copies }) => copies),
+        column('New copies', ({ copies }) => copies),
         column('Drops', ({ drops }) => drops !== null),
       ]}
     />
@@ -68,27 +73,44 @@ export function MovesByReason({ moves }: { readonly moves: readonly Move[] }): J
 }
 
 const COLUMNS: readonly Column<Move>[] = [
-  { name: 'Shard', cell: ({ shard }) => <ShardLink shard={shard} /> },
-  { name: 'Moves', cell: ({ role }) => (role === 'leader' ? 'leadership' : 'copy') },
-  { name: 'From', cell: ({ from, drops }) => from ?? drops ?? '–' },
-  { name: 'To', cell: ({ to }) => to ?? '–' },
+  {
+    name: 'Shard',
+    kind: 'name',
+    sortBy: ({ shard }) => shard,
+    cell: ({ shard }) => <ShardLink shard={shard} />,
+  },
+  {
+    name: 'Moves',
+    sortBy: ({ role }) => role,
+    cell: ({ role }) => (role === 'leader' ? 'leadership' : 'copy'),
+  },
+  {
+    name: 'From',
+    kind: 'name',
+    sortBy: ({ from, drops }) => from ?? drops,
+    cell: ({ from, drops }) => from ?? drops ?? '–',
+  },
+  { name: 'To', kind: 'name', sortBy: ({ to }) => to, cell: ({ to }) => to ?? '–' },
   {
     name: 'Data',
+    sortBy: ({ copies, sizeBytes = 0 }) => (copies ? sizeBytes : null),
     cell: ({ copies, sizeBytes }) =>
-      !copies ? '–' : sizeBytes === undefined ? 'copied' : bytesText(sizeBytes),
+      !copies ? '–' : sizeBytes === undefined ? 'a new copy' : bytesText(sizeBytes),
   },
-  { name: 'Reason', cell: ({ reason }) => reason },
+  { name: 'Reason', sortBy: ({ reason }) => reason, cell: ({ reason }) => reasonText(reason) },
 ];
 
 const PLANNED_COLUMNS: readonly Column<Move>[] = [
   ...COLUMNS,
-  { name: 'State', cell: ({ state }) => state && <State state={state} /> },
+  { name: 'State', sortBy: ({ state }) => state, cell: ({ state }) => state && <State state={state} /> },
   {
     name: 'Why',
     kind: 'rest',
     cell: ({ why }) => (
       <details class="muted">
-        <summary>{why?.detail}</summary>
+        <summary>
+          <Sentence text={why?.detail ?? ''} />
+        </summary>
       </details>
     ),
   },

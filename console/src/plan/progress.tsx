@@ -4,8 +4,11 @@ import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { causesText } from '../../../src/views/causes.ts';
 import { durationText } from '../../../src/views/duration.ts';
+import { readOf } from '../data/query.ts';
 import { Badge, Empty, Sentence } from '../ui/parts.tsx';
 import { counted, numberText } from '../ui/text.ts';
+
+export const PLACEMENT_STATUS = readOf('placement.status', {});
 
 type Status = AdminResult<'placement.status'>;
 
@@ -13,7 +16,7 @@ type Status = AdminResult<'placement.status'>;
 export function Progress({ status }: { readonly status: Status }): JSX.Element {
   const { layout, leaderMoves, copies } = status;
   if (layout === null)
-    return <Empty title="No layout yet">The first one follows once there are brokers and streams.</Empty>;
+    return <Empty title="No layout yet">The first one follows once there are brokers and resources.</Empty>;
   return (
     <div class="body stack">
       <p class="row">
@@ -38,16 +41,17 @@ export function Progress({ status }: { readonly status: Status }): JSX.Element {
 }
 
 function Phase({
-  status: { paused, level, layout, waiting, movesInFlight },
+  status: { paused, level, layout, waiting, pending, movesInFlight, leaderMoves, copies },
 }: {
   readonly status: Status;
 }): JSX.Element {
-  if (paused) return <Badge tone="warn">Paused</Badge>;
+  if (paused) return <Badge tone="plain">Paused</Badge>;
   if (waiting.some(({ reason }) => reason === 'awaits_approval'))
-    return <Badge tone="warn">Awaits approval</Badge>;
+    return <Badge tone="plain">Awaits approval</Badge>;
   if (movesInFlight > 0) return <Badge tone="info">Moving</Badge>;
   if (layout?.discarded === true) return <Badge tone="plain">Discarded</Badge>;
-  return level && waiting.length === 0 ? (
+  const isDone = leaderMoves.done >= leaderMoves.total && copies.done >= copies.total;
+  return (level || (isDone && !pending)) && waiting.length === 0 ? (
     <Badge tone="good">Finished</Badge>
   ) : (
     <Badge tone="plain">Waiting</Badge>

@@ -1,7 +1,8 @@
 import type { ShareRow } from '../../../placement/layout/index.ts';
 import type { Broker } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { isGone, offsetOf } from '../heat/cells.ts';
+import { isGone } from '../brokers/state.ts';
+import { offsetOf } from '../heat/cells.ts';
 import { COMPARED_STREAMS, type Side, type Sides } from './comparison.tsx';
 
 type Plan = AdminResult<'placement.plan'>;

@@ -1,56 +1,45 @@
 import type { JSX } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
+import { fleetNouns } from '../brokers/reads.ts';
+import { useQuery } from '../data/query.ts';
 import { href, route, type Route } from '../data/route.ts';
-import { askForToken, session, type Identity } from '../data/session.ts';
+import { askForToken, mayOperate, session, type Identity } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { Health, HEALTH } from '../health/health.ts';
+import { LOOKS, verdictOf, type Check } from '../health/verdict.ts';
 import icon from '../icon.svg';
-import { Brokers } from '../pages/brokers.tsx';
-import { Guide } from '../pages/guide.tsx';
-import { History } from '../pages/history.tsx';
-import { Levels } from '../pages/levels.tsx';
-import { Overview } from '../pages/overview.tsx';
-import { Plan } from '../pages/plan.tsx';
-import { Shard } from '../pages/shard.tsx';
-import { Shards } from '../pages/shards.tsx';
-import { WhatIf } from '../pages/what-if.tsx';
 import { outcome } from '../ui/confirm.tsx';
-import { Empty, Page } from '../ui/parts.tsx';
+import { Badge, Empty, Page } from '../ui/parts.tsx';
+import { capitalized } from '../ui/text.ts';
 import { Banner } from './banner.tsx';
+import { DemoBar, IS_DEMO } from './demo-bar.tsx';
 import { Entrance } from './entrance.tsx';
 import { useReadAhead } from './read-ahead.ts';
+import { useScrollMemory } from './scroll.ts';
+import { SearchBox } from './search-box.tsx';
 import { ThemeButton } from './theme.tsx';
+import { VIEWS } from './views.ts';
 
 const OUTCOME_MS = 6_000;
-
-interface View {
-  readonly show: (route: Route) => JSX.Element;
-  /** Its name in the navigation, if it has an entry there. */
-  readonly entry?: string;
-}
-
-const VIEWS = new Map<string, View>([
-  ['', { show: Overview, entry: 'Overview' }],
-  ['levels', { show: Levels, entry: 'Levels' }],
-  ['plan', { show: Plan, entry: 'Plan' }],
-  ['what-if', { show: WhatIf, entry: 'What if' }],
-  ['brokers', { show: Brokers, entry: 'Brokers' }],
-  ['shards', { show: Shards, entry: 'Shards' }],
-  ['history', { show: History, entry: 'History' }],
-  ['shard', { show: Shard }],
-  ['guide', { show: Guide }],
-]);
+/** The health asks every node and visits every shard. Only the overview reads it after each change. */
+const HEALTH_REST_MS = 5_000;
 
 export function App(): JSX.Element {
   const { identity } = useStore(session);
-  const at = useStore(route);
   useReadAhead();
+  return identity === null ? <Entrance /> : <Shell identity={identity} />;
+}
+
+function Shell({ identity }: { readonly identity: Identity }): JSX.Element {
+  const at = useStore(route);
+  const health = useQuery(...HEALTH, at.page === '' ? undefined : HEALTH_REST_MS);
   const main = useRef<HTMLElement>(null);
   const place = `${at.page}/${at.subject}`;
+  useScrollMemory(at);
   useEffect(() => {
-    main.current?.focus({ preventScroll: true });
-    scrollTo(0, 0);
+    // Somebody is typing in the search box.
+    if (at.page !== 'search') main.current?.focus({ preventScroll: true });
   }, [place]);
-  if (identity === null) return <Entrance />;
   return (
     <div class="shell">
       <header class="side">
@@ -58,25 +47,48 @@ export function App(): JSX.Element {
           <img src={icon} alt="" width={22} height={22} />
           evenkeel
         </a>
-        <nav aria-label="Views">
-          {[...VIEWS].map(
-            ([page, { entry }]) =>
-              entry && (
-                <a key={page} href={href(page)} aria-current={page === at.page ? 'page' : undefined}>
-                  {entry}
-                </a>
-              ),
-          )}
-        </nav>
+        <SearchBox at={at} />
+        <Navigation at={at} checks={health.data?.checks} />
         <About identity={identity} />
       </header>
       <main ref={main} tabIndex={-1}>
         {identity.file === null && <Banner nodeId={identity.nodeId} />}
-        {/* If another cluster takes the address, an open dialog must not act on it. */}
-        <CurrentView key={`${identity.clusterId} ${place}`} at={at} />
+        {IS_DEMO && mayOperate(session.value) && <DemoBar />}
+        <Health.Provider value={health}>
+          {/* If another cluster takes the address, an open dialog must not act on it. */}
+          <CurrentView key={`${identity.clusterId} ${place}`} at={at} />
+        </Health.Provider>
         <Outcome />
       </main>
     </div>
+  );
+}
+
+/** The entry of the overview carries the verdict, so that bad news shows in every view. */
+function Navigation({
+  at,
+  checks,
+}: {
+  readonly at: Route;
+  readonly checks: readonly Check[] | undefined;
+}): JSX.Element {
+  const { many } = useStore(fleetNouns);
+  const isStale = useStore(session).staleSinceMs !== null;
+  const level = checks && verdictOf(checks).level;
+  const look = level && LOOKS[isStale && level !== 'outage' ? 'unknown' : level];
+  const current = VIEWS.get(at.page)?.under ?? at.page;
+  return (
+    <nav aria-label="Views">
+      {[...VIEWS].map(
+        ([page, { entry }]) =>
+          entry && (
+            <a key={page} href={href(page)} aria-current={page === current ? 'page' : undefined}>
+              {page === 'brokers' ? capitalized(many) : entry}{' '}
+              {page === '' && look && <Badge tone={look.tone}>{look.short}</Badge>}
+            </a>
+          ),
+      )}
+    </nav>
   );
 }
 

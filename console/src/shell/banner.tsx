@@ -1,14 +1,19 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { CLUSTER_STATUS } from '../pages/nodes.tsx';
 
 /** Tells of a lost node or quorum, above every view. */
 export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | null {
   const { link } = useStore(session);
-  const { data } = useQuery('cluster.status', {});
-  const lost = data?.members.filter(({ role }) => role === 'unreachable').map(({ id }) => id) ?? [];
+  const members = useQuery(...CLUSTER_STATUS).data?.members ?? [];
+  const lost = members.filter(({ role }) => role === 'unreachable').map(({ id }) => id);
+  const voters = members.filter(({ voter }) => voter);
+  // The members tell of a lost quorum some seconds before a read has timed out.
+  const lacksQuorum =
+    lost.length > 0 && 2 * voters.filter(({ id }) => !lost.includes(id)).length <= voters.length;
   const unreached = `${lost.join(', ')} cannot be reached`;
   if (link === 'lost')
     return (
@@ -16,11 +21,11 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
         The console keeps trying. Every other node serves it too.
       </Line>
     );
-  if (link === 'behind')
+  if (link === 'behind' || lacksQuorum)
     return (
-      <Line tone="bad" title={lost.length > 0 ? 'No quorum.' : 'The state is not confirmed.'}>
-        {lost.length > 0 ? unreached : `${nodeId} is overloaded, or has no Raft leader`}. What you see may be
-        out of date. Without a quorum nothing can change, and brokers stop serving when their leases end.
+      <Line tone="bad" title={lacksQuorum ? 'No quorum.' : 'The state is not confirmed.'}>
+        {lacksQuorum ? unreached : `${nodeId} is overloaded, or has no Raft leader`}. What you see may be out
+        of date. Without a quorum nothing can change, and brokers stop serving when their leases end.
       </Line>
     );
   if (lost.length === 0) return null;
@@ -34,7 +39,7 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
 function Line(props: {
   readonly tone: string;
   readonly title: string;
-  readonly children: string | string[];
+  readonly children: ComponentChildren;
 }): JSX.Element {
   return (
     <p class={`notice banner ${props.tone}`} role="alert">

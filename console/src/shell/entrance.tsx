@@ -4,9 +4,13 @@ import { useStore } from '../data/store.ts';
 import icon from '../icon.svg';
 import { Command } from '../ui/parts.tsx';
 
+const STARTING = 'This node is starting, and waits for the other nodes. The console opens by itself.';
+const NO_ANSWER =
+  'The node does not answer. The console keeps trying. A proxy in between must pass WebSockets, and keep the Host header or send it as X-Forwarded-Host.';
+
 /** What the page shows until a node has let it in. */
 export function Entrance(): JSX.Element {
-  const { link, refusal, isTokenOptional } = useStore(session);
+  const { link, isStarting, refusal, isTokenOptional } = useStore(session);
   const signIn = (event: Event & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     connect((new FormData(event.currentTarget).get('token') as string).trim().replace(/^Bearer +/i, ''));
@@ -47,9 +51,7 @@ export function Entrance(): JSX.Element {
         </form>
       ) : (
         <p class="muted" role="status">
-          {link === 'lost'
-            ? 'The node does not answer. The console keeps trying; a proxy in between must pass WebSockets.'
-            : 'Connecting…'}
+          {link === 'lost' ? (isStarting ? STARTING : NO_ANSWER) : 'Connecting…'}
         </p>
       )}
     </main>

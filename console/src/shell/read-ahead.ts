@@ -1,13 +1,12 @@
 // Fetches what the other views begin with, so that they still open once the node is lost.
 import { useEffect } from 'preact/hooks';
+import { LEADER_TOTALS } from '../brokers/reads.ts';
 import { lastAnswer, read } from '../data/last-answers.ts';
 import { session } from '../data/session.ts';
 import { pause, useStore } from '../data/store.ts';
-import { PAGE_ROWS as HEAT_ROWS } from '../heat/count-map.tsx';
-import { PAGE_EVENTS } from '../pages/history.tsx';
-import { WORST_STREAMS } from '../pages/overview.tsx';
-import { PAGE_ROWS as SHARD_ROWS } from '../pages/shards.tsx';
-import { COMPARED_STREAMS } from '../plan/comparison.tsx';
+import { PLAN } from '../pages/plan.tsx';
+import { sum } from '../ui/text.ts';
+import { VIEWS } from './views.ts';
 
 /** The view that is open comes first. */
 const DELAY_MS = 2_000;
@@ -47,28 +46,15 @@ async function takeSteps(signal: AbortSignal): Promise<void> {
   }
 }
 
-/** The params are those of each view without settings. The reads that need a Raft leader come last. */
+/** Views share some reads. The plan is the most costly, and comes last. */
+const READS = new Set([...VIEWS.values()].flatMap(({ reads = [] }) => reads));
 const STEPS: readonly (() => Promise<unknown>)[] = [
   () => import('../pages/guide-html.ts'),
-  () => read('broker.list', {}),
-  () => read('placement.policy.get', {}),
-  () => read('placement.shares', { limit: WORST_STREAMS }),
-  () => read('placement.shares', { limit: COMPARED_STREAMS }),
-  () => read('placement.shares', { limit: 0 }),
-  () => read('placement.shares', { by: 'copies', limit: 0 }),
-  () => read('placement.shares', { by: 'leaders', offset: 0, limit: HEAT_ROWS }),
-  () => read('placement.shares', { by: 'copies', offset: 0, limit: HEAT_ROWS }),
-  () => read('shard.list', { unhealthy: false, limit: SHARD_ROWS }),
-  () => read('shard.list', { unhealthy: true, limit: SHARD_ROWS }),
-  () => read('history.list', { limit: PAGE_EVENTS }),
-  () => read('history.list', { event: 'leader_elected', limit: PAGE_EVENTS }),
-  () => read('cluster.health', {}),
-  () => read('placement.status', {}),
+  ...Array.from(READS, (one) => () => read(...one)),
   readSmallPlan,
 ];
 
 async function readSmallPlan(): Promise<void> {
-  const leaders = lastAnswer('placement.shares', { limit: 0 })?.data.total.counts ?? [Infinity];
-  const shards = leaders.reduce((sum, count) => sum + count, 0);
-  if (shards <= MAX_PLANNED_SHARDS) await read('placement.plan', { omitZeros: true });
+  const shards = sum(lastAnswer(...LEADER_TOTALS)?.data.total.counts ?? [Infinity]);
+  if (shards <= MAX_PLANNED_SHARDS) await read(...PLAN);
 }

@@ -75,7 +75,7 @@ export function Confirm({ action, onClose, children }: Props): JSX.Element {
           <button type="button" onClick={() => dialog.current?.close()}>
             {isRunning ? 'Close' : 'Cancel'}
           </button>
-          <button type="button" class="primary" disabled={isRunning} onClick={run}>
+          <button type="button" class="primary" disabled={isRunning || isStale} onClick={run}>
             {action.title}
           </button>
         </div>

@@ -4,17 +4,16 @@ import type { Query } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
-import { shortName, timeText } from './text.ts';
+import { shortName, timeText, type Tone } from './text.ts';
+import { plainWords, splitByDirection } from './wording.ts';
 
 const COPIED_MS = 1_500;
-
-export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
 
 interface Titled {
   readonly title: string;
   /** Goes opposite the title. */
   readonly aside?: ComponentChildren;
-  readonly children: ComponentChildren;
+  readonly children?: ComponentChildren;
 }
 
 export function Page({
@@ -22,7 +21,7 @@ export function Page({
   lead,
   aside,
   children,
-}: Titled & { readonly lead: ComponentChildren }): JSX.Element {
+}: Titled & { readonly lead?: ComponentChildren }): JSX.Element {
   const { staleSinceMs } = useStore(session);
   useEffect(() => {
     document.title = `${title} · evenkeel`;
@@ -35,7 +34,7 @@ export function Page({
             <h1>{title}</h1>
             {staleSinceMs !== null && <Badge tone="warn">Stale since {timeText(staleSinceMs)}</Badge>}
           </div>
-          <p class="muted">{lead}</p>
+          {lead && <p class="muted">{lead}</p>}
         </div>
         <div class="row">{aside}</div>
       </header>
@@ -139,26 +138,71 @@ export function Command({ line }: { readonly line: string }): JSX.Element {
   );
 }
 
-/** Shows a sentence of a node, with the parts between backticks as code. */
-export function Sentence({ text }: { readonly text: string }): JSX.Element {
-  return <>{text.split(/`([^`]+)`/).map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;
+/**
+ * Shows a sentence of a node in the reader's words, with the parts between backticks as code.
+ *
+ * @param props.isVerbatim - it is the text of a user, such as a label, and only its direction is handled.
+ */
+export function Sentence({
+  text,
+  isVerbatim,
+}: {
+  readonly text: string;
+  readonly isVerbatim?: true;
+}): JSX.Element {
+  const isolated = (part: string): ComponentChildren =>
+    splitByDirection(part).map((run, i) => (i % 2 === 0 ? run : <bdi key={i}>{run}</bdi>));
+  const parts = isVerbatim ? [text] : plainWords(text).split(/`([^`]+)`/);
+  return <>{parts.map((part, i) => (i % 2 === 0 ? isolated(part) : <code key={i}>{part}</code>))}</>;
 }
 
 export function ShardLink({ shard }: { readonly shard: string }): JSX.Element {
   return <a href={href(`shard/${shard}`)}>{shortName(shard)}</a>;
 }
 
+export function BrokerLink({ id }: { readonly id: string }): JSX.Element {
+  return <a href={href(`broker/${id}`)}>{id}</a>;
+}
+
+export function ResourceLink({ resource }: { readonly resource: string }): JSX.Element {
+  return <a href={href(`resource/${resource}`)}>{shortName(resource)}</a>;
+}
+
+/** A tile. Only bad news gets a colour, and the shape of its tone. */
 export function Figure(props: {
   readonly label: string;
   readonly value: string;
+  readonly tone?: Tone | false;
+  /** The view that shows what is counted. */
+  readonly href?: string | undefined;
   readonly children?: ComponentChildren;
 }): JSX.Element {
+  const { label, value, tone, href: target } = props;
   return (
-    <div class="figure">
-      <dt>{props.label}</dt>
-      <dd class="value">{props.value}</dd>
+    <div class={`figure ${tone === 'bad' || tone === 'warn' ? tone : ''}`}>
+      <dt>{target === undefined ? label : <a href={target}>{label}</a>}</dt>
+      <dd class="value">{value}</dd>
       <dd class="muted">{props.children}</dd>
     </div>
+  );
+}
+
+/** Names and their values. `false` leaves a line out. */
+export function Facts(props: {
+  readonly facts: readonly (readonly [name: string, value: ComponentChildren] | false)[];
+}): JSX.Element {
+  return (
+    <dl class="facts">
+      {props.facts.map(
+        (fact) =>
+          fact && (
+            <div key={fact[0]}>
+              <dt>{fact[0]}</dt>
+              <dd>{fact[1]}</dd>
+            </div>
+          ),
+      )}
+    </dl>
   );
 }
 

@@ -1,12 +1,18 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { firstDirection, sortRows, type Direction, type SortValue } from './sort.ts';
 import { numberText } from './text.ts';
+
+/** On a phone, a table with more columns shows each row as a block. */
+const MAX_NARROW_COLUMNS = 3;
 
 export interface Column<Row> {
   readonly name: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** `number` is aligned to the right, `text` wraps, and `rest` takes the width that is left. */
-  readonly kind?: 'number' | 'text' | 'rest';
+  /** `number` is aligned to the right, `text` wraps, `name` wraps if it is long, and `rest` takes the width that is left. */
+  readonly kind?: 'number' | 'text' | 'name' | 'rest';
+  /** Lets the reader sort by the column. */
+  readonly sortBy?: (row: Row) => SortValue;
 }
 
 interface Props<Row> {
@@ -18,26 +24,47 @@ interface Props<Row> {
   readonly pageRows?: number;
 }
 
+/** A click on a heading sorts, a second one reverses, and a third brings back the order of `rows`. */
 export function Table<Row>({ label, columns, rows, keyOf, pageRows = 50 }: Props<Row>): JSX.Element {
   const [shown, setShown] = useState(pageRows);
+  const [order, setOrder] = useState<{ name: string; direction: Direction } | null>(null);
+  const valueOf = columns.find(({ name }) => name === order?.name)?.sortBy;
+  const sorted = order && valueOf ? sortRows(rows, valueOf, order.direction) : rows;
+  const turn = (name: string, sortBy: (row: Row) => SortValue): void => {
+    const first = firstDirection(rows.map(sortBy));
+    const reversed = first === 'ascending' ? 'descending' : 'ascending';
+    if (order?.name !== name) setOrder({ name, direction: first });
+    else setOrder(order.direction === first ? { name, direction: reversed } : null);
+  };
   return (
     <>
       <div class="scroll" role="group" aria-label={label} tabIndex={0}>
-        <table class="list" aria-label={label}>
+        <table class={`list ${columns.length > MAX_NARROW_COLUMNS ? 'wide' : ''}`} aria-label={label}>
           <thead>
             <tr>
-              {columns.map(({ name, kind }) => (
-                <th key={name} scope="col" class={kind}>
-                  {name}
+              {columns.map(({ name, kind, sortBy }) => (
+                <th
+                  key={name}
+                  scope="col"
+                  class={kind}
+                  aria-sort={order?.name === name ? order.direction : undefined}
+                >
+                  {sortBy ? (
+                    <button type="button" onClick={() => turn(name, sortBy)}>
+                      {name}
+                    </button>
+                  ) : (
+                    name
+                  )}
                 </th>
               ))}
             </tr>
           </thead>
           <tbody>
-            {rows.slice(0, shown).map((row, i) => (
+            {sorted.slice(0, shown).map((row, i) => (
               <tr key={keyOf?.(row) ?? i}>
                 {columns.map(({ name, kind, cell }) => (
-                  <td key={name} class={kind}>
+                  <td key={name} class={kind} data-name={name}>
                     {cell(row)}
                   </td>
                 ))}

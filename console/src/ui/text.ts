@@ -1,7 +1,14 @@
+import type { ResourceKind } from '../../../placement/model/index.ts';
+
 const NUMBER = new Intl.NumberFormat('en');
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 const TIME = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 const DAY = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
+
+export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'plain';
+
+/** Orders the tones by their harm to clients. */
+export const HARM: Readonly<Record<Tone, number>> = { good: 0, plain: 1, info: 1, warn: 2, bad: 3 };
 
 /** Sorts `b2` before `b10`. */
 export const compareNames: (a: string, b: string) => number = new Intl.Collator('en', { numeric: true })
@@ -35,6 +42,26 @@ export function words(code: string): string {
 /** Leaves out `stream:`, as the command line allows. */
 export function shortName(key: string): string {
   return key.replace(/^stream:/, '');
+}
+
+/** Reads `orders` or `cache:kv`. The node refuses any other kind. */
+export function splitResource(key: string): { kind: ResourceKind; name: string } {
+  const [name = '', kind = 'stream'] = key.split(':').reverse();
+  return { kind: kind as ResourceKind, name };
+}
+
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+export function sum(amounts: Iterable<number>): number {
+  return [...amounts].reduce((all, amount) => all + amount, 0);
+}
+
+/** Whether one of the texts contains what somebody has typed, in any letter case. */
+export function hasText(texts: readonly string[], typed: string): boolean {
+  const wanted = typed.trim().toLowerCase();
+  return texts.some((text) => text.toLowerCase().includes(wanted));
 }
 
 /** Returns a command line that a POSIX shell splits into exactly these arguments. */

@@ -1,9 +1,9 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
-import { isGone } from '../heat/cells.ts';
-import { compareNames } from '../ui/text.ts';
-import { KINDS, type Field } from './changes.ts';
+import { isGone, nounsOf, servicesOf } from '../brokers/state.ts';
+import { compareNames, shortName } from '../ui/text.ts';
+import { KINDS, sourceOf, type Field } from './changes.ts';
 
 interface Props {
   readonly brokers: readonly Broker[];
@@ -12,18 +12,19 @@ interface Props {
 }
 
 export function ChangeForm({ brokers, onAdd }: Props): JSX.Element {
-  const [key, setKey] = useState('add');
+  const [key, setKey] = useState(nounsOf(brokers).one === 'worker' ? 'add-workers' : 'add');
   const serving = brokers.filter((broker) => !isGone(broker));
   const names: Names = {
     broker: serving.map(({ id }) => id).sort(compareNames),
+    service: [...new Set(brokers.flatMap(servicesOf))].map(shortName).sort(compareNames),
     zone: [...new Set(serving.flatMap(({ zone }) => zone ?? []))].sort(compareNames),
   };
-  const lacksZones = (fields: readonly Field[]): boolean =>
-    names.zone.length === 0 && fields.some(({ type }) => type === 'zone');
+  const lacksNames = (fields: readonly Field[]): boolean =>
+    fields.some(({ type }) => (type === 'zone' || type === 'service') && names[type].length === 0);
   const submit = (event: Event & { readonly currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     const values = new FormData(event.currentTarget).getAll('value') as string[];
-    onAdd([key, ...values.map((value) => value.trim()).filter(Boolean)].join(':'));
+    onAdd(sourceOf(key, values));
   };
   return (
     <form class="body row fields" onSubmit={submit}>
@@ -31,7 +32,7 @@ export function ChangeForm({ brokers, onAdd }: Props): JSX.Element {
         <label for="change">Change</label>
         <select id="change" value={key} onChange={({ currentTarget }) => setKey(currentTarget.value)}>
           {[...KINDS].map(([value, { title, fields }]) => (
-            <option key={value} value={value} disabled={lacksZones(fields)}>
+            <option key={value} value={value} disabled={lacksNames(fields)}>
               {title}
             </option>
           ))}
@@ -50,7 +51,7 @@ export function ChangeForm({ brokers, onAdd }: Props): JSX.Element {
   );
 }
 
-type Names = Readonly<Record<'broker' | 'zone', readonly string[]>>;
+type Names = Readonly<Record<'broker' | 'service' | 'zone', readonly string[]>>;
 
 function Input({
   id,

@@ -1,11 +1,11 @@
 import type { Broker, Policy } from '../../../placement/model/index.ts';
-import { isGone } from '../heat/cells.ts';
-import { counted, numberText } from '../ui/text.ts';
+import { isGone, servicesOf } from '../brokers/state.ts';
+import { counted, numberText, shortName } from '../ui/text.ts';
 
 const MAX_ADDED = 500;
 
 export type Field =
-  | { readonly label: string; readonly type: 'broker' | 'zone' | 'anyZone' }
+  | { readonly label: string; readonly type: 'broker' | 'service' | 'zone' | 'anyZone' }
   | { readonly label: string; readonly type: 'choice'; readonly choices: readonly string[] }
   | {
       readonly label: string;
@@ -29,6 +29,8 @@ interface Kind {
 }
 
 const BROKER: Field = { label: 'Broker', type: 'broker' };
+const HOW_MANY: Field = { label: 'How many', type: 'number', min: 1, max: MAX_ADDED, usual: 1 };
+const ANY_ZONE: Field = { label: 'Zone, old or new', type: 'anyZone' };
 const ZONE: Field = { label: 'Zone', type: 'zone' };
 
 function servingIn({ brokers }: Scene, zone: string | undefined): string[] {
@@ -44,20 +46,31 @@ function tolerance(title: string, key: keyof Policy): Kind {
   };
 }
 
-/** The changes that can be tried. In an address, a change is its key and its values, joined by colons. */
+/** The changes that can be tried. In an address, a change is its key and its values, joined by colons; see `sourceOf`. */
 export const KINDS: ReadonlyMap<string, Kind> = new Map(
   Object.entries<Kind>({
     add: {
       title: 'Add brokers',
-      fields: [
-        { label: 'How many', type: 'number', min: 1, max: MAX_ADDED, usual: 1 },
-        { label: 'Zone, old or new', type: 'anyZone' },
-      ],
+      fields: [HOW_MANY, ANY_ZONE],
       text: (count, zone) => `Add ${counted(Number(count), 'broker')}${zone ? ` in zone ${zone}` : ''}`,
       events: ({ newId }, count, zone) =>
         Array.from({ length: Number(count) }, () => ({
           join: { id: newId(), ...(zone && { zone }) },
         })),
+    },
+    'add-workers': {
+      title: 'Add workers',
+      fields: [HOW_MANY, { label: 'Service', type: 'service' }, ANY_ZONE],
+      text: (count, service, zone) =>
+        `Add ${counted(Number(count), 'worker')} of ${service}${zone ? ` in zone ${zone}` : ''}`,
+      events: ({ brokers, newId }, count, service, zone) => {
+        // New workers are like one that runs: with its labels they meet the same constraints.
+        const peers = brokers.filter((broker) => servicesOf(broker).map(shortName).includes(service));
+        const labels = (peers.find((broker) => !isGone(broker)) ?? peers[0])?.labels;
+        return Array.from({ length: labels ? Number(count) : 0 }, () => ({
+          join: { id: newId(), labels, ...(zone && { zone }) },
+        }));
+      },
     },
     drain: {
       title: 'Drain a broker',
@@ -116,8 +129,13 @@ export interface Change {
   /** As it stands in the address. */
   readonly source: string;
   readonly text: string;
-  /** None if the change is not valid, or names a zone without serving brokers. */
+  /** None if the change is not valid, or names a zone without serving brokers or a service without workers. */
   readonly events: readonly object[];
+}
+
+/** Returns a change as it stands in an address. The colon of a name such as `cache:kv` becomes a tilde, which no name has. */
+export function sourceOf(key: string, values: readonly string[]): string {
+  return [key, ...values.map((value) => value.trim().replaceAll(':', '~')).filter(Boolean)].join(':');
 }
 
 export function readChanges(sources: readonly string[], brokers: readonly Broker[]): Change[] {
@@ -125,7 +143,7 @@ export function readChanges(sources: readonly string[], brokers: readonly Broker
   let added = 0;
   const newId = (): string => (ids.has(`new${++added}`) ? newId() : `new${added}`);
   return sources.map((source) => {
-    const [key = '', ...values] = source.split(':');
+    const [key = '', ...values] = source.split(':').map((part) => part.replaceAll('~', ':'));
     const kind = KINDS.get(key);
     if (kind === undefined) return { source, text: `${source}: there is no such change`, events: [] };
     const fault = kind.fields.map((field, i) => faultOf(field, values[i] ?? '')).find(Boolean);

@@ -1,14 +1,20 @@
 import { loadLevels, ShareTable } from '../../../placement/layout/index.ts';
-import type { ClusterFile, Findings } from '../../../placement/model/index.ts';
+import { splitShard, type ClusterFile, type Findings } from '../../../placement/model/index.ts';
 import {
   DEFAULT_MAX_PASSES,
+  outageText,
   simulate,
+  type Outage,
   type Phase,
   type WhatIfStep,
 } from '../../../placement/what-if/index.ts';
 import { parseEvents } from '../../../src/cluster-file/index.ts';
+import { durationText } from '../../../src/views/duration.ts';
+import { isGone } from '../brokers/state.ts';
+import { measuresOf, type Amounts } from '../plan/measures.ts';
 import type { Side, Sides } from '../plan/comparison.tsx';
 import type { Move } from '../plan/moves.tsx';
+import { warningsOf } from './warnings.ts';
 
 export interface Question {
   readonly cluster: ClusterFile;
@@ -21,10 +27,13 @@ export interface Question {
 export interface Preview {
   readonly sides: Sides;
   readonly findings: Findings;
+  /** What clients notice on the way, each with its sentence. */
+  readonly outages: readonly (Outage & { readonly text: string })[];
+  /** Why a change does not do what it is meant to. */
+  readonly warnings: readonly string[];
   /** Promotions and dropped copies too. */
   readonly moves: readonly Move[];
   readonly leaderMoves: number;
-  readonly copyMoves: number;
   readonly promotions: number;
   readonly minimumLeaderMoves: number | null;
   /** The load of the busiest broker, divided by its bound. */
@@ -35,7 +44,11 @@ export interface Preview {
 }
 
 export function preview({ cluster, events, streams }: Question): Preview {
-  const { phases, settled } = simulate(cluster, {
+  const {
+    phases,
+    settled,
+    outages = [],
+  } = simulate(cluster, {
     events: parseEvents(JSON.stringify(events), 'the changes'),
     maxPasses: DEFAULT_MAX_PASSES,
   });
@@ -52,11 +65,17 @@ export function preview({ cluster, events, streams }: Question): Preview {
   const after = loadLevels(last.cluster)?.busiest.ratio;
   const leaderMoves = finished.filter(({ role }) => role === 'leader').length;
   return {
-    sides: sidesOf(cluster, last.cluster, moves, streams),
+    sides: sidesOf(
+      cluster,
+      last.cluster,
+      [...outages.flatMap(({ shards }) => shards), ...moves.map(({ shard }) => shard)],
+      streams,
+    ),
+    outages: outages.map((outage) => ({ ...outage, text: outageText(outage, durationText) })),
+    warnings: warningsOf(cluster, last.cluster, waiting),
     findings: { waiting, unplaceable, unspread, conflicts },
     moves,
     leaderMoves,
-    copyMoves: finished.length - leaderMoves,
     promotions: steps.filter(({ step }) => step === 'promote').length,
     minimumLeaderMoves: last.minimumLeaderMoves,
     load: before === undefined || after === undefined ? null : { before, after },
@@ -75,14 +94,19 @@ function movesOf({ steps, moves }: Phase): Move[] {
   });
 }
 
-function sidesOf(before: ClusterFile, after: ClusterFile, moves: readonly Move[], streams: number): Sides {
+/** @param shards - those that suffer or move. The resources with the most are shown, and first those that stay unserved. */
+function sidesOf(before: ClusterFile, after: ClusterFile, shards: readonly string[], streams: number): Sides {
   const counts = new Map<string, number>();
-  for (const { shard } of moves) {
-    const resource = shard.slice(0, shard.lastIndexOf('/'));
+  for (const shard of shards) {
+    const { resource } = splitShard(shard);
     counts.set(resource, (counts.get(resource) ?? 0) + 1);
   }
+  const gone = new Set(after.brokers.filter(isGone).map(({ id }) => id));
+  const lost = new Set(
+    after.assignments.filter(({ leader }) => gone.has(leader)).map(({ shard }) => splitShard(shard).resource),
+  );
   const shown = [...counts]
-    .sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1))
+    .sort(([a, ofA], [b, ofB]) => Number(lost.has(b)) - Number(lost.has(a)) || ofB - ofA || (a < b ? -1 : 1))
     .slice(0, streams)
     .map(([resource]) => resource);
   return { before: sideOf(before, shown), after: sideOf(after, shown), more: counts.size - shown.length };
@@ -96,5 +120,22 @@ function sideOf(cluster: ClusterFile, resources: readonly string[]): Side {
     leaders: table.row('leaders', null),
     copies: table.row('copies', null),
     streams: resources.map((resource) => ({ resource, ...table.row('leaders', resource) })),
+    ...measuresOf(table.brokers, amountsOf(cluster)),
   };
+}
+
+function amountsOf(cluster: ClusterFile): Map<string, Amounts> {
+  const bounds = new Map(loadLevels(cluster)?.brokers.map(({ broker, bound }) => [broker, bound]));
+  const amounts = new Map(
+    cluster.brokers.map(({ id }) => [id, { load: 0, sizeBytes: 0, bound: bounds.get(id) ?? null }]),
+  );
+  for (const { leader, replicas, load = 0, sizeBytes = 0 } of cluster.assignments) {
+    for (const id of replicas) {
+      const row = amounts.get(id);
+      if (row === undefined) continue;
+      row.sizeBytes += sizeBytes;
+      if (id === leader) row.load += load;
+    }
+  }
+  return amounts;
 }

@@ -11,6 +11,7 @@ import { Card, Figure, Loading } from '../ui/parts.tsx';
 import { counted, numberText, timeText } from '../ui/text.ts';
 import type { Preview, Question } from './preview.ts';
 import type { Answer } from './worker.ts';
+import { HarmFigure, WorstMoment } from './worst-moment.tsx';
 
 /** Simulates events on the cluster as it is now, and shows the plan. It does not follow later changes by itself. */
 export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
@@ -61,8 +62,10 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
   const [plannedAtMs] = useState(Date.now);
   const { moves, promotions, findings } = preview;
   const unapproved = findings.waiting.filter(({ reason }) => reason === 'awaits_approval').length;
+  const copies = moves.filter((move) => move.copies).length;
   return (
     <>
+      <WorstMoment preview={preview} />
       {!preview.settled && (
         <p class="notice warn">The cluster had not come to rest when the simulation ended.</p>
       )}
@@ -72,19 +75,18 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
         </p>
       )}
       <dl class="figures">
+        <HarmFigure label="Shards not served" harm="unserved" preview={preview} />
+        {preview.outages.some(({ harm }) => harm === 'refuses_appends') && (
+          <HarmFigure label="Shards that refuse appends" harm="refuses_appends" preview={preview} />
+        )}
         <Figure label="Promotions" value={numberText(promotions)}>
           of followers, for lost leaders
         </Figure>
         <Figure label="Leader moves" value={numberText(preview.leaderMoves)}>
           {preview.leaderMoves === preview.minimumLeaderMoves ? 'the proven minimum' : 'orderly hand-overs'}
         </Figure>
-        <Figure label="Copy moves" value={numberText(preview.copyMoves)}>
-          {promotions > 0 && preview.copyMoves > 0
-            ? `begin within ${durationText(preview.waitMs)}`
-            : 'of followers'}
-        </Figure>
-        <Figure label="Shards not served" value={numberText(findings.unplaceable.length)}>
-          at the end
+        <Figure label="New copies" value={numberText(copies)}>
+          {promotions > 0 && copies > 0 ? `begin within ${durationText(preview.waitMs)}` : 'of shards'}
         </Figure>
         {preview.load && (
           <Figure label="Busiest broker" value={preview.load.after.toFixed(2)}>

@@ -92,12 +92,60 @@ it.each([
   { colorScheme: 'dark', viewport: { width: 375, height: 700 } },
 ] as const)('the views pass axe-core and fit the window: $colorScheme, $viewport.width px', async (look) => {
   const page = await open(url, look);
-  for (const view of ['Overview', 'Levels', 'Plan', 'Shards']) {
+  for (const view of ['Overview', 'Resources', 'Levels', 'Plan', 'Shards']) {
     await visit(page, view);
     await expectAccessible(page);
     const widthPx = () => page.evaluate('document.documentElement.scrollWidth');
     await expect.poll(widthPx, { ...PATIENT, message: view }).toBe(look.viewport.width);
   }
+});
+
+it('an outage is the verdict, and its finding leads to the shard, the broker and the resource', async () => {
+  const stranded = {
+    version: 1,
+    brokers: [{ id: 'b1', lifecycle: 'down' }, { id: 'b2' }],
+    resources: [{ name: 'solo', shards: 2 }],
+    assignments: ['b1', 'b2'].map((leader, n) => ({ shard: `stream:solo/${n}`, leader, replicas: [leader] })),
+  };
+  writeFileSync(join(directory, 'stranded.json'), JSON.stringify(stranded));
+  const served = new Process(['console', '-f', join(directory, 'stranded.json')]);
+  onTestFinished(async () => void (await served.kill()));
+  const page = await open(await served.line(/^http:/), {
+    colorScheme: 'dark',
+    viewport: { width: 390, height: 800 },
+  });
+  const check = async (title: string): Promise<void> => {
+    await loaded(page, title);
+    await expectAccessible(page);
+    expect(await page.evaluate('document.documentElement.scrollWidth'), title).toBe(390);
+  };
+  const verdict = page.getByRole('region', { name: 'Verdict' });
+  await verdict.getByRole('heading', { name: 'Clients are affected' }).waitFor();
+  await verdict.getByText('1 shard is not served.').waitFor();
+  await check('Overview');
+  await page.getByRole('link', { name: 'See the shards' }).first().click();
+  await page
+    .getByRole('row', { name: /solo\/0.*not served/ })
+    .getByRole('link', { name: 'b1' })
+    .click();
+  await page.getByText('nobody serves them').waitFor();
+  await check('b1');
+
+  await page.getByRole('search').getByRole('searchbox').pressSequentially('solo user-42');
+  await page.getByText(/is in solo\/1, owned by b2|nobody serves stream:solo\/0/).waitFor();
+  await check('Search');
+  await page.keyboard.press('Enter');
+  await page.getByText('1 shard not served').waitFor();
+  await check('solo');
+});
+
+it('a click on a heading sorts a table, and a second one reverses it', async () => {
+  const page = await open(`${url}#/brokers`);
+  const heading = page.getByRole('button', { name: 'Leaders / share' });
+  const first = () => page.locator('tbody strong').first().textContent();
+  await heading.click();
+  await heading.click();
+  await expect.poll(first, PATIENT).toBe('b5');
 });
 
 it('the arrow keys lead through the heat map to the shards of a cell', async () => {
@@ -185,4 +233,18 @@ it('a link on another site opens the console behind a proxy that adds a prefix a
   await page.getByRole('link', { name: 'console' }).click();
   const after = page.getByRole('table', { name: 'After' });
   await expect.poll(async () => (await countsOf(after, 'All copies'))[0], PATIENT).toBe(0);
+});
+
+it('behind a proxy that hides the Host of the browser, the page says what to set', async () => {
+  const proxy = createServer((from, response) =>
+    request(new URL(from.url!, url), { headers: { ...from.headers, host: new URL(url).host } })
+      .end()
+      .on('response', (answer) => answer.pipe(response.writeHead(answer.statusCode!, answer.headers))),
+  );
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => proxy.close().closeAllConnections());
+  const page = await open(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/`, {
+    expectedError: /status of 403/,
+  });
+  await page.getByText('X-Forwarded-Host').waitFor();
 });

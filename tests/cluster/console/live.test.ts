@@ -70,7 +70,7 @@ it('an approval in one tab levels the example, while another tab shows it live',
   expect(await admin.call('placement.status')).toMatchObject({ leaderMoves: { done: 0, total: 13 } });
   await dialog.getByRole('button', { name: /^Approve layout/ }).click();
 
-  await levels.getByRole('heading', { name: '5 streams, all level' }).waitFor();
+  await levels.getByRole('heading', { name: '5 resources, all level' }).waitFor();
   expect(await countsOf(levels, 'perf-quorum')).toEqual([4, 4, 4]);
   await plan.getByText('13 of 13').waitFor();
   await levels
@@ -146,12 +146,15 @@ it('a lost node, quorum and connection each get a banner, every view still opens
   const brokers = await open(url('brokers'));
   await brokers.getByRole('button', { name: 'Cordon b1' }).click();
   await brokers.getByRole('dialog').getByText('The console does not reach a quorum now.').waitFor();
+  expect(
+    await brokers.getByRole('dialog').getByRole('button', { name: 'Cordon b1', exact: true }).isDisabled(),
+  ).toBe(true);
   await brokers.close();
   await cluster.killNode(0);
   await banner.getByText('Lost the connection to n1.').waitFor();
   expect(await countsOf(page, 'orders')).toEqual(counts);
   await expectAccessible(page);
-  for (const view of ['Overview', 'Plan', 'What if', 'Brokers', 'Shards', 'History', 'Levels']) {
+  for (const view of ['Overview', 'Resources', 'Plan', 'What if', 'Brokers', 'Shards', 'History', 'Levels']) {
     await visit(page, view);
     await stale.waitFor();
     await page

@@ -16,6 +16,11 @@ const LOST_CONNECTION = /^WebSocket connection to .* failed/;
 const REPORT_VIOLATIONS = `addEventListener('securitypolicyviolation', (event) =>
   console.error('CSP violation:', event.violatedDirective, event.blockedURI))`;
 
+interface TabOptions extends BrowserContextOptions {
+  /** What the page may log as an error. */
+  readonly expectedError?: RegExp;
+}
+
 /**
  * Gives the tests of a file a browser, or skips them. A test fails if one of its pages violates the content security
  * policy, throws, or logs an error.
@@ -25,7 +30,7 @@ const REPORT_VIOLATIONS = `addEventListener('securitypolicyviolation', (event) =
  */
 export function useBrowser(
   prepare: () => Promise<void>,
-): (url: string, options?: BrowserContextOptions) => Promise<Page> {
+): (url: string, options?: TabOptions) => Promise<Page> {
   vi.setConfig({ testTimeout: TEST_TIMEOUT_MS, hookTimeout: TEST_TIMEOUT_MS });
   let browser: Browser | undefined;
   const problems: string[] = [];
@@ -38,13 +43,14 @@ export function useBrowser(
     expect(problems.splice(0)).toEqual([]);
   });
   afterAll(() => browser?.close());
-  return async (url, options = {}) => {
+  return async (url, { expectedError, ...options } = {}) => {
     const context = await browser!.newContext({ reducedMotion: 'reduce', ...options });
     context.setDefaultTimeout(PATIENT.timeout);
     await context.addInitScript(REPORT_VIOLATIONS);
     context.on('weberror', (error) => problems.push(String(error.error())));
     context.on('console', (message) => {
-      if (message.type() === 'error' && !LOST_CONNECTION.test(message.text())) problems.push(message.text());
+      const isExpected = [LOST_CONNECTION, expectedError].some((pattern) => pattern?.test(message.text()));
+      if (message.type() === 'error' && !isExpected) problems.push(message.text());
     });
     const page = await context.newPage();
     await page.goto(url);

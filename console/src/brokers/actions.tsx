@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
 import { useQuery } from '../data/query.ts';
 import { call } from '../data/session.ts';
+import { POLICY } from '../plan/policy.tsx';
 import { Confirm, type Action } from '../ui/confirm.tsx';
 import { Loaded } from '../ui/parts.tsx';
 import { atOnce } from '../what-if/changes.ts';
@@ -37,7 +38,8 @@ const VERBS = {
   Drain: {
     action: (id) => ({
       title: `Drain ${id}`,
-      effect: 'Every leadership and copy moves off it, and it gets nothing new, even after it restarts.',
+      effect:
+        'Its leaderships and copies move to brokers that can take them. It gets nothing new, even after it restarts.',
       command: ['broker', 'drain', id],
       run: () => call('broker.drain', { id }),
       done: `${id} is draining.`,
@@ -98,9 +100,9 @@ const VERBS = {
   },
 } satisfies Record<string, Definition>;
 
-export type BrokerVerb = keyof typeof VERBS;
+type BrokerVerb = keyof typeof VERBS;
 
-export function verbsFor({ drain, maintenance, cordon }: Broker): BrokerVerb[] {
+function verbsFor({ drain, maintenance, cordon }: Broker): BrokerVerb[] {
   return [
     drain ? 'Undrain' : 'Drain',
     maintenance ? 'End maintenance' : 'Maintenance',
@@ -108,14 +110,36 @@ export function verbsFor({ drain, maintenance, cordon }: Broker): BrokerVerb[] {
   ];
 }
 
-interface Props {
+/** The action that an operator has chosen, and has yet to confirm. */
+export interface Asked {
   readonly id: string;
   readonly verb: BrokerVerb;
-  readonly onClose: () => void;
+}
+
+export function BrokerButtons(props: {
+  readonly broker: Broker;
+  readonly onAsk: (asked: Asked) => void;
+}): JSX.Element {
+  const { broker, onAsk } = props;
+  return (
+    <div class="row tight">
+      {/* A button that turns into its opposite stays the same element, and so keeps the focus. */}
+      {verbsFor(broker).map((verb, place) => (
+        <button
+          key={place}
+          type="button"
+          aria-label={`${verb} ${broker.id}`}
+          onClick={() => onAsk({ id: broker.id, verb })}
+        >
+          {verb}
+        </button>
+      ))}
+    </div>
+  );
 }
 
 /** Confirms an action on a broker, with a preview of the moves that follow. */
-export function BrokerDialog({ id, verb, onClose }: Props): JSX.Element {
+export function BrokerDialog({ id, verb, onClose }: Asked & { readonly onClose: () => void }): JSX.Element {
   const { usualDuration, action, event }: Definition = VERBS[verb];
   const [duration, setDuration] = useState(usualDuration ?? '1h');
   const [reason, setReason] = useState('');
@@ -160,7 +184,7 @@ export function BrokerDialog({ id, verb, onClose }: Props): JSX.Element {
 /** A pause only delays the moves of an action, so the preview looks beyond it. */
 function Moves({ event }: { readonly event: object }): JSX.Element {
   return (
-    <Loaded query={useQuery('placement.policy.get', {})}>
+    <Loaded query={useQuery(...POLICY)}>
       {({ policy: { paused } }) => (
         <>
           {paused && (

@@ -2,14 +2,14 @@ import type { JSX } from 'preact';
 import { hrefWith } from '../data/route.ts';
 import { Command, Empty } from '../ui/parts.tsx';
 
-export function NoStreams({ search = '' }: { readonly search?: string }): JSX.Element {
+export function NoResources({ search = '' }: { readonly search?: string }): JSX.Element {
   return search === '' ? (
-    <Empty title="No streams yet">
+    <Empty title="No resources yet">
       <Command line="evenkeel resource create orders --shards 12" />
     </Empty>
   ) : (
-    <Empty title={`No stream here has “${search}” in its name`}>
-      <a href={hrefWith({ q: null })}>Show all streams</a>
+    <Empty title={`No resource here matches “${search}”`}>
+      <a href={hrefWith({ q: null })}>Show all resources</a>
     </Empty>
   );
 }

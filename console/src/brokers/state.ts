@@ -1,0 +1,84 @@
+import type { Broker } from '../../../placement/model/index.ts';
+import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { compareNames, HARM, type Tone } from '../ui/text.ts';
+
+export type BrokerItem = AdminResult<'broker.list'>['items'][number];
+
+/** What the page calls the members of a fleet. */
+export interface Nouns {
+  readonly one: string;
+  readonly many: string;
+}
+
+export function isWorker({ labels }: Pick<Broker, 'labels'>): boolean {
+  return hasWorkerLabel(labels);
+}
+
+/** Workers are called workers, unless there are other brokers among them. */
+export function nounsOf(brokers: readonly Pick<Broker, 'labels'>[]): Nouns {
+  const one = brokers.length > 0 && brokers.every(isWorker) ? 'worker' : 'broker';
+  return { one, many: `${one}s` };
+}
+
+/** Returns the keys of the resources that a worker serves. */
+export function servicesOf({ labels }: Pick<Broker, 'labels'>): string[] {
+  return namedResources(labels).map(({ resource }) => resource);
+}
+
+/** Returns the labels that people have set, as `name=value`. */
+export function labelTexts(labels: Broker['labels'] = {}): string[] {
+  return Object.entries(labels)
+    .filter(([name, value]) => !hasWorkerLabel({ [name]: value }))
+    .map(([name, value]) => `${name}=${value}`);
+}
+
+export function isGone({ lifecycle }: Pick<Broker, 'lifecycle'>): boolean {
+  return lifecycle === 'down' || lifecycle === 'left';
+}
+
+/** Whether it has lost its connection, and is not declared down yet. */
+export function isSilent(broker: BrokerItem): boolean {
+  return !isGone(broker) && broker.connected === false && broker.heardAgoMs !== null;
+}
+
+/** Returns everything that sets a broker apart from a live one, the gravest first. */
+export function modesOf(broker: Broker & { readonly copies?: number | undefined }): string[] {
+  const isDrained = broker.lifecycle === 'draining' && broker.copies === 0;
+  return [
+    broker.evicted && 'evicted',
+    broker.lifecycle !== 'live' && (isDrained ? 'drained' : broker.lifecycle),
+    broker.disk && `disk ${broker.disk}`,
+    broker.shutdown,
+    broker.maintenance && 'maintenance',
+    broker.cordon && 'cordoned',
+    broker.damping && 'damped',
+  ].filter((mode) => typeof mode === 'string');
+}
+
+/** Red if clients wait for the broker, amber if its shards are at risk, and neutral for planned work. */
+export function stateOf(broker: BrokerItem): { readonly text: string; readonly tone: Tone } {
+  const modes = [...(isSilent(broker) ? ['not connected'] : []), ...modesOf(broker)];
+  const text = modes.join(', ');
+  if (modes.length === 0) return { text: 'live', tone: 'good' };
+  if (isGone(broker) && broker.leaders > 0) return { text, tone: 'bad' };
+  const isMissed = isGone(broker) && broker.copies > 0;
+  return { text, tone: isMissed || isSilent(broker) || broker.disk || broker.damping ? 'warn' : 'plain' };
+}
+
+/** Planned work does not count, so that a row stays in its place when an operator acts on it. */
+export function troubledFirst(a: BrokerItem, b: BrokerItem): number {
+  const harm = (broker: BrokerItem): number => Math.max(HARM.plain, HARM[stateOf(broker).tone]);
+  return harm(b) - harm(a) || compareNames(a.id, b.id);
+}
+
+/** Returns the words by which a search finds the broker. */
+export function searchTexts(broker: BrokerItem): string[] {
+  return [
+    broker.id,
+    broker.zone ?? '',
+    stateOf(broker).text,
+    ...labelTexts(broker.labels),
+    ...servicesOf(broker),
+  ];
+}

@@ -1,0 +1,67 @@
+import type { JSX } from 'preact';
+import { href } from '../data/route.ts';
+import { session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
+import { Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
+import { counted, timeText } from '../ui/text.ts';
+import { LOOKS, verdictOf, type Check, type Finding } from './verdict.ts';
+
+/** The verdict, and under it each finding with its view, its command and its guide. */
+export function Attention({ checks }: { readonly checks: readonly Check[] }): JSX.Element {
+  const { link, staleSinceMs } = useStore(session);
+  const { level, findings, summary } = verdictOf(checks);
+  const passed = checks.filter(({ ok }) => ok);
+  // An old "all is well" must not stay green. Bad news stays, because the node that reports it may be right.
+  const isOld = staleSinceMs !== null && (link === 'lost' || level !== 'outage');
+  const { tone, headline } = LOOKS[isOld ? 'unknown' : level];
+  return (
+    <>
+      <section class={`verdict ${tone}`} aria-label="Verdict">
+        <div aria-live="polite">
+          <h2>{headline}</h2>
+          <p>{isOld ? `As of ${timeText(staleSinceMs)}: ${summary}` : summary}</p>
+        </div>
+        <details class="passed">
+          <summary>{counted(passed.length, 'check passes', 'checks pass')}</summary>
+          <Facts facts={passed.map(({ name, detail }) => [name, <Sentence key={name} text={detail} />])} />
+        </details>
+      </section>
+      {findings.length > 0 && (
+        <Card title="Needs attention">
+          <ul class="findings">
+            {findings.map((finding) => (
+              <FindingLine key={finding.name} finding={finding} />
+            ))}
+          </ul>
+        </Card>
+      )}
+    </>
+  );
+}
+
+function FindingLine({ finding }: { readonly finding: Finding }): JSX.Element {
+  const { name, level, title, detail, view, guide, command } = finding;
+  const { tone, short } = LOOKS[level];
+  return (
+    <li class={tone}>
+      <Badge tone={tone}>{short}</Badge>
+      <div>
+        <strong>{title}</strong>
+        <p class="muted">
+          <Sentence text={detail} />
+        </p>
+      </div>
+      <div class="row">
+        <Command line={command} />
+        {view && (
+          <a class="strong" href={view.href}>
+            {view.text}
+          </a>
+        )}
+        <a href={href(`guide/${guide}`)} aria-label={`Guide for ${name}`}>
+          Guide
+        </a>
+      </div>
+    </li>
+  );
+}

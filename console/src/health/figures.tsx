@@ -1,0 +1,96 @@
+import type { JSX } from 'preact';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { isGone, isSilent, nounsOf, type BrokerItem } from '../brokers/state.ts';
+import { href } from '../data/route.ts';
+import { Figure } from '../ui/parts.tsx';
+import { capitalized, counted, numberText, sum } from '../ui/text.ts';
+import type { Check } from './verdict.ts';
+
+interface Props {
+  readonly checks: readonly Check[];
+  readonly shares: AdminResult<'placement.shares'>;
+  readonly brokers: readonly BrokerItem[];
+  readonly moves: number | undefined;
+}
+
+/** The tiles of the overview, in the order of their harm. Those about shards show the counts of the checks. */
+export function Figures({ checks, shares, brokers, moves }: Props): JSX.Element {
+  const { matches, outOfLevel, total } = shares;
+  return (
+    <dl class="figures">
+      <ShardFigures checks={checks} placed={sum(total.counts)} />
+      <BrokerFigure brokers={brokers} />
+      <Figure
+        label="Resources level"
+        value={`${numberText(matches - outOfLevel)} of ${numberText(matches)}`}
+        href={href('levels')}
+      >
+        {total.distance === 0 ? 'the totals are level' : 'the totals are not level'}
+      </Figure>
+      <Figure label="Moves" value={moves === undefined ? 'unknown' : numberText(moves)} href={href('plan')}>
+        in flight
+      </Figure>
+    </dl>
+  );
+}
+
+function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly placed: number }): JSX.Element {
+  const failing = (name: string): number => checks.find((check) => check.name === name)?.shards ?? 0;
+  const [unserved, refusing, short] = [failing('leaders'), failing('appends'), failing('copies')];
+  const unhealthy = href('shards', { unhealthy: 'yes' });
+  if (!checks.some(({ name, unknown }) => name === 'leaders' && unknown !== true))
+    return (
+      <Figure label="Shards served" value="unknown" tone="warn">
+        {numberText(placed)} are placed
+      </Figure>
+    );
+  return (
+    <>
+      {unserved > 0 ? (
+        <Figure label="Shards not served" value={numberText(unserved)} tone="bad" href={unhealthy}>
+          of {numberText(Math.max(placed, unserved))}
+        </Figure>
+      ) : (
+        <Figure label="Shards served" value={numberText(placed)} href={href('shards')}>
+          {placed === 0 ? 'there are none yet' : 'all of them'}
+        </Figure>
+      )}
+      {refusing > 0 && (
+        <Figure label="Shards that refuse appends" value={numberText(refusing)} tone="bad" href={unhealthy}>
+          too few copies are in sync
+        </Figure>
+      )}
+      <Figure
+        label="Shards that lack a copy"
+        value={numberText(short)}
+        tone={short > 0 && 'warn'}
+        href={unhealthy}
+      >
+        {short === 0 ? 'every copy is in sync' : 'a copy is down or behind'}
+      </Figure>
+    </>
+  );
+}
+
+/** A broker that has gone without leaving a copy behind is not missed, and does not count. */
+function BrokerFigure({ brokers }: Pick<Props, 'brokers'>): JSX.Element {
+  const counting = brokers.filter((broker) => !isGone(broker) || broker.copies > 0);
+  const missing = counting.filter((broker) => isGone(broker) || isSilent(broker));
+  const zones = new Set(counting.flatMap(({ zone }) => zone ?? [])).size;
+  const [first, second] = missing;
+  const usual = zones === 0 ? 'no zones' : `in ${counted(zones, 'zone')}`;
+  const names =
+    missing.length > 2
+      ? `${first?.id} and ${missing.length - 1} more`
+      : `${first?.id}${second ? ` and ${second.id}` : ''}`;
+  return (
+    <Figure
+      label={`${capitalized(nounsOf(brokers).many)} up`}
+      value={`${numberText(counting.length - missing.length)} of ${numberText(counting.length)}`}
+      tone={missing.length > 0 && 'warn'}
+      href={href(first && !second ? `broker/${first.id}` : 'brokers')}
+    >
+      {first ? `missing: ${names}` : usual}
+    </Figure>
+  );
+}

@@ -1,0 +1,8 @@
+import { createContext } from 'preact';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { readOf, type Query } from '../data/query.ts';
+
+export const HEALTH = readOf('cluster.health', {});
+
+/** The shell reads the health once for all its parts, so that they never disagree. */
+export const Health = createContext<Query<AdminResult<'cluster.health'>>>({});

@@ -1,0 +1,116 @@
+// Turns the checks of `cluster health` into one verdict, and into findings in the order of their harm.
+import type { AdminResult } from '../../../src/client/index.ts';
+import { counted, words, type Tone } from '../ui/text.ts';
+
+export type Check = AdminResult<'cluster.health'>['checks'][number];
+
+/** The worst first. `unknown`: the node cannot tell. */
+const LEVELS = ['outage', 'unknown', 'risk', 'planned', 'fine'] as const;
+export type Level = (typeof LEVELS)[number];
+
+export const LOOKS: Readonly<Record<Level, { tone: Tone; headline: string; short: string }>> = {
+  outage: { tone: 'bad', headline: 'Clients are affected', short: 'Outage' },
+  unknown: { tone: 'warn', headline: 'It is not known whether clients are served', short: 'Unknown' },
+  risk: { tone: 'warn', headline: 'Clients are served, but at risk', short: 'At risk' },
+  planned: { tone: 'plain', headline: 'Clients are served; planned work waits', short: 'Planned' },
+  fine: { tone: 'good', headline: 'All is well', short: 'Healthy' },
+};
+
+/** A view of the console: the text of the link to it, and its address. */
+export interface Link {
+  readonly text: string;
+  readonly href: string;
+}
+
+const UNHEALTHY: Link = { text: 'See the shards', href: '#/shards?unhealthy=yes' };
+const BROKERS: Link = { text: 'See the brokers', href: '#/brokers' };
+const LOAD: Link = { text: 'See the load', href: '#/levels?by=load' };
+const PLAN: Link = { text: 'See the plan', href: '#/plan' };
+const NODES: Link = { text: 'See the nodes', href: '#/nodes' };
+
+type Title = string | ((shards: number) => string);
+
+/** By check: what its failure is called, and the view that shows it. A check without a row is shown by its name. */
+const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
+  leader: ['The nodes have no leader', NODES],
+  twins: ['Two clusters have the same id', NODES],
+  members: ['A node needs attention', NODES],
+  directories: ["A node's data directory needs attention", NODES],
+  disks: ["A node's disk needs attention", NODES],
+  hashes: ['The nodes disagree about the state', NODES],
+  stateSize: ['The state is near its limit'],
+  certificates: ['A certificate needs attention', NODES],
+  tokens: ['A token needs attention'],
+  versions: ['An upgrade is not finished', NODES],
+  history: ['Brokers know a newer history than the nodes', BROKERS],
+  restore: ['The restore is not finished', UNHEALTHY],
+  kept: ['Brokers keep records that no shard has', BROKERS],
+  leaders: [(n) => `${counted(n, 'shard is', 'shards are')} not served`, UNHEALTHY],
+  appends: [(n) => `${counted(n, 'shard refuses', 'shards refuse')} appends`, UNHEALTHY],
+  copies: [(n) => `${counted(n, 'shard lacks', 'shards lack')} a copy`, UNHEALTHY],
+  brokers: ['A broker is missing', BROKERS],
+  evicted: ['A broker is evicted', BROKERS],
+  unresponsive: ['A broker does not respond', BROKERS],
+  storage: ["A broker's disk is slow or has failed", BROKERS],
+  stopping: ['A broker is stopping', BROKERS],
+  modes: ['A broker in maintenance cannot stop yet', BROKERS],
+  settings: ['A broker is over its cap', BROKERS],
+  load: ['A broker is hot', LOAD],
+  moves: ['Moves keep failing', PLAN],
+  paused: ['Placement is paused', PLAN],
+  stops: ['Some moves are paused', PLAN],
+  approval: ['Moves wait for approval', PLAN],
+  placement: ['Shards cannot be placed or moved', PLAN],
+  zones: ['Copies are in too few zones', PLAN],
+  constraints: ['Constraints are not met', PLAN],
+};
+
+export interface Finding extends Check {
+  readonly level: Level;
+  readonly title: string;
+  readonly view: Link | undefined;
+}
+
+export interface Verdict {
+  readonly level: Level;
+  /** The checks that have not passed, the worst first. */
+  readonly findings: readonly Finding[];
+  /** What is wrong, in one line: the titles of the worst findings. */
+  readonly summary: string;
+}
+
+export function verdictOf(checks: readonly Check[]): Verdict {
+  const failed = checks.filter(({ ok }) => !ok).map(findingOf);
+  // Checks are unknown together and for one reason, so one of them stands for all.
+  const firstUnknown = failed.find(({ unknown }) => unknown);
+  const findings = failed
+    .filter((finding) => finding.unknown !== true || finding === firstUnknown)
+    .sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+  const level = findings[0]?.level ?? 'fine';
+  const titles = findings.filter((finding) => finding.level === level).map(({ title }) => `${title}.`);
+  return { level, findings, summary: titles.join(' ') || 'Every shard is served and has all its copies.' };
+}
+
+function findingOf(check: Check): Finding {
+  const { name, unknown, severity, guide, shards } = check;
+  const detail = check.detail.replace(` (docs/guides/${guide}.md)`, '');
+  if (unknown)
+    return { ...check, detail, level: 'unknown', title: 'The state of the shards is unknown', view: NODES };
+  const [title = `The check “${words(name)}” fails`, view] = MEANINGS[name] ?? [];
+  return {
+    ...check,
+    detail,
+    level: severity,
+    title: typeof title === 'string' ? title : title(shards ?? 0),
+    view,
+  };
+}
+
+/** Returns the failed check for a layout that waits for approval. `cluster health` lets such a layout pass. */
+export function approvalCheck(status: AdminResult<'placement.status'> | undefined): Check[] {
+  const count = status?.waiting.find(({ reason }) => reason === 'awaits_approval')?.count;
+  if (!status?.layout || count === undefined) return [];
+  const waits = `${counted(count, 'move')} of layout ${status.layout.id} ${count === 1 ? 'waits' : 'wait'}`;
+  const advice = { severity: 'planned', guide: 'rebalancing', command: 'evenkeel placement plan' } as const;
+  return [{ name: 'approval', ok: false, detail: `${waits} for approval`, ...advice }];
+}

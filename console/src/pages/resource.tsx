@@ -1,0 +1,98 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Resource as Row } from '../../../placement/model/index.ts';
+import { both, useQuery } from '../data/query.ts';
+import { href, type Route } from '../data/route.ts';
+import { LatestEvents } from '../history/latest-events.tsx';
+import { Members } from '../resources/members.tsx';
+import { Settings } from '../resources/settings.tsx';
+import { isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
+import { KeyOwner } from '../search/key-owner.tsx';
+import { SomeShards } from '../shards/some-shards.tsx';
+import { Card, Command, Figure, Loaded, Page, Search } from '../ui/parts.tsx';
+import { commandLine, numberText, shortName, splitResource } from '../ui/text.ts';
+
+/** One stream, cache or service: whether it is served, who serves it, and how it is set up. */
+export function Resource({ subject }: Route): JSX.Element {
+  const { kind, name } = splitResource(subject);
+  const key = `${kind}:${name}`;
+  const shown = useQuery('resource.show', { kind, name });
+  const replication = useQuery('placement.replication', { resource: key, omitLeaders: true });
+  const row = shown.data?.resource;
+  return (
+    <Page
+      title={shortName(key) || 'Resource'}
+      lead={
+        <>
+          {row && `A ${kindOf(row)}. `}
+          <a href={href('resources')}>See all resources</a>
+        </>
+      }
+      aside={row && <Command line={commandLine(['resource', 'show', shortName(key)])} />}
+    >
+      <Loaded query={both(shown, replication)}>
+        {([{ resource }, { items }]) => (
+          <>
+            {items[0] && <Figures resource={resource} counts={items[0]} />}
+            <Members resource={resource} />
+            <div class="halves">
+              <Settings resource={resource} />
+              <KeyLookup resource={key} />
+            </div>
+            <SomeShards title="Its shards" filter={{ resource: key }} />
+            <LatestEvents filter={{ resource: key }} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Figures({
+  resource,
+  counts,
+}: {
+  readonly resource: Row;
+  readonly counts: Replication;
+}): JSX.Element {
+  const { leaderless, handingOver, copiesInSync, copiesWanted, short } = counts;
+  const { text, tone } = resourceStateOf(counts);
+  const unhealthy = href('shards', { resource: counts.resource, unhealthy: 'yes' });
+  return (
+    <dl class="figures">
+      <Figure label="State" value={text} tone={tone} href={tone === 'good' ? undefined : unhealthy} />
+      <Figure
+        label="Shards served"
+        value={`${numberText(resource.shards - leaderless)} of ${numberText(resource.shards)}`}
+        tone={leaderless > handingOver && 'bad'}
+      >
+        {handingOver > 0 && `${numberText(handingOver)} in a hand-over`}
+      </Figure>
+      {!isService(resource) && (
+        <Figure
+          label="Copies in sync"
+          value={`${numberText(copiesInSync)} of ${numberText(copiesWanted)}`}
+          tone={short > 0 && 'warn'}
+        />
+      )}
+    </dl>
+  );
+}
+
+function KeyLookup({ resource }: { readonly resource: string }): JSX.Element {
+  const [key, setKey] = useState('');
+  return (
+    <Card title="The owner of a key">
+      <div class="body stack">
+        <Search label="Type a key" value={key} onSearch={setKey} />
+        <p role="status">
+          {key !== '' && (
+            <>
+              <code>{key}</code> is <KeyOwner key={key} resource={resource} text={key} />
+            </>
+          )}
+        </p>
+      </div>
+    </Card>
+  );
+}

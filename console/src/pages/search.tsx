@@ -1,0 +1,93 @@
+import type { JSX } from 'preact';
+import { identityColumns } from '../brokers/columns.tsx';
+import { useBrokers } from '../brokers/reads.ts';
+import { nounsOf } from '../brokers/state.ts';
+import { both, useQuery } from '../data/query.ts';
+import type { Route } from '../data/route.ts';
+import { keyOf, kindOf } from '../resources/state.ts';
+import { find, type Found } from '../search/find.ts';
+import { KeyOwner } from '../search/key-owner.tsx';
+import { Card, Empty, Loaded, Page, ResourceLink, ShardLink } from '../ui/parts.tsx';
+import { Table } from '../ui/table.tsx';
+import { capitalized, counted } from '../ui/text.ts';
+import { RESOURCES } from './resources.tsx';
+
+const PAGE_ROWS = 20;
+
+export function SearchResults({ query }: Route): JSX.Element {
+  const text = query.get('q') ?? '';
+  return (
+    <Page
+      title="Search"
+      lead={
+        <>
+          Type a part of a name, a shard such as <code>orders/3</code>, or a resource and a key such as{' '}
+          <code>orders user-42</code>.
+        </>
+      }
+    >
+      <Loaded query={both(useBrokers(), useQuery(...RESOURCES))}>
+        {([brokers, resources]) => (
+          <Results found={find(text, brokers.items, resources.items)} nowMs={brokers.nowMs} />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Results({ found, nowMs }: { readonly found: Found; readonly nowMs: number | null }): JSX.Element {
+  const { brokers, resources, shards, keys } = found;
+  if (Object.values(found).every(({ length }) => length === 0)) return <Empty title="Nothing is found" />;
+  const { one, many } = nounsOf(brokers);
+  return (
+    <>
+      {keys.length > 0 && (
+        <Card title="The owner of the key">
+          <ul class="body notes">
+            {keys.map(({ resource, key }) => (
+              <li key={`${resource} ${key}`}>
+                <code>{key}</code> of <ResourceLink resource={resource} /> is{' '}
+                <KeyOwner resource={resource} text={key} />
+              </li>
+            ))}
+          </ul>
+        </Card>
+      )}
+      {shards.length > 0 && (
+        <Card title={counted(shards.length, 'shard')}>
+          <ul class="body notes">
+            {shards.map((shard) => (
+              <li key={shard}>
+                <ShardLink shard={shard} />
+              </li>
+            ))}
+          </ul>
+        </Card>
+      )}
+      {resources.length > 0 && (
+        <Card title={counted(resources.length, 'resource')}>
+          <Table
+            label="List of resources"
+            rows={resources}
+            pageRows={PAGE_ROWS}
+            columns={[
+              { name: 'Resource', kind: 'text', cell: (row) => <ResourceLink resource={keyOf(row)} /> },
+              { name: 'Kind', cell: kindOf },
+              { name: 'Shards', kind: 'number', cell: (row) => row.shards },
+            ]}
+          />
+        </Card>
+      )}
+      {brokers.length > 0 && (
+        <Card title={counted(brokers.length, one)}>
+          <Table
+            label={`List of ${many}`}
+            rows={brokers}
+            pageRows={PAGE_ROWS}
+            columns={identityColumns(capitalized(one), brokers, nowMs)}
+          />
+        </Card>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,71 @@
+import type { JSX } from 'preact';
+import type { Resource } from '../../../placement/model/index.ts';
+import { identityColumns, shareColumn } from '../brokers/columns.tsx';
+import { useBrokers, useLoads } from '../brokers/reads.ts';
+import { isGone, servicesOf, troubledFirst, type BrokerItem } from '../brokers/state.ts';
+import { both, useQuery } from '../data/query.ts';
+import { href } from '../data/route.ts';
+import { Card, Empty, Loaded } from '../ui/parts.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { compactText, counted } from '../ui/text.ts';
+import { isService, keyOf } from './state.ts';
+
+/** The workers of a service, or the brokers that have or should have shards of another resource. */
+export function Members({ resource: row }: { readonly resource: Resource }): JSX.Element {
+  const resource = keyOf(row);
+  const noun = isService(row) ? 'worker' : 'broker';
+  const shares = both(
+    useQuery('placement.shares', { resource }),
+    useQuery('placement.shares', { by: 'copies', resource }),
+  );
+  const loads = new Map(Object.entries(useLoads()?.resources[resource] ?? {}));
+  const load: Column<BrokerItem> = {
+    name: 'Load',
+    kind: 'number',
+    sortBy: ({ id }) => loads.get(id) ?? 0,
+    cell: ({ id }) => compactText(loads.get(id) ?? 0),
+  };
+  return (
+    <Loaded query={both(useBrokers(), shares)}>
+      {([{ items, nowMs }, [leaders, copies]]) => {
+        const [led = leaders.total] = leaders.items;
+        const [held = copies.total] = copies.items;
+        const holding = new Set(copies.brokers.filter((_, i) => held.counts[i] || held.ceilings[i]));
+        const members = items
+          .filter(
+            (broker) => holding.has(broker.id) || (!isGone(broker) && servicesOf(broker).includes(resource)),
+          )
+          .sort(troubledFirst);
+        const columns = [
+          ...identityColumns(isService(row) ? 'Worker' : 'Broker', members, nowMs),
+          shareColumn(
+            isService(row) ? 'Shards' : 'Leaders',
+            { ids: leaders.brokers, row: led },
+            (leader) => ({ resource, leader }),
+          ),
+          ...(row.replicationFactor > 1
+            ? [shareColumn('Copies', { ids: copies.brokers, row: held }, (broker) => ({ resource, broker }))]
+            : []),
+          ...(loads.size > 0 ? [load] : []),
+        ];
+        return (
+          <Card title={counted(members.length, noun)}>
+            {members.length === 0 ? (
+              <Empty title={`No ${noun} can take its shards`}>
+                <a href={href(isService(row) ? 'guide/services' : 'guide/brokers')}>How to start one</a>
+              </Empty>
+            ) : (
+              <Table
+                label={`List of ${noun}s`}
+                rows={members}
+                columns={columns}
+                keyOf={({ id }) => id}
+                pageRows={25}
+              />
+            )}
+          </Card>
+        );
+      }}
+    </Loaded>
+  );
+}

@@ -1,0 +1,42 @@
+import type { JSX } from 'preact';
+import type { Resource } from '../../../placement/model/index.ts';
+import { labelTexts } from '../brokers/state.ts';
+import { Card, Facts, Sentence } from '../ui/parts.tsx';
+import { numberText } from '../ui/text.ts';
+import { isService } from './state.ts';
+
+export function Settings({ resource }: { readonly resource: Resource }): JSX.Element {
+  const { shards, replicationFactor, minInSync = 1, durable, zonePolicy, leaderZones, labels } = resource;
+  const listed = (texts: readonly string[], none: string): JSX.Element => (
+    <Sentence text={texts.join(', ') || none} isVerbatim />
+  );
+  const hasCopies = !isService(resource);
+  return (
+    <Card title="Settings">
+      <Facts
+        facts={[
+          ['Shards', numberText(shards)],
+          hasCopies && ['Copies', `${replicationFactor} of each shard`],
+          hasCopies && durable && ['Appends need', `${minInSync} in sync`],
+          ['Records', durable ? 'kept, and copied when a shard moves' : 'none are kept'],
+          hasCopies && ['Zone policy', zonePolicy ?? "as the cluster's"],
+          ['Leader zones', listed(leaderZones ?? [], leaderZones ? 'any' : "as the cluster's")],
+          ['Runs on', listed(constraintTexts(resource), 'any broker')],
+          ['Labels', listed(labelTexts(labels), 'none')],
+          resource.protected === true && ['Protected', 'it cannot be deleted'],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function constraintTexts(resource: Resource): string[] {
+  const { brokers, notBrokers, zones, notZones } = resource.constraints ?? {};
+  return [
+    ...(isService(resource) ? ['its workers'] : []),
+    ...labelTexts(brokers).map((label) => `with ${label}`),
+    ...labelTexts(notBrokers).map((label) => `without ${label}`),
+    ...(zones ? [`in zone ${zones.join(' or ')}`] : []),
+    ...(notZones ? [`outside zone ${notZones.join(' and ')}`] : []),
+  ];
+}

@@ -1,0 +1,34 @@
+import type { Resource } from '../../../placement/model/index.ts';
+import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
+import type { AdminResult } from '../../../src/client/index.ts';
+import { counted, type Tone } from '../ui/text.ts';
+
+export type Replication = AdminResult<'placement.replication'>['items'][number];
+
+export function keyOf({ kind, name }: Resource): string {
+  return `${kind}:${name}`;
+}
+
+/** A service is a resource whose shards run on workers. */
+export function isService({ constraints }: Resource): boolean {
+  return hasWorkerLabel(constraints?.brokers);
+}
+
+export function kindOf(resource: Resource): string {
+  return isService(resource) ? 'service' : resource.kind;
+}
+
+/** Returns the worst that clients of a resource see. */
+export function resourceStateOf(row: Replication | undefined): {
+  readonly text: string;
+  readonly tone: Tone;
+} {
+  if (row === undefined) return { text: 'unknown', tone: 'plain' };
+  const { leaderless, handingOver, refusingAppends = 0, short } = row;
+  if (leaderless > handingOver)
+    return { text: `${counted(leaderless - handingOver, 'shard')} not served`, tone: 'bad' };
+  if (refusingAppends > 0)
+    return { text: `${counted(refusingAppends, 'shard refuses', 'shards refuse')} appends`, tone: 'bad' };
+  if (short > 0) return { text: `${counted(short, 'shard lacks', 'shards lack')} a copy`, tone: 'warn' };
+  return { text: 'served', tone: 'good' };
+}

@@ -1,0 +1,42 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { useBrokers } from '../brokers/reads.ts';
+import { isGone, isSilent } from '../brokers/state.ts';
+import { asCallError } from '../data/rpc.ts';
+import { post } from '../data/session.ts';
+import { outcome } from '../ui/confirm.tsx';
+
+/** Whether `evenkeel dev` has started the node that serves this page. */
+export const IS_DEMO = document.querySelector('meta[name="evenkeel-demo"]') !== null;
+
+/** Buttons that ask `evenkeel dev` to cause some trouble. */
+export function DemoBar(): JSX.Element {
+  const brokers = useBrokers().data?.items ?? [];
+  const [isBusy, setBusy] = useState(false);
+  const ask = (request: object): void => {
+    setBusy(true);
+    post<{ text: string }>('demo', request)
+      .catch((error: unknown) => ({ text: `Nothing happened: ${asCallError(error).message}` }))
+      .then((answer) => {
+        setBusy(false);
+        outcome.set(answer);
+      }, reportError);
+  };
+  const missing = brokers.filter((broker) => isGone(broker) || isSilent(broker));
+  const victim = brokers.findLast((broker) => !missing.includes(broker));
+  const buttons = [
+    { text: 'Make it lopsided', request: { action: 'unbalance' } },
+    ...(victim ? [{ text: `Kill ${victim.id}`, request: { action: 'kill', broker: victim.id } }] : []),
+    ...missing.map(({ id }) => ({ text: `Start ${id}`, request: { action: 'start', broker: id } })),
+  ];
+  return (
+    <section class="demo row" aria-label="Demo">
+      <span>This is a demo. Try it:</span>
+      {buttons.map(({ text, request }) => (
+        <button key={text} type="button" disabled={isBusy} onClick={() => ask(request)}>
+          {text}
+        </button>
+      ))}
+    </section>
+  );
+}

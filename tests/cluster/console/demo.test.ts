@@ -1,0 +1,47 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { Cluster, Process } from '../../support/processes/cluster.ts';
+import { loaded, useBrowser } from './tab.ts';
+
+const open = useBrowser(async () => {});
+
+it('a page that is opened while the node waits for its group says so, and comes alive by itself', async () => {
+  const cluster = new Cluster({ nodes: 2 });
+  onTestFinished(() => cluster.stop());
+  await cluster.reservePorts();
+  const first = cluster.startNode(0);
+  const url = `http://${cluster.address(0)}/`;
+  await expect
+    .poll(
+      () =>
+        fetch(`${url}livez`).then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      { timeout: 60_000 },
+    )
+    .toBe(true);
+  const page = await open(`${url}#/brokers`);
+  await page.getByText('This node is starting').waitFor();
+  await Promise.all([first, cluster.startNode(1)]);
+  await loaded(page, 'Brokers');
+  expect(await page.getByRole('region', { name: 'Demo' }).count()).toBe(0);
+  expect((await fetch(`${url}demo`, { method: 'POST' })).status).toBe(404);
+});
+
+it('under dev, buttons make the cluster lopsided, kill a broker and start it again', async () => {
+  const dev = new Process(['dev', '--port', '0', '--nodes', '1']);
+  onTestFinished(async () => void (await dev.kill('SIGINT')));
+  const url = /http:\S+/.exec(await dev.line(/^console http:/))![0];
+  await dev.line(/^state: level/);
+  const page = await open(url);
+  const verdict = page.getByRole('region', { name: 'Verdict' });
+  await verdict.getByText('All is well').waitFor();
+
+  await page.getByRole('button', { name: 'Make it lopsided' }).click();
+  await page.locator('.heat td.over').first().waitFor();
+  await page.getByRole('button', { name: 'Kill b3' }).click();
+  await page.getByText('missing: b3').waitFor();
+  await page.getByText('61 shards lack a copy').first().waitFor();
+  await page.getByRole('button', { name: 'Start b3' }).click();
+  await page.getByText('every copy is in sync').waitFor();
+});

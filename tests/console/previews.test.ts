@@ -1,0 +1,75 @@
+import { expect, it } from 'vitest';
+import { amountsAfter } from '../../console/src/plan/measures.ts';
+import { atOnce, readChanges, sourceOf } from '../../console/src/what-if/changes.ts';
+import { preview, type Preview } from '../../console/src/what-if/preview.ts';
+import { planFile } from '../../placement/what-if/index.ts';
+import type { ClusterFile } from '../../placement/model/index.ts';
+import { fileOf, JOBS, JOBS_LABEL } from './cluster.ts';
+
+function tried(cluster: ClusterFile, ...sources: string[]): Preview {
+  const events = atOnce(readChanges(sources, cluster.brokers).flatMap((change) => change.events));
+  return preview({ cluster, events, streams: 8 });
+}
+
+function rows(resource: string, leaders: string[], more: (n: number) => object = () => ({})): object[] {
+  return leaders.map((leader, n) => ({ shard: `${resource}/${n}`, leader, replicas: [leader], ...more(n) }));
+}
+
+const SERVICE = fileOf({
+  brokers: [{ id: 'w1', labels: JOBS_LABEL }],
+  resources: [JOBS],
+  assignments: rows('cache:jobs', ['w1', 'w1', 'w1', 'w1']),
+});
+
+/** Both brokers have every shard, and b1 leads the two busy ones. */
+const HOT = fileOf({
+  brokers: [{ id: 'b1' }, { id: 'b2' }],
+  policy: { loadTolerance: 10 },
+  resources: [{ name: 's', shards: 4, replicationFactor: 2 }],
+  assignments: rows('stream:s', ['b1', 'b1', 'b2', 'b2'], (n) => ({
+    replicas: ['b1', 'b2'],
+    load: n < 2 ? 90 : 10,
+  })),
+});
+
+it('added workers take their share of a service', () => {
+  const { sides, warnings } = tried(SERVICE, sourceOf('add-workers', ['1', 'cache:jobs', '']));
+  expect([sides.after.leaders.counts, warnings]).toEqual([[2, 2], []]);
+});
+
+it('added brokers get nothing of a service, and the preview says why', () => {
+  expect(tried(SERVICE, 'add:2').warnings).toEqual([expect.stringContaining('Add workers')]);
+});
+
+it('a drain without another place for the copies cannot finish', () => {
+  expect(tried(HOT, 'drain:b1').warnings).toEqual([
+    expect.stringMatching(/^The drain of b1 cannot finish: 4 copies stay/),
+  ]);
+  expect(tried(HOT, 'drain:b1', 'add:1').warnings).toEqual([]);
+});
+
+it('a resource that is lost for good is on the map, although nothing of it moves', () => {
+  const { sides, outages } = tried(SERVICE, 'lose:w1');
+  expect(sides.after.streams.map(({ resource }) => resource)).toEqual(['cache:jobs']);
+  expect(outages).toMatchObject([{ harm: 'unserved', untilMs: null }]);
+});
+
+it('a preview and a plan of load show the same load afterwards', () => {
+  const { before, after } = tried(HOT).sides;
+  expect([before.load?.amounts, after.load?.amounts]).toEqual([
+    [180, 20],
+    [100, 100],
+  ]);
+  const now = [180, 20].map((load, b) => ({
+    broker: `b${b + 1}`,
+    load,
+    bound: 100,
+    ratio: load / 100,
+    sizeBytes: 0,
+  }));
+  const { moves } = planFile(HOT);
+  expect([...amountsAfter(now, moves, HOT.assignments)!.values()].map(({ load }) => load)).toEqual([
+    100, 100,
+  ]);
+  expect(amountsAfter(now, moves, [])).toBeNull();
+});

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { labelTexts, nounsOf, stateOf } from '../../console/src/brokers/state.ts';
+import { shardStateOf } from '../../console/src/shards/state.ts';
+import { brokerItem, JOBS_LABEL } from './cluster.ts';
+
+it.each([
+  [{}, 'live', 'good'],
+  [{ connected: false }, 'not connected', 'warn'],
+  [{ lifecycle: 'down', copies: 3 }, 'down', 'warn'],
+  [{ lifecycle: 'down', copies: 3, leaders: 1 }, 'down', 'bad'],
+  [{ lifecycle: 'left' }, 'left', 'plain'],
+  [{ lifecycle: 'draining', copies: 1 }, 'draining', 'plain'],
+  [{ lifecycle: 'draining' }, 'drained', 'plain'],
+  [{ disk: 'failed' }, 'disk failed', 'warn'],
+] as const)('a broker with %j is "%s", in the tone %s', (fields, text, tone) => {
+  expect(stateOf(brokerItem('b1', fields))).toEqual({ text, tone });
+});
+
+it('workers are called workers, and their own label is not shown', () => {
+  const worker = { labels: { ...JOBS_LABEL, tier: 'gold' } };
+  expect([nounsOf([worker]).many, nounsOf([worker, {}]).many]).toEqual(['workers', 'brokers']);
+  expect(labelTexts(worker.labels)).toEqual(['tier=gold']);
+});
+
+it.each([
+  ['leader_gone', true, 'not served'],
+  ['too_few_in_sync', true, 'refuses appends'],
+  ['too_few_in_sync', false, 'lacks a copy'],
+  [undefined, false, 'served'],
+] as const)('a shard with the problem %s, below minInSync: %s, is "%s"', (problem, refuses, text) => {
+  expect(shardStateOf(problem, refuses).text).toBe(text);
+});

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { verdictOf } from '../../console/src/health/verdict.ts';
+import { asCheck, type Finding } from '../../src/wire/rpc/health/table.ts';
+
+const failed = (name: Finding['name'], more: Partial<Finding> = {}) =>
+  asCheck({ name, ok: false, detail: 'why', ...more });
+
+it('checks that pass give no finding', () => {
+  expect(verdictOf([asCheck({ name: 'leaders', ok: true, detail: 'fine' })])).toMatchObject({
+    level: 'fine',
+    findings: [],
+  });
+});
+
+it('an outage comes first, and alone makes the summary', () => {
+  const { level, summary, findings } = verdictOf([
+    failed('paused'),
+    failed('copies', { shards: 9 }),
+    failed('leaders', { shards: 1 }),
+    failed('appends', { shards: 4 }),
+  ]);
+  expect([level, summary]).toEqual(['outage', '1 shard is not served. 4 shards refuse appends.']);
+  expect(findings.map(({ name }) => name)).toEqual(['leaders', 'appends', 'copies', 'paused']);
+  expect(findings[0]).toMatchObject({ detail: 'why', view: { href: '#/shards?unhealthy=yes' } });
+});
+
+it.each([
+  ['load', 'risk'],
+  ['paused', 'planned'],
+] as const)('a failed check of %s alone is %s', (name, level) => {
+  expect(verdictOf([failed(name)]).level).toBe(level);
+});
+
+it('unknown checks are one finding, and never an outage or a served cluster', () => {
+  const unknown = (['leaders', 'copies'] as const).map((name) => failed(name, { unknown: true }));
+  const { level, findings } = verdictOf([failed('members'), ...unknown]);
+  expect([level, findings.map(({ name }) => name)]).toEqual(['unknown', ['leaders', 'members']]);
+});
+
+it('a check that the console does not know is shown by its name and severity', () => {
+  expect(verdictOf([{ ...failed('copies'), name: 'new_one' }])).toMatchObject({
+    level: 'risk',
+    summary: 'The check “new one” fails.',
+  });
+});
