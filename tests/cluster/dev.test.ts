@@ -62,6 +62,13 @@ describe('evenkeel dev', () => {
     expect(one.stdout).toMatch(/^orders:b1=4,b2=4,b3=4$/m);
   });
 
+  it('shows in the outage scene that only the exclusive stream stops without the nodes', async () => {
+    const one = dev('--port', '0', '--scene', 'outage', '--nodes', '1', '--until-level');
+    expect((await one.exited).code, one.stderr).toBe(0);
+    expect(one.stdout).toMatch(/^ledger \(exclusive\) stopped: .* for \S+ s$/m);
+    expect(one.stdout).toMatch(/^clicks \(not exclusive\) went on: [1-9]\d* appends without the nodes/m);
+  });
+
   it('ends cleanly on SIGINT, and continues where it was with the same data directory', async () => {
     const directory = newDirectory();
     const first = dev('--port', '0', '--data-dir', directory);

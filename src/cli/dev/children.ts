@@ -21,7 +21,8 @@ export class Child {
   /** Where it listens, once it has said that it is ready. */
   address: string | null = null;
 
-  constructor(name: string, args: readonly string[], logPath: string, demo: Demo) {
+  /** @param demo - handles the console's buttons, if the child is a node. */
+  constructor(name: string, args: readonly string[], logPath: string, demo?: Demo) {
     this.name = name;
     this.logPath = logPath;
     const [main = ''] = process.argv.slice(1);
@@ -33,7 +34,7 @@ export class Child {
       env: {
         ...process.env,
         ...Object.fromEntries(CREDENTIAL_VARIABLES.map((name) => [name, undefined])),
-        [CHILD_VARIABLE]: '1',
+        [CHILD_VARIABLE]: demo && '1',
       },
       // Ctrl-C must reach only `dev`, which stops the brokers before the nodes.
       detached: true,
@@ -43,7 +44,7 @@ export class Child {
       ?.pipe(createWriteStream(this.logPath, { flags: 'a' }))
       .on('error', () => child.stderr?.resume());
     this.#process = child;
-    serveDemo(child, demo);
+    if (demo !== undefined) serveDemo(child, demo);
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
       child.once('error', () => resolve());

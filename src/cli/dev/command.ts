@@ -14,8 +14,11 @@ export function defineDev(command: CliCommand, environment: CliEnvironment): voi
     .option('--brokers <n>', 'number of brokers (those in the cluster file, else 3)', parseCount)
     .option('--cluster <file>', 'cluster file to start with (a lopsided example)')
     .addOption(
-      new Option('--scene <name>', 'hot: skewed writers make one broker hot, and it cools down (lopsided)')
-        .choices(['lopsided', 'hot'])
+      new Option(
+        '--scene <name>',
+        'hot: one broker gets hot, and cools down; outage: all nodes die for a while (lopsided)',
+      )
+        .choices(['lopsided', 'hot', 'outage'])
         .conflicts('cluster'),
     )
     .option('--data-dir <dir>', 'keep data in this directory (a new one, deleted at the end)')

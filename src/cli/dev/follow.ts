@@ -18,9 +18,10 @@ const LOCAL = { consistency: 'local' } as const;
 /**
  * Counts moves from now on.
  *
+ * @param results - what a scene has shown before the first frame.
  * @returns a function that takes a frame, or null while no node replies.
  */
-export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
+export async function follow(dev: Dev, results: readonly string[]): Promise<() => Promise<Frame | null>> {
   const {
     client,
     group,
@@ -70,6 +71,7 @@ export async function follow(dev: Dev): Promise<() => Promise<Frame | null>> {
       finished: [...counter.finished],
       minimum,
       levels,
+      results,
       ...(load && { load: { before: (loadBefore ??= load), now: load } }),
     };
   };

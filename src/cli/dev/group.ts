@@ -46,6 +46,7 @@ export class Group {
     return join(this.#options.dataDirectory, 'logs');
   }
 
+  /** Nodes that have run before start again, with their data. */
   async startNodes(): Promise<void> {
     const { ports, dataDirectory, loadWindowMs, secrets } = this.#options;
     await mkdir(this.logDirectory, { recursive: true });
@@ -62,7 +63,7 @@ export class Group {
         'initial-cluster-state': 'new',
         loadWindowMs,
       });
-      this.nodes.push(this.#start(id, ['serve', ...args, ...(secrets?.flagsOf(id) ?? [])], id));
+      this.nodes[i] = this.#start(id, ['serve', ...args, ...(secrets?.flagsOf(id) ?? [])], id);
     }
   }
 

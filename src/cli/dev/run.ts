@@ -13,6 +13,7 @@ import { createDemo } from './demo.ts';
 import { EventLog } from './event-log.ts';
 import { follow } from './follow.ts';
 import type { Frame, Setting } from './screen/frame.ts';
+import { playOutage } from './outage-scene.ts';
 import { Group } from './group.ts';
 import {
   DEFAULT_PORT,
@@ -96,7 +97,7 @@ export async function runDev(
   try {
     failure = await Promise.race([
       stopped,
-      show(dev, dataDirectory, untilLevel ? options.timeoutMs : null, seen),
+      show(dev, { dataDirectory, scene, limitMs: untilLevel ? options.timeoutMs : null }, seen),
     ]);
   } finally {
     ending.abort();
@@ -145,10 +146,19 @@ function settingOf(
 }
 
 /** Starts the cluster and shows it. With a time limit it ends once the cluster is level, else never. */
-async function show(dev: Dev, dataDirectory: string, limitMs: number | null, seen: Seen): Promise<Failure> {
+async function show(
+  dev: Dev,
+  {
+    dataDirectory,
+    scene,
+    limitMs,
+  }: { dataDirectory: string; scene: DevOptions['scene']; limitMs: number | null },
+  seen: Seen,
+): Promise<Failure> {
   const { environment, topology, group, client, display } = dev;
   const mustResume = await startCluster(dev);
-  const take = await follow(dev);
+  const results = scene === 'outage' ? await playOutage(dev) : [];
+  const take = await follow(dev, results);
   if (mustResume) {
     const first = environment.terminal ? await take() : null;
     if (first !== null) {

@@ -7,9 +7,11 @@ import { listShards } from '../commands/shard/command.ts';
 import type { Child } from './children.ts';
 import type { Display } from './screen/frame.ts';
 import type { Group } from './group.ts';
-import { startWriters } from './hot-scene.ts';
 import type { Topology } from './topology.ts';
+import { startWriter } from './writer.ts';
 
+/** Bytes a second for each shard of `orders` in examples/hot.json. b1 leads every third, and so two thirds of the load. */
+const HOT_RATES = [700, 200, 100, 600, 100, 200, 400, 100, 100, 300, 100, 100];
 const POLL_MS = 100;
 /** After this time a start goes on without what it waits for, and the frames show what is missing. Ms. */
 const PATIENCE_MS = 30_000;
@@ -79,7 +81,8 @@ async function startBrokers(dev: Dev): Promise<void> {
 }
 
 async function heatUp(dev: Dev): Promise<void> {
-  startWriters(dev);
+  for (const [number, rate] of HOT_RATES.entries())
+    startWriter(dev, { shard: `stream:orders/${number}`, rate });
   await waitFor(dev, 'writing skewed traffic, and measuring', async () => {
     const { load } = await dev.client.call('placement.levels', { by: 'load' });
     return load?.busiest ? [] : ['the load of orders'];
@@ -97,7 +100,11 @@ async function lacking(
 }
 
 /** Waits until `look` names nothing, and says whenever the names change. */
-async function waitFor(dev: Dev, doing: string, look: () => Promise<readonly string[]>): Promise<void> {
+export async function waitFor(
+  dev: Dev,
+  doing: string,
+  look: () => Promise<readonly string[]>,
+): Promise<void> {
   const { clock } = dev.environment;
   const endMs = clock.now() + PATIENCE_MS;
   let said = '';

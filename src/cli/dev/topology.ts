@@ -42,7 +42,7 @@ export interface TopologyOptions {
   readonly nodes?: number;
   readonly brokers?: number;
   readonly cluster?: string;
-  readonly scene?: 'lopsided' | 'hot';
+  readonly scene?: 'lopsided' | 'hot' | 'outage';
   readonly port?: number;
 }
 

@@ -23,6 +23,8 @@ export interface Frame {
   readonly minimum: number | null;
   /** As `evenkeel placement levels` shows them. */
   readonly levels: Levels;
+  /** What a scene has shown before the first frame. */
+  readonly results?: readonly string[];
   /** Only in the hot scene: the load at the start, and now. */
   readonly load?: { readonly before: LoadFigures; readonly now: LoadFigures };
 }

@@ -72,6 +72,7 @@ export function picture(frame: Frame, setting: Setting, size: Size, mayTry = tru
     line('status', ...status(frame)),
     ...setting.warnings.map((text) => line('warning', text, 'bad')),
     ...(frame.troubles.length === 0 ? [] : [line('warning', frame.troubles.join(', '), 'warning')]),
+    ...(frame.results ?? []).map((text) => line('warning', text)),
     ...setting.banner.map((text) => line('banner', text)),
     line('raft', `raft leader ${frame.leaderId ?? 'none'}, term ${frame.term}`),
     ...(bars.length === 0

@@ -13,17 +13,23 @@ interface Run {
   readonly signal: AbortSignal;
 }
 
-/** Bytes a second for each shard of `orders` in examples/hot.json. b1 leads every third, and so two thirds of the load. */
-const RATES = [700, 200, 100, 600, 100, 200, 400, 100, 100, 300, 100, 100];
+/** The traffic to one shard. */
+interface Traffic {
+  readonly shard: string;
+  /** Bytes a second. */
+  readonly rate: number;
+  readonly onAcknowledged?: () => void;
+}
+
 const APPEND_EVERY_MS = 200;
 const CONNECT_TIMEOUT_MS = 2_000;
 
-/** Appends to the shards of the hot scene at their rates, until the run ends. */
-export function startWriters(run: Run): void {
-  for (const [shard, rate] of RATES.entries()) unawaited(keepWriting(run, shard, rate));
+/** Appends to a shard until the run ends. The writer asks the nodes for the leader only after a refusal. */
+export function startWriter(run: Run, traffic: Traffic): void {
+  unawaited(keepWriting(run, traffic));
 }
 
-async function keepWriting(run: Run, number: number, rate: number): Promise<void> {
+async function keepWriting(run: Run, traffic: Traffic): Promise<void> {
   const { client, environment, signal } = run;
   const dial = {
     path: DATA_PATH,
@@ -33,10 +39,10 @@ async function keepWriting(run: Run, number: number, rate: number): Promise<void
   };
   while (!signal.aborted) {
     try {
-      const { assignment } = await client.call('shard.show', { shard: `stream:orders/${number}` });
+      const { assignment } = await client.call('shard.show', { shard: traffic.shard });
       const { broker } = await client.call('broker.show', { id: assignment.leader });
       const connection = await environment.net.connect(broker.addresses[DATA_ADDRESS] ?? '', dial);
-      await writeUntilRefused(run, connection, { shard: assignment.shard, rate });
+      await writeUntilRefused(run, connection, traffic);
     } catch {
       // The user may stop any process, or delete the stream.
       await sleep(environment.clock, APPEND_EVERY_MS);
@@ -47,12 +53,13 @@ async function keepWriting(run: Run, number: number, rate: number): Promise<void
 async function writeUntilRefused(
   { environment: { clock }, signal }: Run,
   connection: Connection,
-  { shard, rate }: { shard: string; rate: number },
+  { shard, rate, onAcknowledged }: Traffic,
 ): Promise<void> {
   const link = { isUsable: true };
   connection.onClose = () => (link.isUsable = false);
   connection.onMessage = (frame) => {
     if ((JSON.parse(String(frame)) as { type: string }).type === 'error') link.isUsable = false;
+    else onAcknowledged?.();
   };
   const records = ['.'.repeat((rate * APPEND_EVERY_MS) / 1_000)];
   for (let id = 1; link.isUsable && !signal.aborted; id++) {
