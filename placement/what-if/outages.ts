@@ -16,6 +16,8 @@ export interface Outage {
   readonly untilMs: number | null;
   /** `catch_up`: a copy that was behind is in sync again. `event`: a later event, such as the return of a broker. */
   readonly endedBy: 'failover' | 'new_copy' | 'catch_up' | 'event' | null;
+  /** Set for a failover of shards that are not exclusive, which does not wait for a lease. */
+  readonly isQuick?: true;
 }
 
 type Begun = Pick<Outage, 'harm' | 'fromMs'>;
@@ -70,9 +72,9 @@ export class OutageLog {
         .map(({ shard }) => ({ shard, harm: 'unserved' as const, fromMs: virtualMs, ...never })),
     ];
     const groups = new Map<string, Outage & { readonly shards: string[] }>();
-    for (const { shard, harm, fromMs, untilMs, endedBy } of spans) {
-      const key = [harm, fromMs, untilMs, endedBy].join();
-      const group = groups.get(key) ?? { harm, shards: [], fromMs, untilMs, endedBy };
+    for (const { shard, ...span } of spans) {
+      const key = [span.harm, span.fromMs, span.untilMs, span.endedBy, 'isQuick' in span].join();
+      const group = groups.get(key) ?? { ...span, shards: [] };
       groups.set(key, group);
       group.shards.push(shard);
     }
@@ -88,8 +90,14 @@ export class OutageLog {
     const harm = row === undefined ? null : this.#harmOf(row);
     const begun = this.#open.get(shard);
     if (harm === (begun?.harm ?? null)) return;
-    if (begun !== undefined)
-      this.#ended.push({ shard, ...begun, untilMs: virtualMs, endedBy: this.#written.get(shard) ?? 'event' });
+    if (begun !== undefined) {
+      const endedBy = this.#written.get(shard) ?? 'event';
+      const isQuick =
+        endedBy === 'failover' &&
+        begun.fromMs === virtualMs &&
+        this.#cluster.resourceOf(shard).exclusive === false;
+      this.#ended.push({ shard, ...begun, untilMs: virtualMs, endedBy, ...(isQuick && { isQuick }) });
+    }
     if (harm === null) this.#open.delete(shard);
     else this.#open.set(shard, { harm, fromMs: virtualMs });
   }
@@ -127,7 +135,10 @@ export function outageText(outage: Outage, duration: (ms: number) => string): st
   const from = fromMs === 0 ? '' : `after ${duration(fromMs)}, `;
   const lastsMs = (untilMs ?? fromMs) - fromMs;
   const lasts = lastsMs === 0 ? '' : ` for at least ${duration(lastsMs)},`;
-  const until = endedBy === null ? ', and that does not end by itself' : `${lasts} ${ENDINGS[endedBy]}`;
+  const until =
+    endedBy === null
+      ? ', and that does not end by itself'
+      : `${lasts} ${ENDINGS[endedBy]}${outage.isQuick ? ', under a second after a crash' : ''}`;
   const more = shards.length > MAX_NAMED ? ` and ${shards.length - MAX_NAMED} more` : '';
   const count = `${shards.length} ${isOne ? 'shard' : 'shards'}`;
   return `${from}${count} ${suffer}${until}: ${shards.slice(0, MAX_NAMED).join(', ')}${more}`;

@@ -37,6 +37,19 @@ it('unknown checks are one finding, and never an outage or a served cluster', ()
   expect([level, findings.map(({ name }) => name)]).toEqual(['unknown', ['leaders', 'members']]);
 });
 
+it('without a quorum, the verdict names the resources that go on', () => {
+  const checks = [failed('leader'), failed('leaders', { unknown: true })];
+  const clicks = { name: 'clicks', exclusive: false };
+  expect(verdictOf(checks, [{ name: 'ledger' }, clicks])).toMatchObject({
+    level: 'outage',
+    summary: expect.stringContaining('The others go on: clicks.'),
+  });
+  expect(verdictOf(checks, [clicks])).toMatchObject({
+    level: 'unknown',
+    summary: expect.stringContaining('all go on'),
+  });
+});
+
 it('a check that the console does not know is shown by its name and severity', () => {
   expect(verdictOf([{ ...failed('copies'), name: 'new_one' }])).toMatchObject({
     level: 'risk',

@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { knownResources } from '../resources/reads.ts';
 import { Badge, Card, Command, Facts, Sentence } from '../ui/parts.tsx';
 import { counted, timeText } from '../ui/text.ts';
 import { LOOKS, verdictOf, type Check, type Finding } from './verdict.ts';
@@ -9,7 +10,7 @@ import { LOOKS, verdictOf, type Check, type Finding } from './verdict.ts';
 /** The verdict, and under it each finding with its view, its command and its guide. */
 export function Attention({ checks }: { readonly checks: readonly Check[] }): JSX.Element {
   const { link, staleSinceMs } = useStore(session);
-  const { level, findings, summary } = verdictOf(checks);
+  const { level, findings, summary } = verdictOf(checks, knownResources());
   const passed = checks.filter(({ ok }) => ok);
   // An old "all is well" must not stay green. Bad news stays, because the node that reports it may be right.
   const isOld = staleSinceMs !== null && (link === 'lost' || level !== 'outage');

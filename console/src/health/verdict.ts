@@ -1,8 +1,13 @@
 // Turns the checks of `cluster health` into one verdict, and into findings in the order of their harm.
+import type { Resource } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { counted, words, type Tone } from '../ui/text.ts';
 
 export type Check = AdminResult<'cluster.health'>['checks'][number];
+
+type Named = Pick<Resource, 'name' | 'exclusive'>;
+
+const MAX_NAMED = 3;
 
 /** The worst first. `unknown`: the node cannot tell. */
 const LEVELS = ['outage', 'unknown', 'risk', 'planned', 'fine'] as const;
@@ -79,8 +84,14 @@ export interface Verdict {
   readonly summary: string;
 }
 
-export function verdictOf(checks: readonly Check[]): Verdict {
-  const failed = checks.filter(({ ok }) => !ok).map(findingOf);
+/** @param resources - as last known. Those that are not exclusive need no quorum. */
+export function verdictOf(checks: readonly Check[], resources: readonly Named[] = []): Verdict {
+  const needsNodes = resources.length === 0 || resources.some(({ exclusive }) => exclusive !== false);
+  const failed = checks
+    .filter(({ ok }) => !ok)
+    .map((check) =>
+      findingOf(check.name === 'leader' && !needsNodes ? { ...check, severity: 'risk' } : check),
+    );
   // Checks are unknown together and for one reason, so one of them stands for all.
   const firstUnknown = failed.find(({ unknown }) => unknown);
   const findings = failed
@@ -88,7 +99,17 @@ export function verdictOf(checks: readonly Check[]): Verdict {
     .sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   const level = findings[0]?.level ?? 'fine';
   const titles = findings.filter((finding) => finding.level === level).map(({ title }) => `${title}.`);
+  if (findings.some(({ name }) => name === 'leader')) titles.push(withoutQuorumText(resources));
   return { level, findings, summary: titles.join(' ') || 'Every shard is served and has all its copies.' };
+}
+
+/** Says which resources stop without a quorum, and which go on. */
+export function withoutQuorumText(resources: readonly Named[]): string {
+  const names = resources.filter(({ exclusive }) => exclusive === false).map(({ name }) => name);
+  if (names.length === 0) return 'Brokers stop serving when their leases end.';
+  if (names.length === resources.length) return 'No resource is exclusive, so all go on without the nodes.';
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return `Exclusive resources stop when the leases end. The others go on: ${names.slice(0, MAX_NAMED).join(', ')}${more}.`;
 }
 
 function findingOf(check: Check): Finding {

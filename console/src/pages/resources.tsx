@@ -4,12 +4,12 @@ import { labelTexts } from '../brokers/state.ts';
 import { both, readOf, useQuery } from '../data/query.ts';
 import { replaceSettings, type Route } from '../data/route.ts';
 import { NoResources } from '../heat/no-resources.tsx';
+import { RESOURCES } from '../resources/reads.ts';
 import { keyOf, kindOf, resourceStateOf } from '../resources/state.ts';
 import { Badge, Card, Loaded, Page, ResourceLink, Search, Sentence } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compareNames, counted, HARM, hasText, numberText } from '../ui/text.ts';
 
-export const RESOURCES = readOf('resource.list', {});
 const REPLICATION = readOf('placement.replication', { omitLeaders: true });
 export const RESOURCES_READS = [RESOURCES, REPLICATION];
 

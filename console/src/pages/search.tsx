@@ -4,13 +4,13 @@ import { useBrokers } from '../brokers/reads.ts';
 import { nounsOf } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
 import type { Route } from '../data/route.ts';
+import { RESOURCES } from '../resources/reads.ts';
 import { keyOf, kindOf } from '../resources/state.ts';
 import { find, type Found } from '../search/find.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
 import { Card, Empty, Loaded, Page, ResourceLink, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 import { capitalized, counted } from '../ui/text.ts';
-import { RESOURCES } from './resources.tsx';
 
 const PAGE_ROWS = 20;
 

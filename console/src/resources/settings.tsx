@@ -19,6 +19,12 @@ export function Settings({ resource }: { readonly resource: Resource }): JSX.Ele
           hasCopies && ['Copies', `${replicationFactor} of each shard`],
           hasCopies && durable && ['Appends need', `${minInSync} in sync`],
           ['Records', durable ? 'kept, and copied when a shard moves' : 'none are kept'],
+          [
+            'Exclusive',
+            resource.exclusive === false
+              ? 'no: it is served without the nodes, and fails over within a second'
+              : 'yes: a shard never has two owners',
+          ],
           hasCopies && ['Zone policy', zonePolicy ?? "as the cluster's"],
           ['Leader zones', listed(leaderZones ?? [], leaderZones ? 'any' : "as the cluster's")],
           ['Runs on', listed(constraintTexts(resource), 'any broker')],

@@ -14,8 +14,9 @@ export function isService({ constraints }: Resource): boolean {
   return hasWorkerLabel(constraints?.brokers);
 }
 
+/** Returns `stream`, `cache` or `service`, as in `non-exclusive service`. */
 export function kindOf(resource: Resource): string {
-  return isService(resource) ? 'service' : resource.kind;
+  return `${resource.exclusive === false ? 'non-exclusive ' : ''}${isService(resource) ? 'service' : resource.kind}`;
 }
 
 /** Returns the worst that clients of a resource see. */

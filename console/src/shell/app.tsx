@@ -8,6 +8,7 @@ import { useStore } from '../data/store.ts';
 import { Health, HEALTH } from '../health/health.ts';
 import { LOOKS, verdictOf, type Check } from '../health/verdict.ts';
 import icon from '../icon.svg';
+import { knownResources } from '../resources/reads.ts';
 import { outcome } from '../ui/confirm.tsx';
 import { Badge, Empty, Page } from '../ui/parts.tsx';
 import { capitalized } from '../ui/text.ts';
@@ -74,7 +75,7 @@ function Navigation({
 }): JSX.Element {
   const { many } = useStore(fleetNouns);
   const isStale = useStore(session).staleSinceMs !== null;
-  const level = checks && verdictOf(checks).level;
+  const level = checks && verdictOf(checks, knownResources()).level;
   const look = level && LOOKS[isStale && level !== 'outage' ? 'unknown' : level];
   const current = VIEWS.get(at.page)?.under ?? at.page;
   return (

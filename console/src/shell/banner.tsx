@@ -3,7 +3,9 @@ import { useQuery } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { withoutQuorumText } from '../health/verdict.ts';
 import { CLUSTER_STATUS } from '../pages/nodes.tsx';
+import { knownResources, RESOURCES } from '../resources/reads.ts';
 
 /** Tells of a lost node or quorum, above every view. */
 export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | null {
@@ -25,7 +27,7 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
     return (
       <Line tone="bad" title={lacksQuorum ? 'No quorum.' : 'The state is not confirmed.'}>
         {lacksQuorum ? unreached : `${nodeId} is overloaded, or has no Raft leader`}. What you see may be out
-        of date. Without a quorum nothing can change, and brokers stop serving when their leases end.
+        of date. Without a quorum nothing can change. <WhatGoesOn />
       </Line>
     );
   if (lost.length === 0) return null;
@@ -34,6 +36,10 @@ export function Banner({ nodeId }: { readonly nodeId: string }): JSX.Element | n
       Start {lost.length === 1 ? 'it' : 'them'} or check the network, before the quorum is lost.
     </Line>
   );
+}
+
+function WhatGoesOn(): JSX.Element {
+  return <>{withoutQuorumText(useQuery(...RESOURCES).data?.items ?? knownResources())}</>;
 }
 
 function Line(props: {

@@ -36,6 +36,12 @@ it('without minInSync, a lost zone costs only the failovers', () => {
   expect(outagesOf(LOSE_ZONE, {})).toMatchObject([{ harm: 'unserved', endedBy: 'failover', untilMs: 0 }]);
 });
 
+it('the failover of a resource that is not exclusive is quick', () => {
+  expect(texts(outagesOf([{ down: 'a1' }], { exclusive: false }))).toEqual([
+    '1 shard is not served until the failover, under a second after a crash: stream:s/0',
+  ]);
+});
+
 it('a broker that returns ends the refusals when its copies have caught up', () => {
   const outages = outagesOf([...LOSE_ZONE, { up: 'a1', afterMs: 60_000 }]);
   expect(outages[1]).toMatchObject({ harm: 'refuses_appends', untilMs: 60_000, endedBy: 'catch_up' });
