@@ -21,7 +21,7 @@ it('an outage comes first, and alone makes the summary', () => {
   ]);
   expect([level, summary]).toEqual(['outage', '1 shard is not served. 4 shards refuse appends.']);
   expect(findings.map(({ name }) => name)).toEqual(['leaders', 'appends', 'copies', 'paused']);
-  expect(findings[0]).toMatchObject({ detail: 'why', view: { href: '#/shards?unhealthy=yes' } });
+  expect(findings[0]).toMatchObject({ detail: 'why', view: { href: '#/shards?affected=yes' } });
 });
 
 it.each([

@@ -38,6 +38,7 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
   const failing = (name: string): number => checks.find((check) => check.name === name)?.shards ?? 0;
   const [unserved, refusing, short] = [failing('leaders'), failing('appends'), failing('copies')];
   const unhealthy = href('shards', { unhealthy: 'yes' });
+  const affected = href('shards', { affected: 'yes' });
   if (!checks.some(({ name, unknown }) => name === 'leaders' && unknown !== true))
     return (
       <Figure label="Shards served" value="unknown" tone="warn">
@@ -47,7 +48,7 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
   return (
     <>
       {unserved > 0 ? (
-        <Figure label="Shards not served" value={numberText(unserved)} tone="bad" href={unhealthy}>
+        <Figure label="Shards not served" value={numberText(unserved)} tone="bad" href={affected}>
           of {numberText(Math.max(placed, unserved))}
         </Figure>
       ) : (
@@ -56,8 +57,8 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
         </Figure>
       )}
       {refusing > 0 && (
-        <Figure label="Shards that refuse appends" value={numberText(refusing)} tone="bad" href={unhealthy}>
-          too few copies are in sync
+        <Figure label="Refusing appends" value={numberText(refusing)} tone="bad" href={affected}>
+          shards lack copies in sync
         </Figure>
       )}
       <Figure

@@ -27,6 +27,7 @@ export interface Link {
   readonly href: string;
 }
 
+const AFFECTED: Link = { text: 'See the shards', href: '#/shards?affected=yes' };
 const UNHEALTHY: Link = { text: 'See the shards', href: '#/shards?unhealthy=yes' };
 const BROKERS: Link = { text: 'See the brokers', href: '#/brokers' };
 const LOAD: Link = { text: 'See the load', href: '#/levels?by=load' };
@@ -50,10 +51,10 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   history: ['Brokers know a newer history than the nodes', BROKERS],
   restore: ['The restore is not finished', UNHEALTHY],
   kept: ['Brokers keep records that no shard has', BROKERS],
-  leaders: [(n) => `${counted(n, 'shard is', 'shards are')} not served`, UNHEALTHY],
-  appends: [(n) => `${counted(n, 'shard refuses', 'shards refuse')} appends`, UNHEALTHY],
+  leaders: [(n) => `${counted(n, 'shard is', 'shards are')} not served`, AFFECTED],
+  appends: [(n) => `${counted(n, 'shard refuses', 'shards refuse')} appends`, AFFECTED],
   copies: [(n) => `${counted(n, 'shard lacks', 'shards lack')} a copy`, UNHEALTHY],
-  brokers: ['A broker is missing', BROKERS],
+  brokers: ['Not every broker is up', BROKERS],
   evicted: ['A broker is evicted', BROKERS],
   unresponsive: ['A broker does not respond', BROKERS],
   storage: ["A broker's disk is slow or has failed", BROKERS],

@@ -52,9 +52,9 @@ function Subject({ resource, shards, brokers }: HistoryEvent): JSX.Element {
   if (resource === null) return <>{brokers.join(', ') || '–'}</>;
   if (shards.length === 1) return <ShardLink shard={`${resource}/${shards[0]}`} />;
   return (
-    <>
+    <p>
       <ResourceLink resource={resource} />
       {shards.length > 0 && `, ${counted(shards.length, 'shard')}`}
-    </>
+    </p>
   );
 }

@@ -57,7 +57,10 @@ function Figures({
 }): JSX.Element {
   const { leaderless, handingOver, copiesInSync, copiesWanted, short } = counts;
   const { text, tone } = resourceStateOf(counts);
-  const unhealthy = href('shards', { resource: counts.resource, unhealthy: 'yes' });
+  const unhealthy = href('shards', {
+    resource: counts.resource,
+    [tone === 'bad' ? 'affected' : 'unhealthy']: 'yes',
+  });
   return (
     <dl class="figures">
       <Figure label="State" value={text} tone={tone} href={tone === 'good' ? undefined : unhealthy} />

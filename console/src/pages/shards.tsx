@@ -10,6 +10,11 @@ const PAGE_ROWS = 100;
 const SELECTIONS: readonly { readonly text: string; readonly filter: ShardFilter; readonly none: string }[] =
   [
     { text: 'All', filter: {}, none: 'No such shards' },
+    {
+      text: 'Affected',
+      filter: { affected: 'yes' },
+      none: 'Each of these shards is served, and takes appends',
+    },
     { text: 'Unhealthy', filter: { unhealthy: 'yes' }, none: 'None of these shards is unhealthy' },
     { text: 'Busiest', filter: { top: 'load' }, none: 'None of these shards has a load' },
     { text: 'Largest', filter: { top: 'sizeBytes' }, none: 'None of these shards has a size' },
@@ -20,7 +25,7 @@ export const SHARDS_READS = [shardsRead({}, PAGE_ROWS), shardsRead({ unhealthy: 
 /** The shards behind a cell of the heat map, or all of them. */
 export function Shards({ query }: Route): JSX.Element {
   const filter: ShardFilter = Object.fromEntries(query);
-  const { resource, leader, broker, after, unhealthy, top, q = '' } = filter;
+  const { resource, leader, broker, after, top, q = '' } = filter;
   const list = useQuery(...shardsRead(filter, PAGE_ROWS));
   const which = [
     resource && `of ${shortName(resource)}`,
@@ -29,12 +34,12 @@ export function Shards({ query }: Route): JSX.Element {
   ]
     .filter(Boolean)
     .join(' ');
-  const chosen = SELECTIONS.find(
-    (one) => one.filter.top === top && (one.filter.unhealthy === undefined) === (unhealthy === undefined),
+  const chosen = SELECTIONS.findLast((one) =>
+    Object.entries(one.filter).every(([name, value]) => query.get(name) === value),
   );
   const options = SELECTIONS.map((one) => ({
     text: one.text,
-    href: hrefWith({ unhealthy: null, top: null, after: null, ...one.filter }),
+    href: hrefWith({ unhealthy: null, affected: null, top: null, after: null, ...one.filter }),
     isChosen: one === chosen,
   }));
   return (

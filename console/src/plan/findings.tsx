@@ -61,10 +61,10 @@ function shardLines(findings: Findings): Line[] {
       tone,
       detail,
       subject: (
-        <>
+        <p>
           <ShardLink shard={shard} />
           {more > 0 && ` and ${numberText(more)} more`}
-        </>
+        </p>
       ),
     }));
   });

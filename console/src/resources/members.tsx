@@ -60,7 +60,7 @@ export function Members({ resource: row }: { readonly resource: Resource }): JSX
                 rows={members}
                 columns={columns}
                 keyOf={({ id }) => id}
-                pageRows={25}
+                pageRows={12}
               />
             )}
           </Card>

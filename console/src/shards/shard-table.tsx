@@ -10,11 +10,11 @@ import { shardStateOf, type ShardState } from './state.ts';
 
 /** Selects shards, as in the address of the view of shards. */
 export type ShardFilter = Readonly<
-  Partial<Record<'resource' | 'leader' | 'broker' | 'q' | 'unhealthy' | 'top' | 'after', string>>
+  Partial<Record<'resource' | 'leader' | 'broker' | 'q' | 'unhealthy' | 'affected' | 'top' | 'after', string>>
 >;
 
 export function shardsRead(filter: ShardFilter, limit: number): Read<'shard.list'> {
-  const { resource, leader, broker, q = '', unhealthy, top, after } = filter;
+  const { resource, leader, broker, q = '', unhealthy, affected, top, after } = filter;
   const { kind, name } = splitResource(resource ?? '');
   return readOf('shard.list', {
     ...(name && { resource: name, kind }),
@@ -23,7 +23,8 @@ export function shardsRead(filter: ShardFilter, limit: number): Read<'shard.list
     ...(q.trim() && { search: q.trim() }),
     ...(top && { top: top as AdminParams<'shard.list'>['top'] }),
     ...(after && { after }),
-    unhealthy: unhealthy !== undefined,
+    unhealthy: (unhealthy ?? affected) !== undefined,
+    ...(affected !== undefined && { affected: true }),
     withProblems: true,
     limit,
   });

@@ -77,7 +77,7 @@ function Result({ preview, again }: { readonly preview: Preview; readonly again:
       <dl class="figures">
         <HarmFigure label="Shards not served" harm="unserved" preview={preview} />
         {preview.outages.some(({ harm }) => harm === 'refuses_appends') && (
-          <HarmFigure label="Shards that refuse appends" harm="refuses_appends" preview={preview} />
+          <HarmFigure label="Refusing appends" harm="refuses_appends" preview={preview} />
         )}
         <Figure label="Promotions" value={numberText(promotions)}>
           of followers, for lost leaders

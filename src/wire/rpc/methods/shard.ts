@@ -97,6 +97,7 @@ const list = defineRead({
       .boolean()
       .default(false)
       .describe('only shards that are not served or have too few copies in sync'),
+    affected: z.boolean().default(false).describe('only shards that are not served or refuse appends'),
     withProblems: z.boolean().default(false).describe('add `problems` and `refusingAppends` to the answer'),
     moving: z
       .boolean()
@@ -132,7 +133,8 @@ const list = defineRead({
   },
   http: { verb: 'GET', path: '/shard-assignments' },
   async handler({ node: { state }, clock, admitLarge }, params) {
-    const { kind, resource, leader, broker, unhealthy, withProblems, moving, top, limit, after } = params;
+    const { kind, resource, leader, broker, unhealthy, affected, withProblems, moving, top, limit, after } =
+      params;
     const search = params.search?.toLowerCase();
     await admitLarge();
     const { revision } = state;
@@ -141,6 +143,7 @@ const list = defineRead({
     const matches = (row: AssignmentRow): boolean => {
       if (leader !== undefined && row.leader !== leader) return false;
       if (broker !== undefined && !row.replicas.includes(broker)) return false;
+      if (affected && !affectsClients(state, row)) return false;
       if (moving && row.move === null && row.aim === undefined) return false;
       if (search !== undefined && !row.shard.toLowerCase().includes(search)) return false;
       if (top !== undefined && row[top] === undefined) return false;
@@ -148,7 +151,7 @@ const list = defineRead({
       if (problem !== null) problems.set(row.shard, problem);
       return !unhealthy || problem !== null;
     };
-    const isFiltered = unhealthy || moving || (leader ?? broker ?? search ?? top) !== undefined;
+    const isFiltered = unhealthy || affected || moving || (leader ?? broker ?? search ?? top) !== undefined;
     const found = isFiltered
       ? await assignmentsWhere(state, wanted, matches, clock)
       : assignmentsInOrder(state, wanted);
@@ -172,6 +175,15 @@ const list = defineRead({
   },
 });
 
+function refusesAppends(state: StateView, { shard, inSync }: AssignmentRow): boolean {
+  return tooFewInSync(inSync, state.resources.get(splitShard(shard).resource) ?? {}) !== null;
+}
+
+function affectsClients(state: StateView, row: AssignmentRow): boolean {
+  const problem = shardProblem(state, row);
+  return problem === 'too_few_in_sync' ? refusesAppends(state, row) : problem !== null;
+}
+
 function problemsOf(
   state: StateView,
   rows: readonly AssignmentRow[],
@@ -182,9 +194,7 @@ function problemsOf(
     const problem = shardProblem(state, row);
     if (problem === null) continue;
     problems[row.shard] = problem;
-    const resource = state.resources.get(splitShard(row.shard).resource);
-    if (resource !== undefined && tooFewInSync(row.inSync, resource) !== null)
-      refusingAppends.push(row.shard);
+    if (refusesAppends(state, row)) refusingAppends.push(row.shard);
   }
   return { problems, refusingAppends };
 }

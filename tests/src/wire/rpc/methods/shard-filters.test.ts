@@ -30,6 +30,7 @@ describe('shard.list', () => {
     [{ leader: 'b2', broker: 'b3' }, 'stream:b/0', null],
     [{ broker: 'b1', resource: 'a', after: 'stream:a/0', limit: 1 }, 'stream:a/1', null],
     [{ search: 'M:A/' }, 'stream:a/0 stream:a/1', null],
+    [{ affected: true }, 'stream:a/1 stream:b/2', null],
     [{ moving: true }, 'stream:a/0', null],
     [{ top: 'load' }, 'stream:b/0 cache:a/0 stream:a/0', null],
     [{ top: 'load', limit: 2 }, 'stream:b/0 cache:a/0', null],
