@@ -9,6 +9,7 @@ it.each([
   ],
   ['b1 lacks the label evenkeel/worker/stream:jobs=64', 'b1 is not a worker of jobs with 64 shards'],
   ['labels evenkeel/worker/cache:kv=8', 'labels worker of cache:kv (8 shards)'],
+  ['broker_down b3, policy_changed', 'broker down b3, policy changed'],
   ['b3 (live, zone b3) has a copy', 'b3 (live) has a copy'],
   ['b3 (live, zone c) has 2 my_stream shards', 'b3 (live, zone c) has 2 my_stream shards'],
 ])('"%s" reads "%s"', (sentence, plain) => {

@@ -12,10 +12,7 @@ import { compactText, counted, HARM, numberText, shortName } from '../ui/text.ts
 import type { Loads } from './reads.ts';
 import { isGone, labelTexts, servicesOf, stateOf, type BrokerItem } from './state.ts';
 
-/** How far above its bound a broker is marked while the policy has no `loadTolerance`, in percent. */
-export const USUAL_TOLERANCE = 10;
-
-export function StateBadge({ broker }: { readonly broker: BrokerItem }): JSX.Element {
+function StateBadge({ broker }: { readonly broker: BrokerItem }): JSX.Element {
   const { text, tone } = stateOf(broker);
   return <Badge tone={tone}>{text}</Badge>;
 }
@@ -124,8 +121,9 @@ export function shareColumn(
   };
 }
 
-export function isHot(ratio: number | null | undefined, { tolerance }: Loads): boolean {
-  return 100 * ((ratio ?? 0) - 1) > (tolerance ?? USUAL_TOLERANCE);
+/** Returns `1.91 × its share`; `null` if the broker should have no load. */
+export function loadShareText({ load, fairShare }: Loads['brokers'][number]): string | null {
+  return fairShare ? `${(load / fairShare).toFixed(2)} × its share` : null;
 }
 
 /** Load and size, each only if some shard has one. */
@@ -137,14 +135,12 @@ export function measureColumns(loads: Loads | undefined): Column<BrokerItem>[] {
     kind: 'number',
     sortBy: ({ id }) => rows.get(id)?.load,
     cell: ({ id }) => {
-      const { load: amount = 0, ratio = null } = rows.get(id) ?? {};
-      const times = `${ratio?.toFixed(2)} × bound`;
+      const row = rows.get(id);
+      const times = row && loadShareText(row);
       return (
         <>
-          {compactText(amount)}
-          {ratio !== null && (
-            <small>{isHot(ratio, loads) ? <Badge tone="warn">{times}</Badge> : times}</small>
-          )}
+          {compactText(row?.load ?? 0)}
+          {times && <small>{row.overloaded ? <Badge tone="warn">{times}</Badge> : times}</small>}
         </>
       );
     },

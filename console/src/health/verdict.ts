@@ -50,7 +50,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   versions: ['An upgrade is not finished', NODES],
   history: ['Brokers know a newer history than the nodes', BROKERS],
   restore: ['The restore is not finished', UNHEALTHY],
-  kept: ['Brokers keep records that no shard has', BROKERS],
+  kept: ['Some records are set aside', BROKERS],
   leaders: [(n) => `${counted(n, 'shard is', 'shards are')} not served`, AFFECTED],
   appends: [(n) => `${counted(n, 'shard refuses', 'shards refuse')} appends`, AFFECTED],
   copies: [(n) => `${counted(n, 'shard lacks', 'shards lack')} a copy`, UNHEALTHY],

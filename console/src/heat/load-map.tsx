@@ -2,7 +2,6 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Broker } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
-import { isHot, USUAL_TOLERANCE } from '../brokers/columns.tsx';
 import { LOADS, useBrokers, type Loads as Load } from '../brokers/reads.ts';
 import { isWorker, nounsOf } from '../brokers/state.ts';
 import { both, useQuery } from '../data/query.ts';
@@ -15,8 +14,12 @@ import { HeatTable, Legend } from './heat-table.tsx';
 import { NoResources } from './no-resources.tsx';
 import { useRowWindow } from './window.ts';
 
+/** How far above its bound a broker is marked while the policy has no `loadTolerance`, in percent. */
+const USUAL_TOLERANCE = 10;
 /** Below this part of its bound, a broker is marked as idle. */
 const IDLE_RATIO = 0.5;
+/** An overloaded broker is at least this far above its fair share, even if a hot shard elsewhere raises its bound. */
+const OVERLOADED_PART = 0.25;
 
 /** The heat map of load, and the hottest shards. */
 export function LoadMap({ search }: { readonly search: string }): JSX.Element {
@@ -99,18 +102,22 @@ function Brokers({ load, busiest, brokers, search }: Props): JSX.Element {
 }
 
 /** @param hasOneUnit - services count load in units of their own, which cannot be added up. */
-function totalRows(all: Load, hasOneUnit: boolean): HeatRow[] {
-  const { brokers } = all;
+function totalRows({ brokers, tolerance }: Load, hasOneUnit: boolean): HeatRow[] {
   const row = (name: string, summary: string, textOf: (of: Load['brokers'][number]) => string): HeatRow => ({
     name,
     summary,
     href: href('shards'),
     cell: ({ id, index }) => {
-      const { load, bound, ratio } = brokers[index]!;
-      const above = (ratio ?? 0) - 1;
+      const { load, bound, ratio, overloaded } = brokers[index]!;
+      const above = (ratio ?? 1) - 1;
+      const isMarked = 100 * above > (tolerance ?? USUAL_TOLERANCE) || above < IDLE_RATIO - 1;
       return {
         text: textOf(brokers[index]!),
-        look: isHot(ratio, all) || (ratio ?? 1) < IDLE_RATIO ? lookOf(above, 1) : 'level',
+        look: overloaded
+          ? lookOf(Math.max(above, OVERLOADED_PART), 1)
+          : isMarked
+            ? lookOf(above, 1)
+            : 'level',
         description: `${id} has a load of ${compactText(load)}, and ${bound === null ? 'no share' : `a bound of ${compactText(bound)}`}`,
         href: href('shards', { leader: id }),
       };

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { BrokerButtons, BrokerDialog, type Asked } from '../brokers/actions.tsx';
-import { isHot, leaseText, notesOf } from '../brokers/columns.tsx';
+import { leaseText, loadShareText, notesOf } from '../brokers/columns.tsx';
 import { LOADS, type Loads } from '../brokers/reads.ts';
 import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
@@ -85,7 +85,7 @@ function Figures(props: {
           tone={isUnserved && 'bad'}
           href={href('shards', { leader: id })}
         >
-          {isUnserved ? 'nobody serves them' : alone}
+          {isUnserved ? 'not served' : alone}
         </Figure>
         {!isWorker(broker) && (
           <Figure
@@ -103,10 +103,10 @@ function Figures(props: {
           <Figure
             label="Load"
             value={compactText(measured.load)}
-            tone={isHot(measured.ratio, loads) && 'warn'}
+            tone={measured.overloaded && 'warn'}
             href={href('shards', { leader: id, top: 'load' })}
           >
-            {measured.ratio === null ? 'it has no share' : `${measured.ratio.toFixed(2)} times its bound`}
+            {loadShareText(measured) ?? 'it has no share'}
           </Figure>
         )}
         {measured && measured.sizeBytes > 0 && (

@@ -172,8 +172,8 @@ function progressColumns(row: Assignment, { offsets, copies = {} }: Explained): 
       : counted(Math.max(0, offsets.leaderOffset - end), 'record');
   };
   const offset = (id: string): string => {
-    if (own.has(id)) return `${numberText(own.get(id)!)}, by its own report`;
-    return reported.has(id) ? `${numberText(reported.get(id)!)}, ${age}` : 'not reported';
+    if (own.has(id)) return `${numberText(own.get(id)!)} (its own report)`;
+    return reported.has(id) ? `${numberText(reported.get(id)!)} (${age})` : 'not reported';
   };
   return [
     { name: 'Lacks', kind: 'number', cell: behind },

@@ -1,4 +1,5 @@
 // The sentences of a node are written for the command line, and stored in the log. Here they get the reader's words.
+import { EVENTS } from '../../../placement/model/index.ts';
 
 /** The codes that stand in sentences. Any other word with an underscore is somebody's name. */
 const CODES: Readonly<Record<string, string>> = {
@@ -11,6 +12,9 @@ const CODES: Readonly<Record<string, string>> = {
 
 const WORKER_LABEL = String.raw`evenkeel/worker/(?:stream:)?([\w./:-]+)=(\d+)`;
 
+/** The cause of a layout, such as `broker_down`. */
+const CAUSE = new RegExp(String.raw`(?<![\w:/.-])(?:${Object.keys(EVENTS).join('|')})(?![\w/-])`, 'g');
+
 const REWRITES: readonly (readonly [RegExp, (match: string, ...groups: string[]) => string])[] = [
   [/ \(objective \w+\)/g, () => ''],
   [
@@ -22,6 +26,7 @@ const REWRITES: readonly (readonly [RegExp, (match: string, ...groups: string[])
     (_, name, shards) => `worker of ${name} (${shards} shards)`,
   ],
   [/(?<=\d )[a-z]+(?:_[a-z]+)+\b/g, (code) => (Object.hasOwn(CODES, code) ? CODES[code]! : code)],
+  [CAUSE, (code) => code.replaceAll('_', ' ')],
   // A broker without a zone is a zone of its own.
   [/([\w.-]+)( \([^()]*), zone \1\)/g, (_, id, rest) => `${id}${rest})`],
 ];

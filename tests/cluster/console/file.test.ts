@@ -128,7 +128,7 @@ it('an outage is the verdict, and its finding leads to the shard, the broker and
     .getByRole('row', { name: /solo\/0.*not served/ })
     .getByRole('link', { name: 'b1' })
     .click();
-  await page.getByText('nobody serves them').waitFor();
+  await page.getByRole('definition').getByText('not served').waitFor();
   await check('b1');
 
   await page.getByRole('search').getByRole('searchbox').pressSequentially('solo user-42');
