@@ -3,6 +3,7 @@ import {
   type WhatIfStep,
   DEFAULT_MAX_PASSES,
   EventRefused,
+  outageText,
   planFile,
   simulate,
   type Phase,
@@ -153,7 +154,9 @@ function simulationText(simulation: Simulation, events: readonly WhatIfEvent[]):
   const phases = simulation.phases.map((phase, i) => phaseText(phase, events[i - 1]));
   const end = simulation.settled ? 'converged' : 'not converged';
   const total = `in all: ${end} after ${counted(simulation.passes, 'pass', 'passes')}`;
-  return [...phases, ...(events.length === 0 ? [] : [total])].join('\n\n');
+  const outages = (simulation.outages ?? []).map((outage) => `warning: ${outageText(outage, durationText)}`);
+  const summary = [...outages, ...(events.length === 0 ? [] : [total])].join('\n');
+  return [...phases, summary].filter(Boolean).join('\n\n');
 }
 
 function phaseText(phase: Phase, event: WhatIfEvent | undefined): string {
