@@ -153,7 +153,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     syncs,
     upgrade: upgradeNodeDirectory,
   });
-  if (directory.wasMigrated) logger.info({ dataDir }, 'migrated the data directory of release 3a7cf9e');
+  if (directory.wasMigrated) logger.info({ dataDir }, 'migrated the data directory of release 0.0.0');
   let storage: RaftStorage | null = directory.storage;
   // The storage must be closed here until Raft owns it.
   stoppers.add(() => storage?.close());

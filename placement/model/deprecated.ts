@@ -1,4 +1,4 @@
-/** The inputs of release 3a7cf9e, which had no layouts, and the defaults of what they lack. */
+/** The inputs of release 0.0.0, which had no layouts, and the defaults of what they lack. */
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import type { PlacementSnapshot, Reports, ShardReport } from './snapshot.ts';
 

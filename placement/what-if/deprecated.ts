@@ -1,7 +1,7 @@
 import type { PlacementSnapshot, Plan, Reports } from '../model/index.ts';
 import { plan } from '../plan.ts';
 
-/** @deprecated `simulate` and `planFile` need no planner. Release 3a7cf9e took `{ plan, ...operator }`. */
+/** @deprecated `simulate` and `planFile` need no planner. Release 0.0.0 took `{ plan, ...operator }`. */
 export interface OlderPlanner {
   plan(snapshot: PlacementSnapshot, reports: Reports): Plan;
 }

@@ -1,6 +1,6 @@
 import type { LocalNode } from './local-node.ts';
 
-/** What a running node of release 3a7cf9e offered under another name. */
+/** What a running node of release 0.0.0 offered under another name. */
 export interface DeprecatedNames {
   /** @deprecated Use `node`. */
   readonly plane: LocalNode;

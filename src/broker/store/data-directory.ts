@@ -51,7 +51,7 @@ export async function openBrokerDirectory(
 }
 
 /**
- * Checks every record, and that the store has not lost writes that the mark beside it counts. A directory of 3a7cf9e gets
+ * Checks every record, and that the store has not lost writes that the mark beside it counts. A directory of 0.0.0 gets
  * today's format only then.
  */
 async function openRecords(

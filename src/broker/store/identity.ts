@@ -8,13 +8,13 @@ const FORMAT_VERSION = 2;
 
 export interface IdentityRecord extends Identity {
   readonly formatVersion: number;
-  /** Never stored: 3a7cf9e wrote the directory, and it is not migrated yet. */
+  /** Never stored: 0.0.0 wrote the directory, and it is not migrated yet. */
   readonly isOld?: true;
 }
 
 /** `broker.json`: the format of the data directory, and the identity of its store. */
 export class IdentityFile {
-  /** Whether 3a7cf9e had written it when it was opened. */
+  /** Whether 0.0.0 had written it when it was opened. */
   readonly isOld: boolean;
   readonly #disk: Disk;
   readonly #file: string;
@@ -50,7 +50,7 @@ export class IdentityFile {
     return this.#current;
   }
 
-  /** A directory of 3a7cf9e gets today's number. One of 5ce08ca keeps its own, so that the broker can go back. */
+  /** A directory of 0.0.0 gets today's number. One of 0.1.0 keeps its own, so that the broker can go back. */
   async save(identity: Identity): Promise<void> {
     const text = JSON.stringify({ formatVersion: this.#formatVersion, ...identity });
     await this.#disk.replaceFile(this.#file, Buffer.from(text));

@@ -228,7 +228,7 @@ export class Registrar {
       // Such nodes never share a cluster with newer ones, so another endpoint does not help.
       throw this.#fatal(
         'upgrade_required',
-        'the nodes run release 3a7cf9e, and this broker needs 5ce08ca or later: upgrade the nodes first (docs/guides/upgrade.md)',
+        'the nodes run release 0.0.0, and this broker needs 0.1.0 or later: upgrade the nodes first (docs/guides/upgrade.md)',
       );
     }
   }

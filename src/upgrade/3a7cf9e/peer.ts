@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { decodeFrame, encodeFrame } from '../../platform/encoding/msgpack.ts';
 
-/** A hello of 3a7cf9e is a MessagePack `fixarray` of nine values, and the first is 1. Later ones have more values. */
+/** A hello of 0.0.0 is a MessagePack `fixarray` of nine values, and the first is 1. Later ones have more values. */
 const OLD_HELLO = [0x99, 1] as const;
 const REFUSED = 3;
 const MAX_ID_CHARS = 128;
@@ -9,12 +9,12 @@ const MAX_ID_CHARS = 128;
 export interface OldPeerRefusal {
   readonly peer: string;
   readonly error: EvenkeelError;
-  /** The response, in the form that 3a7cf9e reads and logs. */
+  /** The response, in the form that 0.0.0 reads and logs. */
   readonly frame: Uint8Array;
 }
 
 /**
- * Returns the refusal of a node of 3a7cf9e, or null if this is not the hello of one.
+ * Returns the refusal of a node of 0.0.0, or null if this is not the hello of one.
  * @throws EvenkeelError `protocol_error` if the frame is malformed
  */
 export function refusalOfOldPeer(data: string | Uint8Array): OldPeerRefusal | null {
@@ -22,7 +22,7 @@ export function refusalOfOldPeer(data: string | Uint8Array): OldPeerRefusal | nu
   const [, , member] = decodeFrame(data as Uint8Array) as unknown[];
   if (typeof member !== 'string' || member.length > MAX_ID_CHARS) return null;
   const message =
-    `${member} runs release 3a7cf9e, which cannot work with a newer node: stop ${member}, and start the newer release ` +
+    `${member} runs release 0.0.0, which cannot work with a newer node: stop ${member}, and start the newer release ` +
     'on its data directory (docs/guides/upgrade.md)';
   const error = new EvenkeelError('protocol_error', message);
   return { peer: member, error, frame: encodeFrame([REFUSED, error.code, message]) };

@@ -1,4 +1,4 @@
-// What scripts written for release 3a7cf9e rely on.
+// What scripts written for release 0.0.0 rely on.
 import { expect, it } from 'vitest';
 import { CliWorld } from '../../support/worlds/cli-world.ts';
 

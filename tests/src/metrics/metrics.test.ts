@@ -49,7 +49,7 @@ describe('the metrics of a node', () => {
     expect(names.filter((name) => !texts[0].includes(`\nevenkeel_${name}{`))).toEqual([]);
   });
 
-  it('include the names and labels of release 3a7cf9e', async () => {
+  it('include the names and labels of release 0.0.0', async () => {
     const rows = {
       brokers: [importedBroker('b1'), importedBroker('b2')],
       resources: [replicated('s', 2)],

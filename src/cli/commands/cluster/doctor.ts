@@ -98,7 +98,7 @@ function diagnosisText({ kind, clusterId, id, problem, content }: Diagnosis): st
   return [
     whose,
     ...('shards' in content ? brokerLines(content) : memberLines(content)),
-    ...(content.migrates ? ['release 3a7cf9e wrote it: the next start migrates it'] : []),
+    ...(content.migrates ? ['release 0.0.0 wrote it: the next start migrates it'] : []),
     'no damage found',
   ].join('\n');
 }

@@ -1,4 +1,4 @@
-/** Fields that only clients of release 3a7cf9e send or read. */
+/** Fields that only clients of release 0.0.0 send or read. */
 import * as z from 'zod';
 import { wholePolicy, type OlderPolicy } from '../../../../placement/model/index.ts';
 import { assignmentRowSchema, counterSchema, policySchema } from './common.ts';

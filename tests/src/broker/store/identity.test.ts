@@ -25,7 +25,7 @@ describe("the identity of a broker's store", () => {
     expect(await w.settled(again.count(0))).toEqual({ storeId: first.storeId, starts: 3 });
   });
 
-  it('keeps the format of 5ce08ca, so that the broker can go back to that release', async () => {
+  it('keeps the format of 0.1.0, so that the broker can go back to that release', async () => {
     const stored = { formatVersion: 1, clusterId: 'test', broker: 'b1', storeId: 's', starts: 4 };
     await w.settled(disk().replaceFile('broker.json', Buffer.from(JSON.stringify(stored))));
     await w.settled((await open()).count(0));

@@ -69,13 +69,13 @@ function accepting(change: Partial<AcceptorOptions> = {}) {
 }
 
 describe('a connection from a peer', () => {
-  test('of 3a7cf9e is refused with the remedy, in a frame which that release reads', () => {
+  test('of 0.0.0 is refused with the remedy, in a frame which that release reads', () => {
     const { connect, heard, logged } = accepting();
     const connection = connect();
     const sent: unknown[] = [];
     connection.send = (frame) => void sent.push(decodeFrame(frame as Uint8Array));
     connection.onMessage(encodeFrame([1, 'test', 'b', 'directory', 'boot', 1, 1, 'a', 'control']));
-    expect(sent).toEqual([[3, 'protocol_error', expect.stringMatching(/^b runs release 3a7cf9e.*stop b/)]]);
+    expect(sent).toEqual([[3, 'protocol_error', expect.stringMatching(/^b runs release 0\.0\.0.*stop b/)]]);
     expect([heard, logged.length]).toEqual([[], 1]);
   });
 
