@@ -42,7 +42,7 @@ export interface ComputedLayout extends Findings, LayoutFigures, Prices {
   readonly deferred?: Cost;
   readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
   /**
-   * The cluster time (ms) at which time alone asks for a new layout: a restore is due, a failure stops
+   * The cluster time (ms) at which time alone asks for a new layout: re-replication is due, a failure stops
    * counting, or a new cluster stops waiting for brokers. `null`: never.
    */
   readonly expiresAtMs: number | null;

@@ -54,7 +54,11 @@ export const policyFields = {
     default: 1,
     meaning: 'the most leadership moves of durable shards without copying at once',
   },
-  paused: { type: 'boolean', default: false, meaning: 'whether drains, rebalances and restores are stopped' },
+  paused: {
+    type: 'boolean',
+    default: false,
+    meaning: 'whether drains, rebalancing and re-replication are stopped',
+  },
   zonePolicy: {
     type: 'oneOf',
     of: ZONE_POLICIES,
@@ -172,7 +176,7 @@ export const policyFields = {
     ...unset('loadTolerance'),
     since: MEASURES_SINCE,
     meaning:
-      "leaderships are handed over when a broker's load is more than this percentage above the bound; `null`: load moves nothing",
+      "leaderships are handed over when a broker's load is more than this percentage above its fair share; `null`: load moves nothing",
   },
   sizeTolerance: {
     type: 'integer',

@@ -19,7 +19,7 @@ interface Grounds {
 
 /**
  * Returns why a move cannot or should not finish, or `null`: the destination is gone, the copy stalled or took too
- * long, the fenced leader did not drain or lost the destination, or the copy that a restore replaces is back.
+ * long, the fenced leader did not drain or lost the destination, or the copy that re-replication replaces is back.
  */
 export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const { to, drops } = move;

@@ -64,7 +64,7 @@ export function startMoves(
 }
 
 /**
- * A drain or restore never waits for approval, so neither does a move that frees its destination. Starts one and
+ * A drain or re-replication never waits for approval, so neither does a move that frees its destination. Starts one and
  * returns true, or adds those that lack capacity themselves to `blocked`.
  */
 function freeCapacity(pass: Pass, queue: MoveQueue, blocked: QueuedMove[]): boolean {

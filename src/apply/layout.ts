@@ -74,7 +74,7 @@ export function approveLayout(state: ClusterState, { id }: CommandOf<'approveLay
   return done({ id });
 }
 
-/** Gives up the optional moves that have not started. Drains, restores and moves in flight go on. */
+/** Gives up the optional moves that have not started. Drains, re-replication and moves in flight go on. */
 export function* discardLayout(state: ClusterState, { id }: CommandOf<'discardLayout'>): Sliced<Outcome> {
   const { layout } = state;
   const refusal = verdictRefusal(state, id);

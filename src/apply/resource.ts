@@ -111,7 +111,7 @@ export function evidenceOf({
   return { createdRevision, ...(namedAt !== undefined && { namedAt }), ...(abandoned && { abandoned }) };
 }
 
-/** Returns a `createdRevision` that no earlier resource had, not even in a cluster that this one has recovered. */
+/** Returns a `createdRevision` that no earlier resource had, not even in a cluster from which this one was rebuilt. */
 export function newCreatedRevision(state: ClusterState): number {
   return state.appliedIndex + (state.origin.createdFloor ?? 0);
 }

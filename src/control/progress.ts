@@ -33,7 +33,7 @@ export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Prom
   const { plan, layout } = await leaderTerm.passes.current();
   const { paused, level, movesInFlight } = statusOf(leaderTerm, state);
   const { left, pending, bytesLeft = 0 } = plan;
-  // A discarded layout has only its drains and restores left to do.
+  // A discarded layout has only its drains and re-replications left to do.
   const planned = layout?.discarded === true ? null : layout;
   const bytes = partOf(bytesLeft, planned?.copyBytes);
   return {

@@ -89,11 +89,15 @@ export const resourceRowFields = {
 
 export interface ResourceRow extends RowOf<typeof resourceRowFields> {}
 
-/** A broker of an import. A recovery also names the store whose copies the rows describe. */
+/** A broker of an import. A rebuild from an export also names the store whose copies the rows describe. */
 export const importedBrokerFields = {
   ...brokerFields,
-  storeId: { type: 'text', optional: true, meaning: 'in a recovery: the id of its store' },
-  starts: { type: 'counter', optional: true, meaning: 'in a recovery: the count of starts in its store' },
+  storeId: { type: 'text', optional: true, meaning: 'in a rebuild from an export: the id of its store' },
+  starts: {
+    type: 'counter',
+    optional: true,
+    meaning: 'in a rebuild from an export: the count of starts in its store',
+  },
 } as const satisfies FieldTable;
 
 export interface ImportedBroker extends RowOf<typeof importedBrokerFields> {}
@@ -103,7 +107,7 @@ export const importedResourceFields = {
   createdRevision: {
     type: 'counter',
     optional: true,
-    meaning: 'in a recovery: the `resourceRevision` under which brokers have its records',
+    meaning: 'in a rebuild from an export: the `resourceRevision` under which brokers have its records',
   },
 } as const satisfies FieldTable;
 

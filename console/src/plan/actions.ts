@@ -10,7 +10,7 @@ const PAUSE: Offer = {
   verb: 'Pause',
   title: 'Pause placement',
   effect:
-    'No drain, rebalance or restore starts until you resume. New shards are still placed, and lost leaders replaced.',
+    'No drain, rebalance or re-replication starts until you resume. New shards are still placed, and lost leaders replaced.',
   command: ['placement', 'pause'],
   run: () => call('placement.pause', {}),
   done: 'Placement is paused.',
@@ -19,7 +19,7 @@ const PAUSE: Offer = {
 const RESUME: Offer = {
   verb: 'Resume',
   title: 'Resume placement',
-  effect: 'Drains, rebalances and restores go on.',
+  effect: 'Drains, rebalancing and re-replication go on.',
   command: ['placement', 'resume'],
   run: () => call('placement.resume', {}),
   done: 'Placement goes on.',
@@ -53,7 +53,7 @@ export function planActions(plan: AdminResult<'placement.plan'>): Offer[] {
     verb: 'Discard',
     title: `Discard layout ${id}`,
     effect:
-      'The moves that only improve balance are given up until the next layout. Drains and restores go on.',
+      'The moves that only improve balance are given up until the next layout. Drains and re-replication go on.',
     command: ['placement', 'discard', String(id)],
     run: () => call('placement.discard', { layout: id }),
     done: `Layout ${id} is discarded.`,

@@ -38,7 +38,7 @@ export interface Preview {
   readonly minimumLeaderMoves: number | null;
   /** The load of the busiest broker, divided by its bound. */
   readonly load: { readonly before: number; readonly after: number } | null;
-  /** How long the cluster waits for timers, such as the one before a restore. Moves take no time here. */
+  /** How long the cluster waits for timers, such as the one before re-replication. Moves take no time here. */
   readonly waitMs: number;
   readonly settled: boolean;
 }

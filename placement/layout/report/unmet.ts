@@ -7,7 +7,7 @@ import type { Targets } from '../rules/targets.ts';
 import { spanOf, Spread } from '../rules/zones.ts';
 
 /**
- * Lists what even the finished layout leaves undone. Drains and restores without a destination are added to
+ * Lists what even the finished layout leaves undone. Drains and re-replications without a destination are added to
  * `waits`.
  *
  * @returns The shards that break a zone rule.

@@ -22,7 +22,7 @@ export interface DueRow {
   /** The id of a broker, or the key of a paused resource. */
   readonly name: string;
   readonly inMs: number;
-  /** The most copies that a restore makes; 0 for other events. */
+  /** The most copies that re-replication makes; 0 for other events. */
   readonly copies: number;
   readonly detail: string;
 }
@@ -40,7 +40,7 @@ export class DueLater {
   readonly #resources: ReadonlyMap<string, Resource>;
   /** The brokers that could take a copy. */
   readonly #open: readonly Broker[];
-  /** By broker whose restore lies ahead: its copies, and those of them that have a source and a destination. */
+  /** By broker whose re-replication lies ahead: its copies, and those of them that have a source and a destination. */
   readonly #awaited = new Map<string, { copies: number; replaceable: number }>();
   /** By broker with a cap: how many more copies fit. */
   readonly #free = new Map<string, number>();
@@ -60,7 +60,7 @@ export class DueLater {
     }
   }
 
-  /** Only a restore depends on the assignments. */
+  /** Only re-replication depends on the assignments. */
   get needsAssignments(): boolean {
     return this.#awaited.size > 0;
   }

@@ -17,7 +17,7 @@ export const layoutFields = {
   madeAtMs: { ...count, meaning: 'when it was made' },
   expiresAtMs: {
     ...unknown,
-    meaning: 'when time alone asks for a new one, for example because a restore is due; `null`: never',
+    meaning: 'when time alone asks for a new one, for example because re-replication is due; `null`: never',
   },
   because: {
     type: 'list',

@@ -6,7 +6,7 @@ import type { StoppedMoves } from './stop.ts';
 /** What a move of the layout may wait for. The codes are stable. */
 export const WAITS = {
   paused:
-    'placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
+    'placement is paused: no drain, rebalance or re-replication starts until you run `evenkeel placement resume`',
   broker_paused: 'an operator has paused the moves of a broker that takes part',
   resource_paused: 'an operator has paused the moves of its resource',
   cancelled:

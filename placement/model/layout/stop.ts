@@ -45,7 +45,7 @@ export interface Stop extends RowOf<typeof stopFields> {}
 /** Returns the stop with its fields in the order of the cluster file. */
 export const stopRow: (stop: Stop) => Stop = inOrder(stopFields);
 
-/** A stop, and how many moves wait for its end. Drains and restores are `needed`. */
+/** A stop, and how many moves wait for its end. Drains and re-replications are `needed`. */
 export interface StoppedMoves extends Stop {
   readonly needed: number;
   readonly optional: number;
@@ -114,7 +114,7 @@ export function stopsAfter(stops: Stops, { event, broker, resource }: Cause): St
   return without(stops, ({ kind, name }) => kind === 'cancelled' || name === gone);
 }
 
-/** Returns the stops that outlast a new layout. Only a layout tells that a broker is lost, and its restores must start. */
+/** Returns the stops that outlast a new layout. Only a layout tells that a broker is lost, and its re-replication must start. */
 export function stopsAfterLayout(stops: Stops, because: readonly Cause[]): Stops {
   return because.filter(({ event }) => event === 'broker_lost').reduce(stopsAfter, stops);
 }

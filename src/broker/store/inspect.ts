@@ -13,7 +13,7 @@ export interface BrokerContent {
   readonly storeId: string;
   readonly starts: number;
   readonly lineage: number | null;
-  /** Where each log with records ends. A recovery compares them. */
+  /** Where each log with records ends. A rebuild from an export compares them. */
   readonly logs: readonly (LogPosition & { readonly shard: string; readonly resourceRevision: number })[];
   /** The copies that the cluster has taken away, and that the broker has not deleted yet. */
   readonly dropped: readonly DroppedLog[];

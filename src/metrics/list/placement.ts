@@ -13,7 +13,7 @@ export const PLACEMENT_METRICS = [
   ),
   gauge(
     'placement_stopped_moves',
-    'Moves that wait for the end of these. Drains and restores are needed. Only the leader counts them',
+    'Moves that wait for the end of these. Drains and re-replications are needed. Only the leader counts them',
     ({ control }) =>
       (control.lastPlan?.plan.stops ?? []).flatMap((stop) =>
         URGENCIES.map((urgency) => [{ urgency }, stop[urgency]] as const),

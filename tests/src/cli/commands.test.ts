@@ -454,7 +454,7 @@ describe('writes', () => {
       'draining b2',
       'waiting until b2 has no copies',
       'b2: 1 leader, 2 copies left; leaderships 1 of 2, copies 2 of 4',
-      '  placement is paused: no drain, rebalance or restore starts until you run `evenkeel placement resume`',
+      '  placement is paused: no drain, rebalance or re-replication starts until you run `evenkeel placement resume`',
       '  1 waiting, no_room: 1 copy of room is missing',
       '  other brokers lack capacity for 1 copy: add brokers or raise maxShards',
       'b2: 0 leaders, 0 copies left',

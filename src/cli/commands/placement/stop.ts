@@ -34,7 +34,7 @@ function scopeOf({ broker, resource }: ScopeOptions): Scope {
 export function addPause(noun: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
     withWait(withScope(noun.command('pause')), 'the moves in flight have finished')
-      .description('pause drains, rebalancing and restores')
+      .description('pause drains, rebalancing and re-replication')
       .option(
         '--for <duration>',
         `how long a broker or resource is paused (${exactDuration(DEFAULT_PAUSE_MS)})`,

@@ -5,12 +5,14 @@ import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
 
-/** An operator may stop moves. The check fails only if a drain or a restore waits for that. */
+/** An operator may stop moves. The check fails only if a drain or re-replication waits for that. */
 export function stopChecks(concerns: Concerns | null): Finding[] {
   const stops = concerns?.stops?.toSorted((a, b) => b.needed - a.needed) ?? [];
   if (stops.length === 0) return [];
   const lines = stops.map((stop) =>
-    stop.needed === 0 ? stopText(stop) : `drains or restores (${stop.needed}) wait because ${stopText(stop)}`,
+    stop.needed === 0
+      ? stopText(stop)
+      : `drains or re-replications (${stop.needed}) wait because ${stopText(stop)}`,
   );
   return [
     {

@@ -139,7 +139,7 @@ const commit = defineWrite({
     context,
     { importId: id, parts, timeMs, policy, stops, overwrite, discardRecords, recovers },
   ) {
-    // Discarding accounts for every store, like the recovery of a cluster whose lineage no broker knows.
+    // Discarding accounts for every store, like the rebuild of a cluster whose lineage no broker knows.
     const accounted = recovers ?? (discardRecords ? 0 : undefined);
     const command = {
       type: 'importCommit',

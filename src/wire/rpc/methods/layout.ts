@@ -76,7 +76,8 @@ const approve = defineWrite({
 const discard = defineWrite({
   role: 'operate',
   name: 'placement.discard',
-  summary: 'Gives up the moves that only improve balance, until the next layout; drains and restores go on',
+  summary:
+    'Gives up the moves that only improve balance, until the next layout; drains and re-replication go on',
   params: { layout: counterSchema.optional().describe('refuse unless this layout stands') },
   answer: { layout, shards: counterSchema.describe('the shards that lose a move') },
   http: { verb: 'POST', path: '/placement/discard' },

@@ -39,7 +39,8 @@ async function setPause(
 const pause = defineWrite({
   role: 'operate',
   name: 'placement.pause',
-  summary: 'Pauses drains, rebalancing and restores; new shards are still placed and lost leaders replaced',
+  summary:
+    'Pauses drains, rebalancing and re-replication; new shards are still placed and lost leaders replaced',
   params: {
     ...scopeParams,
     forMs: z

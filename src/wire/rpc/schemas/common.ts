@@ -106,6 +106,6 @@ export const resourcePatchParams = {
 };
 export const stopSchema = rowSchema(stopFields, VALUES).meta({ id: 'Stop' });
 export const stoppedMovesSchema = stopSchema.extend({
-  needed: counterSchema.describe('the moves of drains and restores that wait for its end'),
+  needed: counterSchema.describe('the moves of drains and re-replication that wait for its end'),
   optional: counterSchema.describe('the other moves that wait for its end'),
 });

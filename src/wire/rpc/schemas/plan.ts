@@ -51,7 +51,7 @@ export const laterSchema = z
         event: z.enum(DUE_EVENTS).describe('what happens'),
         name: z.string().describe('the id of the broker, or the key of the paused resource'),
         inMs: counterSchema.describe('the time until then'),
-        copies: counterSchema.describe('the most copies that a restore makes; 0 for other events'),
+        copies: counterSchema.describe('the most copies that re-replication makes; 0 for other events'),
         detail: z.string().describe('the same for people'),
       })
       .meta({ id: 'DueLater' }),

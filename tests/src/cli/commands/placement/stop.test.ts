@@ -57,7 +57,7 @@ it('a pause holds a drain, fails the health check, and ends by itself', async ()
   await world.advance(10_000);
   expect(await world.cli('cluster health')).toMatchObject({
     code: 10,
-    out: expect.stringMatching(/drains or restores \(3\) wait .*\(backup\)/),
+    out: expect.stringMatching(/drains or re-replications \(3\) wait .*\(backup\)/),
   });
   expect(JSON.parse(await out('export'))).toMatchObject({
     timeMs: expect.any(Number),

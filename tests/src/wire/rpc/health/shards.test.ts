@@ -262,7 +262,7 @@ describeCheck('stops', [
   [
     'the last of six holds back a drain',
     false,
-    /^drains or restores \(1\) wait .* x6 .*x4[^;]*; and 1 more$/,
+    /^drains or re-replications \(1\) wait .* x6 .*x4[^;]*; and 1 more$/,
     () => stops(0, 0, 0, 0, 0, 1),
   ],
 ]);
