@@ -23,6 +23,8 @@ export const SHARDS = 4;
 export const RENAMED = ['r1', 'r2'] as const;
 /** The resource of the workers, in a run that has some. */
 export const SERVICE = 'jobs';
+/** Their second resource, which is not exclusive. */
+export const CACHE = 'sessions';
 
 /** One operation of a client. It starts `thinkMs` after the client's last operation ended. */
 export interface SimOperation {

@@ -1,7 +1,7 @@
 import { MODES, splitShard } from '../../placement/model/index.ts';
 import { hasWorkerLabel } from '../../placement/model/broker/workers.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../src/state/index.ts';
-import { SERVICE } from '../scenario.ts';
+import { CACHE, SERVICE } from '../scenario.ts';
 
 /** The brokers that are no workers. Workers and their shards have checks of their own. */
 export function storingBrokers({ brokers }: StateView): BrokerRow[] {
@@ -10,7 +10,9 @@ export function storingBrokers({ brokers }: StateView): BrokerRow[] {
 
 /** The shards of those brokers. */
 export function storedShards({ assignments }: StateView): AssignmentRow[] {
-  return assignments.list().filter(({ shard }) => !shard.startsWith(`stream:${SERVICE}/`));
+  return assignments
+    .list()
+    .filter(({ shard }) => [SERVICE, CACHE].every((name) => !shard.startsWith(`stream:${name}/`)));
 }
 
 /** What is not balanced in a cluster of equal live brokers without faults. `null`: nothing. */
@@ -24,7 +26,7 @@ export function unbalancedPart(state: StateView): string | null {
   const ids = storingBrokers(state).map(({ id }) => id);
   const leaders = new Counts(ids);
   for (const resource of state.resources.values()) {
-    if (resource.name === SERVICE) continue;
+    if (resource.name === SERVICE || resource.name === CACHE) continue;
     const own = new Counts(ids);
     const ownCopies = new Counts(ids);
     for (let n = 0; n < resource.shards; n++) {

@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../src/errors.ts';
 import { sleep } from '../../src/platform/waits.ts';
 import { OwnerChecks, type Claim } from '../checks/owners.ts';
 import type { VirtualCluster } from '../cluster.ts';
-import { SERVICE } from '../scenario.ts';
+import { CACHE, SERVICE } from '../scenario.ts';
 import { PORT } from '../targets/server-broker.ts';
 import { guarded, type SimProcess } from '../world/world.ts';
 
@@ -14,6 +14,12 @@ const LIFE_MS = { min: 3_000, max: 60_000 };
 /** The longest time that a handler needs to stop. */
 const STOP_MS = 300;
 
+/** While the faults last: the part of the workers whose handlers fail, and of those that begin a deploy. */
+const SICK_PART = 0.15;
+const DEPLOY_PART = 0.2;
+/** How soon after the faults a worker is replaced that is sick, or of an old release. */
+const MENDED_MS = 2_000;
+
 interface Life {
   readonly name: string;
   readonly process: SimProcess;
@@ -21,13 +27,16 @@ interface Life {
   worker: Worker | null;
 }
 
-/** A sharded service. Each broker's process also runs a worker, so every fault of a broker hits one. */
+/** A sharded service. Each broker's process also runs a worker, so every fault of a broker hits one. Some workers are sick, and deploys come in between. */
 export class Service {
   readonly #cluster: VirtualCluster;
   readonly #checks = new OwnerChecks();
   /** By host. */
   readonly #lives = new Map<string, Life>();
+  /** By shard and process: the last epoch at which it owned a shard of the resource that is not exclusive. */
+  readonly #cacheEpochs = new Map<string, number>();
   #joins = 0;
+  #release = 1;
 
   constructor(cluster: VirtualCluster) {
     this.#cluster = cluster;
@@ -47,11 +56,16 @@ export class Service {
 
   /** Says how the shards are owned, unless they are all owned and level. */
   unbalanced(): string | null {
-    const counts = this.#cluster.plan.brokers.map(
-      (host) => this.#lives.get(host)?.worker?.shards().length ?? 0,
-    );
-    const isLevel = counts.every((count) => count === SHARDS / counts.length);
-    return isLevel ? null : `the workers own ${counts.join(', ')} of ${SHARDS} shards`;
+    for (const name of [SERVICE, CACHE]) {
+      const owned = this.#cluster.plan.brokers.map((host) =>
+        (this.#lives.get(host)?.worker?.shards() ?? []).filter(({ resource }) => resource === name),
+      );
+      const counts = owned.map(({ length }) => length);
+      const isLevel = counts.every((count) => count === SHARDS / counts.length);
+      if (!isLevel || new Set(owned.flat().map(({ shard }) => shard)).size < SHARDS)
+        return `the workers own ${counts.join(', ')} of ${SHARDS} shards of ${name}`;
+    }
+    return null;
   }
 
   async #live(process: SimProcess): Promise<void> {
@@ -59,30 +73,41 @@ export class Service {
     const { host, clock, random } = process;
     const life: Life = { name: `w-${host}#${++this.#joins}`, process, worker: null };
     this.#lives.set(host, life);
+    const hasFaults = world.nowMs < plan.faultsEndMs;
+    if (hasFaults && random.chance(DEPLOY_PART)) this.#release++;
+    const traits = { release: this.#release, isSick: hasFaults && random.chance(SICK_PART) };
     try {
-      life.worker = await this.#join(process);
+      life.worker = await this.#join(process, traits);
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
     }
-    await sleep(clock, life.worker === null ? LOOK_EVERY_MS : random.between(LIFE_MS.min, LIFE_MS.max));
-    if (life.worker !== null && world.nowMs >= plan.faultsEndMs) return;
+    const lifeMs = Math.min(
+      random.between(LIFE_MS.min, LIFE_MS.max),
+      Math.max(0, plan.faultsEndMs - world.nowMs) + MENDED_MS,
+    );
+    await sleep(clock, life.worker === null ? LOOK_EVERY_MS : lifeMs);
+    const isFit = life.worker !== null && !traits.isSick && traits.release === this.#release;
+    if (isFit && world.nowMs >= plan.faultsEndMs) return;
     await life.worker?.close();
     if (this.#lives.get(host) === life) this.#lives.delete(host);
   }
 
-  #join(process: SimProcess): Promise<Worker> {
+  #join(process: SimProcess, { release, isSick }: { release: number; isSick: boolean }): Promise<Worker> {
     const { plan, network } = this.#cluster;
     const { host, clock, random } = process;
     return joinCluster({
       id: `w-${host}`,
-      resources: { [SERVICE]: { shards: SHARDS } },
+      resources: { [SERVICE]: { shards: SHARDS }, [CACHE]: { shards: SHARDS, exclusive: false } },
+      release: `v${release}`,
       endpoints: plan.members.map((member) => `${member}:${PORT}`),
       net: network.netOf(process),
       clock,
       random,
       onError: () => {},
+      onPrepare: () => sleep(clock, random.between(0, STOP_MS)),
       onShard: async ({ signal }) => {
         this.#look();
+        if (isSick) throw new Error('the worker is sick');
         await new Promise((resolve) => signal.addEventListener('abort', resolve));
         await sleep(clock, random.between(0, STOP_MS));
       },
@@ -91,11 +116,20 @@ export class Service {
 
   /** A stopped process is asked too: it would give that answer the moment it continued. */
   #look(): void {
-    const claims = [...this.#lives.values()].flatMap(({ name, process, worker }): Claim[] =>
-      process.alive
-        ? (worker?.shards() ?? []).map(({ shard, epoch }) => ({ owner: name, shard, epoch }))
-        : [],
+    const claims = [...this.#lives.values()].flatMap(({ name, process, worker }) =>
+      process.alive ? (worker?.shards() ?? []).map((owned) => ({ ...owned, owner: name })) : [],
     );
-    guarded(this.#cluster.world, () => this.#checks.look(claims));
+    guarded(this.#cluster.world, () => {
+      this.#checks.look(claims.filter(({ resource }) => resource === SERVICE));
+      for (const claim of claims) if (claim.resource === CACHE) this.#checkEpochRises(claim);
+    });
+  }
+
+  /** Such a shard may have two owners, but no process goes back to an earlier epoch. */
+  #checkEpochRises({ owner, shard, epoch }: Claim): void {
+    const last = this.#cacheEpochs.get(`${shard} ${owner}`) ?? epoch;
+    if (epoch < last)
+      throw new Error(`unsafe: ${owner} owns ${CACHE}/${shard} at epoch ${epoch}, after ${last}`);
+    this.#cacheEpochs.set(`${shard} ${owner}`, epoch);
   }
 }
