@@ -1,4 +1,5 @@
 import {
+  awaitedProblem,
   clusterProblems,
   COMMITTED_ROW_BYTES,
   endedModeProblem,
@@ -76,6 +77,8 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
     endedModeProblem(rows.brokers, command.timeMs ?? 0) ??
     stopsProblem(rows, stops);
   if (problem !== null) return refuse(problem.code, problem.message);
+  const awaited = recovers === undefined ? awaitedProblem(state) : null;
+  if (awaited !== null) return refuse('refused', awaited);
   const full = sizeProblem(state, importId, rows);
   if (full !== null) return full;
   const kept = command.keepsRecords === true ? yield* resourcesWithRecords(state) : new Set<string>();
@@ -209,7 +212,7 @@ function* putAssignments(
       decision: null,
     } as const;
     const stored = withMeasures(home === undefined ? imported : { ...imported, home }, row);
-    // The row begins one epoch after its newest copy, and no copy of that epoch is longer.
+    // The row begins one epoch after its newest copy, whose length the file does not tell.
     const resumed = { epoch: imported.epoch, lastEpoch: Math.max(0, row.epoch - 1), end: MAX_KEPT_COUNTER };
     state.putAssignment(
       isRecovery && state.clusterVersion >= EVIDENCE_SINCE ? { ...stored, resumed } : stored,

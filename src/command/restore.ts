@@ -59,6 +59,6 @@ export function awaitedProblem(
   if (awaited.length === 0) return null;
   return (
     `since the restore, the cluster waits for ${firstOf(awaited)}, which may have newer streams than the backup. Until then ` +
-    'no resource can be created, enlarged or renamed: start each broker, or run `evenkeel broker evict` if its disk is lost'
+    'no resource can be created, imported, enlarged or renamed: start each broker, or run `evenkeel broker evict` if its disk is lost'
   );
 }

@@ -37,7 +37,11 @@ export async function adopt(
   const leaderRecords = leaderTerm.reports.offsets(shard)?.leaderOffset ?? null;
   const isExclusive = state.resources.get(splitShard(shard).resource)?.exclusive !== false;
   const loss =
-    lossText(row, from, copies, leaderRecords) + (isExclusive ? '' : `. ${cutOffText(row.leader)}`);
+    lossText(row, from, copies, leaderRecords) +
+    (isExclusive ? '' : `. ${cutOffText(row.leader)}`) +
+    (state.clusterVersion < EVIDENCE_SINCE
+      ? `. Below cluster version ${EVIDENCE_SINCE}, a broker that returns may cut those records off its copy: copy its directory first`
+      : '');
   const answer = { shard, from, generation, records: copies.get(from)?.end ?? null, leaderRecords, loss };
   const command = {
     type: 'adoptShard',

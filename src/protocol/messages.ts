@@ -138,6 +138,8 @@ export interface DiscardMessage {
   /** The epoch of its last record, and the offset after that. */
   readonly lastEpoch: number;
   readonly end: number;
+  /** The leader's log lacks some of its records. Absent: the broker is to drop it, and has not compared the two. */
+  readonly cut?: true;
 }
 
 /** The most ids in `KeptMessage.shards`. */

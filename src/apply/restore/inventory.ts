@@ -98,7 +98,9 @@ function claim(
   isBehind: boolean,
 ): boolean {
   const resource = resourceWithId(state, splitShard(shard).resource);
-  if (resource?.createdRevision !== resourceRevision) return isBehind;
+  if (resource === undefined) return isBehind;
+  // The two creations may stem from histories that have diverged, so neither proves that the other was deleted.
+  if (resource.createdRevision !== resourceRevision) return false;
   if (!resource.durable) return true;
   const row = assignmentWithId(state, shard);
   if (row === undefined) return false;

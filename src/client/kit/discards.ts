@@ -34,11 +34,11 @@ export class Discards {
   }
 
   /** Resolves with whether the log must be kept aside. It keeps asking until the cluster has answered. */
-  async mustKeep(log: ShardLog): Promise<boolean> {
+  async mustKeep(log: ShardLog, why: Pick<DiscardMessage, 'cut'> = {}): Promise<boolean> {
     await log.idle();
     const { shard, resourceRevision, end } = log;
     if (end === 0 || log.wasKept) return end > 0;
-    const copy = { shard, resourceRevision, lastEpoch: log.epochBefore(end), end };
+    const copy = { shard, resourceRevision, lastEpoch: log.epochBefore(end), end, ...why };
     return new Promise((answer) => {
       this.#open.set(shard, [...(this.#open.get(shard) ?? []), { copy, answer }]);
       this.#queue.add(shard);

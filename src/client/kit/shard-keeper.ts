@@ -186,7 +186,7 @@ export class ShardKeeper {
   async #cut(log: ShardLog, end: number, isFollowed: () => boolean): Promise<void> {
     const { discards } = this.#options;
     const endBefore = log.end;
-    const keep = await discards.mustKeep(log);
+    const keep = await discards.mustKeep(log, { cut: true });
     if (this.#closed || !isFollowed() || log.end !== endBefore) return;
     if (!keep) return log.truncate(end);
     this.#unfollow(log.shard);

@@ -1,9 +1,11 @@
 import { splitShard } from '../../../placement/model/index.ts';
-import { EVIDENCE_SINCE } from '../../command/index.ts';
+import { ADOPTED, EVIDENCE_SINCE } from '../../command/index.ts';
 import type { SessionParams } from '../../node/index.ts';
 import type { DiscardMessage, KeptMessage } from '../../protocol/index.ts';
 import { assignmentWithId, canonicalValue, resourceWithId, type StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
+
+const RESUMING_RULES: readonly string[] = [ADOPTED, 'newest_copy'];
 
 /** Returns the shards whose copies their broker must keep aside. The broker may know rows that this leader has not applied yet. */
 export async function displacedAmong(
@@ -36,20 +38,22 @@ export async function noteKept(
  * A leader normally begins with every acknowledged record, so a copy has nothing else of worth. That chain breaks only where
  * a shard has `resumed`: after an adoption, an abandonment, a restore or a rebuild from an export.
  */
-function isDisplaced(state: StateView, { shard, resourceRevision, lastEpoch, end }: DiscardMessage): boolean {
+function isDisplaced(state: StateView, copy: DiscardMessage): boolean {
+  const { shard, resourceRevision, lastEpoch, end } = copy;
   const resource = resourceWithId(state, splitShard(shard).resource);
   if (resource === undefined) return false;
-  if (resource.createdRevision !== resourceRevision) {
-    // No operator of this cluster has deleted the copy's resource if another broker has brought the later one.
-    const { knownUpTo = 0, floor = 0 } = state.origin.restore ?? {};
-    return knownUpTo < resource.createdRevision && resource.createdRevision < floor;
-  }
+  // Only a resource that this cluster has created itself proves that an operator has deleted the one before it.
+  if (resource.createdRevision !== resourceRevision)
+    return resource.createdRevision < (state.origin.restore?.floor ?? 0);
   if (!resource.durable) return false;
   const row = assignmentWithId(state, shard);
   // The shard was abandoned, and is not placed again yet.
   if (row === undefined) return true;
   const { resumed } = row;
+  // Below cluster version 4, only the row's last decision tells of an adoption or a restore.
+  if (resumed === undefined)
+    return copy.cut === true && RESUMING_RULES.includes(row.decision?.rule ?? '') && lastEpoch < row.epoch;
   // A copy that has taken a record since then was compared with the new log before that.
-  if (resumed === undefined || lastEpoch >= resumed.epoch) return false;
-  return lastEpoch !== resumed.lastEpoch || end > resumed.end;
+  if (lastEpoch >= resumed.epoch) return false;
+  return copy.cut === true || lastEpoch !== resumed.lastEpoch || end > resumed.end;
 }

@@ -229,6 +229,7 @@ function readDiscard(f: Fields): DiscardMessage {
     resourceRevision: integer(f, 'resourceRevision'),
     lastEpoch: integer(f, 'lastEpoch'),
     end: integer(f, 'end'),
+    ...(optional(f, 'cut', boolean) === true && { cut: true }),
   };
 }
 

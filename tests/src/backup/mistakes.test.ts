@@ -208,6 +208,37 @@ it('a recovery of nodes that went back in time keeps a stream whose revision the
   expect(await w.read()).toEqual(w.acknowledged);
 });
 
+it('a recovery keeps the records of a namesake that the nodes created after they had gone back in time', async () => {
+  const w = await RestoredWorld.start(['b1', 'b2']);
+  await w.stopBrokers('b2');
+  await w.advance(8_000);
+  w.kill(w.life);
+  const image = w.disk('n1').copy();
+  await w.startNode();
+  const write = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i++)
+      await w.write({ type: 'setPolicy', expectedRevision: null, patch: { settleMs: i } });
+  };
+  await write(40);
+  await w.create('orders', 1, 1);
+  await w.append();
+  await w.stopBrokers('b1');
+  w.kill(w.life);
+  w.disk('n1').restore(image);
+  await w.startNode();
+  w.acknowledged.clear();
+  w.startBroker('b2');
+  await w.advance(8_000);
+  await w.create('orders', 1, 1);
+  await w.append();
+  await write(80);
+  await w.stopBrokers('b2');
+  await w.recover();
+  w.startBroker('b1');
+  await w.advance(10_000);
+  expect(await asideAfterReturn(w, 'b2')).toMatchObject([{ shard: ORDERS, end: 1, kept: true }]);
+});
+
 describe('names around a restore', () => {
   it('cannot be given, and no shard added, until the brokers are back', async () => {
     const w = await RestoredWorld.start(['b1']);

@@ -76,6 +76,10 @@ async function checkSameCluster(state: ClusterState, newestFirst: readonly strin
 function continues({ origin, revision }: ClusterState, before: ClusterState): boolean {
   // A cluster gets its lineage from its first broker.
   if (before.origin.lineage === undefined) return revision >= before.revision;
-  const hasTakenOver = origin.recovers !== undefined || (origin.restore?.lineage ?? 0) > 0;
-  return hasTakenOver || origin.lineage === before.origin.lineage;
+  return lineagesOf(origin).some((lineage) => lineagesOf(before.origin).includes(lineage));
+}
+
+/** A cluster's own lineage, and those that it has taken over by a restore or a rebuild from an export. */
+function lineagesOf({ lineage = 0, recovers = 0, restore }: ClusterState['origin']): number[] {
+  return [lineage, recovers, restore?.lineage ?? 0].filter((each) => each > 0);
 }

@@ -95,6 +95,13 @@ it('an empty cluster cannot push out the backups of the lost one, but its restor
   expect(inFolder()).toEqual([oldName(1)]);
 
   const { header, state } = decodeBackup(good, 'the file');
+  const stranger = decodeBackup(good, 'the file').state;
+  stranger.noteOrigin({ lineage: 7 });
+  const restoredStranger = encodeSnapshot(restoredState(stranger, header.createdAtMs + 9_000, 'a backup'));
+  await expect(
+    storeInRotation(Buffer.concat([...backupParts(header, [restoredStranger].values())]), rotation),
+  ).rejects.toMatchObject({ code: 'refused' });
+
   const snapshot = encodeSnapshot(restoredState(state, header.createdAtMs, 'a backup'));
   const stored = await storeInRotation(
     Buffer.concat([...backupParts(header, [snapshot].values())]),
