@@ -1,0 +1,164 @@
+/**
+ * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
+ *   npm run bench -- service [--effect DIR] [--jobs 1] [--away-s 60] [--limit-s 45]
+ *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
+ *     [--scenes start,join,sigterm,kill,sigstop,deploy,away,node]
+ *     [--workers 4] [--shards 24] [--crowd 200]
+ * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
+ * docs/reference/benchmarks.md explains the scenes and the columns.
+ */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, chmodSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { missingForEffect, TUNED } from '../support/service/effect.ts';
+import { DEPLOY } from '../support/service/scenes.ts';
+import type { Options, Result } from '../support/service/system.ts';
+
+const { values } = parseArgs({
+  options: {
+    systems: { type: 'string' },
+    scenes: { type: 'string' },
+    effect: { type: 'string' },
+    jobs: { type: 'string', default: '1' },
+    workers: { type: 'string', default: '4' },
+    shards: { type: 'string', default: '24' },
+    crowd: { type: 'string', default: '200' },
+    'away-s': { type: 'string', default: '60' },
+    'limit-s': { type: 'string', default: '45' },
+  },
+});
+
+const SYSTEMS: Readonly<Record<string, string>> = {
+  evenkeel: 'evenkeel',
+  'non-exclusive': 'evenkeel, `exclusive: false`',
+  effect: 'Effect cluster',
+  'effect-tuned': 'Effect cluster, tuned',
+  brokers: 'evenkeel brokers, `exclusive: false`',
+};
+const SCENES: Readonly<Record<string, string>> = {
+  start: `${values.workers} workers start`,
+  join: 'a worker joins',
+  sigterm: 'SIGTERM of an owner',
+  kill: 'kill -9 of an owner',
+  sigstop: 'SIGSTOP of an owner',
+  deploy: `deploy, ${DEPLOY.loadMs / 1_000} s to load a shard`,
+  away: `control plane away for ${values['away-s']} s`,
+  node: `kill -9 of a node, ${values.crowd} workers`,
+};
+
+function refuse(problem: string): never {
+  console.error(problem);
+  process.exit(2);
+}
+
+function chosen(flag: 'systems' | 'scenes', titles: object): string[] {
+  const all = Object.keys(titles);
+  const names = values[flag]?.split(',') ?? all;
+  const unknown = names.find((name) => !all.includes(name));
+  return unknown === undefined
+    ? names
+    : refuse(`--${flag} has no "${unknown}": choose from ${all.join(', ')}`);
+}
+
+function count(flag: keyof typeof values, min = 1): number {
+  const number = Number(values[flag]);
+  return Number.isInteger(number) && number >= min
+    ? number
+    : refuse(`--${flag} must be a whole number from ${min}`);
+}
+
+const options: Options = {
+  scenes: chosen('scenes', SCENES),
+  workers: count('workers', 2),
+  shards: count('shards'),
+  crowd: count('crowd'),
+  awayMs: 1_000 * count('away-s'),
+  limitMs: 1_000 * count('limit-s'),
+  effect: values.effect === undefined ? '' : resolve(values.effect),
+};
+
+function canRun(system: string): boolean {
+  const missing = system.startsWith('effect') ? missingForEffect(options.effect) : null;
+  if (missing !== null) console.error(`${SYSTEMS[system]} is not measured: ${missing}`);
+  return missing === null;
+}
+
+function cellsOf({ levelMs, gapMs, requests, failed, moves, fewestMoves }: Result): string[] {
+  const time = (ms: number): string => (ms < 999.5 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`);
+  const level = levelMs === null ? `over ${values['limit-s']} s` : levelMs ? time(levelMs) : '–';
+  return [
+    level,
+    time(gapMs),
+    `${failed} of ${requests.toLocaleString('en-US')}`,
+    `${moves} (${fewestMoves})`,
+  ];
+}
+
+const row = (...cells: string[]): string => `| ${cells.join(' | ')} |`;
+const results: { system: string; scene: string; result: Result }[] = [];
+
+/** Plays one system in a process group and a temporary directory of its own, so that nothing outlives a failure or Ctrl-C. */
+async function play(system: string): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
+  // Postgres may run as another user.
+  chmodSync(directory, 0o711);
+  const child = fork(
+    join(import.meta.dirname, '../support/service/play.ts'),
+    [JSON.stringify({ ...options, system })],
+    {
+      detached: true,
+      env: { ...process.env, TMPDIR: directory },
+    },
+  );
+  const cleanUp = (): void => {
+    try {
+      process.kill(-child.pid!, 'SIGKILL');
+    } catch {
+      // Every process of the group has ended.
+    }
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.once('exit', cleanUp);
+  child.on('message', ({ scene, result }: { scene: string; result: Result }) => {
+    results.push({ system, scene, result });
+    console.error(`${system}, ${scene}: ${cellsOf(result).join('; ')}`);
+  });
+  const [status] = (await once(child, 'close')) as [number | null];
+  process.off('exit', cleanUp);
+  cleanUp();
+  if (status !== 0) process.exitCode = 1;
+}
+
+function printTable(): void {
+  console.log(
+    row('scene', 'system', 'until level', 'longest gap of a key', 'failed requests', 'moves (fewest)'),
+  );
+  console.log(row('---', '---', '---:', '---:', '---:', '---:'));
+  for (const [scene, title] of Object.entries(SCENES)) {
+    const rows = Object.entries(SYSTEMS).flatMap(([system, name]) =>
+      results
+        .filter((each) => each.scene === scene && each.system === system)
+        .map(({ result }) => [name, ...cellsOf(result)]),
+    );
+    for (const [n, cells] of rows.entries()) console.log(row(n === 0 ? title : '', ...cells));
+  }
+  const tuned = Object.entries(TUNED).map(([name, value]) => `\`${name}: ${value}\``);
+  console.log(`
+Settings that are not the default:
+
+- evenkeel: \`send\` has \`idempotent: true\`. Workers name their \`release\`, and those of the deploy have \`onPrepare\`.
+- Effect cluster: \`shardsPerGroup: ${options.shards}\`.
+- Effect cluster, tuned: also ${tuned.join(', ')}.`);
+}
+
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
+const waiting = chosen('systems', SYSTEMS).filter(canRun).values();
+await Promise.all(
+  Array.from({ length: count('jobs') }, async () => {
+    for (const system of waiting) await play(system);
+  }),
+);
+printTable();

@@ -1,0 +1,48 @@
+/** A worker process of evenkeel. Each of its workers answers `GET /KEY` with its id. */
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type * as Client from '../../../src/client/index.ts';
+import { built } from '../built.ts';
+import type { WorkerSettings } from './system.ts';
+
+const { EvenkeelError, joinCluster, ownerHeaders } = await built<typeof Client>('src/client/index.js');
+const { ids, release, loadMs, endpoints, resource } = JSON.parse(process.argv[2] ?? '') as WorkerSettings & {
+  endpoints: string;
+  resource: { shards: number };
+};
+
+async function serve(id: string, server: Server): Promise<Client.Worker<'jobs', string>> {
+  const load = (): Promise<string> => sleep(loadMs, id);
+  const worker = await joinCluster({
+    id,
+    endpoints,
+    release,
+    address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    resources: { jobs: resource },
+    ...(loadMs > 0 && { onPrepare: load }),
+    onActivate: ({ prepared }) => prepared ?? load(),
+  });
+  server.on('request', (request, response) => {
+    const key = request.url?.slice(1) ?? '';
+    worker
+      .run('jobs', key, ({ state }) => response.end(state))
+      .catch((error: unknown) => {
+        const isElsewhere = error instanceof EvenkeelError && error.code === 'unavailable';
+        if (isElsewhere) response.writeHead(421, ownerHeaders(worker.ownerOf('jobs', key))).end();
+        else response.writeHead(500).end(String(error));
+      });
+  });
+  return worker;
+}
+
+const servers = ids.map(() => createServer().listen(0, '127.0.0.1'));
+const told = once(process, 'SIGUSR2');
+console.log('loaded');
+await told;
+const workers = await Promise.all(ids.map((id, n) => serve(id, servers[n]!)));
+console.log('joined');
+await once(process, 'SIGTERM');
+await Promise.all(workers.map((worker) => worker.close()));
+process.exit();

@@ -1,0 +1,38 @@
+/** Plays the scenes on one system, and sends each result to the parent. So no two systems share an event loop. */
+import { playBrokers } from './brokers.ts';
+import { startEffect, TUNED } from './effect.ts';
+import { startEvenkeel } from './evenkeel.ts';
+import { nodeScene, SCENES } from './scenes.ts';
+import { Service } from './service.ts';
+import type { Options, Report, System } from './system.ts';
+
+const { system, ...options } = JSON.parse(process.argv[2] ?? '') as Options & { system: string };
+const report: Report = (scene, result) => process.send?.({ scene, result });
+
+async function play(scenes: typeof SCENES, start: () => Promise<System>): Promise<void> {
+  const chosen = Object.entries(scenes).filter(([name]) => options.scenes.includes(name));
+  if (chosen.length === 0) return;
+  const service = new Service(await start(), options.limitMs);
+  try {
+    for (const [name, scene] of chosen) report(name, await scene(service, options));
+  } finally {
+    await service.stop();
+  }
+}
+
+async function playEvenkeel(settings: { exclusive?: false }): Promise<void> {
+  await play(SCENES, () => startEvenkeel({ shards: options.shards, ...settings }));
+  await play({ node: nodeScene }, () => startEvenkeel({ shards: options.crowd, ...settings }));
+}
+
+const PLAYS: Readonly<Record<string, () => Promise<void>>> = {
+  evenkeel: () => playEvenkeel({}),
+  'non-exclusive': () => playEvenkeel({ exclusive: false }),
+  effect: () => play(SCENES, () => startEffect(options)),
+  'effect-tuned': () => play(SCENES, () => startEffect(options, TUNED)),
+  brokers: () => playBrokers(options, report),
+};
+
+await PLAYS[system]?.();
+// Requests that still wait would keep the process alive.
+process.exit();
