@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { amountsAfter } from '../../console/src/plan/measures.ts';
+import { loadsAfter } from '../../console/src/plan/measures.ts';
 import { atOnce, readChanges, sourceOf } from '../../console/src/what-if/changes.ts';
 import { preview, type Preview } from '../../console/src/what-if/preview.ts';
 import { planFile } from '../../placement/what-if/index.ts';
@@ -68,8 +68,6 @@ it('a preview and a plan of load show the same load afterwards', () => {
     sizeBytes: 0,
   }));
   const { moves } = planFile(HOT);
-  expect([...amountsAfter(now, moves, HOT.assignments)!.values()].map(({ load }) => load)).toEqual([
-    100, 100,
-  ]);
-  expect(amountsAfter(now, moves, [])).toBeNull();
+  expect(loadsAfter(now, moves, HOT.assignments)?.map(({ load }) => load)).toEqual([100, 100]);
+  expect(loadsAfter(now, moves, [])).toBeUndefined();
 });

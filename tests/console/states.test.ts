@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { labelTexts, nounsOf, stateOf } from '../../console/src/brokers/state.ts';
+import { isScaledToZero } from '../../console/src/resources/state.ts';
 import { shardStateOf } from '../../console/src/shards/state.ts';
-import { brokerItem, JOBS_LABEL } from './cluster.ts';
+import { brokerItem, fileOf, JOBS, JOBS_LABEL } from './cluster.ts';
 
 it.each([
   [{}, 'live', 'good'],
@@ -22,7 +23,18 @@ it('workers are called workers, and their own label is not shown', () => {
   expect(labelTexts(worker.labels)).toEqual(['tier=gold']);
 });
 
+it('a service is scaled to zero if its last worker has stopped cleanly, and not if it has crashed', () => {
+  const [jobs] = fileOf({ resources: [JOBS] }).resources;
+  const crashed = brokerItem('w1', { labels: JOBS_LABEL, lifecycle: 'down', leaders: 4, copies: 4 });
+  const stopped = { ...crashed, shutdown: 'stopped' } as const;
+  expect([crashed, stopped].map((row) => [isScaledToZero(jobs!, [row]), stateOf(row).tone])).toEqual([
+    [false, 'bad'],
+    [true, 'plain'],
+  ]);
+});
+
 it.each([
+  ['handler_failed', false, 'not served'],
   ['leader_gone', true, 'not served'],
   ['too_few_in_sync', true, 'refuses appends'],
   ['too_few_in_sync', false, 'lacks a copy'],

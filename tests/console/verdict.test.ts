@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { verdictOf } from '../../console/src/health/verdict.ts';
+import { deployChecks, verdictOf } from '../../console/src/health/verdict.ts';
 import { asCheck, type Finding } from '../../src/wire/rpc/health/table.ts';
+import { brokerItem, JOBS_LABEL } from './cluster.ts';
 
 const failed = (name: Finding['name'], more: Partial<Finding> = {}) =>
   asCheck({ name, ok: false, detail: 'why', ...more });
@@ -48,6 +49,19 @@ it('without a quorum, the verdict names the resources that go on', () => {
     level: 'unknown',
     summary: expect.stringContaining('all go on'),
   });
+});
+
+it('a deploy is planned work that leads to its service, until the canary gets its share', () => {
+  const items = [1, 2].map((n) =>
+    brokerItem(`w${n}`, { registeredAtMs: n, labels: { ...JOBS_LABEL, 'evenkeel/release': `v${n}` } }),
+  );
+  const at = (nowMs: number) =>
+    verdictOf(deployChecks({ items, nowMs, revision: 1, term: 1, leaderId: 'n1' }));
+  expect(at(10)).toMatchObject({
+    level: 'planned',
+    findings: [{ detail: expect.stringContaining('release v2'), view: { href: '#/resource/cache:jobs' } }],
+  });
+  expect(at(3_600_000).level).toBe('fine');
 });
 
 it('a check that the console does not know is shown by its name and severity', () => {

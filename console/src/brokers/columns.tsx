@@ -1,6 +1,7 @@
 // The columns of every table of brokers or workers.
 import type { JSX } from 'preact';
 import type { ShareRow } from '../../../placement/layout/index.ts';
+import { releaseOf } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { modeLines } from '../../../src/views/broker-modes.ts';
 import { durationText } from '../../../src/views/duration.ts';
@@ -10,7 +11,7 @@ import { Badge, BrokerLink, Sentence } from '../ui/parts.tsx';
 import type { Column } from '../ui/table.tsx';
 import { compactText, counted, HARM, numberText, shortName } from '../ui/text.ts';
 import type { Loads } from './reads.ts';
-import { isGone, labelTexts, servicesOf, stateOf, type BrokerItem } from './state.ts';
+import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from './state.ts';
 
 function StateBadge({ broker }: { readonly broker: BrokerItem }): JSX.Element {
   const { text, tone } = stateOf(broker);
@@ -20,7 +21,7 @@ function StateBadge({ broker }: { readonly broker: BrokerItem }): JSX.Element {
 /** Returns a sentence for each mode of the broker, and for what happens to its copies. */
 export function notesOf(broker: BrokerItem, nowMs: number | null): string[] {
   const { restoreAtMs, outOfSync } = broker;
-  const isDue = restoreAtMs !== null && nowMs !== null && restoreAtMs >= nowMs;
+  const isDue = !isWorker(broker) && restoreAtMs !== null && nowMs !== null && restoreAtMs >= nowMs;
   return [
     ...modeLines(broker, nowMs),
     ...(isDue ? [`its copies are replaced in ${durationText(restoreAtMs - nowMs)}`] : []),
@@ -38,7 +39,7 @@ function detailsOf(broker: BrokerItem): string[] {
   ];
 }
 
-/** The name, the zone if any of the brokers has one, and the state. */
+/** The name and the state, and the zone and the release if any of the brokers has one. */
 export function identityColumns(
   name: string,
   brokers: readonly BrokerItem[],
@@ -48,6 +49,12 @@ export function identityColumns(
     name: 'Zone',
     cell: (row) => row.zone ?? '–',
     sortBy: (row) => row.zone,
+  };
+  const release: Column<BrokerItem> = {
+    name: 'Release',
+    kind: 'text',
+    cell: (row) => releaseOf(row) || '–',
+    sortBy: releaseOf,
   };
   return [
     {
@@ -66,6 +73,7 @@ export function identityColumns(
       ),
     },
     ...(brokers.some((row) => row.zone !== null) ? [zone] : []),
+    ...(brokers.some((row) => releaseOf(row) !== '') ? [release] : []),
     {
       name: 'State',
       kind: 'text',

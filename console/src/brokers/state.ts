@@ -1,4 +1,4 @@
-import type { Broker } from '../../../placement/model/index.ts';
+import { hasDeparted, hasFailingHandlers, releaseOf, type Broker } from '../../../placement/model/index.ts';
 import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { compareNames, HARM, type Tone } from '../ui/text.ts';
@@ -26,15 +26,20 @@ export function servicesOf({ labels }: Pick<Broker, 'labels'>): string[] {
   return namedResources(labels).map(({ resource }) => resource);
 }
 
-/** Returns the labels that people have set, as `name=value`. */
+/** Returns the labels that people have set, as `name=value`. Workers state their resources and release in the others. */
 export function labelTexts(labels: Broker['labels'] = {}): string[] {
   return Object.entries(labels)
-    .filter(([name, value]) => !hasWorkerLabel({ [name]: value }))
+    .filter(([name]) => !name.startsWith('evenkeel/'))
     .map(([name, value]) => `${name}=${value}`);
 }
 
 export function isGone({ lifecycle }: Pick<Broker, 'lifecycle'>): boolean {
   return lifecycle === 'down' || lifecycle === 'left';
+}
+
+/** Whether it is gone, and shards still name it. Nobody misses a worker that has stopped cleanly. */
+export function isMissed(broker: BrokerItem): boolean {
+  return isGone(broker) && broker.copies > 0 && !(isWorker(broker) && hasDeparted(broker));
 }
 
 /** Whether it has lost its connection, and is not declared down yet. */
@@ -52,7 +57,7 @@ export function modesOf(broker: Broker & { readonly copies?: number | undefined 
     broker.shutdown,
     broker.maintenance && 'maintenance',
     broker.cordon && 'cordoned',
-    broker.damping && 'damped',
+    broker.damping && (hasFailingHandlers(broker) ? 'handlers fail' : 'damped'),
   ].filter((mode) => typeof mode === 'string');
 }
 
@@ -61,9 +66,11 @@ export function stateOf(broker: BrokerItem): { readonly text: string; readonly t
   const modes = [...(isSilent(broker) ? ['not connected'] : []), ...modesOf(broker)];
   const text = modes.join(', ');
   if (modes.length === 0) return { text: 'live', tone: 'good' };
-  if (isGone(broker) && broker.leaders > 0) return { text, tone: 'bad' };
-  const isMissed = isGone(broker) && broker.copies > 0;
-  return { text, tone: isMissed || isSilent(broker) || broker.disk || broker.damping ? 'warn' : 'plain' };
+  if (isMissed(broker) && broker.leaders > 0) return { text, tone: 'bad' };
+  return {
+    text,
+    tone: isMissed(broker) || isSilent(broker) || broker.disk || broker.damping ? 'warn' : 'plain',
+  };
 }
 
 /** Planned work does not count, so that a row stays in its place when an operator acts on it. */
@@ -78,6 +85,7 @@ export function searchTexts(broker: BrokerItem): string[] {
     broker.id,
     broker.zone ?? '',
     stateOf(broker).text,
+    releaseOf(broker),
     ...labelTexts(broker.labels),
     ...servicesOf(broker),
   ];

@@ -31,7 +31,7 @@ export function Attention({ checks }: { readonly checks: readonly Check[] }): JS
         <Card title="Needs attention">
           <ul class="findings">
             {findings.map((finding) => (
-              <FindingLine key={finding.name} finding={finding} />
+              <FindingLine key={`${finding.name} ${finding.view?.href}`} finding={finding} />
             ))}
           </ul>
         </Card>

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { isGone, isSilent, nounsOf, type BrokerItem } from '../brokers/state.ts';
+import { isGone, isMissed, isSilent, nounsOf, type BrokerItem } from '../brokers/state.ts';
 import { href } from '../data/route.ts';
 import { Figure } from '../ui/parts.tsx';
 import { capitalized, counted, numberText, sum } from '../ui/text.ts';
@@ -73,9 +73,9 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
   );
 }
 
-/** A broker that has gone without leaving a copy behind is not missed, and does not count. */
+/** A broker that is gone, and that nobody misses, does not count. */
 function BrokerFigure({ brokers }: Pick<Props, 'brokers'>): JSX.Element {
-  const counting = brokers.filter((broker) => !isGone(broker) || broker.copies > 0);
+  const counting = brokers.filter((broker) => !isGone(broker) || isMissed(broker));
   const missing = counting.filter((broker) => isGone(broker) || isSilent(broker));
   const zones = new Set(counting.flatMap(({ zone }) => zone ?? [])).size;
   const [first, second] = missing;

@@ -1,9 +1,11 @@
 // Turns the checks of `cluster health` into one verdict, and into findings in the order of their harm.
-import type { Resource } from '../../../placement/model/index.ts';
+import { deployAmong, type Resource } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { counted, words, type Tone } from '../ui/text.ts';
+import { servicesOf, type BrokerItem } from '../brokers/state.ts';
+import { counted, shortName, words, type Tone } from '../ui/text.ts';
 
-export type Check = AdminResult<'cluster.health'>['checks'][number];
+/** A check of the node, or of the console itself, which may name its own view. */
+export type Check = AdminResult<'cluster.health'>['checks'][number] & { readonly view?: Link | undefined };
 
 type Named = Pick<Resource, 'name' | 'exclusive'>;
 
@@ -17,7 +19,7 @@ export const LOOKS: Readonly<Record<Level, { tone: Tone; headline: string; short
   outage: { tone: 'bad', headline: 'Clients are affected', short: 'Outage' },
   unknown: { tone: 'warn', headline: 'It is not known whether clients are served', short: 'Unknown' },
   risk: { tone: 'warn', headline: 'Clients are served, but at risk', short: 'At risk' },
-  planned: { tone: 'plain', headline: 'Clients are served; planned work waits', short: 'Planned' },
+  planned: { tone: 'plain', headline: 'Clients are served, during planned work', short: 'Planned' },
   fine: { tone: 'good', headline: 'All is well', short: 'Healthy' },
 };
 
@@ -61,6 +63,8 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   stopping: ['A broker is stopping', BROKERS],
   modes: ['A broker in maintenance cannot stop yet', BROKERS],
   settings: ['A broker is over its cap', BROKERS],
+  workers: ['Workers have crashed, or their handlers fail', { ...BROKERS, text: 'See the workers' }],
+  deploy: ['A deploy is under way'],
   load: ['A broker is hot', LOAD],
   moves: ['Moves keep failing', PLAN],
   paused: ['Placement is paused', PLAN],
@@ -99,7 +103,8 @@ export function verdictOf(checks: readonly Check[], resources: readonly Named[] 
     .filter((finding) => finding.unknown !== true || finding === firstUnknown)
     .sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
   const level = findings[0]?.level ?? 'fine';
-  const titles = findings.filter((finding) => finding.level === level).map(({ title }) => `${title}.`);
+  const worst = findings.filter((finding) => finding.level === level);
+  const titles = [...new Set(worst.map(({ title }) => `${title}.`))];
   if (findings.some(({ name }) => name === 'leader')) titles.push(withoutQuorumText(resources));
   return { level, findings, summary: titles.join(' ') || 'Every shard is served and has all its copies.' };
 }
@@ -124,7 +129,7 @@ function findingOf(check: Check): Finding {
     detail,
     level: severity,
     title: typeof title === 'string' ? title : title(shards ?? 0),
-    view,
+    view: check.view ?? view,
   };
 }
 
@@ -135,4 +140,32 @@ export function approvalCheck(status: AdminResult<'placement.status'> | undefine
   const waits = `${counted(count, 'move')} of layout ${status.layout.id} ${count === 1 ? 'waits' : 'wait'}`;
   const advice = { severity: 'planned', guide: 'rebalancing', command: 'evenkeel placement plan' } as const;
   return [{ name: 'approval', ok: false, detail: `${waits} for approval`, ...advice }];
+}
+
+/** Returns a failed check for each service whose workers are being replaced. */
+export function deployChecks({ items, nowMs }: AdminResult<'broker.list'>): Check[] {
+  const services = new Map<string, BrokerItem[]>();
+  for (const worker of items) {
+    for (const resource of servicesOf(worker)) {
+      if (!services.has(resource)) services.set(resource, []);
+      services.get(resource)!.push(worker);
+    }
+  }
+  return [...services].flatMap(([resource, workers]): Check[] => {
+    const deploy = nowMs === null ? null : deployAmong(workers, nowMs);
+    if (deploy === null) return [];
+    const detail = `the shards of ${shortName(resource)} go to workers of ${deploy.release ? `release ${deploy.release}` : 'no named release'}`;
+    const view = { text: 'See the service', href: `#/resource/${resource}` };
+    return [
+      {
+        name: 'deploy',
+        ok: false,
+        detail,
+        severity: 'planned',
+        guide: 'workers',
+        command: 'evenkeel broker list',
+        view,
+      },
+    ];
+  });
 }

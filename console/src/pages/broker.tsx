@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { releaseOf } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { BrokerButtons, BrokerDialog, type Asked } from '../brokers/actions.tsx';
@@ -199,6 +200,7 @@ function Settings({
     <Card title="Settings">
       <Facts
         facts={[
+          isWorker(broker) && ['Release', listed([releaseOf(broker)])],
           ['Zone', zone ?? 'none'],
           ['Weight', numberText(weight)],
           ['Most copies', maxShards === null ? 'no limit' : numberText(maxShards)],

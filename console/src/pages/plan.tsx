@@ -9,9 +9,10 @@ import { useStore } from '../data/store.ts';
 import { planActions } from '../plan/actions.ts';
 import { COMPARED_STREAMS, Comparison, type Sides } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
-import { amountsAfter, measuresOf } from '../plan/measures.ts';
+import { loadMeasure, loadsAfter, sizeMeasure } from '../plan/measures.ts';
 import { costText, headline, MoveList, MovesByReason } from '../plan/moves.tsx';
 import { POLICY, PolicyCard } from '../plan/policy.tsx';
+import { PriceCards } from '../plan/price.tsx';
 import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
 import { sidesOf } from '../plan/sides.ts';
 import { Confirm, type Action } from '../ui/confirm.tsx';
@@ -65,6 +66,9 @@ export function Plan(): JSX.Element {
                 </Card>
               )}
             </div>
+            {found.layout && (found.moves.length > 0 || found.layout.deferred) && (
+              <PriceCards layout={found.layout} />
+            )}
             <FindingsCard findings={found} />
             {found.moves.length > 0 && (
               <Card title="Every move">
@@ -111,8 +115,7 @@ function Outlook({ plan, isBehind }: { readonly plan: Planned; readonly isBehind
         <Loaded query={both(both(leaders, copies), brokers)}>
           {([shares, { items }]) => {
             const sides = sidesOf(plan, ...shares, items);
-            if (sides === null) return <Loading />;
-            return isAboutMeasures(plan) ? <Measured plan={plan} sides={sides} /> : <Comparison {...sides} />;
+            return sides ? <Measured plan={plan} sides={sides} /> : <Loading />;
           }}
         </Loaded>
       )}
@@ -120,25 +123,30 @@ function Outlook({ plan, isBehind }: { readonly plan: Planned; readonly isBehind
   );
 }
 
-function isAboutMeasures({ layout, moves }: Planned): boolean {
-  return (
-    layout?.load !== undefined ||
-    moves.some(({ reason, sizeBytes }) => reason === 'load' || sizeBytes !== undefined)
-  );
+/** Adds the sizes to both sides, and the loads if the plan levels them. Such plans leave the counts as they are. */
+function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
+  const { bytesTotal = {}, bytesAfterMoves = bytesTotal } = plan.levels;
+  const { before, after, more } = sides;
+  const sized = {
+    more,
+    before: { ...before, size: sizeMeasure(before.brokers, Object.entries(bytesTotal)) },
+    after: { ...after, size: sizeMeasure(after.brokers, Object.entries(bytesAfterMoves)) },
+  };
+  const levelsLoad = plan.layout?.load !== undefined || plan.moves.some(({ reason }) => reason === 'load');
+  return levelsLoad ? <WithLoads plan={plan} sides={sized} /> : <Comparison {...sized} />;
 }
 
-/** Adds load and size to both sides. A plan that levels these leaves the counts as they are. */
-function Measured({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
+function WithLoads({ plan, sides }: { readonly plan: Planned; readonly sides: Sides }): JSX.Element {
   const now = useQuery(...LOADS).data?.load?.brokers;
   const moving = useQuery('shard.list', { moving: true }).data?.items;
-  const [before, after] = [[], plan.moves].map((moves) => now && moving && amountsAfter(now, moves, moving));
-  if (!before || !after) return <Comparison {...sides} />;
-  const { brokers } = sides.before;
+  const then = now && moving && loadsAfter(now, plan.moves, moving);
+  const { before, after, more } = sides;
+  if (then === undefined) return <Comparison {...sides} />;
   return (
     <Comparison
-      more={sides.more}
-      before={{ ...sides.before, ...measuresOf(brokers, before) }}
-      after={{ ...sides.after, ...measuresOf(brokers, after) }}
+      more={more}
+      before={{ ...before, load: loadMeasure(before.brokers, now) }}
+      after={{ ...after, load: loadMeasure(after.brokers, then) }}
     />
   );
 }

@@ -1,12 +1,13 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Resource as Row } from '../../../placement/model/index.ts';
+import { useBrokers } from '../brokers/reads.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { Members } from '../resources/members.tsx';
 import { Settings } from '../resources/settings.tsx';
-import { isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
+import { isScaledToZero, isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
 import { Card, Command, Figure, Loaded, Page, Search } from '../ui/parts.tsx';
@@ -56,7 +57,9 @@ function Figures({
   readonly counts: Replication;
 }): JSX.Element {
   const { leaderless, handingOver, copiesInSync, copiesWanted, short } = counts;
-  const { text, tone } = resourceStateOf(counts);
+  const brokers = useBrokers().data?.items;
+  const isUnused = brokers !== undefined && isScaledToZero(resource, brokers);
+  const { text, tone } = resourceStateOf(counts, isUnused);
   const unhealthy = href('shards', {
     resource: counts.resource,
     [tone === 'bad' ? 'affected' : 'unhealthy']: 'yes',
@@ -67,7 +70,7 @@ function Figures({
       <Figure
         label="Shards served"
         value={`${numberText(resource.shards - leaderless)} of ${numberText(resource.shards)}`}
-        tone={leaderless > handingOver && 'bad'}
+        tone={!isUnused && leaderless > handingOver && 'bad'}
       >
         {handingOver > 0 && `${numberText(handingOver)} in a hand-over`}
       </Figure>

@@ -6,6 +6,7 @@ import { nounsOf } from '../brokers/state.ts';
 import { columnsOf, countRow, lookOf, type HeatRow } from '../heat/cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { compactText, counted } from '../ui/text.ts';
+import type { Measure } from './measures.ts';
 
 /** The most streams in a comparison. */
 export const COMPARED_STREAMS = 8;
@@ -21,12 +22,6 @@ export interface Side {
   readonly load?: Measure | undefined;
   /** The bytes of each broker's copies, if any shard has a size. */
   readonly size?: Measure | undefined;
-}
-
-export interface Measure {
-  readonly amounts: readonly number[];
-  /** What each broker would have if all were level; `null` if it should have none. */
-  readonly bounds: readonly (number | null)[];
 }
 
 /** An amount is marked if it is this far from its bound. */

@@ -60,7 +60,7 @@ function Phase({
 
 type BarProps = Status['copies'] & { readonly label: string; readonly format?: (amount: number) => string };
 
-function Bar({ label, done, total, format = numberText }: BarProps): JSX.Element {
+export function Bar({ label, done, total, format = numberText }: BarProps): JSX.Element {
   return (
     <label class="bar">
       <span>{label}</span>

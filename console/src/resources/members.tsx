@@ -8,7 +8,8 @@ import { href } from '../data/route.ts';
 import { Card, Empty, Loaded } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compactText, counted } from '../ui/text.ts';
-import { isService, keyOf } from './state.ts';
+import { DeployCard } from './deploy.tsx';
+import { isService, keyOf, workersOf } from './state.ts';
 
 /** The workers of a service, or the brokers that have or should have shards of another resource. */
 export function Members({ resource: row }: { readonly resource: Resource }): JSX.Element {
@@ -48,22 +49,26 @@ export function Members({ resource: row }: { readonly resource: Resource }): JSX
             : []),
           ...(loads.size > 0 ? [load] : []),
         ];
+        const owned = new Map(leaders.brokers.map((id, i) => [id, led.counts[i] ?? 0]));
         return (
-          <Card title={counted(members.length, noun)}>
-            {members.length === 0 ? (
-              <Empty title={`No ${noun} can take its shards`}>
-                <a href={href(isService(row) ? 'guide/services' : 'guide/brokers')}>How to start one</a>
-              </Empty>
-            ) : (
-              <Table
-                label={`List of ${noun}s`}
-                rows={members}
-                columns={columns}
-                keyOf={({ id }) => id}
-                pageRows={12}
-              />
-            )}
-          </Card>
+          <>
+            <DeployCard workers={workersOf(resource, items)} nowMs={nowMs} owned={owned} />
+            <Card title={counted(members.length, noun)}>
+              {members.length === 0 ? (
+                <Empty title={`No ${noun} can take its shards`}>
+                  <a href={href(isService(row) ? 'guide/services' : 'guide/brokers')}>How to start one</a>
+                </Empty>
+              ) : (
+                <Table
+                  label={`List of ${noun}s`}
+                  rows={members}
+                  columns={columns}
+                  keyOf={({ id }) => id}
+                  pageRows={12}
+                />
+              )}
+            </Card>
+          </>
         );
       }}
     </Loaded>

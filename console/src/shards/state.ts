@@ -12,6 +12,7 @@ export interface ShardState {
 const STATES: Readonly<Record<Problem, ShardState>> = {
   leader_gone: { text: 'not served', tone: 'bad', why: 'its leader is gone' },
   leader_out_of_sync: { text: 'not served', tone: 'bad', why: 'its leader lacks records' },
+  handler_failed: { text: 'not served', tone: 'bad', why: 'its handler fails' },
   opening: { text: 'opening', tone: 'info', why: 'its leader has not confirmed yet' },
   fenced: { text: 'handing over', tone: 'info', why: 'its leader has stopped for a hand-over' },
   too_few_in_sync: { text: 'lacks a copy', tone: 'warn', why: 'a copy is down or behind' },

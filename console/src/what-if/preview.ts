@@ -11,7 +11,7 @@ import {
 import { parseEvents } from '../../../src/cluster-file/index.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { isGone } from '../brokers/state.ts';
-import { measuresOf, type Amounts } from '../plan/measures.ts';
+import { loadMeasure, sizeMeasure } from '../plan/measures.ts';
 import type { Side, Sides } from '../plan/comparison.tsx';
 import type { Move } from '../plan/moves.tsx';
 import { warningsOf } from './warnings.ts';
@@ -120,22 +120,14 @@ function sideOf(cluster: ClusterFile, resources: readonly string[]): Side {
     leaders: table.row('leaders', null),
     copies: table.row('copies', null),
     streams: resources.map((resource) => ({ resource, ...table.row('leaders', resource) })),
-    ...measuresOf(table.brokers, amountsOf(cluster)),
+    load: loadMeasure(table.brokers, loadLevels(cluster)?.brokers),
+    size: sizeMeasure(table.brokers, bytesOf(cluster)),
   };
 }
 
-function amountsOf(cluster: ClusterFile): Map<string, Amounts> {
-  const bounds = new Map(loadLevels(cluster)?.brokers.map(({ broker, bound }) => [broker, bound]));
-  const amounts = new Map(
-    cluster.brokers.map(({ id }) => [id, { load: 0, sizeBytes: 0, bound: bounds.get(id) ?? null }]),
-  );
-  for (const { leader, replicas, load = 0, sizeBytes = 0 } of cluster.assignments) {
-    for (const id of replicas) {
-      const row = amounts.get(id);
-      if (row === undefined) continue;
-      row.sizeBytes += sizeBytes;
-      if (id === leader) row.load += load;
-    }
-  }
-  return amounts;
+function bytesOf({ assignments }: ClusterFile): Map<string, number> {
+  const bytes = new Map<string, number>();
+  for (const { replicas, sizeBytes = 0 } of assignments)
+    for (const id of replicas) bytes.set(id, (bytes.get(id) ?? 0) + sizeBytes);
+  return bytes;
 }
