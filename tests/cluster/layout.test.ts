@@ -19,7 +19,9 @@ describe('a layout on real processes', () => {
     const among = ['b1', 'b2'];
     const stream = skewed({ name: 's', brokers: four, leaders: [3, 1, 0, 0], replicationFactor: 2, among });
     await stage.set(clusterFile(four, [stream], POLICY));
-    expect((await placement('status')).stdout.split('\n')).toEqual([
+    // The indented lines state the price, once the cluster has risen to its newest version.
+    const lines = (await placement('status')).stdout.split('\n');
+    expect(lines.filter((line) => !line.startsWith('  '))).toEqual([
       'layout 1 (imported): 2 leader moves (minimum 2), 4 copies (at least 4)',
       'leaderships 0 of 2, copies 0 of 4',
       '0 moves in flight, the time left is not known',

@@ -10,10 +10,10 @@ import { compareObjectives, copyParts, madeOf, type Places } from '../rules/obje
 import type { Targets } from '../rules/targets.ts';
 import { withoutOptional, type CopyMove } from './optional.ts';
 
-/** With more moves than this to choose from, a pass takes all that gain nearly as much as the best, not only that one. */
+/** With more moves than this to choose from, a pass takes the best half of what the budget allows, not just one. */
 const MOST_TAKEN_SINGLY = 200;
-/** Such moves fall short of the best by at most this part of its gain. */
-const NEARLY = 0.125;
+/** Each move lowers what the next gains in the totals. Within a pass that gain may fall by this part. */
+const LEEWAY = 0.25;
 
 export const NO_BUDGET: Cost = { copies: Infinity, bytes: Infinity };
 
@@ -91,24 +91,26 @@ function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
     change.copies < most.copies &&
     change.bytes + sizeOf(move) <= most.bytes;
   const fits = ({ to }: CopyMove): boolean => draft.copiesOn(to) < targets.cap[to]!;
+  const weightOf = (move: CopyMove): number => (budget.bytes === Infinity ? 1 : 1 + sizeOf(move));
   /** Lower is better. Under a budget in bytes it counts for each byte. */
-  const rankOf = (move: CopyMove): number[] =>
-    changeBy(draft, move).map((part) => (budget.bytes === Infinity ? part : part / (1 + sizeOf(move))));
+  const rankOf = (move: CopyMove): number[] => changeBy(draft, move).map((part) => part / weightOf(move));
   for (let left = moves.filter(isAffordable); ; left = left.filter(isAffordable)) {
     const ranked = left.filter(fits).map((move) => ({ move, rank: rankOf(move) }));
     const [best] = ranked.sort((a, b) => compareObjectives(a.rank, b.rank));
     if (best === undefined) return;
     draft.move(best.move.position, best.move.to);
     if (ranked.length <= MOST_TAKEN_SINGLY) continue;
-    // The totals change with every move, so a large cluster allows them some copies for each broker in a pass.
-    const slack = (NEARLY * ranked.length) / cluster.brokers.open.length;
-    const perCopy = budget.bytes === Infinity ? 1 : 1 / (1 + sizeOf(best.move));
-    const enough = best.rank.map(
-      (part, i, all) => part + NEARLY * Math.abs(part) + (i === all.length - 1 ? slack * perCopy : 0),
+    const half = { copies: (most.copies - change.copies) / 2, bytes: (most.bytes - change.bytes) / 2 };
+    let bytes = 0;
+    const batch = ranked.filter(
+      ({ move }, i) => i <= Math.min(half.copies, ranked.length / 2) && (bytes += sizeOf(move)) <= half.bytes,
     );
-    const isEnough = (rank: readonly number[]): boolean => rank.every((part, i) => part <= enough[i]!);
-    for (const { move, rank } of ranked) {
-      if (isEnough(rank) && isAffordable(move) && fits(move) && isEnough(rankOf(move)))
+    // Near the end the totals gain nothing, so the leeway also allows each broker some copies.
+    const some = (LEEWAY * batch.length) / cluster.brokers.open.length;
+    for (const { move, rank } of batch) {
+      const totals = rank.at(-1)!;
+      const enough = rank.with(-1, totals + LEEWAY * Math.abs(totals) + some / weightOf(move));
+      if (isAffordable(move) && fits(move) && compareObjectives(rankOf(move), enough) <= 0)
         draft.move(move.position, move.to);
     }
   }

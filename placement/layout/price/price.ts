@@ -70,18 +70,24 @@ function priceOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Pr
 
 /** Compares the end of a layout with the end of its needed moves alone. */
 function gainOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain {
-  const { copies } = withoutOptional(cluster, targets, end).draft;
+  const { copies, change } = withoutOptional(cluster, targets, end).draft;
+  const { zoneViolations } = end.objective;
   const leader = end.firstLeader.map((b, s) => {
     const { live, rank } = cluster.pool(s);
     return live[b] === 1 && rank[b] !== RANK.barred ? b : end.leader[s]!;
   });
   return {
-    without: evennessOf(cluster, targets, { leader, copies }),
-    with: evennessOf(cluster, targets, end),
+    without: evennessOf(cluster, targets, { leader, copies }, zoneViolations + change.zoneViolations > 0),
+    with: evennessOf(cluster, targets, end, zoneViolations > 0),
   };
 }
 
-function evennessOf(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): Evenness {
+function evennessOf(
+  cluster: LayoutInput,
+  targets: Targets,
+  { leader, copies }: Places,
+  breaksZones: boolean,
+): Evenness {
   const { brokers, shards, snapshot, pools } = cluster;
   const leaders = Sets.ofOne(leader);
   const totals = [leaders.tally(brokers.counts()), copies.tally(brokers.counts())] as const;
@@ -92,7 +98,7 @@ function evennessOf(cluster: LayoutInput, targets: Targets, { leader, copies }: 
   const { leaderSpreadTotal, copySpreadTotal } = balance.spreads(...totals);
   const spread = new Spread(cluster);
   let shardsBreakingZones = 0;
-  for (let s = 0; s < shards.count; s++)
+  for (let s = 0; breaksZones && s < shards.count; s++)
     if (spread.read(copies, s).violations(targets.zones[shards.resourceOf[s]!]!) > 0) shardsBreakingZones++;
   return {
     maxLeaderSpreadPerResource: widestSpread(cluster, leaders, 'leading'),

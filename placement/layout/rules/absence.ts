@@ -63,7 +63,8 @@ export function snapshotWithoutAbsence(cluster: LayoutInput, today: Objective): 
   const { unmet, zoneViolations, copiesPerResource, copyTotals } = today;
   if (zones.size + unmet + zoneViolations + copiesPerResource + copyTotals === 0) return null;
   const present = brokers.rows.map(({ maintenance: _mode, disk: _disk, damping: _damping, ...row }) => row);
-  return { ...snapshot, brokers: present, policy: { ...snapshot.policy, loadTolerance: null } };
+  const byCount = { loadTolerance: null, sizeTolerance: null, copyBudget: null, copyBudgetBytes: null };
+  return { ...snapshot, brokers: present, policy: { ...snapshot.policy, ...byCount } };
 }
 
 /** Whether the aims give an open broker a copy of a shard that is placed already. */

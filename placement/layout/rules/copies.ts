@@ -89,9 +89,12 @@ export function balanceCopies(
     targets.zones.reduce((sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards, 0),
     terms.fewest === true ? 'copiesFirst' : 'movesFirst',
   );
-  const costs = new CopyCosts(cluster, targets, { ...terms, minor });
+  const preferred = terms.leader.map((b, s) => (terms.isLoose?.(s) === true ? b : NONE));
+  const costs = new CopyCosts(cluster, targets, { ...terms, minor, preferred });
   const common = commonProblem(cluster, { ...targets, ...targets.copies }, minor);
-  const known = terms.fewest === true ? cluster.copies.union(Sets.ofOne(terms.leader)) : cluster.copies;
+  const knowsMore =
+    terms.fewest === true && preferred.some((b, s) => b !== NONE && !cluster.copies.has(s, b));
+  const known = knowsMore ? cluster.copies.union(Sets.ofOne(preferred)) : cluster.copies;
   solve({ ...common, known, positions, pinned, costs, cellStep });
 }
 
@@ -104,11 +107,18 @@ const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1 }
 /** How many more copies may be made so that a leader keeps its own, under `CopyTerms.insists`. */
 const INSISTED_COPIES = 8;
 
+interface CostTerms extends CopyTerms {
+  readonly positions: Sets;
+  readonly minor: Minor;
+  /** By shard: its leader if that is loose, else NONE. */
+  readonly preferred: Int32Array;
+}
+
 /** Says which brokers may have a copy of a shard, and at what cost. */
 class CopyCosts implements ShardCosts {
   readonly #cluster: LayoutInput;
   readonly #targets: Targets;
-  readonly #terms: CopyTerms;
+  readonly #terms: CostTerms;
   readonly #positions: Sets;
   readonly #minor: Minor;
   readonly #spread: Spread;
@@ -124,7 +134,7 @@ class CopyCosts implements ShardCosts {
   /** For a copy on the preferred leader, in units of `Minor.preference`. */
   readonly #bonus: number;
 
-  constructor(cluster: LayoutInput, targets: Targets, terms: CopyTerms & { positions: Sets; minor: Minor }) {
+  constructor(cluster: LayoutInput, targets: Targets, terms: CostTerms) {
     this.#cluster = cluster;
     this.#targets = targets;
     this.#terms = terms;
@@ -146,7 +156,7 @@ class CopyCosts implements ShardCosts {
     this.#isNew = this.#cluster.isNew(s);
     this.#copy = this.#isNew ? 0 : copyCost(this.#cluster, s, this.#minor);
     this.#arriving = move === undefined ? NONE : brokers.indexOf(move.to);
-    this.#preferred = this.#terms.isLoose?.(s) === true ? this.#terms.leader[s]! : NONE;
+    this.#preferred = this.#terms.preferred[s]!;
   }
 
   isCheapest(): boolean {

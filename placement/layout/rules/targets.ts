@@ -59,15 +59,18 @@ export function targetsOf(cluster: LayoutInput): Targets {
   const idle = brokers.counts();
   const active = brokers.counts();
   const mayDouble = new Uint8Array(shards.count);
-  shards.resourceOf.forEach((r, s) => {
+  counted.forEach((own, r) => {
     const { zones, closed, rank } = pools[r]!;
-    copies.tally(cluster.state[s] === IDLE ? idle : active, s, s + 1);
-    mayDouble[s] = Math.max(0, cluster.factor(r) - Math.min(spanOf(brokers, copies, s), zones.length));
-    if (cluster.state[s] === IDLE) return;
-    counted[r]!.shards++;
-    if (closed.length === 0) return;
-    counted[r]!.leaders += Number(rank[cluster.incumbent(s)] === RANK.cordoned);
-    counted[r]!.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
+    const factor = cluster.factor(r);
+    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+      copies.tally(cluster.state[s] === IDLE ? idle : active, s, s + 1);
+      mayDouble[s] = Math.max(0, factor - Math.min(spanOf(brokers, copies, s), zones.length));
+      if (cluster.state[s] === IDLE) continue;
+      own.shards++;
+      if (closed.length === 0) continue;
+      own.leaders += Number(rank[cluster.incumbent(s)] === RANK.cordoned);
+      own.copies += Math.min(factor, cluster.closedCopies(s).length);
+    }
   });
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
   const shares = sharesFor(cluster, counted, cap);
