@@ -48,6 +48,7 @@ const kafkaFigures = z.object({
   topicLeaderSpread: count,
   topicCopySpread: count,
   rackViolations: count.nullable(),
+  fullestBytes: count.nullable(),
 });
 const kafkaCost = z.object({
   partitions: count,
@@ -55,6 +56,7 @@ const kafkaCost = z.object({
   copies: count,
   bytes: count.nullable(),
 });
+const kafkaCopies = kafkaCost.pick({ copies: true, bytes: true });
 
 /** The head of a broker's reply. */
 const FRAME = { id: count.describe('deprecated'), type: z.string().describe('deprecated') };
@@ -135,6 +137,11 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
           need: z.enum(['repair', 'drain', 'level']),
         }),
       ),
+      causes: z
+        .object({ repair: kafkaCopies, drain: kafkaCopies, zones: kafkaCopies, levelling: kafkaCopies })
+        .describe('the copies by their cause'),
+      neededOnly: kafkaRow.nullable().describe('the end without the optional copies'),
+      deferred: kafkaCopies.nullable().describe('what the budget leaves for the next plan'),
       zonePolicy: z.string(),
       prices: z.array(kafkaRow).describe('of the zone policies, if the racks differ in size'),
       notes: kafkaNotes,

@@ -19,6 +19,7 @@ export {
 export { writePlan } from './output/directory.ts';
 export { filesOf, MOST_STEPS_WITH_FILES } from './output/files.ts';
 export { DEFAULT_BYTES_PER_BROKER, DEFAULT_MOVES_PER_BROKER } from './plan/batches.ts';
+export type { Copies } from './plan/causes.ts';
 export { DEFAULT_LOAD_TOLERANCE } from './plan/load.ts';
 export { planReassignment, type PlanOptions } from './plan/plan.ts';
 export { ONLY } from './plan/scope.ts';

@@ -47,6 +47,7 @@ export interface Note {
     | 'loads_unknown'
     | 'hot_partition'
     | 'load_uneven'
+    | 'size_uneven'
     | 'maybe_partial'
     | 'broker_broken'
     | 'no_match'

@@ -9,7 +9,7 @@ import { idProblem } from '../../command/names.ts';
 import { ascending, groupBy } from '../model.ts';
 import { DEFAULT_LOAD_TOLERANCE, measuresOf } from '../plan/load.ts';
 import type { Plan } from '../plan/plan.ts';
-import { brokerOf, cordonOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
+import { brokerOf, cordonOf, policyOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
 
 /** Leaves room for a number within the 128 characters of a name. */
 const MAX_STEM_CHARS = 120;
@@ -61,7 +61,12 @@ export function clusterFileOf(plan: Plan): object {
   };
   return {
     version: 1,
-    policy: { zonePolicy: zonePolicyOf(policy, brokers), restoreAfterMs: 0, ...(loads && { loadTolerance }) },
+    policy: {
+      zonePolicy: zonePolicyOf(policy, brokers),
+      restoreAfterMs: 0,
+      ...(loads && { loadTolerance }),
+      ...policyOf(plan.spending),
+    },
     brokers: ascending(ids).map(rowOf),
     resources,
     assignments,

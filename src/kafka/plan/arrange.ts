@@ -1,38 +1,40 @@
 import { withMeasures } from '../../../placement/model/index.ts';
 import type { Brokers } from '../brokers.ts';
-import {
-  ascending,
-  groupBy,
-  isSameOrder,
-  without,
-  type Partition,
-  type RackPolicy,
-  type Replicas,
-} from '../model.ts';
+import { ascending, isSameOrder, without, type Partition, type RackPolicy, type Replicas } from '../model.ts';
 import type { Change } from './change.ts';
 import { DEFAULT_LOAD_TOLERANCE, measuresOf, type Measured } from './load.ts';
-import { place, placeByLoad, type Placed, type Row } from './planner.ts';
+import { place, placeByLoad, type Placed, type Row, type Spending } from './planner.ts';
 import type { Scope, ScopeOptions } from './scope.ts';
 
-/** A second layout of a small cluster can find a little more. This only bounds the loop. */
+/** This only bounds the loop of `levelMixed`. */
 const MOST_ROUNDS = 10;
 /** The group of all topics that do not change. No topic has this name. */
 const OTHER_TOPICS = '*';
 const FIXED = { leader: true, copies: true };
 
 /** Where the movable partitions should be, and what the planner has proven about the way there. */
-export interface Arrangement {
+export interface Arrangement extends Pick<Placed, 'deferred' | 'tooFull'> {
   /** One for each movable partition, in their order. The preferred leader is first, and the followers are in no order yet. */
   readonly places: readonly Change[];
   /** No plan that is as level needs fewer. */
   readonly leastLeaderChanges: number;
   readonly leastCopies: number;
+  /** The end after the needed copies alone; `null` if there are no others, or the planner has seen other figures than Kafka's. */
+  readonly neededOnly: NeededOnly | null;
+}
+
+/** Leaders are left out, since new orders level them for nothing. The spread of topics is `null` unless the planner has seen each topic as a whole, and no others. */
+export interface NeededOnly {
+  readonly topicCopySpread: number | null;
+  readonly copySpread: number;
+  readonly fullestBytes: number | null;
 }
 
 /** What every question to the planner has in common. */
 interface Setting {
   readonly brokers: Brokers;
   readonly policy: RackPolicy;
+  readonly spending: Spending;
   /** The partitions that stay as they are. */
   readonly fixed: readonly Row[];
 }
@@ -41,12 +43,18 @@ interface Setting {
 export function arrange(
   all: readonly Partition[],
   { movable }: Scope,
-  { brokers, policy, only, ...measured }: Omit<Setting, 'fixed'> & Measured & Pick<ScopeOptions, 'only'>,
+  {
+    brokers,
+    policy,
+    spending,
+    only,
+    ...measured
+  }: Omit<Setting, 'fixed'> & Measured & Pick<ScopeOptions, 'only'>,
 ): Arrangement {
   const partitions = [...movable.keys()];
   const others = movable.size === all.length ? [] : all.filter((partition) => !movable.has(partition));
   const fixed = fixedRows(others, brokers, new Set(partitions.map(({ topic }) => topic)), measured);
-  const setting = { brokers, policy, fixed };
+  const setting = { brokers, policy, spending, fixed };
   const demotes = brokers.demoted.size > 0;
   const start = [...movable].map(([partition, factor]) =>
     withMeasures(
@@ -54,11 +62,12 @@ export function arrange(
       measuresOf(partition, measured),
     ),
   );
-  const ways = { all: levelUntilStable, leaders: levelLeaders, remove: replaceRemoved };
+  const ways = { all: levelEverything, leaders: levelLeaders, remove: replaceRemoved };
   const placed = ways[demotes ? 'leaders' : (only ?? 'all')](start, setting);
   const { loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = measured;
   const replicas =
     loads === undefined ? placed.replicas : levelLoad(start, placed.replicas, { ...setting, loadTolerance });
+  const needed = placed.gain?.without;
   return {
     places: partitions.map((partition, i) => ({
       partition,
@@ -66,6 +75,16 @@ export function arrange(
     })),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
+    ...(placed.deferred && { deferred: placed.deferred }),
+    tooFull: placed.tooFull,
+    neededOnly:
+      needed === undefined || fixed.length < others.length
+        ? null
+        : {
+            topicCopySpread: others.length > 0 ? null : needed.maxCopySpreadPerResource,
+            copySpread: needed.copySpreadTotal,
+            fullestBytes: measured.sizes === undefined ? null : needed.fullestBytes,
+          },
   };
 }
 
@@ -92,7 +111,7 @@ export function fixedRows(
             factor: replicas.length,
             replicas,
             pin: FIXED,
-            ...measuresOf(partition, { loads: measured.loads }),
+            ...measuresOf(partition, measured),
           },
         ]
       : [];
@@ -113,25 +132,20 @@ function demotedRowOf({ topic, replicas, state }: Partition, { demoted }: Broker
   return { group: topic, factor: 1, replicas: able, ...(stays && { pin: FIXED }) };
 }
 
-/** Lays the rows out until nothing moves, so that planning again from the result finds nothing. */
-function levelUntilStable(start: readonly Row[], setting: Setting): Placed {
-  const step = hasMixedFactors([...start, ...setting.fixed]) ? levelMixed : levelAll;
-  const first = step(start, setting);
-  const isSame = (a: Replicas, b: Replicas): boolean =>
-    a === b || (a[0] === b[0] && isSameOrder(ascending(a), ascending(b)));
-  let rows = start;
-  let placed = first;
-  for (let round = 1; round < MOST_ROUNDS && !placed.isPerfect; round++) {
-    const { replicas } = placed;
-    if (rows.every((row, i) => isSame(row.replicas, replicas[i]!))) break;
-    rows = rows.map(({ inSync: _lagging, ...row }, i) => ({ ...row, replicas: replicas[i]! }));
-    placed = step(rows, setting);
-  }
-  return { ...first, replicas: placed.replicas };
+function levelEverything(rows: readonly Row[], setting: Setting): Placed {
+  const mixed = mixedTopics([...rows, ...setting.fixed]);
+  if (mixed.size === 0) return levelAll(rows, setting);
+  const { copyBudget, copyBudgetBytes, sizeTolerance } = setting.spending;
+  if (copyBudget === undefined && copyBudgetBytes === undefined)
+    return levelMixed(rows, mixed, setting, sizeTolerance === undefined ? MOST_ROUNDS : 1);
+  // A pinned leader may need a copy that the budget would not count, so here the leaders follow the copies.
+  const { gain: _ofParts, ...copied } = levelAll(rows, setting);
+  const { replicas } = levelLeaders(withReplicas(rows, copied), setting);
+  return { ...copied, replicas, minimumLeaderMoves: null, copiesLowerBound: 0 };
 }
 
-function levelAll(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
-  return place([...rows, ...fixed], brokers, policy);
+function levelAll(rows: readonly Row[], { brokers, policy, spending, fixed }: Setting): Placed {
+  return place([...rows, ...fixed], brokers, policy, spending);
 }
 
 /** Chooses each leader that is not pinned among the replicas that its partition has. */
@@ -149,20 +163,38 @@ function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting)
 
 /**
  * A resource has one factor, so a topic with several is several resources. Its leaders must be level as a whole, so
- * they are chosen first, and pinned while the copies are.
+ * they are chosen first, and pinned while the copies are. That is repeated until nothing moves, so that planning again
+ * from the result finds nothing.
  */
-function levelMixed(rows: readonly Row[], setting: Setting): Placed {
+function levelMixed(
+  rows: readonly Row[],
+  mixed: ReadonlySet<string>,
+  setting: Setting,
+  rounds: number,
+): Placed {
   const { brokers, policy, fixed } = setting;
   const lowest = new Map<string, number>();
   for (const { group, factor } of rows) lowest.set(group, Math.min(factor, lowest.get(group) ?? factor));
   const whole = [...rows, ...fixed].map((row) => ({ ...row, factor: lowest.get(row.group) ?? row.factor }));
   const { replicas: led, minimumLeaderMoves } = place(whole, brokers, policy);
   const pinned = rows.map((row, i): Row => {
+    if (!mixed.has(row.group)) return row;
     const leader = led[i]![0]!;
     const inSync = ledBy(leader, row.inSync ?? row.replicas);
     return { ...row, replicas: ledBy(leader, row.replicas), inSync, pin: { leader: true, copies: false } };
   });
-  return { ...levelAll(pinned, setting), minimumLeaderMoves, copiesLowerBound: 0, isPerfect: false };
+  const placed = levelAll(pinned, setting);
+  const isSame = (a: Replicas, b: Replicas): boolean =>
+    a[0] === b[0] && isSameOrder(ascending(a), ascending(b));
+  const isStable = rounds === 1 || rows.every((row, i) => isSame(row.replicas, placed.replicas[i]!));
+  const { replicas, tooFull } = isStable
+    ? placed
+    : levelMixed(withReplicas(rows, placed), mixed, setting, rounds - 1);
+  return { replicas, tooFull, minimumLeaderMoves, copiesLowerBound: 0 };
+}
+
+function withReplicas(rows: readonly Row[], { replicas }: Pick<Placed, 'replicas'>): Row[] {
+  return rows.map(({ inSync: _lagging, ...row }, i) => ({ ...row, replicas: replicas[i]! }));
 }
 
 /** Gives each copy of a removed broker a new place, and then chooses a successor for each of its leaderships. */
@@ -207,8 +239,13 @@ function ledBy(leader: number, replicas: Replicas): Replicas {
   return replicas[0] === leader ? replicas : [leader, ...without(replicas, [leader])];
 }
 
-function hasMixedFactors(rows: readonly Row[]): boolean {
-  return [...groupBy(rows, ({ group }) => group)].some(
-    ([group, own]) => group !== OTHER_TOPICS && own.some(({ factor }) => factor !== own[0]!.factor),
-  );
+/** The topics whose partitions differ in their number of replicas. */
+function mixedTopics(rows: readonly Row[]): Set<string> {
+  const factors = new Map<string, number>();
+  const mixed = new Set<string>();
+  for (const { group, factor } of rows) {
+    if (!factors.has(group)) factors.set(group, factor);
+    else if (factors.get(group) !== factor && group !== OTHER_TOPICS) mixed.add(group);
+  }
+  return mixed;
 }

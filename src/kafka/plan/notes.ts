@@ -19,6 +19,11 @@ export function notesOf(plan: Plan, all: readonly Partition[], after: Levels): N
     ...unlistedNotes(all, plan),
     ...fewerReplicasNotes(plan),
     ...notDemotedNotes(all, plan),
+    ...noteOn(
+      'size_uneven',
+      `these brokers stay more than ${plan.spending.sizeTolerance} % above their share of bytes, since no further exchange was found that keeps the counts, the racks and any budget`,
+      ascending(plan.tooFull),
+    ),
     ...outcomeNotes(plan, after, new Set(scope.topics.map(({ name }) => name))),
   ];
 }

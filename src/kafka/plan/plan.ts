@@ -15,12 +15,13 @@ import { batchesOf, type Batch, type BatchLimits } from './batches.ts';
 import type { Change } from './change.ts';
 import { orderFollowers } from './followers.ts';
 import { checkLoads, type Measured } from './load.ts';
+import { policyOf, type Spending } from './planner.ts';
 import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
 
 /** A larger cluster is not planned a second time for the price of the other zone policy. */
 const MOST_PARTITIONS_TO_COMPARE = 50_000;
 
-export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured, BatchLimits {
+export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured, BatchLimits, Spending {
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
   /** Whether a partition may change for the order of its followers alone. */
@@ -28,11 +29,12 @@ export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured, Batc
 }
 
 /** The way from a listing to a level cluster. */
-export interface Plan extends Pick<Arrangement, 'leastLeaderChanges' | 'leastCopies'>, Measured {
+export interface Plan extends Omit<Arrangement, 'places'>, Measured {
   readonly listing: Listing;
   readonly brokers: Brokers;
   readonly scope: Scope;
   readonly policy: RackPolicy;
+  readonly spending: Spending;
   /** By topic and number. */
   readonly changes: readonly Change[];
   readonly batches: readonly Batch[];
@@ -54,19 +56,18 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const scope = scopeOf(listing.topics, brokers, options);
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const { sizes, loads, loadTolerance } = options;
-  if (loads !== undefined && only === 'remove')
-    throw invalid('--only remove changes nothing else, so it cannot level --load: make two plans');
-  if (brokers.demoted.size > 0 && loads !== undefined && only !== 'leaders')
-    throw invalid('--demote changes no other leader, so it cannot level --load: add --only leaders');
-  if (brokers.demoted.size > 0 && options.add !== undefined)
-    throw invalid('--demote copies nothing, so it cannot fill the brokers of --add: make two plans');
+  checkOptions(options);
   if (loads !== undefined) checkLoads(all, loads);
-  const arrangement = arrange(all, scope, { brokers, policy, only, sizes, loads, loadTolerance });
+  const spending = policyOf(options);
+  const arrangement = arrange(all, scope, { brokers, policy, spending, only, sizes, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
   const changed = new Set(changes.map(({ partition }) => partition));
   const other = policy === 'zone' ? 'broker' : 'zone';
   const hasTrade = only !== 'leaders' && brokers.demoted.size === 0 && hasUnevenRacks(brokers);
+  const { places: _places, ...findings } = arrangement;
   return {
+    ...findings,
+    spending,
     listing,
     brokers,
     scope,
@@ -77,14 +78,33 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     changes,
     batches: batchesOf(changes, brokers, options),
     elections: [...scope.movable.keys()].filter((each) => needsElection(each) && !changed.has(each)),
-    leastLeaderChanges: arrangement.leastLeaderChanges,
-    leastCopies: arrangement.leastCopies,
     hasTrade,
     otherPolicy:
       hasTrade && all.length <= MOST_PARTITIONS_TO_COMPARE
-        ? { policy: other, changes: changesOf(arrange(all, scope, { brokers, policy: other, only, sizes })) }
+        ? {
+            policy: other,
+            changes: changesOf(arrange(all, scope, { brokers, policy: other, spending, only, sizes })),
+          }
         : null,
   };
+}
+
+function checkOptions(options: PlanOptions): void {
+  const { only, loads, sizes, demote = [], add, sizeTolerance, copyBudgetBytes } = options;
+  if (loads !== undefined && only === 'remove')
+    throw invalid('--only remove changes nothing else, so it cannot level --load: make two plans');
+  if (demote.length > 0 && loads !== undefined && only !== 'leaders')
+    throw invalid('--demote changes no other leader, so it cannot level --load: add --only leaders');
+  if (demote.length > 0 && add !== undefined)
+    throw invalid('--demote copies nothing, so it cannot fill the brokers of --add: make two plans');
+  if (sizes === undefined && (sizeTolerance ?? copyBudgetBytes) !== undefined)
+    throw invalid(
+      `${sizeTolerance === undefined ? '--copy-budget-bytes' : '--size-tolerance'} needs the sizes of partitions: give them with --log-dirs`,
+    );
+  if (Object.keys(policyOf(options)).length > 0 && (only !== undefined || demote.length > 0)) {
+    const flag = only === undefined ? '--demote' : `--only ${only}`;
+    throw invalid(`${flag} makes no optional copy, so it takes neither a budget nor --size-tolerance`);
+  }
 }
 
 /** Followers that stay keep their order, and new ones come last. */

@@ -1,6 +1,5 @@
 import { layout, leadersForLoad, type ComputedLayout, type Pin } from '../../../placement/layout/index.ts';
 import {
-  LASTING_PARTS,
   DEFAULT_POLICY,
   resourceKey,
   shardKey,
@@ -28,25 +27,61 @@ export interface Row extends Measures {
   readonly pin?: Pin;
 }
 
+/** What a plan may spend on copies that no drain or repair needs. */
+export interface Spending {
+  /** In percent: how far a broker may be above its share of bytes before it exchanges replicas. Default: any amount. */
+  readonly sizeTolerance?: number | undefined;
+  /** The most copies. Needed ones count, but are never left out. */
+  readonly copyBudget?: number | undefined;
+  readonly copyBudgetBytes?: number | undefined;
+}
+
 /** Where the planner puts the rows. */
-export interface Placed extends Pick<ComputedLayout, 'minimumLeaderMoves' | 'copiesLowerBound'> {
+export interface Placed extends Pick<
+  ComputedLayout,
+  'minimumLeaderMoves' | 'copiesLowerBound' | 'gain' | 'deferred'
+> {
   /** By row, the leader first. */
   readonly replicas: readonly Replicas[];
-  /** Whether every part of the objective is met, so that another layout could not move anything. */
-  readonly isPerfect: boolean;
+  /** The brokers that end above `sizeTolerance`. */
+  readonly tooFull: readonly number[];
 }
 
 /** Runs the planner. To it a broker that is not a target drains, so it starts from the preferred leader even if that is down. */
-export function place(rows: readonly Row[], brokers: Brokers, policy: RackPolicy): Placed {
+export function place(
+  rows: readonly Row[],
+  brokers: Brokers,
+  policy: RackPolicy,
+  spending: Spending = {},
+): Placed {
   const { snapshot, pins, indexOf } = inputOf(rows, brokers, policy);
-  const made = layout(snapshot, undefined, { pins });
+  const made = layout({ ...snapshot, policy: { ...snapshot.policy, ...policyOf(spending) } }, undefined, {
+    pins,
+  });
   const replicas = rows.map((row) => row.replicas);
   for (const aim of made.aims) replicas[indexOf(aim.shard)] = aim.replicas.map(Number);
   return {
     replicas,
     minimumLeaderMoves: made.minimumLeaderMoves,
     copiesLowerBound: made.copiesLowerBound,
-    isPerfect: LASTING_PARTS.every((name) => made.objective.after[name] === 0),
+    ...(made.gain && { gain: made.gain }),
+    ...(made.deferred && { deferred: made.deferred }),
+    tooFull: made.conflicts.flatMap((each) =>
+      'rule' in each && each.rule === 'size' ? [Number(each.broker)] : [],
+    ),
+  };
+}
+
+/** Returns the keys of the planner's policy for the options that are set. */
+export function policyOf({
+  sizeTolerance,
+  copyBudget,
+  copyBudgetBytes,
+}: Spending): Partial<Record<keyof Spending, number>> {
+  return {
+    ...(sizeTolerance !== undefined && { sizeTolerance }),
+    ...(copyBudget !== undefined && { copyBudget }),
+    ...(copyBudgetBytes !== undefined && { copyBudgetBytes }),
   };
 }
 

@@ -1,6 +1,9 @@
+import type { CopyCause } from '../../../placement/model/index.ts';
 import { levelsOf, type BrokerLevels, type Levels } from '../levels.ts';
 import type { Note, Partition, RackPolicy } from '../model.ts';
+import type { NeededOnly } from './arrange.ts';
 import type { Batch } from './batches.ts';
+import { causesOf, type Copies } from './causes.ts';
 import { costOf, type Change, type Cost } from './change.ts';
 import { loadOf, type KafkaLoad } from './load.ts';
 import { notesOf } from './notes.ts';
@@ -12,6 +15,8 @@ export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'l
   readonly topicCopySpread: number;
   /** Partitions on fewer racks than they could be on; `null` without racks. */
   readonly rackViolations: number | null;
+  /** The bytes on the fullest broker; `null` without sizes. */
+  readonly fullestBytes: number | null;
   /** With loads: that of the busiest broker, divided by its bound. */
   readonly loadRatio?: number;
 }
@@ -40,6 +45,11 @@ export interface Summary {
   readonly after: Figures;
   readonly brokers: readonly BrokerSummary[];
   readonly changes: Cost;
+  readonly causes: Readonly<Record<CopyCause, Copies>>;
+  /** What the optional copies buy: the end without them. */
+  readonly neededOnly: NeededOnly | null;
+  /** What the budget leaves for the next plan. */
+  readonly deferred: Copies | null;
   /** Proven: no plan that is as level needs fewer. */
   readonly lowerBound: Pick<Cost, 'leaderChanges' | 'copies'>;
   /** Partitions that need only an election. */
@@ -53,7 +63,7 @@ export interface Summary {
 
 /** Measures a plan. */
 export function summaryOf(plan: Plan): Summary {
-  const { listing, brokers, scope, sizes, changes, otherPolicy } = plan;
+  const { listing, brokers, scope, sizes, changes, otherPolicy, deferred } = plan;
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const planned = new Set(scope.topics.map(({ name }) => name));
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
@@ -93,6 +103,12 @@ export function summaryOf(plan: Plan): Summary {
       };
     }),
     changes: cost,
+    causes: causesOf(changes, brokers, sizes),
+    neededOnly: plan.neededOnly,
+    deferred:
+      deferred === undefined
+        ? null
+        : { copies: deferred.copies, bytes: sizes === undefined ? null : deferred.bytes },
     lowerBound: lowerBoundOf(plan, before, after),
     elections: plan.elections.length,
     batches: plan.batches.map((batch) => ({
@@ -136,6 +152,10 @@ function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad
     copySpread: levels.copySpread,
     leaderSpreadAfterFailure: levels.leaderSpreadAfterFailure,
     rackViolations: levels.rackViolations?.length ?? null,
+    fullestBytes: levels.brokers.reduce<number | null>(
+      (most, { bytes }) => (bytes === null ? most : Math.max(most ?? 0, bytes)),
+      null,
+    ),
     ...(load && { loadRatio: load.ratio }),
   };
 }

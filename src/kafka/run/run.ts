@@ -26,7 +26,7 @@ const MOST_ELECTIONS = 3;
 const WITHOUT_CONFIGS =
   "kafka-configs is not among the tools, so the run cannot see which brokers are down, and Kafka's tool will remove the replication throttles of others together with this one";
 const THROTTLE_LEFT =
-  'the run could not remove all of its throttle. Once every broker is up, run it again with --cancel to remove it from';
+  'the run could not remove all of its throttle. Once every broker is up and nothing is in flight, run it again with --cancel to remove it from';
 const STILL_IN_FLIGHT =
   'Kafka goes on with the batch in flight, and keeps its throttle. Run the same command again to rejoin it, or add --cancel to stop it';
 
@@ -238,7 +238,7 @@ export class Run {
       const cluster = tries === 1 ? seen : await this.#look();
       if (!context.isInFlight) await context.throttles.release(cluster, { keepsRates: false });
     });
-    return context.isInFlight ? [] : this.#throttleLeft();
+    return this.#throttleLeft();
   }
 
   #throttleLeft(): Note[] {

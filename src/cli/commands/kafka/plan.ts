@@ -15,7 +15,7 @@ import {
   type PlanOptions,
 } from '../../../kafka/index.ts';
 import { parseBytes } from '../../../platform/text/byte-sizes.ts';
-import { parsePositive } from '../../framework/arguments.ts';
+import { parseCount, parsePositive } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption } from '../../framework/output/output.ts';
@@ -58,8 +58,19 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .option(
       '--load-tolerance <percent>',
       `how far a broker's load may be above the bound (${DEFAULT_LOAD_TOLERANCE})`,
-      parseTolerance,
+      percentUpTo(policyFields.loadTolerance.max),
     )
+    .option(
+      '--size-tolerance <percent>',
+      'exchange replicas until no broker is more than this above its share of bytes; needs --log-dirs',
+      percentUpTo(policyFields.sizeTolerance.max),
+    )
+    .option(
+      '--copy-budget <n>',
+      'the most copies; drains and repairs count, but are never left out',
+      parseCount,
+    )
+    .option('--copy-budget-bytes <size>', 'the same in bytes; needs --log-dirs', parseSize)
     .option('--include <topic,…>', 'change only these topics; * stands for any text', parseItems)
     .option('--exclude <topic,…>', 'do not change these topics', parseItems)
     .option('--replication-factor <n>', 'give each partition this number of replicas', parsePositive)
@@ -112,11 +123,12 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     });
 }
 
-function parseTolerance(text: string): number {
-  const { max } = policyFields.loadTolerance;
-  const [, digits] = /^(\d+) ?%?$/.exec(text) ?? [];
-  if (Number(digits) <= max) return Number(digits);
-  throw new InvalidArgumentError(`It must be a whole number of percent, from 0 to ${max}.`);
+function percentUpTo(max: number): (text: string) => number {
+  return (text) => {
+    const [, digits] = /^(\d+) ?%?$/.exec(text) ?? [];
+    if (Number(digits) <= max) return Number(digits);
+    throw new InvalidArgumentError(`It must be a whole number of percent, from 0 to ${max}.`);
+  };
 }
 
 function parseSize(text: string): number {

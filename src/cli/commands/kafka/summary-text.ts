@@ -1,5 +1,5 @@
 import { loadText } from '../../../../placement/layout/index.ts';
-import type { BrokerSummary, Figures, Price, Summary } from '../../../kafka/index.ts';
+import type { BrokerSummary, Copies, Figures, Price, Summary } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { shellWord, table, type Column } from '../../framework/output/output.ts';
@@ -12,14 +12,29 @@ const FIGURES: readonly (readonly [string, keyof Figures])[] = [
   ['copy spread of the worst topic', 'topicCopySpread'],
   ['copy spread in total', 'copySpread'],
   ['rack violations', 'rackViolations'],
+  ['bytes on the fullest broker', 'fullestBytes'],
   ['highest load divided by the bound', 'loadRatio'],
+];
+
+const CAUSES: readonly (readonly [keyof Summary['causes'], string])[] = [
+  ['repair', 'to repair partitions that lack a replica'],
+  ['drain', 'to empty the removed brokers'],
+  ['zones', 'to put partitions on more racks (optional)'],
+  ['levelling', 'to level the brokers (optional)'],
 ];
 
 const sizeText = (bytes: number | null): string | null => (bytes === null ? null : bytesText(bytes));
 
 const rateText = (load: number | undefined): string | null => (load === undefined ? null : loadText(load));
-const figureOf = (figures: Figures, key: keyof Figures): string | number | null =>
-  (key === 'loadRatio' ? figures[key]?.toFixed(2) : figures[key]) ?? null;
+
+function figureOf(
+  figures: { readonly [Key in keyof Figures]?: number | null },
+  key: keyof Figures,
+): string | number | null {
+  const figure = figures[key] ?? null;
+  if (figure === null) return null;
+  return key === 'loadRatio' ? figure.toFixed(2) : key === 'fullestBytes' ? bytesText(figure) : figure;
+}
 
 const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   { name: 'BROKER', cell: ({ id }) => String(id) },
@@ -47,11 +62,16 @@ const PRICE_COLUMNS: readonly Column<Price>[] = [
 /** @param out the directory that has the files, if they were written */
 export function summaryText(summary: Summary, out: string | undefined): string {
   const { topics, partitions, brokers, before, after, notes } = summary;
+  const withoutOptional: Column<(typeof FIGURES)[number]> = {
+    name: 'WITHOUT OPTIONAL COPIES',
+    cell: ([, key]) => figureOf(summary.neededOnly ?? {}, key),
+  };
   const figures = table<(typeof FIGURES)[number]>(
     [
       { name: `${counted(topics, 'topic')}, ${counted(partitions, 'partition')}`, cell: ([name]) => name },
       { name: 'BEFORE', cell: ([, key]) => figureOf(before, key) },
       { name: 'AFTER', cell: ([, key]) => figureOf(after, key) },
+      ...(summary.neededOnly === null ? [] : [withoutOptional]),
     ],
     FIGURES.filter(([, key]) => figureOf(after, key) !== null),
   );
@@ -94,7 +114,8 @@ function pricesText({ prices, zonePolicy }: Summary): string {
   return [heading, filledTable([policy, ...PRICE_COLUMNS], prices), ...hint].join('\n');
 }
 
-function costLines({ after, changes, lowerBound, batches, elections, notes }: Summary): string[] {
+function costLines(summary: Summary): string[] {
+  const { after, changes, lowerBound, batches, elections, notes, deferred } = summary;
   const against = (count: number, least: number, bound = 'the minimum is'): string =>
     count === 0 ? '0' : `${count} (${count === least ? 'the proven minimum' : `${bound} at least ${least}`})`;
   // The proof knows only counts.
@@ -107,15 +128,39 @@ function costLines({ after, changes, lowerBound, batches, elections, notes }: Su
     withoutCopies === 0 ? '' : ` (${counted(withoutCopies, 'batch copies', 'batches copy')} nothing)`;
   const changeLines = [
     `leader changes: ${against(changes.leaderChanges, lowerBound.leaderChanges, leaderBound)}`,
-    `new copies:     ${against(changes.copies, lowerBound.copies)}${changes.copies === 0 ? '' : `, ${size}`}`,
+    `new copies:     ${against(changes.copies, lowerBound.copies, 'counts this level need')}${changes.copies === 0 ? '' : `, ${size}`}`,
+    ...causeLines(summary),
     `reassignments:  ${counted(changes.partitions, 'partition')} in ${counted(batches.length, 'batch', 'batches')}${cheap}`,
   ];
   return [
     ...(changes.partitions === 0 ? ['nothing to reassign'] : changeLines),
+    ...(deferred === null ? [] : [`the budget leaves ${copiesText(deferred)} for the next plan`]),
     ...(elections === 0
       ? []
       : [`elections only: ${counted(elections, 'partition')} not led by the preferred leader`]),
   ];
+}
+
+/** The copies by cause, and how to do without the optional ones. */
+function causeLines({ causes, changes, brokers }: Summary): string[] {
+  const needed = causes.repair.copies + causes.drain.copies;
+  const lines = CAUSES.flatMap(([cause, text]) =>
+    causes[cause].copies === 0 ? [] : [`  ${copiesText(causes[cause])} ${text}`],
+  );
+  if (needed === changes.copies) return lines;
+  const toReplace = brokers.reduce(
+    (sum, row) => sum + (row.removed ? row.before.copies - row.after.copies : 0),
+    0,
+  );
+  const cheapest =
+    needed > 0 && needed === toReplace
+      ? `--only remove makes only the ${counted(needed, 'needed copy', 'needed copies')}, and `
+      : '';
+  return [...lines, `  ${cheapest}--copy-budget N limits the optional ones`];
+}
+
+function copiesText({ copies, bytes }: Copies): string {
+  return counted(copies, 'copy', 'copies') + (bytes === null ? '' : ` (${bytesText(bytes)})`);
 }
 
 function nextText({ changes, elections }: Summary, out: string | undefined): string {

@@ -233,7 +233,7 @@ export class ToolCall {
       throw new Failure('requirement failed: Invalid entity config');
     const deleted = this.value('--delete-config')?.split(',') ?? [];
     const invalid = deleted.filter((key) => !configs.has(key));
-    if (major === 3 && invalid.length > 0) throw new Failure(`Invalid config(s): ${invalid.join()}`);
+    if (invalid.length > 0) throw new Failure(`Invalid config(s): ${invalid.join()}`);
     // 3.x writes all settings of a broker again, which it cannot do with one that is hidden.
     if (major === 3 && isBroker && [...configs.keys()].some((key) => key.endsWith('password')))
       throw new Failure('All sensitive broker config entries must be specified for --alter');
