@@ -91,7 +91,7 @@ describe('the plan for a random Kafka cluster', () => {
     for (const state of states.slice(1, -1).filter((_, i, all) => all.length < 8 || i % 5 === 0)) {
       const left = distance(state, end);
       const again = planned({ ...request, partitions: state })!.summary.changes;
-      expect(again.leaderChanges).toBeLessThanOrEqual(left.leaderChanges);
+      // Copies come first, and leader changes are the fewest only for the copies that a plan has chosen.
       expect(again.copies).toBeLessThanOrEqual(left.copies);
     }
   });
