@@ -23,6 +23,28 @@ tests:
               description: 'Start it. `evenkeel cluster health` says when its copies are replaced.'
               runbook_url: docs/guides/brokers.md#a-broker-died
 
+  - name: an overloaded broker, but not one that only a stale node reports
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1x40
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 0x40
+      - series: evenkeel_broker_overloaded{job="evenkeel",node="n1",broker="b1"}
+        values: 1x40
+      - series: evenkeel_broker_overloaded{job="evenkeel",node="n2",broker="b2"}
+        values: 1x40
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerOverloaded, eval_time: 29m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerOverloaded
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, broker: b1 }
+            exp_annotations:
+              summary: 'Broker b1 has far more than its fair share of the load'
+              description: 'Run `evenkeel placement levels --by load` to see the hottest shards.'
+              runbook_url: docs/guides/load.md#a-broker-is-overloaded
+
   - name: a lost leader, but not an election
     interval: 1m
     input_series:
