@@ -24,6 +24,9 @@ const COST = {
   failedMove: 4,
 };
 
+/** New copies are rare if at most this part of the shards gets one. Trying more than that first takes quadratic time. */
+const RARE_PART = 1 / 16;
+
 /** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
 export type Penalty = (s: number, b: number) => number;
 
@@ -69,10 +72,9 @@ export function chooseLeaders(
 }
 
 function arcsTo({ copies, state }: LayoutInput, planned: Planned): Pick<FlowProblem, 'known' | 'hasRareArc'> {
-  return {
-    known: copies.union(planned.copies),
-    hasRareArc: state.map((_, s) => Number(planned.copies.beyond(s, copies) > 0)),
-  };
+  const hasRareArc = state.map((_, s) => Number(planned.copies.beyond(s, copies) > 0));
+  const areRare = hasRareArc.reduce((sum, one) => sum + one, 0) <= RARE_PART * state.length;
+  return { known: copies.union(planned.copies), ...(areRare && { hasRareArc }) };
 }
 
 /** Also forbids every leader but the one that a shard is aimed at, or has. If that cannot be, the leadership stays. */
@@ -287,9 +289,13 @@ class LeaderCosts implements ShardCosts {
     return kept;
   }
 
-  /** What the leader's copy costs. Of two planned copies, one that exists can take over sooner. */
+  /**
+   * What the leader's copy costs. Of two planned copies, one that exists can take over sooner. A large flow ignores that,
+   * because paths over existing copies alone are rare, and each takes a long search.
+   */
   #copyingTo(b: number, exists: boolean): number {
-    if (this.#planned?.copies.has(this.#s, b) === true) return exists ? 0 : this.#minor.preference;
+    if (this.#planned?.copies.has(this.#s, b) === true)
+      return exists || this.#minor.scoreBits === 0 ? 0 : this.#minor.preference;
     if (!exists) return this.#copying(this.#cluster.brokers.groupOf[b]!);
     return this.#planned === undefined
       ? 0
