@@ -11,7 +11,7 @@ let cluster: TestCluster;
 beforeAll(async () => {
   postgres = new PGlite();
   await createTables(postgres);
-});
+}, 300_000);
 afterAll(() => postgres.close());
 beforeEach(() => postgres.exec('TRUNCATE owners, counters'));
 afterEach(() => cluster.close());
