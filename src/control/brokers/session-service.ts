@@ -11,7 +11,7 @@ import type {
 } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
-import { crashedPredecessor } from './crashes.ts';
+import { takeCrashedPredecessor } from './crashes.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 import {
   awaitedBrokers,
@@ -85,7 +85,7 @@ export async function register(
     await leaderTerm.propose({ type: 'takeInventory', broker: broker.id, isEmpty: true, ...nothing });
   }
   const before = known?.incarnation ?? 0;
-  const { revision } = await leaderTerm.proposeEnding(
+  const { revision, value } = await leaderTerm.proposeEnding(
     broker.id,
     {
       type: 'registerBroker',
@@ -99,6 +99,9 @@ export async function register(
   const row = state.brokers.get(broker.id);
   if (row === undefined)
     throw new EvenkeelError('unavailable', `broker ${broker.id} was just removed; retry`);
+  // One entry can carry the registrations of two processes with this id. They must not share an incarnation.
+  if (row.incarnation !== (value as { incarnation: number }).incarnation)
+    throw new EvenkeelError('unavailable', `another process has just registered as ${broker.id}; retry`);
   leaderTerm.leaving.delete(broker.id);
   return openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
 }
@@ -110,7 +113,7 @@ function predecessorOf(
   broker: RegisterParams['broker'],
 ): { silentSinceMs?: number; follows?: string } {
   const known = state.brokers.get(broker.id);
-  const follows = crashedPredecessor(state, leaderTerm.liveness, broker, leaderTerm.nowMs());
+  const follows = takeCrashedPredecessor(state, leaderTerm.liveness, broker, leaderTerm.nowMs());
   return {
     ...(known && { silentSinceMs: leaderTerm.silentSinceMs(known.id, known.incarnation) }),
     ...(follows !== null && { follows }),
