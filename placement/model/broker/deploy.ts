@@ -1,37 +1,65 @@
+import { hasDeparted } from './shutdown.ts';
 import { isServing, type Broker } from './broker.ts';
 import { releaseOf } from './traits.ts';
 import { compareStrings } from '../fields/order.ts';
 
-/** Two releases that run side by side for this long, while no worker joins or leaves, share the shards as equals, ms. */
-export const CANARY_MS = 120_000;
+/** Once no worker of the new release has joined for this long, all releases share the shards as equals, ms. */
+const CANARY_MS = 120_000;
 
 /** Workers of one release are taking the place of others. Shards go only to these, and moves for balance wait. */
 export interface Deploy {
   readonly release: string;
-  /** When it ends unless another worker joins or leaves, cluster time in ms. */
+  /** When it ends unless another worker of that release joins, cluster time in ms. */
   readonly endsAtMs: number;
 }
 
+/** When the workers of one release have come and gone, cluster time in ms; 0 for never. */
+interface Times {
+  readonly release: string;
+  /** Among those that can take shards. A damped worker has crashed or failed, and does not count. */
+  firstJoinMs: number;
+  lastJoinMs: number;
+  lastStopMs: number;
+}
+
 /**
- * Returns the deploy that is under way, or `null`. It goes towards the release of the worker that joined last, so a
- * rollback is a deploy like any other. A damped worker has crashed or failed, and does not turn it.
+ * Returns the deploy that is under way, or `null`. It goes towards the release that appeared last, unless that one is being
+ * stopped, as in a rollback. So an old worker that restarts, or that an autoscaler adds, does not turn it.
  *
  * @param workers the rows of a resource's workers, including those that are gone
  */
 export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy | null {
   const serving = workers.filter(isServing);
   if (serving.every((worker) => releaseOf(worker) === releaseOf(serving[0]))) return null;
-  const changedAtMs = workers.reduce((last, row) => Math.max(last, row.downSinceMs ?? row.registeredAtMs), 0);
-  // 0 means that a cluster file gives no times.
-  if (changedAtMs === 0 || nowMs >= changedAtMs + CANARY_MS) return null;
-  const isUnfit = ({ damping, shutdown, drain }: Broker): number =>
-    Number(drain || (damping ?? shutdown) !== undefined);
-  const newest = serving.reduce((a, b) => {
-    const order =
-      isUnfit(a) - isUnfit(b) || b.registeredAtMs - a.registeredAtMs || compareStrings(b.id, a.id);
-    return order > 0 ? b : a;
-  });
-  return { release: releaseOf(newest), endsAtMs: changedAtMs + CANARY_MS };
+  const shrankAtMs = ({ lastStopMs, lastJoinMs }: Times): number =>
+    lastStopMs > lastJoinMs ? lastStopMs : 0;
+  const [newest] = timesOf(workers, nowMs)
+    .filter(({ lastJoinMs }) => lastJoinMs > 0)
+    .sort(
+      (a, b) =>
+        shrankAtMs(a) - shrankAtMs(b) ||
+        b.firstJoinMs - a.firstJoinMs ||
+        compareStrings(a.release, b.release),
+    );
+  if (newest === undefined || nowMs >= newest.lastJoinMs + CANARY_MS) return null;
+  return { release: newest.release, endsAtMs: newest.lastJoinMs + CANARY_MS };
+}
+
+function timesOf(workers: readonly Broker[], nowMs: number): Times[] {
+  const byRelease = new Map<string, Times>();
+  for (const worker of workers) {
+    const { registeredAtMs, downSinceMs, shutdown, drain, damping } = worker;
+    const release = releaseOf(worker);
+    const times = byRelease.get(release) ?? { release, firstJoinMs: Infinity, lastJoinMs: 0, lastStopMs: 0 };
+    byRelease.set(release, times);
+    if (shutdown !== undefined || hasDeparted(worker))
+      times.lastStopMs = Math.max(times.lastStopMs, downSinceMs ?? nowMs);
+    else if (isServing(worker) && !drain && damping === undefined) {
+      times.firstJoinMs = Math.min(times.firstJoinMs, registeredAtMs);
+      times.lastJoinMs = Math.max(times.lastJoinMs, registeredAtMs);
+    }
+  }
+  return [...byRelease.values()];
 }
 
 /** Whether a deploy is about to replace this worker. */

@@ -93,6 +93,8 @@ export interface WorkerOptions<
    */
   readonly onActivate?:
     ((shard: NewShard<NoInfer<Name>, NoInfer<Prepared>>) => State | Promise<State>) | undefined;
+  /** How long `onActivate` may take, ms; 60,000 by default. Then its signal aborts, and the cluster moves the shard. */
+  readonly activateMs?: number | undefined;
   /**
    * Called for each shard that the worker gets. It may work until the signal aborts, and a hand-over waits for it. If it
    * returns earlier, the worker still owns the shard. If it throws, it is called again after a pause, and after three
@@ -137,6 +139,7 @@ const RULES: Rules<WorkerOptions> = {
   onPrepare: FUNCTION,
   prepareMs: wholeNumber(1, MAX_TRAIT_MS),
   onActivate: FUNCTION,
+  activateMs: wholeNumber(1, 3_600_000),
   onShard: FUNCTION,
   onDeactivate: FUNCTION,
   onEvent: FUNCTION,

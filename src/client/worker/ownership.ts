@@ -9,6 +9,7 @@ import type { ActiveShard, NewShard, OwnedShard, ShardHandlers } from './options
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
   readonly handOverMs: number;
+  readonly activateMs: number;
   readonly handlers: ShardHandlers<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
   /** Returns whether the worker may serve the shard, by the clock. If it may not, the host interrupts the ownership. */
@@ -19,6 +20,8 @@ export interface OwnershipHost<Name extends string, State> {
 interface OwnershipEvents {
   /** `onActivate` or `onShard` has thrown before the end. The ownership is now ending. */
   readonly onFailed: (cause: unknown, ranMs: number) => void;
+  /** `onActivate` has not returned in time. The ownership is now ending. */
+  readonly onStuck: () => void;
   /** The phase is `ended`. */
   readonly onEnded: () => void;
 }
@@ -29,7 +32,7 @@ interface OwnershipEvents {
  * - `ending`: the shard's signal has aborted. The handlers and the requests under way finish, and then `onDeactivate` runs.
  * - `ended`: all of that is done, or has had `handOverMs`. Only now may the shard get its next owner.
  *
- * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the limit is set exactly in `ending`.
+ * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the limit is set only in `activating` and `ending`.
  */
 type Phase = 'activating' | 'active' | 'ending' | 'ended';
 
@@ -132,10 +135,13 @@ export class Ownership<Name extends string, State> {
     const { clock, handlers, monitor, confirmRight } = this.#host;
     const startedAtMs = clock.now();
     try {
-      if (handlers.onActivate !== undefined)
+      if (handlers.onActivate !== undefined) {
+        this.#limit.set(() => this.#stuck(), this.#host.activateMs);
         Object.assign(this.shard, { state: await handlers.onActivate(shard) });
+      }
       this.#needsDeactivation = true;
       if (this.isOwned && confirmRight()) {
+        this.#limit.clear();
         this.#enter('active');
         monitor.activated(this.shard, clock.now() - startedAtMs);
         await handlers.onShard?.(this.#active);
@@ -147,6 +153,11 @@ export class Ownership<Name extends string, State> {
       } else this.#failedWhileEnding(cause);
     }
     this.#taskEnded();
+  }
+
+  #stuck(): void {
+    this.end();
+    this.#events.onStuck();
   }
 
   #taskEnded(): void {

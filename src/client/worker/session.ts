@@ -26,6 +26,7 @@ const DEFAULT_JOIN_MS = 10_000;
 const DEFAULT_HAND_OVER_MS = 5_000;
 /** Half of the time that `close` takes at most by default. */
 const DEFAULT_PREPARE_MS = 10_000;
+const DEFAULT_ACTIVATE_MS = 60_000;
 /** Signals abort when this part of the lease is left. */
 const LEASE_RESERVE = 1 / 8;
 /** A timer that is this late shows that the process did not run, ms. */
@@ -117,6 +118,7 @@ export class WorkerSession<Name extends string, State> {
       clock: this.#connecting.clock,
       handOverMs: options.handOverMs ?? DEFAULT_HAND_OVER_MS,
       prepareMs: options.prepareMs ?? DEFAULT_PREPARE_MS,
+      activateMs: options.activateMs ?? DEFAULT_ACTIVATE_MS,
       handlers: options,
       monitor: this.#monitor,
       onLeaseOver: () => this.#update([]),

@@ -121,6 +121,7 @@ export class ShardRunner<Name extends string, State> {
     const shard = { resource: this.#resource, shard: this.#shard, epoch };
     this.#ownership = new Ownership(shard, this.#host, {
       onFailed: (cause, ranMs) => this.#failed(cause, ranMs),
+      onStuck: () => this.#stuck(),
       onEnded: () => {
         this.#ownership = null;
         this.#queueIfDue();
@@ -129,6 +130,14 @@ export class ShardRunner<Name extends string, State> {
     });
     this.#host.monitor.acquired(shard);
     this.#ownership.start(this.#host.takePrepared());
+  }
+
+  /** Two more tries would take as long again, so this counts as failing at once. */
+  #stuck(): void {
+    const { activateMs, onVerdict } = this.#host;
+    this.#failed(`onActivate has not returned within ${activateMs} ms (activateMs)`, 0);
+    this.#isFailing = true;
+    onVerdict();
   }
 
   #failed(cause: unknown, ranMs: number): void {

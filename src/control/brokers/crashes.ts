@@ -11,7 +11,7 @@ const RESTART_WITHIN_MS = 360_000;
  * same id, or else a worker of the same resource: a service that restarts often picks a new id each time. Each crash has
  * one successor, so other workers that join meanwhile get their shards as usual.
  */
-export function crashedPredecessor(
+export function takeCrashedPredecessor(
   state: StateView,
   liveness: Liveness,
   { id, labels }: BrokerRegistration,
@@ -24,20 +24,16 @@ export function crashedPredecessor(
       return null;
     if (isServing(row) && row.id !== id && liveness.sessionLives(row)) return null;
     const atMs = row.downSinceMs ?? nowMs - liveness.silentForMs(row.id, row.incarnation);
-    return nowMs - atMs < RESTART_WITHIN_MS ? Math.max(atMs, row.registeredAtMs) : null;
+    return nowMs - atMs < RESTART_WITHIN_MS ? atMs : null;
   };
   const own = state.brokers.get(id);
   if (own !== undefined) return crashedAtMs(own) === null ? null : id;
-  const peers = [...state.brokers.values()].filter((row) =>
-    resources.some(({ resource }) => worksOn(row.labels, resource)),
-  );
-  const crashes = peers.flatMap((row) => {
+  let last: { readonly row: BrokerRow; readonly atMs: number } | null = null;
+  for (const row of state.brokers.values()) {
     const atMs = crashedAtMs(row);
-    return atMs === null ? [] : [{ worker: row.id, atMs }];
-  });
-  if (crashes.length === 0) return null;
-  const joins = peers.map(({ registeredAtMs }) => registeredAtMs).sort((a, b) => b - a);
-  // The latest `n` crashes have their successors if `n` workers have joined since the earliest of them.
-  const open = crashes.sort((a, b) => b.atMs - a.atMs).find(({ atMs }, n) => (joins[n] ?? 0) <= atMs);
-  return open?.worker ?? null;
+    if (atMs === null || atMs < (last?.atMs ?? 0) || liveness.hasSuccessor(row)) continue;
+    if (resources.some(({ resource }) => worksOn(row.labels, resource))) last = { row, atMs };
+  }
+  if (last !== null) liveness.noteSuccessor(last.row);
+  return last?.row.id ?? null;
 }

@@ -15,6 +15,8 @@ interface Contact {
   session: SessionRef | null;
   /** The node that had its connection reported it closed. */
   disconnected: boolean;
+  /** Since it was last heard, a worker of another id has taken its place. */
+  hasSuccessor: boolean;
   /** When it was last heard, on the clock that stops while this process is stalled. */
   heardAwakeMs: number;
   /** When it was last heard, on the real monotonic clock. */
@@ -68,6 +70,7 @@ export class Liveness {
     if (contact.session !== null && isOlderSession(session, contact.session)) return false;
     contact.session = session;
     contact.disconnected = false;
+    contact.hasSuccessor = false;
     contact.heardAwakeMs = this.#awakeNowMs();
     contact.heardAtMs = this.#clock.now();
     return true;
@@ -118,6 +121,14 @@ export class Liveness {
         ? Math.max(IMPORTED_START_MS, enoughMs)
         : 2 * enoughMs;
     return this.#awakeNowMs() - contact.heardAwakeMs >= limitMs;
+  }
+
+  hasSuccessor({ id, incarnation }: BrokerRow): boolean {
+    return this.#contact(id, incarnation).hasSuccessor;
+  }
+
+  noteSuccessor({ id, incarnation }: BrokerRow): void {
+    this.#contact(id, incarnation).hasSuccessor = true;
   }
 
   /** Whether this leader has heard this very session within the last two heartbeats. */
@@ -177,6 +188,7 @@ export class Liveness {
       incarnation,
       session: null,
       disconnected: false,
+      hasSuccessor: false,
       heardAwakeMs: this.#awakeNowMs(),
       heardAtMs: this.#clock.now(),
       earlierLeaseEndsMs: known === undefined ? 0 : this.#reliedOnUntilMs(known),

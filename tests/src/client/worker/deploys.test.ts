@@ -74,9 +74,15 @@ describe('a deploy', () => {
     await world.advance(1_000);
     expect([running.get('back')?.shards().length, running.get('new1')?.shards().length]).toEqual([6, 6]);
     await start('canary', 'v2');
+    await start('autoscaled', 'v1');
+    await stop('old2');
     await world.advance(110_000);
-    expect(running.get('canary')?.shards()).toEqual([]);
+    expect([running.get('canary')?.shards().length, running.get('autoscaled')?.shards().length]).toEqual([
+      6, 0,
+    ]);
     await moves();
+    await start('later', 'v1');
+    await world.until('its share', () => running.get('later')?.shards().length === 5);
   });
 });
 

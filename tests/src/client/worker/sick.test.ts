@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { WorkerOptions } from '../../../../src/client/index.ts';
+import { joinCluster, type WorkerOptions } from '../../../../src/client/index.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
@@ -71,6 +71,38 @@ describe('a worker whose handlers fail', () => {
     expect(routed()).toContain(3);
     expect(await health(world)).not.toHaveProperty('leaders');
   });
+});
+
+it('a worker whose onActivate hangs loses its shards', async () => {
+  const world = await ServiceWorld.start();
+  const stuck = await world.worker('stuck', {
+    activateMs: 2_000,
+    handOverMs: 100,
+    onActivate: () => new Promise(() => {}),
+  });
+  const good = await world.worker('good');
+  await world.advance(4_000);
+  expect(good.shards()).toHaveLength(8);
+  expect(stuck.errors[0]?.message).toContain('activateMs');
+});
+
+it('two processes that register one id in one entry do not both join', async () => {
+  const world = await ServiceWorld.start();
+  await world.workers(['first']);
+  const join = (id: string, host: string) =>
+    joinCluster({
+      ...world.connection(world.process(host)),
+      id,
+      resources: { jobs: { shards: 8 } },
+      onError() {},
+    }).catch(() => null);
+  const others = Array.from({ length: 6 }, (_, n) => join(`w${n}`, `w${n}`));
+  const twins = await world.outcome(
+    Promise.all(Array.from({ length: 6 }, (_, n) => join('twin', `twin${n}`))),
+  );
+  await world.outcome(Promise.all(others));
+  await world.advance(5_000);
+  expect(twins.filter((twin) => twin?.state === 'serving')).toHaveLength(1);
 });
 
 describe('a worker that crashes', () => {
