@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { NodeWorld } from '../support/worlds/node-world.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
@@ -19,9 +19,15 @@ describe('the memory of a simulated world', () => {
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as () => void;
     const worlds = [await playOnce(), await playOnce()];
-    // A WeakRef keeps its target alive until the current job ends.
-    await new Promise((resolve) => setImmediate(resolve));
-    collect();
-    expect(worlds.map((world) => world.deref() === undefined)).toEqual([true, true]);
+    // The optimizing compiler holds objects while it works in the background. A leak holds them for good.
+    await vi.waitFor(
+      async () => {
+        // A WeakRef keeps its target alive until the current job ends.
+        await new Promise((resolve) => setImmediate(resolve));
+        collect();
+        expect(worlds.map((world) => world.deref() === undefined)).toEqual([true, true]);
+      },
+      { timeout: 30_000, interval: 200 },
+    );
   });
 });

@@ -124,7 +124,7 @@ describe('--wait', () => {
 describe('placement status', () => {
   it('shows a bar on a terminal only, which fills as the moves finish', async () => {
     const progress = async (terminal: boolean): Promise<string | undefined> =>
-      (await world.cli('placement status', { environment: { terminal } })).out.split('\n')[1];
+      (await world.cli('placement status', { environment: { terminal } })).out.split('\n')[2];
     for (const line of ['placement pause', 'placement policy settle=0s', 'broker drain b1'])
       await world.cli(line);
     await world.cli('broker drain b1 --wait --timeout 1s');
