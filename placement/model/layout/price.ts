@@ -27,7 +27,10 @@ export const priceFields = {
 export interface Price extends RowOf<typeof priceFields> {}
 
 const evennessFields = {
-  maxLeaderSpreadPerResource: { type: 'counter', meaning: 'most minus fewest leaderships, in the worst resource' },
+  maxLeaderSpreadPerResource: {
+    type: 'counter',
+    meaning: 'most minus fewest leaderships, in the worst resource',
+  },
   leaderSpreadTotal: { type: 'counter', meaning: 'most minus fewest leaderships in total' },
   maxCopySpreadPerResource: { type: 'counter', meaning: 'most minus fewest copies, in the worst resource' },
   copySpreadTotal: { type: 'counter', meaning: 'most minus fewest copies in total' },

@@ -57,5 +57,6 @@ it('shard explain prints the offsets of the destination of a move', async () => 
     destination: expect.stringMatching(/^b3#/),
     destinationOffset: expect.any(Number),
     progressAtMs: expect.any(Number),
+    ageMs: expect.any(Number),
   });
 });

@@ -21,13 +21,15 @@ const WITH_JSON = COMMANDS.filter(([, { options }]) => options.some(({ long }) =
 const SCHEMA = await answerSchema();
 const validate = new Ajv2020({ strict: false }).compile(JSON.parse(SCHEMA));
 
-/** These succeed only with real processes or disks: tests/cluster, and doctor.test.ts beside this file, pin that. */
+/** These succeed only with real processes or disks: tests/cluster, doctor.test.ts and set-aside.test.ts pin that. */
 const SUCCEED_ELSEWHERE = [
   'serve',
   'dev',
   'console',
   'broker run',
   'broker check',
+  'broker kept',
+  'broker delete-kept',
   'broker undrop',
   'kafka run',
   'recover',

@@ -207,7 +207,10 @@ describe('a pass that reads its plan in slices', () => {
     const { revision } = state;
     w.onPlanned = () => w.fixture.write({ type: 'setDrain', broker: 'b00', drain: true });
     const made = await w.passes.planNow();
-    expect({ ...made, steps: inWriteOrder(made.steps) }).toMatchObject({ revision, steps: decisions(w.steps) });
+    expect({ ...made, steps: inWriteOrder(made.steps) }).toMatchObject({
+      revision,
+      steps: decisions(w.steps),
+    });
     expect(state.revision).toBeGreaterThan(revision);
   });
 

@@ -15,5 +15,9 @@ it('shards below a minInSync of more than one are counted, and the first in orde
   expect(await countBelowMinInSync(state.view, new VirtualClock())).toEqual({
     count: 4,
     first: 'stream:s/9',
+    byResource: new Map([
+      ['stream:s', 3],
+      ['stream:z', 1],
+    ]),
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { PASSING, unservedReason } from '../../../src/views/unserved.ts';
 
-const served = { leader: 'b1', inSync: ['b1', 'b2'], state: 'active' } as const;
+const served = { leader: 'b1', inSync: ['b1', 'b2'], state: 'active', epoch: 2 } as const;
 
 it.each([
   ['served by a live leader', served, 'live', null],

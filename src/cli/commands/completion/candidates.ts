@@ -75,7 +75,9 @@ async function slotOf(command: CliCommand, rest: readonly string[], typed: strin
     if (option === undefined) continue;
     const value = option.required ? (attached ?? words.shift()) : true;
     if (value === undefined) return optionSlot(option);
-    command.setOptionValue(option.attributeName(), value);
+    const name = option.attributeName();
+    const parsed: unknown = value === true ? value : option.parseArg?.(value, command.getOptionValue(name));
+    command.setOptionValue(name, parsed ?? value);
   }
   if (typed.startsWith('-')) {
     const [, flag] = /^(--[^=]+)=/.exec(typed) ?? [];

@@ -1,11 +1,5 @@
-import {
-  COPY_CAUSES,
-  type Cost,
-  type Evenness,
-  type Gain,
-  type LayoutHeader,
-  type Levels,
-} from '../../../../placement/model/index.ts';
+import type { Cost, Evenness, Gain, LayoutHeader, Levels } from '../../../../placement/model/index.ts';
+import { COPY_CAUSES } from '../../../../placement/model/layout/price.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted, table } from '../../framework/output/output.ts';
 

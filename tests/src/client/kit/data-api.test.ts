@@ -54,7 +54,13 @@ describe('the data API of a broker', () => {
       return served;
     };
     serveData(
-      { idOf: (name) => name, serve, addLoad: () => {}, mayAcknowledge: (one) => one === served, whyBlocked: () => null },
+      {
+        idOf: (name) => name,
+        serve,
+        addLoad: () => {},
+        mayAcknowledge: (one) => one === served,
+        whyBlocked: () => null,
+      },
       connection,
     );
     ask = (type, fields) => connection.onMessage?.(JSON.stringify({ id: 1, type, shard: SHARD, ...fields }));

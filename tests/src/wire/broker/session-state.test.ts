@@ -64,7 +64,10 @@ describe('the session of a broker', () => {
       await clock.settle();
       leader.release();
       await clock.settle();
-      expect([asked.slice(1), surface.connections]).toEqual([[{ name: 'disconnected', ...SELF, byBroker: true }], 0]);
+      expect([asked.slice(1), surface.connections]).toEqual([
+        [{ name: 'disconnected', ...SELF, byBroker: true }],
+        0,
+      ]);
     },
   );
 
