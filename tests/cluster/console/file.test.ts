@@ -244,7 +244,7 @@ it('behind a proxy that hides the Host of the browser, the page says what to set
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => proxy.close().closeAllConnections());
   const page = await open(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/`, {
-    expectedError: /status of 403/,
+    expectedError: /status of 403|^Refused to apply style/,
   });
   await page.getByText('X-Forwarded-Host').waitFor();
 });

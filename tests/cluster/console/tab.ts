@@ -60,7 +60,10 @@ export function useBrowser(
 
 /** Follows an entry of the navigation, and waits until that view has loaded. */
 export async function visit(page: Page, view: string): Promise<void> {
-  await page.getByRole('navigation').getByRole('link', { name: view }).click();
+  await page
+    .getByRole('navigation')
+    .getByRole('link', { name: new RegExp(`^${view}\\b`) })
+    .click();
   await loaded(page, view);
 }
 
