@@ -143,6 +143,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['restore missing --data-dir new', 3, /no such file: missing \(not_found\)/],
   ['recover --data-dir missing', 3, /missing is not the data directory of a node/],
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
+  ['broker kept missing', 3, /missing is not the data directory of a broker/],
+  ['broker delete-kept missing --yes', 3, /missing is not the data directory of a broker/],
   ['broker undrop missing', 3, /missing is not the data directory of a broker/],
   ['broker undrop good.json', 3, /good\.json is not the data directory of a broker/],
   ['recover --data-dir good.json', 3, /good\.json is not the data directory of a node/],
@@ -152,6 +154,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['cluster version lower', 2, /Allowed choices are hold, release, raise/],
   ['kafka levels --topics good.json', 3, /good\.json is not the output of kafka-topics --describe/],
   ['kafka plan --topics missing.txt --no-racks', 3, /no such file: missing\.txt/],
+  ['kafka run missing --bootstrap-server 127.0.0.1:1', 3, /missing has no plan/],
   ['kafka assign --partitions 1 --replication-factor 2 --racks 1=a', 3, /2 replicas do not fit on 1 live/],
   ['broker list b1', 2, /too many arguments/],
   ['broker undrain', 2, /missing required argument 'broker'/],
@@ -265,7 +268,7 @@ describe('an invalid command', () => {
     '%s',
     async (_, line, code, says) => {
       const alone =
-        /^(plan|completion|console|dev|doctor|backup verify|restore|recover|kafka|broker run|broker check|broker undrop|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
+        /^(plan|completion|console|dev|doctor|backup verify|restore|recover|kafka|broker (run|check|kept|delete-kept|undrop)|profile|security init|security issue)( |$)|^simulate( |$)(?!.*--live)|--endpoints/.test(
           line,
         );
       const args = [...line.split(' '), ...(alone ? [] : ['--endpoints', cluster.endpoints])];
