@@ -15,6 +15,7 @@ import { EvenkeelError } from './errors.ts';
 import { MAX_GROUP_MEMBERS } from './node/index.ts';
 import { LOG_LEVELS, type LogLevel } from './platform/logging/levels.ts';
 import { DEFAULT_CONNECTIONS_PER_ADDRESS, MAX_CONNECTIONS } from './platform/net/limits/socket-shares.ts';
+import { messageOf } from './platform/thrown.ts';
 import type { ListenerConfig, TlsConfig } from './wire/index.ts';
 import { CLUSTER_VERSIONS, rangeText } from './version.ts';
 
@@ -332,7 +333,7 @@ function checkWithFlags(check: () => unknown, keys: Readonly<Record<string, stri
   } catch (error) {
     const flagOf = (field: string): string =>
       SERVE_OPTIONS.find(({ key }) => key === (keys[field] ?? field))?.flag ?? field;
-    throw invalid((error instanceof Error ? error.message : String(error)).replace(/\b\w+Ms\b/g, flagOf));
+    throw invalid(messageOf(error).replace(/\b\w+Ms\b/g, flagOf));
   }
 }
 

@@ -46,6 +46,7 @@ import { SyncTimes } from './platform/disk/sync-times.ts';
 import { onePerTurn } from './platform/net/limits/one-per-turn.ts';
 import { waitingForOwnName } from './platform/net/own-name.ts';
 import { unawaited } from './platform/unawaited.ts';
+import { asError } from './platform/thrown.ts';
 import type { StateView } from './state/index.ts';
 import { upgradeNodeDirectory } from './upgrade/index.ts';
 import { VERSION } from './version.ts';
@@ -229,7 +230,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     reserveBytes: config.diskReserveBytes,
     slowMs: config.raft.electionTimeoutMs,
     check: () => directory.check(),
-    onDamage: (error) => stopItself(error instanceof Error ? error : new Error(String(error))),
+    onDamage: (error) => stopItself(asError(error)),
   });
   stoppers.add(() => diskWatch.stop());
   const figures: StorageFigures = {

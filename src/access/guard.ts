@@ -1,4 +1,5 @@
-import type { Clock, Timer } from '../platform/clock.ts';
+import type { Clock } from '../platform/clock.ts';
+import { ResettableTimer } from '../platform/resettable-timer.ts';
 import type { Random } from '../platform/random.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
@@ -56,11 +57,12 @@ export class Guard {
   readonly #failed: FailedLogins;
   readonly #quotas = new Map<string, PrincipalQuota>();
   readonly #open = new Map<Authorization, (lapse: EvenkeelError) => void>();
-  #timer: Timer | null = null;
+  readonly #timer: ResettableTimer;
 
   constructor(options: GuardOptions) {
     const { config, node, clock, logger, adminVerifier = null, auditSink: sink = null } = options;
     this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
     this.config = config;
     this.audit = new AuditLog({ nodeId: node.nodeId, clock, logger, sink });
     this.#failed = new FailedLogins(clock);
@@ -74,7 +76,7 @@ export class Guard {
   }
 
   stop(): void {
-    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+    this.#timer.clear();
   }
 
   count(total: keyof Guard['counts'], key: string): void {
@@ -164,8 +166,8 @@ export class Guard {
   }
 
   #check(round: number): void {
-    const { clock, logger } = this.#options;
-    this.#timer = clock.setTimeout(() => this.#check(round + 1), CHECK_MS);
+    const { logger } = this.#options;
+    this.#timer.set(() => this.#check(round + 1), CHECK_MS);
     for (const [authorization, onLapse] of this.#open) {
       const lapse = authorization.refusal();
       if (lapse === null) continue;

@@ -9,6 +9,7 @@ import { createJwtVerifier } from './jwt.ts';
 import type { AccessConfig } from './options.ts';
 import { idOfVerifier } from './token.ts';
 import { RotatingFile } from '../platform/disk/rotating-file.ts';
+import { messageOf } from '../platform/thrown.ts';
 import type { AuditSink } from './audit.ts';
 
 export type PreparedAccess = Pick<GuardOptions, 'config' | 'adminVerifier' | 'verifyJwt' | 'auditSink'>;
@@ -70,7 +71,7 @@ function openAuditSink({ path, maxBytes }: NonNullable<AccessConfig['auditLog']>
   try {
     return new RotatingFile(path, maxBytes);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new EvenkeelError('invalid_argument', `--audit-log: the file cannot be opened: ${why}`);
   }
 }

@@ -68,7 +68,7 @@ export function recoverCluster(
   );
   for (const { id, content } of reports) {
     const { storeId, starts } = content;
-    const row = expected(brokers.get(id) ?? brokerSchema.parse({ id }));
+    const row = awaitingRegistration(brokers.get(id) ?? brokerSchema.parse({ id }));
     brokers.set(id, { ...row, storeId, ...(starts > 0 && { starts }) });
   }
   return { ...file, brokers: [...brokers.values()], resources, assignments: [...rows.values()], recovers };
@@ -133,7 +133,7 @@ function newestCopies(reports: readonly StoreReport[]): Map<string, Found> {
 }
 
 /** A broker that was down at the export gets the same time to start as the others. */
-function expected(broker: Broker): Broker {
+function awaitingRegistration(broker: Broker): Broker {
   if (broker.evicted !== undefined) return broker;
   return { ...withoutCondition(broker), lifecycle: broker.drain ? 'draining' : 'live', downSinceMs: null };
 }

@@ -1,4 +1,5 @@
 import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
+import { asError } from '../platform/thrown.ts';
 
 /**
  * A store that writes nothing after its first failure. LevelDB may confirm a write that follows a failed one and lose
@@ -37,7 +38,7 @@ export class GuardedStore implements KeyValueStore {
 
   /** Refuses all writes from now on. */
   fail(error: unknown): void {
-    this.#failure ??= error instanceof Error ? error : new Error(String(error));
+    this.#failure ??= asError(error);
   }
 
   close(): Promise<void> {

@@ -1,6 +1,7 @@
 import type { HardState, MemberId } from '../../raft/index.ts';
 import type { Disk } from '../platform/disk/disk.ts';
 import { TwoSlotFile } from '../platform/disk/two-slot-file.ts';
+import { asError } from '../platform/thrown.ts';
 import { readUint64, writeUint64 } from './keys.ts';
 
 /** The state a member had reached. Its store must never be found with less. */
@@ -107,7 +108,7 @@ export class Mark {
         await this.#write(value, this.#unsynced + 1 >= SYNC_EVERY);
       }
     } catch (error) {
-      this.#failure = error instanceof Error ? error : new Error(String(error));
+      this.#failure = asError(error);
       this.#waiting = null;
     } finally {
       this.#writing = null;

@@ -20,6 +20,7 @@ import { Backoff } from '../platform/backoff.ts';
 import type { Timer } from '../platform/clock.ts';
 import { decodeFrame, encodeStored } from '../platform/encoding/msgpack.ts';
 import { containsToken } from '../platform/text/secrets.ts';
+import { messageOf } from '../platform/thrown.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
 import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import type { ControlNode } from './control-node.ts';
@@ -164,7 +165,7 @@ export class Proposer {
     try {
       decodeCommand(data);
     } catch (error) {
-      throw new EvenkeelError('invalid_argument', error instanceof Error ? error.message : String(error));
+      throw new EvenkeelError('invalid_argument', messageOf(error));
     }
     return data;
   }

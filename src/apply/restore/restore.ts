@@ -80,7 +80,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   for (const [key, row] of old.resources)
     state.loadResource(inUse.has(key) ? { ...row, namedAt: old.revision } : row);
   const inSync = new Set(old.assignments.list().flatMap((row) => row.inSync));
-  for (const row of old.brokers.values()) state.loadBroker(expected(row, floor, inSync.has(row.id)));
+  for (const row of old.brokers.values())
+    state.loadBroker(awaitingRegistration(row, floor, inSync.has(row.id)));
   state.begin(floor, old.timeMs);
   for (const row of old.assignments.list()) state.putAssignment(reopened(state, row));
   const [anyBroker] = [...state.brokers.values()]
@@ -113,7 +114,7 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
  * A broker that was down may have returned since, and one that has left may have the last copy in sync. They get the same
  * time to register as the others.
  */
-function expected(row: BrokerRow, floor: number, hasCopyInSync: boolean): BrokerRow {
+function awaitingRegistration(row: BrokerRow, floor: number, hasCopyInSync: boolean): BrokerRow {
   const broker = { ...row, incarnation: floor, imported: true, revision: floor };
   if (row.evicted !== undefined || (row.lifecycle === 'left' && !hasCopyInSync)) return broker;
   return { ...withoutCondition(broker), lifecycle: row.drain ? 'draining' : 'live', downSinceMs: null };

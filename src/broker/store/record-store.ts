@@ -1,5 +1,6 @@
 import type { LogPosition } from '../../../placement/model/index.ts';
 import type { KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
+import { asError } from '../../platform/thrown.ts';
 import type { FoundLog, LogId, LogStorage, StoredPosition, StoredRecord } from '../../client/kit/index.ts';
 import {
   decodeMeta,
@@ -264,7 +265,7 @@ export class RecordStore {
   /** Returns the first failure, even if this one is a later one. */
   #fail(error: unknown): Error {
     if (this.#failure !== null) return this.#failure;
-    this.#failure = error instanceof Error ? error : new Error(String(error));
+    this.#failure = asError(error);
     this.onFailure(this.#failure);
     for (const { reject } of this.#waiting.splice(0)) reject(this.#failure);
     return this.#failure;

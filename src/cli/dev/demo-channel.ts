@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import type { Demo, DemoRequest } from '../../wire/index.ts';
 
 /** Set in the children of `dev`. Process managers give a node a channel too, so the channel alone says nothing. */
@@ -43,7 +44,7 @@ export function serveDemo(child: ChildProcess, demo: Demo): void {
   const answer = async ({ id, request }: Question): Promise<void> => {
     const outcome = await demo(request).then(
       (text) => ({ ok: true, text }),
-      (error: unknown) => ({ ok: false, text: error instanceof Error ? error.message : String(error) }),
+      (error: unknown) => ({ ok: false, text: messageOf(error) }),
     );
     // The child may have ended meanwhile.
     child.send({ id, ...outcome } satisfies Answer, () => {});

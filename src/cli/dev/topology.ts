@@ -13,6 +13,7 @@ import { FILE_VALUES, rowSchema } from '../../cluster-file/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { CliEnvironment } from '../framework/environment.ts';
 import { readClusterFile } from '../commands/cluster/import-export.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { checkFree, choosePorts, type NodePorts } from './ports.ts';
 
 const DEFAULT_NODES = 3;
@@ -103,7 +104,7 @@ export async function keepTopology(directory: string, topology: Topology): Promi
     await writeFile(`${path}.new`, `${JSON.stringify(topology, null, 2)}\n`);
     await rename(`${path}.new`, path);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new EvenkeelError('invalid_argument', `cannot write to --data-dir ${directory}: ${reason}`);
   }
 }

@@ -3,6 +3,7 @@ import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import type { Connection, Net } from '../../platform/net/net.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { PendingCalls } from '../../platform/pending-calls.ts';
+import { messageOf } from '../../platform/thrown.ts';
 
 /** The largest answer that the client accepts, bytes: the export of a full state. */
 const MAX_ANSWER_BYTES = 512 * 1024 * 1024;
@@ -55,7 +56,7 @@ export class RpcLink {
       return new RpcLink(endpoint, await net.connect(endpoint, options), clock);
     } catch (error) {
       if (error instanceof EvenkeelError && error.code === 'unreachable') throw error;
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       throw new EvenkeelError('unreachable', `cannot connect to ${endpoint}: ${why}`);
     }
   }

@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { within } from '../../platform/waits.ts';
+import { messageOf } from '../../platform/thrown.ts';
 
 /** A bearer token, or a function that returns the current one. */
 export type TokenSource = string | (() => string | Promise<string>);
@@ -11,10 +12,7 @@ export async function readToken(source: TokenSource): Promise<string> {
   try {
     token = (typeof source === 'string' ? source : await source()).trim();
   } catch (error) {
-    throw new EvenkeelError(
-      'unauthenticated',
-      `the token cannot be read: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    throw new EvenkeelError('unauthenticated', `the token cannot be read: ${messageOf(error)}`);
   }
   if (/^[!-~]+$/.test(token)) return token;
   throw new EvenkeelError('unauthenticated', 'the token is empty, or has characters that no token has');

@@ -3,6 +3,7 @@ import { logGiveUp } from '../../platform/give-up.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Listener, Route } from '../../platform/net/net.ts';
 import { sleep } from '../../platform/waits.ts';
+import { asError } from '../../platform/thrown.ts';
 import type { CloseOptions } from '../session/shutdown.ts';
 import type { ReplicatedBrokerOptions } from './broker-options.ts';
 import { BrokerParts } from './broker-parts.ts';
@@ -227,6 +228,6 @@ export class ReplicatedBroker {
     if (this.#parts === null) return;
     // The failure may also keep the store from closing. The end of the process closes it.
     this.stop().catch(() => {});
-    this.#options.onStopped?.(error instanceof Error ? error : new Error(String(error)));
+    this.#options.onStopped?.(asError(error));
   }
 }

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
+import { messageOf } from '../../platform/thrown.ts';
 
 /**
  * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster` resolves after it.
@@ -135,7 +136,7 @@ export class WorkerMonitor<Name extends string> {
   }
 
   handlerFailed({ resource, shard }: Omit<ShardAt<Name>, 'epoch'>, what: string, cause: unknown): void {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     const message = `the handler of ${resource}/${shard} ${what}: ${why}`;
     const error = new EvenkeelError('internal', message, { resource, shard });
     if (cause !== undefined) error.cause = cause;

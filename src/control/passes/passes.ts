@@ -3,6 +3,7 @@ import type { LayoutHeader, Plan, Reports } from '../../../placement/model/index
 import { EvenkeelError } from '../../errors.ts';
 import type { Concerns } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import type { PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
@@ -186,7 +187,7 @@ export class Passes {
       } catch (error) {
         this.#changed = true;
         stats.failedPasses++;
-        const [firstLine = ''] = (error instanceof Error ? error.message : String(error)).split('\n');
+        const [firstLine = ''] = messageOf(error).split('\n');
         this.#failing = { sinceMs: this.#failing?.sinceMs ?? beganAtMs, error: firstLine };
         for (const resolve of this.#waiters.splice(0)) resolve();
         this.#notBeforeMs = clock.now() + state.policy.passIntervalMs;

@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import { PendingCalls } from '../../platform/pending-calls.ts';
+import { asError } from '../../platform/thrown.ts';
 import type { FromPlanner, PlannerCall, PlannerCalls, StatePart, ToPlanner } from './messages.ts';
 import { packAssignments } from './packed.ts';
 
@@ -29,7 +30,7 @@ export class PlannerLink {
       this.#fail(error);
       onLost(error);
     };
-    worker.on('error', (error) => lose(error instanceof Error ? error : new Error(String(error))));
+    worker.on('error', (error) => lose(asError(error)));
     worker.on('exit', (code) => lose(new Error(`the planner's thread ended with exit code ${code}`)));
   }
 

@@ -1,5 +1,5 @@
 import type { Plan } from '../../../placement/model/index.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import type { OpenPlan, PlannerHost } from './host.ts';
@@ -18,16 +18,15 @@ const IDLE_MS = 120_000;
  * needs its own copy of the state, and therefore runs only while somebody reads.
  */
 export class SplitPlanner implements PlannerHost {
-  readonly #clock: Clock;
   readonly #writes: WorkerPlanner;
   readonly #reads: WorkerPlanner;
   #isLeading = false;
   #hasReadThread = false;
   #openReads = 0;
-  #idleTimer: Timer | null = null;
+  readonly #idleTimer: ResettableTimer;
 
   constructor(state: StateView, feed: ChangeFeed, options: Omit<WorkerPlannerOptions, 'fallback'>) {
-    this.#clock = options.clock;
+    this.#idleTimer = new ResettableTimer(options.clock);
     this.#writes = new WorkerPlanner(state, feed, options);
     this.#reads = new WorkerPlanner(state, feed, { ...options, fallback: this.#writes });
   }
@@ -66,7 +65,7 @@ export class SplitPlanner implements PlannerHost {
   }
 
   async #read<T>(work: (host: PlannerHost) => Promise<T>): Promise<T> {
-    this.#clearIdleTimer();
+    this.#idleTimer.clear();
     if (this.#isLeading && !this.#hasReadThread) {
       this.#reads.start();
       this.#hasReadThread = true;
@@ -77,18 +76,13 @@ export class SplitPlanner implements PlannerHost {
     } finally {
       this.#openReads--;
       if (this.#openReads === 0 && this.#hasReadThread)
-        this.#idleTimer = this.#clock.setTimeout(() => this.#endReadThread(), IDLE_MS);
+        this.#idleTimer.set(() => this.#endReadThread(), IDLE_MS);
     }
   }
 
   #endReadThread(): void {
-    this.#clearIdleTimer();
+    this.#idleTimer.clear();
     this.#hasReadThread = false;
     this.#reads.stop();
-  }
-
-  #clearIdleTimer(): void {
-    if (this.#idleTimer !== null) this.#clock.clearTimeout(this.#idleTimer);
-    this.#idleTimer = null;
   }
 }

@@ -1,4 +1,5 @@
 import { unawaited } from '../../platform/unawaited.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import type { Suspect } from '../brokers/unresponsive.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
@@ -43,7 +44,7 @@ export class SilenceWatch {
     this.#leaderTerm.evict({ broker, unresponsive: incarnation, force: false }).then(
       () => this.#options.log.warn({ broker, incarnation }, 'evicted an unresponsive broker'),
       (error: unknown) => {
-        suspect.spared = error instanceof Error ? error.message : String(error);
+        suspect.spared = messageOf(error);
         if (this.#leaderTerm.isOver) return;
         this.#options.log.warn({ broker, error: String(error) }, 'did not evict an unresponsive broker');
       },

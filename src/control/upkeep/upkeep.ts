@@ -4,7 +4,7 @@ import {
   nextPauseEndMs,
   policyInForce,
 } from '../../../placement/model/index.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
@@ -35,11 +35,12 @@ export class BrokerUpkeep {
   readonly #storingDefault: UpkeepProposals;
   /** By `broker#incarnation`: since when it has been stopping, cluster time in ms. */
   #stoppingSinceMs = new Map<string, number>();
-  #ticker: Timer | null = null;
+  readonly #ticker: ResettableTimer;
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#options = options;
+    this.#ticker = new ResettableTimer(options.clock);
     this.#silence = new SilenceWatch(leaderTerm, options);
     const pending = (failure: string): UpkeepProposals =>
       new UpkeepProposals(leaderTerm, options.log, failure);
@@ -56,7 +57,7 @@ export class BrokerUpkeep {
   }
 
   close(): void {
-    if (this.#ticker !== null) this.#options.clock.clearTimeout(this.#ticker);
+    this.#ticker.clear();
   }
 
   #tick(): void {
@@ -76,7 +77,7 @@ export class BrokerUpkeep {
     this.#forget();
     this.#endModes();
     this.#resumeShards();
-    this.#ticker = this.#options.clock.setTimeout(() => this.#tick(), liveness.tickMs);
+    this.#ticker.set(() => this.#tick(), liveness.tickMs);
   }
 
   #declare(broker: string, incarnation: number, lifecycle: 'down' | 'left'): void {

@@ -1,4 +1,5 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { bytesText } from '../../platform/text/byte-sizes.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { isSystemRefusal } from '../../platform/disk/errors.ts';
@@ -47,12 +48,13 @@ export class DiskWatch {
   #status: DiskStatus;
   #freeBytes: number | null = null;
   #isAsking = false;
-  #timer: Timer | null = null;
+  readonly #timer: ResettableTimer;
   #stopped = false;
   #nextCheckMs: number;
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
     const { reserveBytes, clock } = options;
     this.#nextCheckMs = clock.now() + CHECK_EVERY_MS;
     this.#status = { freeBytes: null, reserveBytes, nearlyFull: false, syncMs: 0, slow: false };
@@ -64,17 +66,17 @@ export class DiskWatch {
   }
 
   start(): void {
-    unawaited(this.#look());
+    unawaited(this.#recheck());
   }
 
   stop(): void {
     this.#stopped = true;
-    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
+    this.#timer.clear();
   }
 
-  async #look(): Promise<void> {
+  async #recheck(): Promise<void> {
     const { reserveBytes, syncs, slowMs, clock } = this.#options;
-    this.#timer = clock.setTimeout(() => this.start(), LOOK_EVERY_MS);
+    this.#timer.set(() => this.start(), LOOK_EVERY_MS);
     // The question may hang with the disk. Until it is answered, the looks go on with the last answer.
     if (!this.#isAsking) await this.#askForSpace();
     if (this.#stopped) return;

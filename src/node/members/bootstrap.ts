@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { NO_MEMBERS, newGroup, type Configuration, type MemberRecord } from '../../../raft/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { EvenkeelError, newerFormat } from '../../errors.ts';
 import type { Applicant, BootstrapAnswer, KnownGroup } from '../services.ts';
 
@@ -254,7 +255,7 @@ class Search {
     try {
       return answerSchema.parse(await this.#options.ask(peer, ASK_TIMEOUT_MS));
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return messageOf(error);
     }
   }
 

@@ -2,6 +2,7 @@
 import * as modules from 'node:module';
 import type * as Yaml from 'yaml';
 import { EvenkeelError } from '../../errors.ts';
+import { messageOf } from '../thrown.ts';
 import { keyProblem } from './strict-json.ts';
 
 /** How deep lists and maps may be nested in a file. */
@@ -111,7 +112,7 @@ function valueOf(document: Yaml.Document, text: string, placeAt: PlaceAt): unkno
   try {
     return document.toJS({ maxAliasCount: MAX_ALIASES });
   } catch (error) {
-    throw invalid(document.contents?.range?.[0], error instanceof Error ? error.message : String(error));
+    throw invalid(document.contents?.range?.[0], messageOf(error));
   }
 }
 

@@ -11,6 +11,7 @@ import { TrustAnchors } from './anchors.ts';
 import { certificatesIn, readTlsFiles, tlsPathsIn } from './files.ts';
 import { certificateProblem, contextOf, serverOptions } from './tls.ts';
 import { unawaited } from '../unawaited.ts';
+import { messageOf } from '../thrown.ts';
 
 /** The time between two looks at the files, ms. Unlike inotify, a look follows the links that Kubernetes swaps. */
 const LOOK_EVERY_MS = 1_000;
@@ -100,10 +101,10 @@ export class WatchedKeys implements RotatingKeys {
   }
 
   #lookLater(): void {
-    this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#look()), LOOK_EVERY_MS);
+    this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#recheck()), LOOK_EVERY_MS);
   }
 
-  async #look(): Promise<void> {
+  async #recheck(): Promise<void> {
     const hasChanged = (await versionOf(this.#options.directory)) !== this.#version;
     // A certificate that is not valid yet becomes valid without a change.
     if (hasChanged || this.#problem !== null) await this.#reloadInTurn();
@@ -123,7 +124,7 @@ export class WatchedKeys implements RotatingKeys {
     try {
       this.#loaded = await load(this.#options);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if (reason !== this.#problem) logger.warn({ reason }, 'cannot use the TLS files: keeping the old keys');
       this.#problem = reason;
       return;

@@ -26,6 +26,7 @@ import type { FanOut, WatchFilter } from '../../watch/index.ts';
 import { GuardedConnection } from '../guarded-connection.ts';
 import { checkWatchStart } from '../watch-start.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { isAudited, runGuarded } from './guarded.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { resolve } from './resolve.ts';
@@ -358,7 +359,7 @@ function isReplaced(error: unknown): boolean {
 
 function errorBody(error: unknown): BrokerErrorBody {
   if (!(error instanceof EvenkeelError)) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     return { code: 'internal', message, retriable: false };
   }
   const { code, message, retriable, data } = error;

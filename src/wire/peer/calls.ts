@@ -1,6 +1,7 @@
 import { MAX_CALL_BYTES } from '../../node/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { PendingCalls } from '../../platform/pending-calls.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { type AnswerFrame, type FailureFrame, type RequestFrame } from './codec.ts';
 
@@ -65,7 +66,7 @@ export function failureOf(id: number, error: unknown): FailureFrame {
     const { code, message, data } = error;
     return { kind: 'failure', id, code, message, data: JSON.stringify(data) };
   }
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   return { kind: 'failure', id, code: 'internal', message, data: '{}' };
 }
 

@@ -1,10 +1,12 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { MemberId, Message, Snapshot } from '../../../raft/index.ts';
 import type { Random } from '../../platform/random.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Connection, Net } from '../../platform/net/net.ts';
 import { Backoff } from '../../platform/backoff.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { PeerAddresses } from './addresses.ts';
 import { OutgoingCalls } from './calls.ts';
 import {
@@ -78,7 +80,7 @@ export class PeerLink {
   /** `onUp` was called, and `onDown` not since. */
   #reported = false;
   readonly #backoff = new Backoff(BACKOFF);
-  #timer: Timer | null = null;
+  readonly #timer: ResettableTimer;
   /** Increases with each attempt and each stop. Events of an older attempt are ignored. */
   #attempt = 0;
   /** The attempt under way began before a CA was removed. */
@@ -88,6 +90,7 @@ export class PeerLink {
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
     this.addresses = new PeerAddresses(options.address, options.givenAddress);
     this.#dialed = options.address;
     this.#calls = new OutgoingCalls(options.clock, options.peer);
@@ -130,7 +133,7 @@ export class PeerLink {
     if (this.#state === 'closed') return;
     this.#enter('closed');
     this.#drop();
-    this.#clearTimer();
+    this.#timer.clear();
   }
 
   /** Sends the messages at once, in as few frames as possible. Drops them if the peer is not connected. */
@@ -190,7 +193,7 @@ export class PeerLink {
 
   #connect(state: 'connecting' | 'retrying'): void {
     this.#enter(state);
-    this.#clearTimer();
+    this.#timer.clear();
     this.#attempt += 1;
     const attempt = this.#attempt;
     const { net, clock, self, peer, admit, ownAddress, roster, onRoster } = this.#options;
@@ -245,18 +248,18 @@ export class PeerLink {
 
   #failed(attempt: number, error: unknown): void {
     if (attempt !== this.#attempt || this.#state === 'closed') return;
-    const { clock, random, logger, peer } = this.#options;
+    const { random, logger, peer } = this.#options;
     const address = this.#dialed;
     this.addresses.failed(address);
     // Ignore the other lanes of this attempt, which are still closing.
     this.#attempt += 1;
     this.#enter('waiting');
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     // Logged once for each reason, not for each attempt.
     if (reason !== this.#complaints.get(address))
       logger.warn({ peer, address, reason }, 'cannot connect to peer');
     this.#complaints.set(address, reason);
-    this.#timer = clock.setTimeout(() => this.#connect('connecting'), this.#backoff.next(random));
+    this.#timer.set(() => this.#connect('connecting'), this.#backoff.next(random));
     this.#reportDown();
     if (error instanceof EvenkeelError && typeof error.data['reason'] === 'string')
       this.#options.onRefused(error.data['reason'], reason);
@@ -300,10 +303,7 @@ export class PeerLink {
       }
       this.#calls.settle(frame);
     } catch (error) {
-      logger.warn(
-        { peer, reason: error instanceof Error ? error.message : String(error) },
-        'a peer sent a malformed frame: connecting again',
-      );
+      logger.warn({ peer, reason: messageOf(error) }, 'a peer sent a malformed frame: connecting again');
       this.#lost();
     }
   }
@@ -324,11 +324,6 @@ export class PeerLink {
     this.#reported = false;
     this.#options.logger.info({ peer: this.#options.peer }, 'peer disconnected');
     this.#options.onDown();
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
-    this.#timer = null;
   }
 
   #enter(next: LinkState): void {

@@ -8,6 +8,7 @@ import {
   type Message,
   type Snapshot,
 } from '../../../raft/index.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { malformed, type MsgpackReader } from './msgpack-reader.ts';
 import type { MsgpackWriter } from './msgpack-writer.ts';
 
@@ -247,6 +248,6 @@ export function readConfiguration(reader: MsgpackReader): Configuration {
   try {
     return decodeConfiguration(bytes);
   } catch (error) {
-    throw malformed(error instanceof Error ? error.message : String(error));
+    throw malformed(messageOf(error));
   }
 }

@@ -3,6 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { REQUEST_JSON } from '../../platform/encoding/lengths.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
+import { messageOf } from '../../platform/thrown.ts';
 import { joined, MAX_BATCH_BYTES, textOf, wrapped, type Reply } from './limits/answer-memory.ts';
 import type { Caller, WireError } from './call.ts';
 import { writtenIds } from './ids.ts';
@@ -33,7 +34,7 @@ export function answerJsonRpc(text: string, caller: Caller, client: Client): Pro
   try {
     message = parseStrictJson(text, 'the message', REQUEST_JSON);
   } catch (error) {
-    const what = error instanceof Error ? error.message : String(error);
+    const what = messageOf(error);
     return Promise.resolve(new Answering(caller, client, null).fault(NO_ID, PARSE_ERROR, what));
   }
   if (Array.isArray(message)) return answerBatch(text, message, caller, client);

@@ -4,7 +4,7 @@ import type { BrokerView, ViewUpdate } from '../../session/broker-view.ts';
 import type { Inventory, InventoryResource } from '../../../protocol/index.ts';
 import type { ShardLogs } from './shard-logs.ts';
 import type { BrokerStorage } from './storage.ts';
-import { Turns } from './turns.ts';
+import { SerialQueue } from './serial-queue.ts';
 
 const FORMAT_VERSION = 1;
 
@@ -16,7 +16,7 @@ type Known = Pick<Inventory, 'brokers' | 'resources'>;
  */
 export class Catalog {
   readonly #storage: BrokerStorage;
-  readonly #turns = new Turns();
+  readonly #queue = new SerialQueue();
   /** By the id of a resource: its name in the view, if that differs. */
   readonly #names = new Map<string, string>();
   /** The view, while it has a name that is not saved yet. */
@@ -49,7 +49,7 @@ export class Catalog {
 
   /** Writes what the view shows, if that has changed. If the write fails, the next call tries again. */
   save(view: BrokerView): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#queue.run(async () => {
       const { revision } = view;
       if (revision === 0 || revision === this.#savedRevision) return void (this.#renamedIn = null);
       const text = JSON.stringify({ formatVersion: FORMAT_VERSION, ...knownIn(view) });

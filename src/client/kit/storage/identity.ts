@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../../errors.ts';
 import type { Random } from '../../../platform/random.ts';
 import type { BrokerStorage } from './storage.ts';
-import { Turns } from './turns.ts';
+import { SerialQueue } from './serial-queue.ts';
 
 const STORE_ID_WORDS = 4;
 
@@ -35,7 +35,7 @@ export class StoreIdentity {
   onRenewal: () => void = () => {};
   readonly #notes: Notes;
   readonly #random: Random;
-  readonly #turns = new Turns();
+  readonly #queue = new SerialQueue();
   #identity: Identity;
 
   private constructor(notes: Notes, random: Random, identity: Identity) {
@@ -85,7 +85,7 @@ export class StoreIdentity {
   }
 
   #replace(change: (was: Identity) => Identity): Promise<Identity> {
-    return this.#turns.take(async () => {
+    return this.#queue.run(async () => {
       const next = change(this.#identity);
       await this.#notes.save('identity', JSON.stringify(next));
       this.#identity = next;

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../../errors.ts';
 import type { HistoryPosition } from '../../../protocol/index.ts';
 import type { BrokerStorage } from './storage.ts';
-import { Turns } from './turns.ts';
+import { SerialQueue } from './serial-queue.ts';
 
 /** The note `seen`: the newest position in the cluster's history under which the store was written. */
 export interface StoredPosition {
@@ -12,7 +12,7 @@ export interface StoredPosition {
 /** Keeps the last position seen, so that no record on disk is newer than the position beside it. */
 export class Seen {
   readonly #storage: BrokerStorage;
-  readonly #turns = new Turns();
+  readonly #queue = new SerialQueue();
   #newest: StoredPosition | null;
   #saved: StoredPosition | null;
 
@@ -45,7 +45,7 @@ export class Seen {
   /** Saves the position; returns `null` if that is done already. */
   flush(): Promise<void> | null {
     if (this.#saved === this.#newest) return null;
-    return this.#turns.take(async () => {
+    return this.#queue.run(async () => {
       const newest = this.#newest;
       if (this.#saved !== newest) await this.#storage.save('seen', JSON.stringify(newest));
       this.#saved = newest;

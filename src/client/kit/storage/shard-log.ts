@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../../errors.ts';
 import { epochBefore, epochsBelow, epochsWith } from './epochs.ts';
 import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from './storage.ts';
-import { Turns } from './turns.ts';
+import { SerialQueue } from './serial-queue.ts';
 
 export interface ShardLogHost {
   /** Returns a promise if something must be stored before the next change. */
@@ -16,7 +16,7 @@ export class ShardLog {
   readonly resourceRevision: number;
   readonly #storage: LogStorage;
   readonly #host: ShardLogHost;
-  readonly #turns = new Turns();
+  readonly #queue = new SerialQueue();
   #end: number;
   #epochs: EpochStarts;
   #truncations = 0;
@@ -57,7 +57,7 @@ export class ShardLog {
 
   /** Resolves once the changes that were asked for so far have ended. */
   idle(): Promise<void> {
-    return this.#turns.idle();
+    return this.#queue.idle();
   }
 
   /**
@@ -143,7 +143,7 @@ export class ShardLog {
   }
 
   #inTurn<T>(run: () => Promise<T>): Promise<T> {
-    return this.#turns.take(() => {
+    return this.#queue.run(() => {
       if (this.#isDropped) throw new Error(`${this.shard}: this broker has deleted its copy`);
       return run();
     });

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../../errors.ts';
+import { asError } from '../../../platform/thrown.ts';
 import { searchEpochs } from './epochs.ts';
 import { readExactly, ShardLog, type ShardLogHost } from './shard-log.ts';
 import type { BrokerStorage, DroppedLog, FoundLog, LogStorage } from './storage.ts';
@@ -33,7 +34,7 @@ export class ShardLogs {
       },
       fail: (error) => {
         if (this.#ended !== null) return this.#ended;
-        this.#ended = error instanceof Error ? error : new Error(String(error));
+        this.#ended = asError(error);
         options.onFailure?.(this.#ended);
         return this.#ended;
       },

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import type { Clock, Timer } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import { assignmentRow, brokerRow, resourceRow } from '../../../../placement/model/index.ts';
 import type { ControlNode, OpenWatch } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
@@ -115,7 +116,7 @@ class Watch implements OpenWatch {
   /** A backlog, a long revision or a snapshot is being sent. Until its last part the watch takes nothing from the ring. */
   #isSending = false;
   #unsubscribe: (() => void) | null = null;
-  #progress: Timer | null = null;
+  readonly #progress: ResettableTimer;
   /** The watcher has every change up to this revision. */
   #sent = 0;
 
@@ -127,6 +128,7 @@ class Watch implements OpenWatch {
   ) {
     this.#node = node;
     this.#clock = clock;
+    this.#progress = new ResettableTimer(clock);
     this.#subscriber = subscriber;
     this.#watchId = watchId;
     this.#wantsHistory = history;
@@ -151,7 +153,7 @@ class Watch implements OpenWatch {
     this.#node.activity.watches.delete(this);
     this.#ended = true;
     this.#stopFollowing();
-    if (this.#progress !== null) this.#clock.clearTimeout(this.#progress);
+    this.#progress.clear();
   }
 
   #follow(): void {
@@ -257,7 +259,7 @@ class Watch implements OpenWatch {
   }
 
   #scheduleProgress(): void {
-    this.#progress = this.#clock.setTimeout(() => {
+    this.#progress.set(() => {
       // Changes up to the feed's revision were sent, or were not for this watcher.
       if (this.#unsubscribe !== null) {
         this.#sent = Math.max(this.#sent, this.#node.feed.revision);

@@ -1,5 +1,5 @@
 /** Runs tasks one after the other, also after one has failed. */
-export class Turns {
+export class SerialQueue {
   #last: Promise<void> = Promise.resolve();
 
   /** Resolves once the tasks so far have ended. */
@@ -7,7 +7,7 @@ export class Turns {
     return this.#last;
   }
 
-  take<T>(task: () => Promise<T>): Promise<T> {
+  run<T>(task: () => Promise<T>): Promise<T> {
     const turn = this.#last.then(task);
     this.#last = turn.then(
       () => {},
