@@ -194,7 +194,7 @@ export const policyFields = {
     ...unset('copyBudget'),
     since: PRICES_SINCE,
     meaning:
-      'the most copies that one layout makes. Drains and repairs count, but are never held back; `null`: no limit',
+      'the most copies that one layout makes. Drains and repairs count, but always go ahead; `null`: no limit',
   },
   copyBudgetBytes: {
     type: 'integer',
