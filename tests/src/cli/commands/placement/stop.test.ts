@@ -37,7 +37,7 @@ it('move cancel --all ends the moves of its scope only', async () => {
 it('move cancel --all leaves no move, at whichever step it meets them', async () => {
   let rounds = 0;
   await world.cli('move cancel --all');
-  await world.cli('placement policy maxConcurrentHandovers=9');
+  await world.cli('placement policy maxConcurrentHandovers=9 ephemeralMovesPerBroker=3');
   await world.cli('stream create many --shards 150 --replication-factor 2 --ephemeral --wait');
   await world.cli('broker undrain b2');
   for (let ms = 0; ms < 12; ms++) {
