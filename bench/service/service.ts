@@ -15,7 +15,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { missingForEffect, TUNED } from '../support/service/effect.ts';
 import { DEPLOY } from '../support/service/scenes.ts';
-import type { Options, Result } from '../support/service/system.ts';
+import { JOIN_MS, type Options, type Result } from '../support/service/system.ts';
 
 const { values } = parseArgs({
   options: {
@@ -149,7 +149,7 @@ function printTable(): void {
   console.log(`
 Settings that are not the default:
 
-- evenkeel: \`send\` has \`idempotent: true\`. Workers name their \`release\`, and those of the deploy have \`onPrepare\`.
+- evenkeel: \`send\` has \`idempotent: true\`. Workers have \`timeoutMs: ${JOIN_MS}\` and a \`release\`, and those of the deploy have \`onPrepare\`.
 - Effect cluster: \`shardsPerGroup: ${options.shards}\`.
 - Effect cluster, tuned: also ${tuned.join(', ')}.`);
 }

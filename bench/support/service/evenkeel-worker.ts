@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Client from '../../../src/client/index.ts';
 import { built } from '../built.ts';
-import type { WorkerSettings } from './system.ts';
+import { JOIN_MS, type WorkerSettings } from './system.ts';
 
 const { EvenkeelError, joinCluster, ownerHeaders } = await built<typeof Client>('src/client/index.js');
 const { ids, release, loadMs, endpoints, resource } = JSON.parse(process.argv[2] ?? '') as WorkerSettings & {
@@ -19,6 +19,7 @@ async function serve(id: string, server: Server): Promise<Client.Worker<'jobs', 
     id,
     endpoints,
     release,
+    timeoutMs: JOIN_MS,
     address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     resources: { jobs: resource },
     ...(loadMs > 0 && { onPrepare: load }),

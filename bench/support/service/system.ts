@@ -3,6 +3,8 @@ import { Process } from '../../../tests/support/processes/cluster.ts';
 
 /** How long a request may take, with all its attempts. It is the default of `send`. */
 export const REQUEST_MS = 15_000;
+/** How long a worker of evenkeel may take to join. Many start at once, on a machine that may be busy. */
+export const JOIN_MS = 60_000;
 
 /** What a worker process is told. */
 export interface WorkerSettings {
