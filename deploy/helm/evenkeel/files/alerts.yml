@@ -131,6 +131,15 @@ groups:
           description: 'Run `evenkeel placement plan` to see what they wait for.'
           runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
 
+      - alert: EvenkeelBrokerOverloaded
+        expr: max by (job, broker) (evenkeel_broker_overloaded unless on (job, node) evenkeel_raft_ready == 0) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.broker }} has far more than its fair share of the load'
+          description: 'Run `evenkeel placement levels --by load` to see the hottest shards.'
+          runbook_url: docs/guides/load.md#a-broker-is-overloaded
+
       - alert: EvenkeelDrainFailing
         expr: >-
           max by (job, broker) (evenkeel_broker_copies > 0
