@@ -97,7 +97,10 @@ async function writeBackup(session: Session, path: string, options: BackupOption
     const { storeInRotation } = await import('./rotation.ts');
     file = await storeInRotation(await buffer(counted()), { folder: path, keep, mode: FILE_MODE });
   } else if (path === '-') await writeToOutput(counted(), environment);
-  else await writeWholeFile(path, counted(), FILE_MODE);
+  else {
+    const { unlessEmptyReplaces } = await import('./rotation.ts');
+    await writeWholeFile(path, unlessEmptyReplaces(path, counted()), FILE_MODE);
+  }
   await confirm().catch((error: unknown) => {
     if (!(error instanceof EvenkeelError)) throw error;
     environment.note(`warning: the backup is stored, but ${member} has not counted it: ${error.message}\n`);

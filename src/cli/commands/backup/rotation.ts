@@ -1,13 +1,16 @@
-// A folder that keeps the latest backups of one cluster, named after their times.
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+// When a new backup may take the place of older ones: in a folder that names them after their times, or in one file.
+import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeBackup } from '../../../backup/index.ts';
+import { knowsDisks } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { codeOf } from '../../../platform/disk/errors.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 import type { ClusterState } from '../../../state/index.ts';
 
 const BACKUP = /^\d{8}T\d{6}Z\.backup$/;
+/** The backup of a cluster that has formed empty is far smaller than this. */
+const MAX_EMPTY_BYTES = 1_048_576;
 /** What a killed run leaves behind. The chart of 0.2.0 wrote to `.new`. */
 const LEFTOVER = /^\d{8}T\d{6}Z\.backup(?:\.new|(?:\.new)?\.[\da-f]{8}\.tmp)$/;
 
@@ -37,6 +40,29 @@ export async function storeInRotation(
   return join(folder, name);
 }
 
+/**
+ * Passes the parts of a backup on. After the last it throws `refused` if they are of a cluster that has formed empty, and the
+ * file that they are to replace is the backup of another cluster.
+ */
+export async function* unlessEmptyReplaces(
+  path: string,
+  parts: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void> {
+  const seen: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const part of parts) {
+    bytes += part.length;
+    if (bytes <= MAX_EMPTY_BYTES) seen.push(part);
+    yield part;
+  }
+  if (bytes > MAX_EMPTY_BYTES) return;
+  const before = await stateIn(path);
+  if (before?.origin.lineage === undefined) return;
+  const { state } = decodeBackup(Buffer.concat(seen), 'the new backup');
+  const isEmpty = state.origin.lineage === undefined || (!knowsDisks(state) && knowsDisks(before));
+  if (isEmpty && !continues(state, before)) throw ofAnotherCluster(path);
+}
+
 /** Creates the folder if it is missing, and returns its names with the newest backup first. */
 async function namesIn(folder: string): Promise<string[]> {
   try {
@@ -59,18 +85,28 @@ async function remove(folder: string, names: readonly string[]): Promise<void> {
 /** Nodes that have lost all disks form an empty cluster. Its backups must not push out those that can restore it. */
 async function checkSameCluster(state: ClusterState, newestFirst: readonly string[]): Promise<void> {
   for (const path of newestFirst) {
-    // A damaged file says nothing, and must not stop all further backups.
-    const before = await readFile(path)
-      .then((file) => decodeBackup(file, path).state)
-      .catch(() => null);
+    const before = await stateIn(path);
     if (before === null) continue;
     if (continues(state, before)) return;
-    throw new EvenkeelError(
-      'refused',
-      `${path} is a backup of another cluster, so nothing was stored or deleted. If the nodes have lost their ` +
-        'disks, restore that file. If you meant to start a new cluster, move the old backups away',
-    );
+    throw ofAnotherCluster(path);
   }
+}
+
+/** A missing or damaged file says nothing, and must not stop all further backups. */
+async function stateIn(path: string): Promise<ClusterState | null> {
+  try {
+    return (await stat(path)).isFile() ? decodeBackup(await readFile(path), path).state : null;
+  } catch {
+    return null;
+  }
+}
+
+function ofAnotherCluster(path: string): EvenkeelError {
+  return new EvenkeelError(
+    'refused',
+    `${path} is a backup of another cluster, so nothing was stored or deleted. If the nodes have lost their ` +
+      'disks, restore that file. If you meant to start a new cluster, move the old backups away',
+  );
 }
 
 function continues({ origin, revision }: ClusterState, before: ClusterState): boolean {

@@ -90,6 +90,9 @@ it('an empty cluster cannot push out the backups of the lost one, but its restor
   expect([code, note]).toEqual([4, expect.stringContaining('is a backup of another cluster')]);
   expect([inFolder(), activity.lastBackupAtMs]).toEqual([[oldName(1)], 0]);
 
+  expect((await backup([join(folder, oldName(1))])).note).toContain('is a backup of another cluster');
+  expect([inFolder(), readFileSync(join(folder, oldName(1))).equals(good)]).toEqual([[oldName(1)], true]);
+
   const rotation = { folder, keep: 1, mode: 0o600 };
   await expect(storeInRotation(good.subarray(0, -1), rotation)).rejects.toMatchObject({ code: 'corrupt' });
   expect(inFolder()).toEqual([oldName(1)]);
