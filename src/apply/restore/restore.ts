@@ -1,4 +1,4 @@
-import { splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
+import { hasDeparted, splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
 import {
   keepsRecords,
   knowsDisks,
@@ -116,6 +116,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
  */
 function awaitingRegistration(row: BrokerRow, floor: number, hasCopyInSync: boolean): BrokerRow {
   const broker = { ...row, incarnation: floor, imported: true, revision: floor };
+  // A worker that has stopped has nothing to bring back, and must not count as crashed later.
+  if (!keepsRecords(row) && hasDeparted(row)) return broker;
   if (row.evicted !== undefined || (row.lifecycle === 'left' && !hasCopyInSync)) return broker;
   return { ...withoutCondition(broker), lifecycle: row.drain ? 'draining' : 'live', downSinceMs: null };
 }

@@ -99,6 +99,9 @@ export class ShardRunner<Name extends string, State> {
   #turnTo(epoch: number | null): void {
     this.#epoch = epoch;
     this.#isFailing = null;
+    // A shard that returns must be reported as soon as the first time.
+    this.#failures = 0;
+    this.#backoff.reset();
     this.#retry.clear();
     this.#trial.clear();
   }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../platform/clock.ts';
-import { compareStrings, isServing } from '../../../../placement/model/index.ts';
+import { compareStrings, hasWorkerLabel, isServing } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../../../views/index.ts';
@@ -28,7 +28,9 @@ export async function modeChecks(
   for (const broker of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
     const { id, maxShards, maintenance, registered } = broker;
     const { copies, ledAlone } = loads.get(id) ?? emptyLoad();
-    modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
+    const isGoneWorker = hasWorkerLabel(broker.labels) && !isServing(broker);
+    if (!isGoneWorker || (maintenance ?? broker.cordon) !== undefined)
+      modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
     // Each look visits every shard, so it ends once the check has no room for more failures.
     if (maintenance !== undefined && isServing(broker) && modes.filter(({ ok }) => !ok).length <= MAX_LINES) {
       const obstacles =

@@ -42,6 +42,17 @@ describe('a worker whose handlers fail', () => {
     expect(await health(world)).toEqual({});
   });
 
+  it('is named again as soon, if it gets its shards back as the last worker', async () => {
+    const world = await ServiceWorld.start();
+    const [good] = [await world.worker('good'), await world.worker('bad', { onShard: fail })];
+    await world.advance(4_000);
+    await world.outcome(good.close());
+    await world.advance(2_500);
+    expect(await health(world)).toMatchObject({
+      leaders: expect.stringContaining('8 shards without a serving leader'),
+    });
+  });
+
   it('keeps the shards that it serves, while one that fails everywhere is named and stays', async () => {
     const world = await ServiceWorld.start();
     const starts: number[] = [];
