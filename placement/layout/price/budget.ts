@@ -109,7 +109,7 @@ function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
     const some = (LEEWAY * batch.length) / cluster.brokers.open.length;
     for (const { move, rank } of batch) {
       const totals = rank.at(-1)!;
-      const enough = rank.with(-1, totals + LEEWAY * Math.abs(totals) + some / weightOf(move));
+      const enough = rank.with(rank.length - 1, totals + LEEWAY * Math.abs(totals) + some / weightOf(move));
       if (isAffordable(move) && fits(move) && compareObjectives(rankOf(move), enough) <= 0)
         draft.move(move.position, move.to);
     }

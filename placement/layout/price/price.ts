@@ -98,7 +98,8 @@ function evennessOf(
   const { leaderSpreadTotal, copySpreadTotal } = balance.spreads(...totals);
   const spread = new Spread(cluster);
   let shardsBreakingZones = 0;
-  for (let s = 0; breaksZones && s < shards.count; s++)
+  const examined = breaksZones ? shards.count : 0;
+  for (let s = 0; s < examined; s++)
     if (spread.read(copies, s).violations(targets.zones[shards.resourceOf[s]!]!) > 0) shardsBreakingZones++;
   return {
     maxLeaderSpreadPerResource: widestSpread(cluster, leaders, 'leading'),

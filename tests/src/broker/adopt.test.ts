@@ -37,7 +37,9 @@ async function withLostLeader(version = 2) {
 describe('the adoption of a copy', () => {
   it('says what is lost, keeps the rest, and lets the old leader follow', async () => {
     const { w, leader, follower } = await withLostLeader();
-    const loss = `${follower} keeps 2 records, and all later ones are lost (at least 1 of 3)`;
+    const loss =
+      `${follower} keeps 2 records, and all later ones are lost (at least 1 of 3)` +
+      '. Below cluster version 4, a broker that returns may cut those records off its copy: copy its directory first';
     expect(await w.ask('shard.explain', { shard })).toMatchObject({ copies: { [follower]: 2 } });
     expect(await adopt(w, follower, { dryRun: true })).toMatchObject({ written: false, records: 2, loss });
     expect(w.rows[0]?.leader).toBe(leader);

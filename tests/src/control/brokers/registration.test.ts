@@ -30,7 +30,8 @@ function stalledLeader() {
         throw new EvenkeelError('deadline_exceeded', 'not applied in time', { outcome: 'unknown' });
       }
       goOn();
-      return { revision: h.state.revision, value: null };
+      const row = command.type === 'registerBroker' ? h.state.brokers.get(command.broker.id) : undefined;
+      return { revision: h.state.revision, value: row ? { incarnation: row.incarnation } : null };
     },
   };
   let applied = 0;
