@@ -216,7 +216,8 @@ function settlingOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource:
     brokers.liveList.map((b) => brokers.rows[b]!),
     paceOf(resource, snapshot.policy),
   );
-  if (cold === null || snapshot.nowMs >= cold.endsAtMs) return null;
+  // The export of a cluster at rest has no time, which reads as 0.
+  if (cold === null || snapshot.nowMs >= cold.endsAtMs || snapshot.nowMs === 0) return null;
   const detail = `brokers are still registering; it waits for them until ${cold.endsAtMs} ms of cluster time`;
   return { untilMs: cold.endsAtMs, detail, beganAtMs: cold.beganAtMs };
 }

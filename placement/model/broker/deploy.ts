@@ -41,7 +41,8 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
         b.firstJoinMs - a.firstJoinMs ||
         compareStrings(a.release, b.release),
     );
-  if (newest === undefined || nowMs >= newest.lastJoinMs + CANARY_MS) return null;
+  // The export of a cluster at rest has no time, which reads as 0.
+  if (newest === undefined || nowMs === 0 || nowMs >= newest.lastJoinMs + CANARY_MS) return null;
   return { release: newest.release, endsAtMs: newest.lastJoinMs + CANARY_MS };
 }
 
