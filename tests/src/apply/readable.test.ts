@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/index.ts';
 import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index.ts';
 import type { CommandResult } from '../../../src/command/index.ts';
-import { COMMANDS } from '../../../src/command/types.ts';
+import { BATCHES_SINCE, COMMANDS } from '../../../src/command/types.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
 import { drained } from '../../support/drained.ts';
 import { Harness, importOf } from './harness.ts';
 import { otherCommands } from './other-commands.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
-import { assignment, importedBroker, layoutHeader, replicated } from '../../support/rows.ts';
+import { assignment, importedBroker, layoutHeader, registration, replicated } from '../../support/rows.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 
 function exported(h: Harness): ClusterFile {
@@ -59,6 +59,9 @@ describe('after random commands the state', () => {
           for (const other of [others[draw() % (2 * others.length)] ?? []].flat())
             if (h.do(other).ok) accepted.add(other.type);
         });
+        const commands = ['late1', 'late2'].map((id) => ({ registerBroker: { broker: registration(id) } }));
+        h.do({ type: 'raiseVersion', to: BATCHES_SINCE });
+        if (h.do({ type: 'batch', commands }).ok) accepted.add('batch');
         expectReadable(h);
         const file = exported(h);
         for (const target of [new Harness(), h]) {
