@@ -75,9 +75,18 @@ const QUICK_PROJECTS = [
   },
 ];
 
-/** These run one after the other. `.ci/run` runs `long-cluster` beside the other two. */
+/** Whether these tests only compute. Others may wait for sockets or threads, whose deadlines pass if they get too little CPU. */
+const onlyComputes = (files: string): boolean => /^tests\/(placement|raft|sim|src\/kafka)\//.test(files);
+
+/** These run one after the other. `.ci/run` runs `long-model` and `long-sim` at a low priority beside the others. */
 const LONG_PROJECTS = [
-  { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...SLOW], maxWorkers: '100%' },
+  ...['long-model', 'long-unit'].map((name) => ({
+    name,
+    ...LONG,
+    ...IN_PROCESS,
+    include: [...RANDOM, ...SLOW].filter((files) => onlyComputes(files) === (name === 'long-model')),
+    maxWorkers: '100%',
+  })),
   // Two files at a time. More would starve each other's elections.
   {
     name: 'long-cluster',
