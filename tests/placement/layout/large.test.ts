@@ -31,7 +31,7 @@ describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
     expect(aims).toMatchObject([{ shard: expect.stringMatching(/500\/0$/) as string, leader: 'b2' }]);
   });
 
-  it(`moves the fewest leaders, and then wants nothing (${scaled(6)} clusters, seed ${SEED})`, () => {
+  it(`moves the fewest leaders unless more save copies, and then wants nothing (${scaled(6)} clusters, seed ${SEED})`, () => {
     for (let seed = SEED; seed < SEED + scaled(6); seed++) {
       const roll = dice(seed);
       const zones = Array.from({ length: 6 + roll(8) }, () => 'ABCD'[roll(4)]).join('');
@@ -44,7 +44,9 @@ describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
       const start = joined(end, { weight: 1 + roll(2) });
       const { made, later } = place(start);
       const leaders = new Map(end.assignments.map(({ shard, leader }) => [shard, leader]));
-      expect(made.leaderMoves).toBe(fewestMoves(start.brokers, leaders));
+      const movesFirst = layout({ ...start, clusterVersion: 3 });
+      expect(movesFirst.leaderMoves).toBe(fewestMoves(start.brokers, leaders));
+      if (made.leaderMoves !== movesFirst.leaderMoves) expect(made.copies).toBeLessThan(movesFirst.copies);
       expect(later).toEqual([]);
     }
   });
