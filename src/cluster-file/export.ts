@@ -41,11 +41,9 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     const problemOf = aimCheck({ ...rows, layout });
     if (yield* some(taken, (row) => problemOf(withAim(row, row.aim)) !== null)) layout = undefined;
   }
-  // A shard without a row may wait for brokers that are arriving, and a deploy ends after a time.
-  const hasUnplaced = rows.resources.reduce((sum, { shards }) => sum + shards, 0) > taken.length;
-  const isWaiting = hasUnplaced || deployAmong(rows.brokers, nowMs) !== null;
+  const isDeploying = deployAmong(rows.brokers, nowMs) !== null;
   const timed =
-    isWaiting || rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
+    isDeploying || rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
   const assignments: Assignment[] = [];
   for (const row of yield* inShardOrder(taken)) {

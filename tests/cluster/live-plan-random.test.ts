@@ -28,12 +28,12 @@ const SHAPE = {
  *
  * - The lag of copies and their progress: brokers report no offsets, and a move ends before it could stall.
  * - Leases: a broker that is down was down in the file.
- * - `settleMs`: the brokers of a file are older than any value.
+ * - The settle times: the brokers of a file are older than any value.
  * - Confirmations and drains: plans are compared only when all of them are in the log (`PlanWitness.isSaid`).
  */
 const HELD_STILL = {
   ...{ fenceTimeoutMs: 3_600_000, moveTimeoutMs: 3_600_000, moveStallMs: 7_200_000 },
-  ...{ settleMs: 0, passIntervalMs: 50 },
+  ...{ settleMs: 0, ephemeralSettleMs: 0, passIntervalMs: 50 },
 };
 /** Either at once or later than the end of the test, never between a plan and its export. */
 const RESTORE_AFTER_MS = [0, 3_600_000];
