@@ -20,6 +20,11 @@ export type Facts = Omit<PlacementSnapshot, 'nowMs' | 'brokers' | 'resources' | 
 /** With more changed aims than this between two passes, sorting a new queue is faster than updating it. */
 const MOST_UPDATES = 2_000;
 
+/** The group of `ofStopping` that has the durable shards. It sorts before every broker's id. */
+export const ANY_OWNER = '';
+
+type Rows = Map<string, Assignment>;
+
 /**
  * The rows of a cluster, indexed so that a pass reads only the shards that need something. Its owner writes every
  * change to it; a pass only reads it.
@@ -38,9 +43,11 @@ export class Cluster {
   readonly #underWay = new Map<string, Assignment>();
   /** By broker: the shards that it leads once the moves in flight have finished. */
   readonly #leaderships = new Map<string, number>();
+  /** The same by resource, and then by broker. Only for resources that `leadershipsIn` was asked about. */
+  readonly #leadershipsIn = new Map<string, Map<string, number>>();
   /** These three depend on brokers and resources. `null`: built at the next use. */
   #unserved: Map<string, Assignment> | null = null;
-  #ofStopping: Map<string, Assignment> | null = null;
+  #ofStopping: Map<string, Rows> | null = null;
   #queue: MoveQueue | null = null;
   #updates = 0;
   #shards = 0;
@@ -78,13 +85,12 @@ export class Cluster {
     return (this.#unserved = new Map(rows.map((row) => [row.shard, row])));
   }
 
-  /** By shard: the rows whose leader is stopping. */
-  get ofStopping(): ReadonlyMap<string, Assignment> {
+  /** The rows whose leader is stopping, by shard. Ephemeral ones are grouped by their leader, all others under `ANY_OWNER`. */
+  get ofStopping(): ReadonlyMap<string, ReadonlyMap<string, Assignment>> {
     if (this.#ofStopping !== null) return this.#ofStopping;
-    const rows = [...this.#assignments.values()].filter(({ leader }) =>
-      isStopping(this.#brokers.get(leader)),
-    );
-    return (this.#ofStopping = new Map(rows.map((row) => [row.shard, row])));
+    this.#ofStopping = new Map();
+    for (const row of this.#assignments.values()) this.#stoppingGroupOf(row)?.set(row.shard, row);
+    return this.#ofStopping;
   }
 
   /** By shard: the rows whose handler fails on their owner. */
@@ -106,6 +112,19 @@ export class Cluster {
   /** The shards that a broker leads once the moves in flight have finished. */
   leadershipsOf(broker: string): number {
     return this.#leaderships.get(broker) ?? 0;
+  }
+
+  /** Like `leadershipsOf`, for the shards of one resource. */
+  leadershipsIn(resource: string, broker: string): number {
+    let counts = this.#leadershipsIn.get(resource);
+    if (counts === undefined) {
+      this.#leadershipsIn.set(resource, (counts = new Map()));
+      for (let number = 0; number < (this.#resources.get(resource)?.shards ?? 0); number++) {
+        const row = this.#assignments.get(`${resource}/${number}`);
+        if (row !== undefined) counts.set(comingLeader(row), (counts.get(comingLeader(row)) ?? 0) + 1);
+      }
+    }
+    return counts.get(broker) ?? 0;
   }
 
   /** Whether the shard's resource has a pace of its own. */
@@ -147,20 +166,22 @@ export class Cluster {
   setResource(key: string, row: Resource | undefined): void {
     this.#shards += (row?.shards ?? 0) - (this.#resources.get(key)?.shards ?? 0);
     put(this.#resources, key, row);
+    if (row === undefined) this.#leadershipsIn.delete(key);
+    this.#ofStopping = null;
     this.#queue = null;
     this.version++;
   }
 
   /** Writes an assignment; `undefined` removes it. */
   setAssignment(shard: string, row: Assignment | undefined): void {
-    for (const id of this.#assignments.get(shard)?.replicas ?? [])
-      this.#copies.set(id, this.copiesOn(id) - 1);
+    const before = this.#assignments.get(shard);
+    for (const id of before?.replicas ?? []) this.#copies.set(id, this.copiesOn(id) - 1);
     for (const id of row?.replicas ?? []) this.#copies.set(id, this.copiesOn(id) + 1);
-    this.#countLeadership(this.#assignments.get(shard), -1);
+    this.#countLeadership(before, -1);
     this.#countLeadership(row, 1);
     put(this.#assignments, shard, row);
-    if (this.#ofStopping !== null)
-      put(this.#ofStopping, shard, row && isStopping(this.#brokers.get(row.leader)) ? row : undefined);
+    if (before !== undefined) this.#stoppingGroupOf(before)?.delete(shard);
+    if (row !== undefined) this.#stoppingGroupOf(row)?.set(shard, row);
     put(this.#failing, shard, row && isFailing(row) ? row : undefined);
     put(this.#moving, shard, row?.move ? row : undefined);
     if (this.#unserved !== null) put(this.#unserved, shard, row && !this.leaderServes(row) ? row : undefined);
@@ -188,9 +209,24 @@ export class Cluster {
 
   #countLeadership(row: Assignment | undefined, by: 1 | -1): void {
     if (row === undefined) return;
-    const { leader } = row.move === null ? row : afterMove(row);
+    const leader = comingLeader(row);
     this.#leaderships.set(leader, this.leadershipsOf(leader) + by);
+    if (this.#leadershipsIn.size === 0) return;
+    const counts = this.#leadershipsIn.get(splitShard(row.shard).resource);
+    counts?.set(leader, (counts.get(leader) ?? 0) + by);
   }
+
+  /** Returns the group of `ofStopping` that a row belongs to, if there is such an index and its leader is stopping. */
+  #stoppingGroupOf({ shard, leader }: Assignment): Rows | undefined {
+    if (this.#ofStopping === null || !isStopping(this.#brokers.get(leader))) return undefined;
+    const owner = this.#resources.get(splitShard(shard).resource)?.durable === false ? leader : ANY_OWNER;
+    if (!this.#ofStopping.has(owner)) this.#ofStopping.set(owner, new Map());
+    return this.#ofStopping.get(owner);
+  }
+}
+
+function comingLeader(row: Assignment): string {
+  return (row.move === null ? row : afterMove(row)).leader;
 }
 
 function isStopping(broker: Broker | undefined): boolean {

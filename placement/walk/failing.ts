@@ -22,7 +22,7 @@ export function handOverFailing(pass: Pass): void {
         `its handler has failed on ${failed?.on.join(', ')}, so it stays on ${from}`,
       );
     } else if (ephemeralSlots.allows(splitShard(shard).resource, { copied: false, from, to })) {
-      successors.count(to);
+      successors.count(row, to);
       const drops = row.replicas.includes(to) ? null : from;
       const move = { role: 'leader', from, to, drops, copied: false, reason: 'failover' } as const;
       startMove(pass, row, move, byRule('handler_failed', `its handler keeps failing on ${from}`));

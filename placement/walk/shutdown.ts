@@ -5,6 +5,7 @@ import {
   type AimRow,
   type Assignment,
 } from '../model/index.ts';
+import { ANY_OWNER } from './cluster.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { Successors } from './successors.ts';
@@ -34,7 +35,7 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
     if (!mayStart(from)) continue;
     const to = successors.choose(row, aimedAt.get(shard) ?? row.aim?.leader);
     if (to === undefined || !mayStart(to)) continue;
-    successors.count(to);
+    successors.count(row, to);
     const hasCopy = row.replicas.includes(to);
     const move = {
       role: 'leader',
@@ -50,17 +51,19 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
 }
 
 /**
- * Returns the rows that can start a hand-over. Those of one worker come together, so that it gets few messages and
- * answers with few.
+ * Yields the rows that can start a hand-over. Those of one worker come together, so that it gets few messages and answers
+ * with few. Once the pass has started enough, it reads no further worker's rows.
  */
-function rowsInTurn(pass: Pass): Assignment[] {
+function* rowsInTurn(pass: Pass): Generator<Assignment> {
   const { cluster, written } = pass;
-  return [...cluster.ofStopping.values()]
-    .filter(({ shard, leader, state }) => state === 'active' && !written.has(shard) && pass.isHeard(leader))
-    .map((row) => ({ row, group: cluster.hasOwnPace(row.shard) ? row.leader : '', ...splitShard(row.shard) }))
-    .sort(
-      (a, b) =>
-        compareStrings(a.group, b.group) || compareStrings(a.resource, b.resource) || a.number - b.number,
-    )
-    .map(({ row }) => row);
+  const mayStart = ({ shard, leader, state }: Assignment): boolean =>
+    state === 'active' && !written.has(shard) && pass.isHeard(leader);
+  for (const [owner, rows] of [...cluster.ofStopping].sort(([a], [b]) => compareStrings(a, b))) {
+    if (owner !== ANY_OWNER && pass.ephemeralSlots.isSpent) return;
+    yield* [...rows.values()]
+      .filter(mayStart)
+      .map((row) => ({ row, place: splitShard(row.shard) }))
+      .sort(({ place: a }, { place: b }) => compareStrings(a.resource, b.resource) || a.number - b.number)
+      .map(({ row }) => row);
+  }
 }

@@ -1,0 +1,59 @@
+import { compareStrings } from '../model/index.ts';
+
+/** A worker that can take shards of a resource. */
+export interface Taker {
+  readonly id: string;
+  readonly weight: number;
+  /** Its shards of this resource. */
+  readonly has: number;
+  /** Its shards of all resources, which break ties. */
+  readonly total: number;
+  /** How many more its cap allows. */
+  readonly free: number;
+}
+
+/** How many shards a worker is to get. */
+export interface Portion {
+  readonly id: string;
+  left: number;
+}
+
+/** Enough halvings to tell the levels of any two workers apart. */
+const HALVINGS = 48;
+
+/**
+ * Divides shards among workers as if each in turn went to the one with the fewest for its weight. Knowing the result
+ * beforehand, the caller can give a worker all of its portion at once.
+ *
+ * @returns the portions that are not empty, that of the emptiest worker first
+ */
+export function portionsOf(takers: readonly Taker[], shards: number): Portion[] {
+  const upTo = (level: number, { weight, has, free }: Taker): number =>
+    Math.max(0, Math.min(free, Math.ceil(level * weight) - has));
+  const sumUpTo = (level: number): number => takers.reduce((sum, taker) => sum + upTo(level, taker), 0);
+  let low = 0;
+  let high = takers.reduce((most, { has, weight }) => Math.max(most, (has + shards + 1) / weight), 0);
+  for (let step = 0; step < HALVINGS; step++) {
+    const middle = (low + high) / 2;
+    if (sumUpTo(middle) <= shards) low = middle;
+    else high = middle;
+  }
+  // The workers that are tied between the two levels share what is left.
+  let rest = shards - sumUpTo(low);
+  return takers
+    .toSorted(emptiestFirst)
+    .map((taker) => {
+      const extra = Math.min(rest, upTo(high, taker) - upTo(low, taker));
+      rest -= extra;
+      return { id: taker.id, left: upTo(low, taker) + extra };
+    })
+    .filter(({ left }) => left > 0);
+}
+
+function emptiestFirst(a: Taker, b: Taker): number {
+  return (
+    a.has / a.weight - b.has / b.weight ||
+    a.total / a.weight - b.total / b.weight ||
+    compareStrings(a.id, b.id)
+  );
+}
