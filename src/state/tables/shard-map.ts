@@ -12,13 +12,21 @@ export interface ShardRows<Row> {
 /** Shard numbers are below this. */
 const SHARD_NUMBERS = resourceFields.shards.max;
 
+/** A page has the values of this many shards, as a power of two. */
+const PAGE_BITS = 6;
+const IN_PAGE = (1 << PAGE_BITS) - 1;
+
+/** Values by position, with `undefined` for those that are missing. No list is empty or ends with `undefined`. */
+type Sparse<Value> = (Value | undefined)[];
+
 /**
- * A map from shards to values. It keeps one array for each resource, indexed by shard number. A `Map` of a million
- * keys would block the thread for tens of milliseconds whenever it grows. `undefined` cannot be stored.
+ * A map from shards to values. It keeps each resource's values in pages, indexed by shard number. A `Map` of a million
+ * keys would block the thread for tens of milliseconds whenever it grows, and with one array for a resource, a single
+ * high number would cost as much as all those below it. `undefined` cannot be stored.
  */
 export class ShardMap<Value> implements ShardRows<Value> {
-  /** By resource. No array is empty or ends with `undefined`. */
-  readonly #lists = new Map<string, (Value | undefined)[]>();
+  /** By resource. */
+  readonly #pages = new Map<string, Sparse<Sparse<Value>>>();
   #size = 0;
   #lastResource = '';
 
@@ -28,7 +36,8 @@ export class ShardMap<Value> implements ShardRows<Value> {
 
   get(shard: string): Value | undefined {
     const slash = slashOf(shard);
-    return this.#lists.get(this.#resourceOf(shard, slash))?.[numberAfter(shard, slash)];
+    const number = numberAfter(shard, slash);
+    return this.#pages.get(this.#resourceOf(shard, slash))?.[number >> PAGE_BITS]?.[number & IN_PAGE];
   }
 
   has(shard: string): boolean {
@@ -40,30 +49,30 @@ export class ShardMap<Value> implements ShardRows<Value> {
     const number = numberAfter(shard, slash);
     if (number < 0) throw new Error(`"${shard}" does not name a shard`);
     const resource = this.#resourceOf(shard, slash);
-    let values = this.#lists.get(resource);
-    if (values === undefined) this.#lists.set(resource, (values = []));
-    if (values[number] === undefined) this.#size += 1;
-    // Fill the gap one by one: V8 turns an array with a large hole into a slow dictionary.
-    while (values.length <= number) values.push(undefined);
-    values[number] = value;
+    let pages = this.#pages.get(resource);
+    if (pages === undefined) this.#pages.set(resource, (pages = []));
+    const page = pages[number >> PAGE_BITS] ?? put(pages, number >> PAGE_BITS, []);
+    if (page[number & IN_PAGE] === undefined) this.#size += 1;
+    put(page, number & IN_PAGE, value);
   }
 
   delete(shard: string): void {
     const slash = slashOf(shard);
     const number = numberAfter(shard, slash);
     const resource = this.#resourceOf(shard, slash);
-    const values = this.#lists.get(resource);
-    if (values?.[number] === undefined) return;
+    const pages = this.#pages.get(resource);
+    const page = pages?.[number >> PAGE_BITS];
+    if (pages === undefined || page?.[number & IN_PAGE] === undefined) return;
     this.#size -= 1;
-    values[number] = undefined;
-    while (values.length > 0 && values.at(-1) === undefined) values.pop();
-    if (values.length === 0) this.#lists.delete(resource);
+    remove(page, number & IN_PAGE);
+    if (page.length === 0) remove(pages, number >> PAGE_BITS);
+    if (pages.length === 0) this.#pages.delete(resource);
   }
 
   list(): Value[] {
     const all = new Array<Value>(this.#size);
     let at = 0;
-    for (const values of this.#lists.values()) at = fill(all, at, values);
+    for (const pages of this.#pages.values()) for (const page of pages) at = fill(all, at, page);
     return all;
   }
 
@@ -76,12 +85,11 @@ export class ShardMap<Value> implements ShardRows<Value> {
   listBefore(before: ShardMap<Value | null>, size: number): Value[] {
     const all = new Array<Value>(size);
     let at = 0;
-    for (const [resource, values] of this.#lists) {
-      const written = before.#lists.get(resource);
-      at = fill(all, at, written === undefined ? values : overwritten(values, written));
-    }
-    for (const [resource, written] of before.#lists) {
-      if (!this.#lists.has(resource)) at = fill(all, at, overwritten([], written));
+    for (const resource of new Set([...this.#pages.keys(), ...before.#pages.keys()])) {
+      const pages = this.#pages.get(resource) ?? [];
+      const written = before.#pages.get(resource) ?? [];
+      for (let page = 0; page < Math.max(pages.length, written.length); page++)
+        at = fill(all, at, overwritten(pages[page], written[page]));
     }
     return all;
   }
@@ -100,21 +108,29 @@ function slashOf(shard: string): number {
   return at;
 }
 
+function put<Value>(values: Sparse<Value>, at: number, value: Value): Value {
+  // Fill the gap one by one: V8 turns an array with a large hole into a slow dictionary.
+  while (values.length < at) values.push(undefined);
+  return (values[at] = value);
+}
+
+function remove<Value>(values: Sparse<Value>, at: number): void {
+  values[at] = undefined;
+  while (values.length > 0 && values.at(-1) === undefined) values.pop();
+}
+
 /** Copies the values into `all` from index `from` on. Returns the index after the last. */
-function fill<Value>(all: Value[], from: number, values: readonly (Value | undefined)[]): number {
+function fill<Value>(all: Value[], from: number, values: Sparse<Value> = []): number {
   let at = from;
   for (const value of values) if (value !== undefined) all[at++] = value;
   return at;
 }
 
-function overwritten<Value>(
-  values: readonly (Value | undefined)[],
-  written: readonly (Value | null | undefined)[],
-): (Value | undefined)[] {
-  const length = Math.max(values.length, written.length);
-  return Array.from({ length }, (_, number) => {
-    const value = written[number];
-    return value === undefined ? values[number] : (value ?? undefined);
+function overwritten<Value>(values: Sparse<Value> = [], written?: Sparse<Value | null>): Sparse<Value> {
+  if (written === undefined) return values;
+  return Array.from({ length: Math.max(values.length, written.length) }, (_, at) => {
+    const value = written[at];
+    return value === undefined ? values[at] : (value ?? undefined);
   });
 }
 
