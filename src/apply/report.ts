@@ -35,7 +35,7 @@ export function* confirm(state: ClusterState, command: CommandOf<'confirm'>): Sl
   for (const { shard, generation } of command.shards) {
     const row = currentRow(state, command.broker, shard, generation);
     if ('leader' in row && row.state === 'assigning') {
-      rewrite(state, row, { ...confirmed(row, isServing), served: 'leader' });
+      rewrite(state, row, { served: 'leader', ...confirmed(row, isServing) });
     }
     results.push('leader' in row ? accepted(shard) : row);
     yield;

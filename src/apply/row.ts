@@ -16,7 +16,7 @@ export function rewrite(
   options: { readonly opensEpoch: boolean } = { opensEpoch: false },
 ): void {
   const next = changed(row, patch, options);
-  state.putAssignment({ ...next, drained: next.drained && keepsDrained(row, next) });
+  state.putAssignment(next.drained && !keepsDrained(row, next) ? { ...next, drained: false } : next);
 }
 
 /**

@@ -16,7 +16,16 @@ export function encodeCommand(envelope: CommandEnvelope): Uint8Array {
  * @throws Malformed if the bytes are not a valid command
  */
 export function decodeCommand(data: Uint8Array): CommandEnvelope {
-  return readEntry(unpack(data));
+  const envelope = checked.get(data);
+  return envelope !== undefined && checked.delete(data) ? envelope : readEntry(unpack(data));
+}
+
+/** What `checkEntry` has read, until the entry is applied. */
+const checked = new WeakMap<Uint8Array, CommandEnvelope>();
+
+/** Throws if `decodeCommand` would. It keeps the result, so that the member that proposes an entry reads it only once. */
+export function checkEntry(data: Uint8Array): void {
+  checked.set(data, decodeCommand(data));
 }
 
 /** Does the same as `decodeCommand` for a decoded value. */

@@ -1,5 +1,5 @@
 export { batchOf, commandsOf, type Batchable, type BatchedResult } from './batch.ts';
-export { decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
+export { checkEntry, decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
 export { clusterProblem, clusterProblems, endedModeProblem, type ClusterRows } from './cluster-rows.ts';
 export * from './limits.ts';
 export {

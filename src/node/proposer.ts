@@ -2,7 +2,7 @@ import type { RaftNode } from '../../raft/index.ts';
 import {
   CAN_WAIT,
   commandProblem,
-  decodeCommand,
+  checkEntry,
   encodeCommand,
   entryLimit,
   MAX_STATE_BYTES,
@@ -163,7 +163,7 @@ export class Proposer {
     }
     // An entry that cannot be read would stop every member.
     try {
-      decodeCommand(data);
+      checkEntry(data);
     } catch (error) {
       throw new EvenkeelError('invalid_argument', messageOf(error));
     }

@@ -23,7 +23,8 @@ export function changed<Row extends Assignment>(
   { opensEpoch }: { readonly opensEpoch: boolean },
 ): Row {
   const generation = row.generation + 1;
-  return { ...row, ...change, generation, epoch: opensEpoch ? generation : row.epoch };
+  // V8 is several times slower at spreading two objects into one.
+  return Object.assign({ ...row }, change, { generation, epoch: opensEpoch ? generation : row.epoch });
 }
 
 /** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim, or home. */

@@ -44,8 +44,12 @@ export class Ownership<Name extends string, State> {
   readonly #events: OwnershipEvents;
   /** Aborts when the phase becomes `ending`. */
   readonly #owning = new AbortController();
-  /** Aborts when the worker's right to the shard ends. Requests and `onDeactivate` get it, so that a hand-over lets them finish. */
-  readonly #working = new AbortController();
+  /**
+   * Aborts when the worker's right to the shard ends. Requests and `onDeactivate` get it, so that a hand-over lets them
+   * finish. It is made for the first of them, because a signal is slow to make and to abort.
+   */
+  #working: AbortController | null = null;
+  #mayWork = true;
   readonly #limit: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
@@ -56,11 +60,11 @@ export class Ownership<Name extends string, State> {
   #endingAtMs = 0;
 
   constructor(
-    shard: Omit<OwnedShard<Name>, 'signal' | 'sure'>,
+    { resource, shard, epoch }: Pick<OwnedShard<Name>, 'resource' | 'shard' | 'epoch'>,
     host: OwnershipHost<Name, State>,
     events: OwnershipEvents,
   ) {
-    this.shard = withSure({ ...shard, signal: this.#owning.signal }, host.isSure);
+    this.shard = withSure({ resource, shard, epoch, signal: this.#owning.signal }, host.isSure);
     this.#host = host;
     this.#events = events;
     this.#limit = new ResettableTimer(host.clock);
@@ -85,8 +89,6 @@ export class Ownership<Name extends string, State> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
     if (!this.isActive || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
-    // Any number of requests may listen.
-    setMaxListeners(0, this.#working.signal);
     this.#tasks++;
     monitor.requestBegan();
     try {
@@ -114,7 +116,7 @@ export class Ownership<Name extends string, State> {
     // A listener of either signal must find that the shard is not owned.
     this.#tasks++;
     this.end();
-    this.#working.abort();
+    this.#stopWork();
     this.#taskEnded();
   }
 
@@ -123,7 +125,18 @@ export class Ownership<Name extends string, State> {
   }
 
   #forWork(): ActiveShard<Name, State> {
+    if (this.#working === null) {
+      this.#working = new AbortController();
+      // Any number of requests may listen.
+      setMaxListeners(0, this.#working.signal);
+      if (!this.#mayWork) this.#working.abort();
+    }
     return withSure({ ...this.#active, signal: this.#working.signal }, this.#host.isSure);
+  }
+
+  #stopWork(): void {
+    this.#mayWork = false;
+    this.#working?.abort();
   }
 
   #enter(phase: Phase): void {
@@ -199,7 +212,7 @@ export class Ownership<Name extends string, State> {
     if (this.#phase === 'ended') return;
     this.#enter('ended');
     this.#limit.clear();
-    this.#working.abort();
+    this.#stopWork();
     this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#endingAtMs);
     this.#events.onEnded();
   }

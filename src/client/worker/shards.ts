@@ -248,10 +248,15 @@ export class WorkerShards<Name extends string, State> {
   ): ShardRunner<Name, State> {
     const { number } = splitShard(name);
     if (name !== id) this.#ids.set(name, id);
+    const { clock, handOverMs, activateMs, handlers, monitor } = this.#options;
     const runner =
       this.#runners.get(id) ??
       new ShardRunner(table.given, number, {
-        ...this.#options,
+        clock,
+        handOverMs,
+        activateMs,
+        handlers,
+        monitor,
         inOwnTurn: (start) => this.#starts.add(start),
         confirmRight: () => this.#confirmRight(table),
         isSure: () => this.#isSure(id, table),
