@@ -43,6 +43,8 @@ interface Memo {
   readonly awaitsWorkers: boolean;
   /** The first of the events that were left to settle. */
   readonly settling: number | undefined;
+  /** The layout for those events, and what it was made from. If that is the same when they have settled, so is the layout. */
+  readonly previewed: { readonly made: ComputedLayout; readonly inputKey: string } | null;
 }
 
 /** The states in which a pass computes a layout, and what becomes of it. The first that applies counts. */
@@ -145,7 +147,9 @@ export class Planner {
     const because = causesOf(pass);
     // Only free capacity has changed, so the event is the same. Other leaders might undo moves that it has caused.
     const keepsLeaders = standing !== null && because.length + vacant.size === 0 && cluster.unplaced > 0;
-    const made = beside ?? layout(snapshot, pass.reports, { keepsLeaders });
+    const inputKey = beside === null && !keepsLeaders ? inputKeyOf(pass) : null;
+    const made =
+      beside ?? this.#previewed(inputKey, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
     if (beside === null) this.#reasons = made.reasons;
     const filled = this.#fill(pass, made, vacant);
     if (filled > 0 && standing !== null && !because.some(({ event }) => EVENTS[event].replaces))
@@ -171,8 +175,14 @@ export class Planner {
       vacancyKey: filled > 0 ? [] : vacancyKeyOf(pass, vacant, awaitsWorkers),
       expiresAtMs: made.expiresAtMs ?? Infinity,
       settling: adopted === null ? events[0]?.serial : undefined,
+      previewed: use === 'preview' && inputKey !== null ? { made, inputKey } : null,
     };
     return { adopted, preview: use === 'preview' ? next : null, memo };
+  }
+
+  #previewed(inputKey: string | null, nowMs: number): ComputedLayout | undefined {
+    const { previewed = null, expiresAtMs = 0 } = this.#memo ?? {};
+    return previewed?.inputKey === inputKey && nowMs < expiresAtMs ? previewed.made : undefined;
   }
 
   /** Places and promotes as the layout says. Returns how many steps that took. */
@@ -220,6 +230,13 @@ function isCurrent(memo: Memo, { cluster, nowMs }: Pass, vacancyKey: readonly un
   // With no move left, a new event may lead to the state `nothingMoves`.
   if (cluster.queue.isEmpty && memo.settling !== events[0]?.serial) return false;
   return memo.vacancyKey.length === vacancyKey.length && memo.vacancyKey.every((x, i) => x === vacancyKey[i]);
+}
+
+/** Stands for all that a layout reads but the time; `null` if this pass has steps or reports that it would read too. */
+function inputKeyOf({ cluster, written, reports }: Pass): string | null {
+  const { unheard, unconfirmed, late } = reports;
+  if (written.size + unheard.size + unconfirmed.size + (late?.size ?? 0) > 0) return null;
+  return JSON.stringify([cluster.version, cluster.writes, cluster.facts]);
 }
 
 function afterSteps({ cluster, nowMs, written }: Pass): PlacementSnapshot {

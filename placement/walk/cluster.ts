@@ -33,6 +33,8 @@ export class Cluster {
   facts: Facts = { policy: DEFAULT_POLICY, firstRegisteredAtMs: null, layout: null, events: [] };
   /** Counts the changes of brokers and resources. */
   version = 0;
+  /** Counts the changes of assignments. */
+  writes = 0;
   readonly #brokers = new Map<string, Broker>();
   readonly #resources = new Map<string, Resource>();
   readonly #assignments = new Map<string, Assignment>();
@@ -180,6 +182,7 @@ export class Cluster {
     this.#countLeadership(before, -1);
     this.#countLeadership(row, 1);
     put(this.#assignments, shard, row);
+    this.writes++;
     if (before !== undefined) this.#stoppingGroupOf(before)?.delete(shard);
     if (row !== undefined) this.#stoppingGroupOf(row)?.set(shard, row);
     put(this.#failing, shard, row && isFailing(row) ? row : undefined);
