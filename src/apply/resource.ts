@@ -84,7 +84,8 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       });
       return;
     case 'alter':
-      state.putResource({ ...evidenceOf(before), ...after });
+      // V8 is several times slower at spreading two objects into one.
+      state.putResource(Object.assign(evidenceOf(before), after));
       if (after.minInSync !== before.minInSync || after.exclusive !== before.exclusive)
         yield* resend(state, before);
       return;

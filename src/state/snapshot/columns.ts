@@ -14,20 +14,30 @@ const ABSENT = 0;
 export function columnWriterOf<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
   const fields = Object.entries<Field>(table).map(([key, field]) => ({ key, order: orderingOf(field) }));
   return (rows) => {
-    const columns = fields.map(
-      ({ key, order }) => [key, columnOf(rows as readonly PlainRow[], key, order)] as const,
-    );
+    const cells = cellsOf(rows as readonly PlainRow[]);
+    const columns = fields.map(({ key, order }) => [key, columnOf(cells.get(key) ?? [], order)] as const);
     return Object.fromEntries(columns.filter(([, { values }]) => values.length > 0));
   };
 }
 
 type PlainRow = Readonly<Record<string, Plain | undefined>>;
 
-function columnOf(
-  rows: readonly PlainRow[],
-  key: string,
-  order: ReturnType<typeof orderingOf>,
-): { values: Plain[]; picks: number[] } {
+type Cells = (Plain | undefined)[];
+
+/** Returns each field's value in every row. V8 lists the fields of a row much faster than it looks them up by name. */
+function cellsOf(rows: readonly PlainRow[]): Map<string, Cells> {
+  const columns = new Map<string, Cells>();
+  rows.forEach((row, at) => {
+    for (const key in row) {
+      let cells = columns.get(key);
+      if (cells === undefined) columns.set(key, (cells = new Array<undefined>(rows.length).fill(undefined)));
+      cells[at] = row[key];
+    }
+  });
+  return columns;
+}
+
+function columnOf(cells: Cells, order: ReturnType<typeof orderingOf>): { values: Plain[]; picks: number[] } {
   const values: Plain[] = [];
   const places = new Map<unknown, number>();
   const pickOf = (given: Plain | undefined): number => {
@@ -41,7 +51,7 @@ function columnOf(
   let last: Plain | undefined;
   let pick = ABSENT;
   // In most columns, a row has the very value of the row before.
-  const picks = rows.map(({ [key]: value }) => {
+  const picks = cells.map((value) => {
     if (value !== last) pick = pickOf(value);
     last = value;
     return pick;
