@@ -232,10 +232,12 @@ function isCurrent(memo: Memo, { cluster, nowMs }: Pass, vacancyKey: readonly un
   return memo.vacancyKey.length === vacancyKey.length && memo.vacancyKey.every((x, i) => x === vacancyKey[i]);
 }
 
-/** Stands for all that a layout reads but the time; `null` if this pass has steps or reports that it would read too. */
+/** Stands for all that a layout reads but the time; `null` if it would also read this pass's steps or reports. */
 function inputKeyOf({ cluster, written, reports }: Pass): string | null {
   const { unheard, unconfirmed, late } = reports;
   if (written.size + unheard.size + unconfirmed.size + (late?.size ?? 0) > 0) return null;
+  // The direction of a deploy depends on how long a worker has been stopping.
+  if ([...cluster.brokers.values()].some(({ shutdown }) => shutdown === 'stopping')) return null;
   return JSON.stringify([cluster.version, cluster.writes, cluster.facts]);
 }
 

@@ -14,6 +14,9 @@ import type * as Client from '../../src/client/index.ts';
 import { Cluster, until } from '../../tests/support/processes/cluster.ts';
 import { Fleet, measure, type Cost } from '../support/fleet.ts';
 
+/** Each scene begins after a rest, in which the nodes can take the snapshot that the last one has made due, ms. */
+const REST_MS = 3_000;
+
 const { values } = parseArgs({
   options: {
     workers: { type: 'string', default: '200' },
@@ -62,6 +65,7 @@ async function deploy(fleet: Fleet): Promise<void> {
 async function fleetScenes(cluster: Cluster): Promise<void> {
   const fleet = new Fleet(client, cluster.endpoints, shards);
   const play = async (scene: string, run: () => Promise<unknown>): Promise<void> => {
+    await sleep(REST_MS);
     fleet.gapsMs = [];
     print(scene, await measure(cluster, { run, hasEnded: () => fleet.isLevel, limitMs }), fleet.gapsMs);
   };

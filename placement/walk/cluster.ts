@@ -167,9 +167,9 @@ export class Cluster {
   /** Writes a resource; `undefined` removes it, but not its assignments. */
   setResource(key: string, row: Resource | undefined): void {
     this.#shards += (row?.shards ?? 0) - (this.#resources.get(key)?.shards ?? 0);
+    if (row?.durable !== this.#resources.get(key)?.durable) this.#ofStopping = null;
     put(this.#resources, key, row);
     if (row === undefined) this.#leadershipsIn.delete(key);
-    this.#ofStopping = null;
     this.#queue = null;
     this.version++;
   }

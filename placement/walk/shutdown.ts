@@ -33,7 +33,7 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
           })
         : pass.slots.handovers < SHUTDOWN_HANDOVERS;
     if (!mayStart(from)) continue;
-    const to = successors.choose(row, aimedAt.get(shard) ?? row.aim?.leader);
+    const to = successors.choose(row, aimedAt.get(shard) ?? row.aim?.leader, mayStart);
     if (to === undefined || !mayStart(to)) continue;
     successors.count(row, to);
     const hasCopy = row.replicas.includes(to);

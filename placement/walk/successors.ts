@@ -20,7 +20,11 @@ interface Crew {
   readonly deploy: Deploy | null;
   /** Who is to get the shards of its stopping workers, the next one last; `null` until the first of them asks. */
   portions: Portion[] | null;
-  /** No worker can take a shard. */
+  /** By worker: the shards of this resource that the pass has given to it. */
+  readonly given: Map<string, number>;
+  /** Some portion is left for a later pass, because its worker has too many moves in flight. */
+  awaitsSlot: boolean;
+  /** No worker is left that could be a successor. */
   isEmpty: boolean;
 }
 
@@ -37,11 +41,14 @@ export class Successors {
 
   count({ shard }: Assignment, id: string): void {
     this.#given.set(id, (this.#given.get(id) ?? 0) + 1);
-    const portion = this.#crewOf(shard).portions?.findLast((each) => each.id === id);
+    const { given, portions } = this.#crewOf(shard);
+    given.set(id, (given.get(id) ?? 0) + 1);
+    const portion = portions?.findLast((each) => each.id === id);
     if (portion !== undefined) portion.left--;
   }
 
-  choose(row: Assignment, aim: string | undefined): string | undefined {
+  /** @param hasSlot whether a move to this broker could start now */
+  choose(row: Assignment, aim: string | undefined, hasSlot = (_id: string) => true): string | undefined {
     const { brokers } = this.#pass.cluster;
     const crew = this.#crewOf(row.shard);
     const isAimed =
@@ -50,21 +57,27 @@ export class Successors {
     if (isAimed && this.#drawbacks(row, aim).every((drawback) => drawback === 0)) return aim;
     if (isAimed || !this.#isLikeAny(row)) return this.#best(row, isAimed ? aim : undefined);
     const portions = (crew.portions ??= this.#portions(row, crew));
-    if (crew.isEmpty) return undefined;
     for (let next = portions.at(-1); next !== undefined; next = portions.at(-1)) {
-      if (next.left > 0 && this.#mayTake(row, next.id)) return next.id;
+      if (next.left > 0 && this.#mayTake(row, next.id)) {
+        if (hasSlot(next.id)) return next.id;
+        crew.awaitsSlot = true;
+      }
       portions.pop();
     }
-    return this.#best(row, undefined);
+    return crew.awaitsSlot ? undefined : this.#best(row, undefined);
+  }
+
+  /** Whether any worker of the resource could succeed the shard's leader. */
+  #isForAnyWorker({ shard, leader, inSync, move }: Assignment): boolean {
+    const labels = this.#pass.cluster.brokers.get(leader)?.labels;
+    return move === null && inSync.includes(leader) && worksOn(labels, splitShard(shard).resource);
   }
 
   /** Whether the shard is a stopping worker's, and has the same choice as the others of its resource. */
   #isLikeAny(row: Assignment): boolean {
-    const leader = this.#pass.cluster.brokers.get(row.leader);
-    const isPlain = row.move === null && row.replicas.length === 1 && row.inSync.includes(row.leader);
+    const isStopping = this.#pass.cluster.brokers.get(row.leader)?.shutdown === 'stopping';
     const hasNoPast = row.failed === undefined && this.#pass.failures(row).length === 0;
-    const { resource } = splitShard(row.shard);
-    return isPlain && hasNoPast && leader?.shutdown === 'stopping' && worksOn(leader.labels, resource);
+    return isStopping && hasNoPast && row.replicas.length === 1 && this.#isForAnyWorker(row);
   }
 
   /**
@@ -76,21 +89,21 @@ export class Successors {
     const { cluster } = pass;
     const { resource } = splitShard(row.shard);
     const ranked = this.#candidates(row).map((id) => ({ id, drawbacks: this.#drawbacks(row, id) }));
-    crew.isEmpty = ranked.length === 0;
     const least = leastOf(ranked.map(({ drawbacks }) => drawbacks));
     const takers = ranked
       .filter(({ drawbacks }) => compareRanks(drawbacks, least) === 0)
       .map(({ id }) => ({
         id,
         weight: cluster.brokers.get(id)?.weight ?? 1,
-        has: cluster.leadershipsIn(resource, id),
+        has: cluster.leadershipsIn(resource, id) + (crew.given.get(id) ?? 0),
         total: this.#leaderships(id),
         free: pass.freeCapacity(id),
       }));
     const shards = crew.workers
       .filter(({ shutdown }) => shutdown === 'stopping')
       .reduce((sum, { id }) => sum + cluster.leadershipsIn(resource, id), 0);
-    return portionsOf(takers, shards).reverse();
+    const given = [...crew.given.values()].reduce((sum, count) => sum + count, 0);
+    return portionsOf(takers, Math.max(0, shards - given)).reverse();
   }
 
   #best(row: Assignment, aim: string | undefined): string | undefined {
@@ -101,8 +114,15 @@ export class Successors {
       .sort((a, b) => compareRanks(a.rank, b.rank) || compareStrings(a.id, b.id))[0]?.id;
   }
 
+  /** When a whole fleet stops, only the first of its shards looks at each of its workers in vain. */
   #candidates(row: Assignment): string[] {
-    return successorsOf(row, this.#pass.cluster.brokers).filter((id) => this.#mayTake(row, id));
+    const { brokers } = this.#pass.cluster;
+    const crew = this.#crewOf(row.shard);
+    const isForAny = this.#isForAnyWorker(row);
+    if (isForAny && crew.isEmpty) return [];
+    const found = successorsOf(row, brokers);
+    if (isForAny) crew.isEmpty = found.length === 0;
+    return found.filter((id) => this.#mayTake(row, id));
   }
 
   #mayTake(row: Assignment, id: string): boolean {
@@ -130,7 +150,14 @@ export class Successors {
     let crew = this.#crews.get(resource);
     if (crew === undefined) {
       const workers = [...cluster.brokers.values()].filter(({ labels }) => worksOn(labels, resource));
-      crew = { workers, deploy: deployAmong(workers, nowMs), portions: null, isEmpty: false };
+      crew = {
+        workers,
+        deploy: deployAmong(workers, nowMs),
+        portions: null,
+        given: new Map(),
+        awaitsSlot: false,
+        isEmpty: false,
+      };
       this.#crews.set(resource, crew);
     }
     return crew;

@@ -65,6 +65,20 @@ it('an event holds optional moves until it has settled, and is answered at that 
   });
 });
 
+it.each([
+  ['is computed once if nothing changes while its event settles', false],
+  ['is computed again if a row changes meanwhile', true],
+])('a layout %s', (_, changes) => {
+  const { cluster, note, pass } = planning({ ...LOPSIDED, policy: { settleMs: 100 } });
+  for (const row of cluster.assignments.values()) cluster.setAssignment(row.shard, withAim(row, undefined));
+  note(pending('broker_joined', 5, 9));
+  const previewed = pass(5);
+  if (changes) cluster.setAssignment(SHARD, { ...cluster.assignments.get(SHARD)!, generation: 50 });
+  const adopted = pass(105);
+  expect(adopted.findings.conflicts === previewed.findings.conflicts).toBe(!changes);
+  expect(adopted).toEqual(new Planner(cluster).pass(105, NO_REPORTS));
+});
+
 it('an event that moves nothing is answered at once, also the second time', () => {
   const { cluster, note, pass } = planning({});
   for (const serial of [1, 2]) {

@@ -1,8 +1,10 @@
-import { expect, it } from 'vitest';
-import type { AimRow } from '../../../placement/model/index.ts';
-import { byRule, handOverForShutdown } from '../../../placement/walk/index.ts';
+import { describe, expect, it } from 'vitest';
+import { workerLabel } from '../../../placement/model/broker/workers.ts';
+import { splitShard, type AimRow } from '../../../placement/model/index.ts';
+import { byRule, Cluster, handOverForShutdown, Pass } from '../../../placement/walk/index.ts';
 import { startMove } from '../../../placement/walk/moves.ts';
 import { staged } from '../../support/rows.ts';
+import { assignment, broker, NO_REPORTS, resource, snapshot } from '../support/rows.ts';
 import { aimAt, joining, MODE, other, passOver, paused, SHARD, type Scene } from '../support/scene.ts';
 
 const THREE = ['b1', 'b2', 'b3'];
@@ -74,4 +76,48 @@ it('a stopping broker starts its hand-overs in shard order, up to 500 in flight'
   handOverForShutdown(pass, []);
   expect(pass.steps).toHaveLength(499);
   expect(pass.steps.at(-1)).toMatchObject({ shard: 'stream:s/499', reason: 'shutdown', copies: false });
+});
+
+describe('stopping workers', () => {
+  const labels = { ...workerLabel('stream:a', 8), ...workerLabel('stream:b', 8) };
+
+  /** Each of four old workers has two shards of each resource. Returns the hand-overs, as `shard from to`. */
+  function handOvers(stopping: number, fresh: number, aims: AimRow[] = []): string[][] {
+    const cluster = new Cluster(
+      snapshot({
+        brokers: [
+          ...[0, 1, 2, 3].map((n) => broker(`old${n}`, { labels, ...(n < stopping && STOPPING) })),
+          ...Array.from({ length: fresh }, (_, n) => broker(`new${n}`, { labels })),
+        ],
+        resources: ['a', 'b'].map((name) =>
+          resource(name, 8, { durable: false, constraints: { brokers: workerLabel(`stream:${name}`, 8) } }),
+        ),
+        assignments: ['a', 'b'].flatMap((name) =>
+          Array.from({ length: 8 }, (_, n) => assignment(`stream:${name}/${n}`, [`old${n % 4}`])),
+        ),
+      }),
+    );
+    const pass = new Pass(cluster, 0, NO_REPORTS);
+    handOverForShutdown(pass, aims);
+    return pass.steps.map(({ shard, from, to }) => [shard, from!, to!]);
+  }
+
+  it('each pass their shards of a resource to one new worker', () => {
+    const pairs = new Set(
+      handOvers(4, 4).map(([shard, from, to]) => `${splitShard(shard!).resource} ${from} ${to}`),
+    );
+    expect(pairs.size).toBe(8);
+  });
+
+  it('count the shards that have followed their aims', () => {
+    const aims = [0, 4].map((n) => ({ shard: `stream:a/${n}`, ...aimAt(['new0']) }));
+    const ofA = handOvers(2, 2, aims).filter(([shard]) => shard!.startsWith('stream:a'));
+    expect(ofA.map(([, , to]) => to)).toEqual(['new0', 'new0', 'new1', 'new1']);
+  });
+
+  it('leave each resource level', () => {
+    const given = handOvers(2, 0).map(([shard, , to]) => `${splitShard(shard!).resource} ${to}`);
+    const each = ['stream:a old2', 'stream:a old3', 'stream:b old2', 'stream:b old3'];
+    expect(given.sort()).toEqual(each.flatMap((one) => [one, one]));
+  });
 });

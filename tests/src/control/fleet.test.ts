@@ -23,7 +23,7 @@ describe('a fleet with default settings', () => {
     const [small, large] = [await scenes(8), await scenes(32)];
     for (const count of ['messages', 'bytes'] as const) {
       expect(large.start[count] / small.start[count], `${count} of a start`).toBeLessThan(4.5);
-      expect(large.deploy[count] / small.deploy[count], `${count} of a deploy`).toBeLessThan(8);
+      expect(large.deploy[count] / small.deploy[count], `${count} of a deploy`).toBeLessThan(4.5);
     }
     expect(large.join.bytes / small.join.bytes).toBeLessThan(2);
     // Fewer entries than workers, though each registers and confirms.

@@ -15,7 +15,10 @@ interface Row {
 }
 
 const shardArbitrary = fc
-  .tuple(fc.constantFrom('stream:a', 'stream:a/1', 'cache:a', 'stream:'), fc.integer({ min: 0, max: 12 }))
+  .tuple(
+    fc.constantFrom('stream:a', 'stream:a/1', 'cache:a', 'stream:'),
+    fc.constantFrom(0, 1, 2, 3, 12, 62, 63, 64, 65, 127, 128, 700, 701),
+  )
   .map(([resource, number]) => `${resource}/${number}`);
 const writes = fc.array(fc.tuple(shardArbitrary, fc.option(fc.integer({ min: 0, max: 99 }))));
 const everyShard = fc.sample(shardArbitrary, 500);
@@ -47,6 +50,21 @@ function largest(write: () => void): number {
 }
 
 describe('ShardMap', () => {
+  it('does not fill a place for every number below a high one', () => {
+    const original = Reflect.get(Array.prototype, 'push') as (...items: unknown[]) => number;
+    let pushes = 0;
+    Reflect.set(Array.prototype, 'push', function (this: unknown[], ...items: unknown[]): number {
+      pushes++;
+      return Reflect.apply(original, this, items);
+    });
+    try {
+      new ShardMap<number>().set(`stream:a/${SHARD_NUMBERS - 1}`, 1);
+    } finally {
+      Reflect.set(Array.prototype, 'push', original);
+    }
+    expect(pushes).toBeLessThan(SHARD_NUMBERS / 32);
+  });
+
   it('has the same content as a Map after any writes', () => {
     fc.assert(
       fc.property(writes, (all) => {
