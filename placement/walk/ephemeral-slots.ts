@@ -5,7 +5,7 @@ import type { Cluster } from './cluster.ts';
  * The most moves that one pass starts. A shard has no owner from its fence until its new owner has confirmed, so it
  * must not queue behind thousands of others. The next pass follows as soon as these are written.
  */
-export const STARTS_PER_PASS = 100;
+export const STARTS_PER_PASS = 50;
 
 /**
  * Counts the moves of resources with a pace of their own. Each resource has its own slots at each broker, so a slow
