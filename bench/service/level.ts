@@ -1,5 +1,5 @@
 /**
- * The time, revisions and CPU until a fleet is level after a start, a join and a deploy, with default settings.
+ * The time, revisions, CPU and memory until a fleet is level after a start, a join and a deploy, with default settings.
  *   npm run bench -- level [--workers 200] [--shards 20000] [--scenes start,join,deploy] [--release DIR]
  *   npm run bench -- level --scenes durable [--workers 100] [--shards 100000]
  * The three nodes are processes of their own, and all workers share this one. A deploy starts `--batch` new workers,
@@ -37,7 +37,7 @@ const client = (await import(pathToFileURL(join(dist, 'client', 'index.js')).hre
 
 function print(
   scene: string,
-  { seconds, revisions, nodesCpuSeconds }: Cost,
+  { seconds, revisions, nodesCpuSeconds, peakMib }: Cost,
   gapsMs: readonly number[] = [],
 ): void {
   const sorted = gapsMs.toSorted((a, b) => a - b);
@@ -48,7 +48,7 @@ function print(
       ? 'no move'
       : `${sorted.length} moves, no owner for ${gap(0.5)} (median), ${gap(1)} (worst)`;
   console.log(
-    `${scene}: ${time}; ${revisions} revisions; ${nodesCpuSeconds.toFixed(1)} s of the nodes' CPU; ${moves}`,
+    `${scene}: ${time}; ${revisions} revisions; ${nodesCpuSeconds.toFixed(1)} s of the nodes' CPU; a node has had ${peakMib.toFixed(0)} MiB; ${moves}`,
   );
 }
 

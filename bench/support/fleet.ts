@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type * as Client from '../../src/client/index.ts';
 import { until, type Cluster } from '../../tests/support/processes/cluster.ts';
 import { cpuSeconds } from './load.ts';
@@ -11,6 +12,8 @@ export interface Cost {
   readonly seconds: number | null;
   readonly revisions: number;
   readonly nodesCpuSeconds: number;
+  /** The most resident memory that any node has had so far. */
+  readonly peakMib: number;
 }
 
 /** Runs a scene, and waits until it has ended, for `limitMs` at most. */
@@ -27,7 +30,12 @@ export async function measure(
   await until('the end of the scene', async () => scene.hasEnded() || elapsedMs() > scene.limitMs, Infinity);
   const seconds = scene.hasEnded() ? elapsedMs() / 1_000 : null;
   const nodesCpuSeconds = cpu() - before.cpu;
-  return { seconds, revisions: (await revision()) - before.revision, nodesCpuSeconds };
+  const peakMib = Math.max(...cluster.nodes.map((node) => peakMibOf(node?.child.pid ?? 0)));
+  return { seconds, revisions: (await revision()) - before.revision, nodesCpuSeconds, peakMib };
+}
+
+function peakMibOf(pid: number): number {
+  return Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1_024;
 }
 
 /** The workers of one resource, all in this process. It notes how long each shard is without an owner. */
