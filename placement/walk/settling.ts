@@ -7,6 +7,7 @@ import {
   isOutdated,
   isServing,
   paceOf,
+  policyInForce,
   resourceKey,
   splitShard,
   type Broker,
@@ -60,6 +61,22 @@ export function settlingOf(cluster: Cluster, events: readonly PendingEvent[], no
   };
 }
 
+/**
+ * From when a broker may get shards of a resource for balance, cluster time in ms. A resource with its own settle time
+ * waits that long after the broker has registered, unless an operator has asked for the layout.
+ */
+export function settledAtMs(cluster: Cluster, { settleMs }: Resource, broker: string, nowMs: number): number {
+  const { registeredAtMs = 0 } = cluster.brokers.get(broker) ?? {};
+  // A cluster file may have no time for either.
+  if (typeof settleMs !== 'number' || registeredAtMs === 0 || registeredAtMs > nowMs) return 0;
+  const isAskedFor = cluster.facts.layout?.because.some(({ event }) => event === 'rebalance') === true;
+  return isAskedFor ? 0 : registeredAtMs + settleMs;
+}
+
+function isJoin({ event }: Cause): boolean {
+  return event === 'broker_joined' || event === 'broker_registered';
+}
+
 /** A worker that has handed over its shards ends. The layout did not count on it, and a deploy has hundreds of these. */
 function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): boolean {
   if (event !== 'broker_left' && event !== 'broker_stopped') return false;
@@ -69,9 +86,7 @@ function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): bool
 
 /** The state keeps only a few events of a kind, so the join of a worker can displace that of another broker. */
 function lostRegistrations(cluster: Cluster, events: readonly PendingEvent[]): PendingEvent[] {
-  const first = events.find(
-    ({ cause }) => cause.event === 'broker_joined' || cause.event === 'broker_registered',
-  );
+  const first = events.find(({ cause }) => isJoin(cause));
   if (first === undefined) return [];
   return [...cluster.brokers.values()]
     .filter(({ registeredAtMs, labels }) => registeredAtMs >= first.atMs && !hasWorkerLabel(labels))
@@ -89,7 +104,9 @@ function ownSettleMs(cluster: Cluster, cause: Cause, nowMs: number): number | nu
   let longest: number | null = null;
   for (const resource of concerned(cluster, cause)) {
     if (!hasOwnPace(resource, clusterVersion)) return null;
-    const { settleMs } = paceOf(resource, policy);
+    const { settleMs: own } = paceOf(resource, policy);
+    // The rest of a longer time is left to `settledAtMs`, so that other resources do not wait for it.
+    const settleMs = isJoin(cause) ? Math.min(own, policyInForce(policy).ephemeralSettleMs) : own;
     const departures =
       typeof resource.settleMs === 'number' ? 0 : recentDepartures(cluster, resource, cause, nowMs);
     const inDeploy = Math.min(
@@ -116,14 +133,14 @@ function* concerned({ brokers, resources }: Cluster, cause: Cause): Iterable<Res
  * Counts the workers of a resource that have left lately, if the event is a join. In a deploy the next old worker will
  * stop soon, and its shards should go to the new one. Shards that balance had brought there first would move in vain.
  */
-function recentDepartures(cluster: Cluster, resource: Resource, { event }: Cause, nowMs: number): number {
-  if (event !== 'broker_joined' && event !== 'broker_registered') return 0;
+function recentDepartures(cluster: Cluster, resource: Resource, cause: Cause, nowMs: number): number {
+  if (!isJoin(cause)) return 0;
   if (!hasWorkerLabel(resource.constraints?.brokers)) return 0;
   const sinceMs = nowMs - DEPLOY_SETTLES * cluster.facts.policy.settleMs;
   // A worker that returns under its id leaves no trace of its departure but its new registration.
   const leftAtMs = (row: Broker): number | null =>
     isServing(row)
-      ? event === 'broker_registered' && row.incarnation > 1
+      ? cause.event === 'broker_registered' && row.incarnation > 1
         ? row.registeredAtMs
         : null
       : row.downSinceMs;

@@ -13,6 +13,7 @@ import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
+import { settledAtMs } from './settling.ts';
 import { stopWait } from './stopped.ts';
 
 /**
@@ -106,7 +107,8 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   // A step for a shard that its leader is about to confirm would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
   if (drops !== null && !pass.serves(drops) && isLeased(pass, row, drops)) return 'leased';
-  const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);
+  const resource = pass.cluster.resourceOf(row.shard);
+  const { durable, replicationFactor, minInSync = 1 } = resource;
   if (to === null) {
     if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
     const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
@@ -118,6 +120,11 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
     return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
   }
   if (!pass.mayHold(row, to) || isClosedTo(entry, pass.cluster.brokers.get(to))) return 'settling';
+  const fromMs = isOptional(entry.reason) ? settledAtMs(pass.cluster, resource, to, pass.nowMs) : 0;
+  if (pass.nowMs < fromMs) {
+    pass.wakeAt(fromMs);
+    return 'settling';
+  }
   if (!pass.isHeard(to)) return unheard(pass);
   if (adds) return pass.hasCapacity(to) ? null : 'no_room';
   if (copied || !durable || row.inSync.includes(to)) return null;

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { workerLabel } from '../../../placement/model/broker/workers.ts';
+import { joinCluster } from '../../../src/client/index.ts';
 import { FleetWorld, type FleetCost } from '../../support/worlds/fleet-world.ts';
 
 const SHARDS_EACH = 8;
@@ -87,6 +89,25 @@ describe('a fleet with default settings', () => {
     await world.advance(400);
     expect(world.fleet.get('quick')!.shards()).toHaveLength(2);
     expect([...world.state.moving.values()].map(({ leader }) => leader)).toEqual(['slow', 'slow']);
+  });
+
+  it('lets only its own resource wait for a long settle time', async () => {
+    const world = await FleetWorld.of(4);
+    const constraints = { brokers: workerLabel('stream:slow', 4) };
+    await world.call('resource.create', { name: 'slow', shards: 4, durable: false, constraints });
+    const resources = { slow: { shards: 4 } };
+    const joinSlow = (id: string) =>
+      world.outcome(joinCluster({ ...world.connection(world.process(id)), id, resources }));
+    await joinSlow('s0');
+    await world.cost(() => world.join(1));
+    await world.advance(1_000);
+    await world.call('resource.alter', { name: 'slow', settleMs: 5_000 });
+    const second = await joinSlow('s1');
+    expect((await world.cost(() => world.join(1))).ms).toBeLessThan(1_000);
+    await world.advance(3_500);
+    expect(second.shards()).toHaveLength(0);
+    await world.advance(2_000);
+    expect(second.shards()).toHaveLength(2);
   });
 
   it.each([
