@@ -14,7 +14,7 @@ const ABSENT = 0;
 export function columnWriterOf<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
   const fields = Object.entries<Field>(table).map(([key, field]) => ({ key, order: orderingOf(field) }));
   return (rows) => {
-    const cells = cellsOf(rows as readonly PlainRow[]);
+    const cells = cellsOf(rows);
     const columns = fields.map(({ key, order }) => [key, columnOf(cells.get(key) ?? [], order)] as const);
     return Object.fromEntries(columns.filter(([, { values }]) => values.length > 0));
   };
