@@ -43,7 +43,7 @@ interface Memo {
   readonly awaitsWorkers: boolean;
   /** The first of the events that were left to settle. */
   readonly settling: number | undefined;
-  /** The layout for those events, and what it was made from. If that is the same when they have settled, so is the layout. */
+  /** The layout for those events, and what it was made from. If that is the same when they are due, so is the layout. */
   readonly previewed: { readonly made: ComputedLayout; readonly inputKey: string } | null;
 }
 
