@@ -6,6 +6,8 @@ import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildRelease } from './build-release.mjs';
 import { afterRestore } from './fixtures/after-restore.mjs';
+import { kafkaRun } from './fixtures/kafka-run.mjs';
+import { midDeploy } from './fixtures/mid-deploy.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
 import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
 
@@ -116,7 +118,14 @@ try {
   }
   if (cluster.canRestore)
     await save('restored', cluster, await afterRestore(cluster, { data, scratch, target }));
+  if (cluster.canDeploy) {
+    await midDeploy(cluster);
+    await save('mid-deploy', cluster);
+    write('kafka-run', await kafkaRun(tree));
+  }
   write('random-logs', await randomLogs(tree));
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }
+// A worker that was stopping in the last scene would wait for the nodes until its time is up.
+process.exit();

@@ -13,10 +13,16 @@ import type {
 } from '../../src/state/index.ts';
 
 /** The commit of each release, which names its folder of fixtures and its build. */
-export const COMMITS = { '0.0.0': '3a7cf9e', '0.1.0': '5ce08ca', '0.2.0': '143a11c6' } as const;
+export const COMMITS = {
+  '0.0.0': '3a7cf9e',
+  '0.1.0': '5ce08ca',
+  '0.2.0': '143a11c6',
+  '0.3.0': 'b35f6dd7',
+} as const;
 export type Release = keyof typeof COMMITS;
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];
-/** The scenes that every release has. From 0.2.0 on there is also `restored`. */
+export const releasesFrom = (first: Release) => RELEASES.slice(RELEASES.indexOf(first));
+/** The scenes that every release has. 0.2.0 adds `restored`, and 0.3.0 `mid-deploy` and `kafka-run`. */
 export const SCENES = ['log-only', 'snapshot', 'mid-move'] as const;
 export const NODES = ['n1', 'n2', 'n3'] as const;
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'] as const;

@@ -10,8 +10,11 @@ import { copyTo, storedOf } from './stored.ts';
 const YEAR_MS = 365 * 86_400_000;
 
 /** Returns a simulated world whose disks have the directories of a fixture. */
-export async function worldOf(release: Release, scene: string): Promise<ServerWorld> {
-  const world = new ServerWorld();
+export async function worldOf(
+  release: Release,
+  scene: string,
+  world = new ServerWorld(),
+): Promise<ServerWorld> {
   for (const [id, stored] of Object.entries(await storedOf(release, scene)))
     await world.outcome(copyTo(world.disk(id).diskOf(world.process(id)), stored));
   return world;

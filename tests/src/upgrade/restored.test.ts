@@ -12,7 +12,7 @@ import {
   fixturePath,
   NODES,
   readFixture,
-  RELEASES,
+  releasesFrom,
   type RestoredFixture,
 } from '../../support/fixtures.ts';
 import type { ServerWorld } from '../../support/worlds/server-world.ts';
@@ -61,7 +61,7 @@ async function expectService(world: ServerWorld, state: StateView, fixture: Rest
   );
 }
 
-describe.each(RELEASES.slice(2))('a restored cluster of %s', (release) => {
+describe.each(releasesFrom('0.2.0'))('a restored cluster of %s', (release) => {
   const fixture = readFixture<RestoredFixture>(release, 'restored');
   const readBackup = () => decodeBackup(readFileSync(fixturePath(release, 'cluster.backup')), 'the backup');
 

@@ -36,8 +36,13 @@ export class Operator {
   #nowMs = 0;
   #controller = new AbortController();
 
-  constructor(kafka: FakeKafka, options: PlanOptions) {
+  /** @param options How to plan for the cluster, or a plan that was made earlier. */
+  constructor(kafka: FakeKafka, options: PlanOptions | Steps) {
     this.kafka = kafka;
+    if ('steps' in options) {
+      this.plan = options;
+      return;
+    }
     const listing = new ToolCall(kafka, 'kafka-topics', ['--describe'], String).run().stdout;
     const list = { source: 'brokers.txt', live: kafka.live, racks: new Map() };
     this.plan = readPlanJson(planOf(listing, { list, ...options }).files.get('plan.json')!, 'plan.json');

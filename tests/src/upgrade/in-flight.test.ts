@@ -1,0 +1,68 @@
+import { describe, expect, test } from 'vitest';
+import { joinCluster } from '../../../src/client/index.ts';
+import { readPlanJson } from '../../../src/kafka/output/plan-file.ts';
+import { NODES, readFixture, releasesFrom, type RestoredFixture } from '../../support/fixtures.ts';
+import { FakeKafka, isMoving, type FakePartition } from '../kafka/support/fake-kafka.ts';
+import { Operator } from '../kafka/support/runs.ts';
+import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
+
+interface KafkaFixture {
+  readonly files: Record<string, string>;
+  readonly settingsBefore: string[];
+  readonly settings: string[];
+  readonly partitions: (Omit<FakePartition, 'behind'> & { behind: [number, number][] })[];
+}
+
+describe.each(releasesFrom('0.3.0'))('what %s left in flight', (release) => {
+  test('a deploy opens with every row, and ends with the shards on the new release', async () => {
+    const fixture = readFixture<RestoredFixture>(release, 'mid-deploy');
+    const world = await worldOf(release, 'mid-deploy');
+    const lives = NODES.map((id) => world.begin(id));
+    const state = await agreed(world, lives);
+    expectRows(state, fixture);
+    expect(fixture.assignments.map(({ shard }) => state.assignments.get(shard))).toEqual(fixture.assignments);
+    expect(fixture.assignments.filter(({ move }) => move?.to === 'w3')).toHaveLength(3);
+    expect(fixture.assignments.some(({ failed }) => failed !== undefined)).toBe(true);
+    expect(fixture.brokers.some(({ kept }) => kept !== undefined)).toBe(true);
+    expect(state.resources.get('stream:rooms')).toMatchObject({ exclusive: false, movesPerBroker: 4 });
+
+    await startBrokers(world);
+    const joining = ['w3', 'w4'].map((id) => {
+      const process = world.process(id);
+      return joinCluster({
+        id,
+        release: 'v2',
+        resources: { jobs: { shards: 4 }, rooms: { shards: 2, exclusive: false } },
+        endpoints: NODES.map((node) => `${node}:7401`),
+        net: world.network.netOf(process),
+        clock: process.clock,
+        random: process.random,
+      });
+    });
+    const workers = await world.outcome(Promise.all(joining));
+    await world.until('equal shares', () => workers.every((worker) => worker.shards().length === 3));
+    await expectRecords(world, state, fixture);
+  });
+
+  test("a Kafka plan in mid-run goes on to its end, and gives somebody else's throttle back", async () => {
+    const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(release, 'kafka-run');
+    const kafka = new FakeKafka([1, 2, 3, 4], partitions);
+    for (const stored of partitions)
+      Object.assign(kafka.partition(stored.name), stored, { behind: new Map(stored.behind) });
+    for (const line of settings) {
+      const [type, name, key, value] = line.split(/[ =]/);
+      (type === 'brokers' ? kafka.brokers.get(Number(name)) : kafka.topics.get(name!))!.configs.set(
+        key!,
+        value!,
+      );
+    }
+    expect(kafka.partitions.some(isMoving)).toBe(true);
+
+    const operator = new Operator(kafka, readPlanJson(files['plan.json']!, 'plan.json'));
+    operator.claims = files['throttles.json']!;
+    await operator.finish();
+    for (const { topic, partition, to } of operator.moves)
+      expect(kafka.partition(`${topic}-${partition}`)).toMatchObject({ replicas: to, leader: to[0] });
+    expect([kafka.settings, kafka.unthrottled, operator.claims]).toEqual([settingsBefore, new Set(), null]);
+  });
+});
