@@ -24,7 +24,7 @@ export interface DirectoryStorageOptions extends StoreOwner {
   readonly dataDir: string;
   /** How long a copy that the cluster has taken away stays on disk before it is deleted, ms. A day by default. */
   readonly keepDroppedMs?: number | undefined;
-  /** Deletes the copies that it keeps for good at its start. Those that it sets aside later stay. */
+  /** Deletes the copies that it has at its start because a restored cluster could not take them. It names the other kept copies. */
   readonly deleteKept?: boolean | undefined;
   readonly clock: Clock;
   readonly log: BrokerLog;
@@ -53,7 +53,7 @@ export class DirectoryStorage implements BrokerStorage {
     const { records } = this.#opened;
     records.wallNow = () => clock.wallNow();
     records.onFailure = fail;
-    if (this.#options.deleteKept === true) this.#released = records.dropped.filter(({ kept }) => kept);
+    if (this.#options.deleteKept === true) this.#release(records.dropped.filter(({ kept }) => kept));
     return records.found;
   }
 
@@ -111,6 +111,17 @@ export class DirectoryStorage implements BrokerStorage {
 
   close(): Promise<void> {
     return this.#directory.close();
+  }
+
+  /** A flag may stay in a start script for years, so it must not delete what an operator's decision has displaced since. */
+  #release(kept: readonly DroppedLog[]): void {
+    const { log, dataDir } = this.#options;
+    this.#released = kept.filter(({ unclaimed }) => unclaimed);
+    for (const { shard, end } of kept.filter(({ unclaimed }) => !unclaimed))
+      log.warn(
+        { shard, records: end },
+        `--delete-kept leaves this copy, which is not known to be left over from a restore. To delete it, stop the broker and run: evenkeel broker delete-kept ${dataDir} ${shard}`,
+      );
   }
 
   #measured(store: KeyValueStore): KeyValueStore {

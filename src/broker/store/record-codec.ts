@@ -16,7 +16,7 @@ export interface ShardMeta {
    * Present once the log is set aside: its shard, and ms since 1970. `shard` is then a name that no row has, so a release
    * that does not know this field deletes the log as it would have done at once.
    */
-  readonly dropped?: { readonly shard: string; readonly atMs: number };
+  readonly dropped?: { readonly shard: string; readonly atMs: number; readonly unclaimed?: true };
   /** It was kept for good, is back in use, and has taken no record since. A release that does not know this field ignores it. */
   readonly wasKept?: true;
 }

@@ -32,6 +32,8 @@ export interface DroppedLog extends LogPosition {
   readonly droppedAtMs: number;
   /** Only an operator deletes it. */
   readonly kept: boolean;
+  /** It is kept because a restored cluster had no shard that could take it. Absent if a release before 0.4.0 has kept it. */
+  readonly unclaimed?: true;
 }
 
 type DroppedMeta = ShardMeta & Required<Pick<ShardMeta, 'dropped'>>;
@@ -122,6 +124,7 @@ export class RecordStore {
       end,
       droppedAtMs: dropped.atMs,
       kept: dropped.atMs === KEPT_FOR_GOOD,
+      ...(dropped.unclaimed && { unclaimed: true }),
     }));
   }
 
@@ -195,7 +198,7 @@ export class RecordStore {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
         fail: (error) => this.#fail(error),
-        setAside: (old, keep) => this.#setAside(old, keep),
+        setAside: (old, keep, isUnclaimed) => this.#setAside(old, keep, isUnclaimed),
       },
       meta,
     );
@@ -204,14 +207,15 @@ export class RecordStore {
   }
 
   /** Returns the description of an empty log that can take the place of this one. */
-  async #setAside(meta: ShardMeta, keep: boolean): Promise<ShardMeta> {
+  async #setAside(meta: ShardMeta, keep: boolean, isUnclaimed: boolean): Promise<ShardMeta> {
     const { id, shard, resourceRevision, end } = meta;
     if (end === 0) {
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
       return meta;
     }
     const atMs = keep || meta.wasKept ? KEPT_FOR_GOOD : Math.floor(this.wallNow());
-    const aside = { ...meta, shard: `dropped:${id}`, dropped: { shard, atMs } };
+    const dropped = { shard, atMs, ...(isUnclaimed && !meta.wasKept && { unclaimed: true as const }) };
+    const aside = { ...meta, shard: `dropped:${id}`, dropped };
     await this.#write([{ type: 'put', key: metaKey(id), value: encodeMeta(aside) }]);
     this.#dropped.set(id, aside);
     return { id: ++this.#lastId, shard, resourceRevision, end: 0, epochs: [] };

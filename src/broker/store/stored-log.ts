@@ -26,7 +26,7 @@ interface Access {
   readonly write: KeyValueStore['write'];
   /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
   readonly fail: (error: unknown) => Error;
-  readonly setAside: (meta: ShardMeta, keep: boolean) => Promise<ShardMeta>;
+  readonly setAside: (meta: ShardMeta, keep: boolean, isUnclaimed: boolean) => Promise<ShardMeta>;
 }
 
 /** One shard's records in the record store. Every change is synced when it resolves. */
@@ -106,9 +106,9 @@ export class StoredLog implements LogStorage {
     await deleteRecords(this.#store.write, id, end, before);
   }
 
-  async drop(keep: boolean): Promise<void> {
+  async drop(keep: boolean, isUnclaimed = false): Promise<void> {
     this.#truncations++;
-    this.#meta = await this.#store.setAside(this.#meta, keep);
+    this.#meta = await this.#store.setAside(this.#meta, keep, isUnclaimed);
   }
 
   #count(records: readonly StoredRecord[]): void {

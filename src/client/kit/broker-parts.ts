@@ -118,8 +118,7 @@ export class BrokerParts {
           this.keeper.startOver();
           return store.catalog.inventory(this.client.view, store.records);
         },
-        keep: async (shards) =>
-          void (await Promise.all(shards.map((shard) => this.#discards.drop(shard, true)))),
+        keep: (shards) => this.#discards.keepUnclaimed(shards),
       }),
       handlers: this.#handlers(),
     });

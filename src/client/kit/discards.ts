@@ -46,9 +46,9 @@ export class Discards {
   }
 
   /** Takes the shard's log out of use. Without `keep`, the storage deletes it in its own time. */
-  async drop(shard: string, keep: boolean): Promise<void> {
+  async drop(shard: string, keep: boolean, isUnclaimed = false): Promise<void> {
     const { resourceRevision = 0, end = 0 } = this.#records.get(shard) ?? {};
-    await this.#records.removeShard(shard, keep);
+    await this.#records.removeShard(shard, keep, isUnclaimed);
     if (end === 0) return;
     const fields = { shard, records: end };
     if (!keep) return this.#log.info(fields, 'dropped a copy that the cluster has taken away');
@@ -63,6 +63,11 @@ export class Discards {
       );
     }
     this.#report();
+  }
+
+  /** Keeps the logs for which a restored cluster has no shard. */
+  async keepUnclaimed(shards: readonly string[]): Promise<void> {
+    await Promise.all(shards.map((shard) => this.drop(shard, true, true)));
   }
 
   /** Called with every heartbeat that got a response. */

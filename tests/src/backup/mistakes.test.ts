@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { restoredState } from '../../../src/apply/index.ts';
 import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/backup/index.ts';
-import { undropCopies } from '../../../src/broker/index.ts';
+import { undropCopies, withRecords } from '../../../src/broker/index.ts';
 import { joinCluster } from '../../../src/client/index.ts';
 import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
 import { twinChecks } from '../../../src/wire/rpc/health/twins.ts';
@@ -73,7 +73,13 @@ describe('records that a decision displaces', () => {
     w.kill(w.life);
     await w.startNode();
     expect((await health(w)).kept).toContain(`${full} keeps 1 copy with 3 records (${ORDERS}) aside`);
-    expect(await asideAfterReturn(w, full, { deleteKept: true })).toEqual([]);
+    expect(await asideAfterReturn(w, full, { deleteKept: true, log })).toMatchObject(kept);
+    expect(warnings.at(-1)).toContain(`evenkeel broker delete-kept data ${ORDERS}`);
+    const { disk, random } = w.place(full);
+    await w.outcome(
+      withRecords({ disk, path: 'data', random }, (store) => store.deleteDropped(store.dropped)),
+    );
+    expect(await asideAfterReturn(w, full)).toEqual([]);
     expect(await health(w)).toEqual({});
   });
 
@@ -126,6 +132,16 @@ describe('records that a decision displaces', () => {
     await w.restore(backup);
     await w.advance(5_000);
     expect(await asideAfterReturn(w, full)).toMatchObject(kept);
+  });
+
+  it('are deleted by --delete-kept if a restored cluster has gone on without their broker', async () => {
+    const { w, full, behind, backup } = await withLostLeader();
+    await w.restore(backup);
+    await w.advance(15_000);
+    await adopt(w, behind);
+    await w.calm();
+    expect(await asideAfterReturn(w, full)).toMatchObject([{ ...kept[0], unclaimed: true }]);
+    expect(await asideAfterReturn(w, full, { deleteKept: true })).toEqual([]);
   });
 
   it('do not include a copy that merely moves away after a restore', async () => {

@@ -67,7 +67,10 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       'how long a copy that the cluster took away stays on disk (24h)',
       parseDuration,
     )
-    .option('--delete-kept', 'delete the copies that the broker keeps aside at this start')
+    .option(
+      '--delete-kept',
+      'delete the copies that a restored cluster could not take; `broker delete-kept` deletes the other kept copies',
+    )
     .option(
       '--shutdown-timeout <duration>',
       'how long the broker may take to hand its leaderships over after a signal (20s, at most 5m)',

@@ -108,11 +108,11 @@ export class ShardLog {
   }
 
   /** Takes the log out of use. Later changes reject. */
-  drop(keep: boolean): Promise<void> {
+  drop(keep: boolean, isUnclaimed = false): Promise<void> {
     return this.#inTurn(async () => {
       this.#isDropped = true;
       this.#cut(0);
-      await this.#change(() => this.#storage.drop(keep));
+      await this.#change(() => this.#storage.drop(keep, isUnclaimed));
     });
   }
 

@@ -75,12 +75,12 @@ export class ShardLogs {
     return 'then' in created ? this.#inTurn(shard, async () => adopt(await created)) : adopt(created);
   }
 
-  /** Drops the shard's log; with `keep`, the storage never deletes it. */
-  async removeShard(shard: string, keep = false): Promise<void> {
+  /** Drops the shard's log, as `LogStorage.drop` describes. */
+  async removeShard(shard: string, keep = false, isUnclaimed = false): Promise<void> {
     const log = this.#logs.get(shard);
     if (log === undefined) return;
     this.#logs.delete(shard);
-    await this.#inTurn(shard, () => log.drop(keep));
+    await this.#inTurn(shard, () => log.drop(keep, isUnclaimed));
   }
 
   /**

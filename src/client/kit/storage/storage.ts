@@ -47,8 +47,9 @@ export interface LogStorage {
    * Takes the log out of use, durably: `open` no longer finds it. Set it aside for a while before you delete it.
    *
    * @param keep - only an operator may delete it: it may have acknowledged records that no other copy has.
+   * @param isUnclaimed - it is kept because the cluster was restored, and has no shard that could take it.
    */
-  drop(keep: boolean): Awaitable<unknown>;
+  drop(keep: boolean, isUnclaimed?: boolean): Awaitable<unknown>;
 }
 
 /** A log that a storage has. */
