@@ -1,1 +1,1 @@
-export function exportLines(root: string): Promise<string[]>;
+export function exportLines(root: string): Promise<{ exports: string[]; required: string[] }>;

@@ -6,10 +6,12 @@ import { pathToFileURL } from 'node:url';
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { ApiItemContainerMixin, ApiModel } from '@microsoft/api-extractor-model';
 import { line, nameOf } from './record.ts';
+import { isOurs, requiredLines } from './required.mjs';
 
 /**
  * @param {string} root the folder of a built package
- * @returns {Promise<string[]>} a line for each export, each member of a class or interface, and each key of a table
+ * @returns {Promise<{ exports: string[], required: string[] }>} a line for each export, each member of a class or interface,
+ *   and each key of a table; and a line for each type with the fields that an object of it must have
  */
 export async function exportLines(root) {
   const { name, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -20,7 +22,7 @@ export async function exportLines(root) {
   const configOf = (file) => configure({ root, file, files, modelFile });
   try {
     const compilerState = CompilerState.create(configOf(files[0]));
-    const lines = [];
+    const lines = { exports: [], required: [] };
     for (const [path, { types, default: code }] of entries) {
       const { succeeded } = Extractor.invoke(configOf(join(root, types)), { compilerState, messageCallback });
       if (!succeeded) throw new Error(`API Extractor cannot read ${types}`);
@@ -30,7 +32,9 @@ export async function exportLines(root) {
       const known = new Set(described.map(nameOf));
       const others = [...resolvedNames(compilerState.program, join(root, types)), ...keyNames(values)];
       const own = [...described, ...others.filter((each) => !known.has(each))];
-      lines.push(...own.map((each) => `${name}${path.slice(1)} ${each}`));
+      const inEntry = (each) => `${name}${path.slice(1)} ${each}`;
+      lines.exports.push(...own.map(inEntry));
+      lines.required.push(...requiredLines(compilerState.program, join(root, types)).map(inEntry));
     }
     return lines;
   } finally {
@@ -65,13 +69,13 @@ function messageCallback(message) {
  */
 function resolvedNames(program, file) {
   const checker = program.getTypeChecker();
-  const isOurs = ({ name, declarations = [] }) =>
-    !name.includes('#') &&
-    !declarations.some((each) => program.isSourceFileDefaultLibrary(each.getSourceFile()));
   return checker
     .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)))
     .flatMap((symbol) => {
-      const fields = checker.getDeclaredTypeOfSymbol(symbol).getProperties().filter(isOurs);
+      const fields = checker
+        .getDeclaredTypeOfSymbol(symbol)
+        .getProperties()
+        .filter((field) => isOurs(program, field));
       return [symbol.name, ...fields.map(({ name }) => `${symbol.name}.${name}`)];
     });
 }

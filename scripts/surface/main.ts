@@ -2,25 +2,39 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compare, describe } from './record.ts';
+import { compare, describe, newlyRequired } from './record.ts';
 import { offeredLists } from './sources.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
+const GUIDE = 'docs/guides/upgrade.md';
+const REQUIRED = 'surface/required.txt';
 
 const { update } = parseArgs({ options: { update: { type: 'boolean', default: false } } }).values;
 const lists = Object.entries(await offeredLists(ROOT)).map(([name, lines]) => {
   const file = `surface/${name}.txt`;
   const recorded = readFileSync(join(ROOT, file), 'utf8').split(/\r?\n/).filter(Boolean);
   const offered = [...new Set(lines)].sort();
-  return { file, offered, ...compare(recorded, offered) };
+  const found = compare(recorded, offered);
+  // A type leaves this list when it gets an export of its own, and exports.txt notices one that is gone.
+  return { file, offered, ...found, ...(file === REQUIRED && { left: [] }) };
 });
 
 for (const list of lists) {
   for (const text of describe(update ? { ...list, added: [] } : list)) console.error(`${list.file}: ${text}`);
 }
 
+const guide = readFileSync(join(ROOT, GUIDE), 'utf8');
+const unannounced = lists
+  .filter(({ file }) => file === REQUIRED)
+  .flatMap(newlyRequired)
+  .filter((field) => !guide.includes(`\`${field}\``));
+
 if (lists.some(({ left }) => left.length > 0)) {
   fail('Programs rely on what was removed: offer it again, as deprecated. The record is unchanged.');
+} else if (unannounced.length > 0) {
+  fail(
+    `Programs that build such objects lack ${unannounced.join(', ')}: make each optional, or list it in ${GUIDE}. The record is unchanged.`,
+  );
 } else if (update) {
   for (const { file, offered } of lists) writeFileSync(join(ROOT, file), `${offered.join('\n')}\n`);
 } else if (lists.some(({ changed, added }) => changed.length + added.length > 0)) {

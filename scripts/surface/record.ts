@@ -45,6 +45,20 @@ export function compare(recorded: readonly string[], offered: readonly string[])
   return { left, changed, added: offered.filter((each) => !known.has(each)) };
 }
 
+/**
+ * Returns the fields, as `Type.field`, that a recorded type of `required.txt` has begun to require. An object that a program
+ * has written by hand lacks them, and no longer compiles.
+ */
+export function newlyRequired({ changed }: Differences): string[] {
+  const fieldsOf = (types: readonly string[]): string[] => types.join(' ').split(' ');
+  const gained = changed.flatMap(({ name, was, is }) =>
+    fieldsOf(is)
+      .filter((field) => field !== '-' && !fieldsOf(was).includes(field))
+      .map((field) => `${name.split(' ').at(-1)}.${field}`),
+  );
+  return [...new Set(gained)];
+}
+
 /** Returns the differences for people, the gravest first. */
 export function describe({ left, changed, added }: Differences): string[] {
   return [

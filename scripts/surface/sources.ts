@@ -30,7 +30,7 @@ export async function offeredLists(root: string): Promise<Record<string, string[
       ...[...Object.values(METRICS).flat(), LOOP_DELAY].flatMap(metricLines),
       ...(await runtimeMetrics()),
     ],
-    exports: await exportLines(root),
+    ...(await exportLines(root)),
   };
 }
 

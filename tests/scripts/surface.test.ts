@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import { expect, it } from 'vitest';
 import * as z from 'zod';
 import { commandLines, schemaLines } from '../../scripts/surface/lists.ts';
-import { compare, describe } from '../../scripts/surface/record.ts';
+import { compare, describe, newlyRequired } from '../../scripts/surface/record.ts';
 
 it('tells what left the record from what changed its type and what is new', () => {
   const recorded = ['kept :: string', 'gone :: string', 'retyped :: string', 'untyped', 'overloaded :: a'];
@@ -21,6 +21,12 @@ it('tells what left the record from what changed its type and what is new', () =
   });
   expect(describe(found)[0]).toBe('removed: gone');
   expect(describe(compare(offered, offered))).toEqual([]);
+});
+
+it('names each field that a recorded type has begun to require, but none of a new type', () => {
+  const recorded = ['pkg Route :: leader', 'pkg Options :: -', 'pkg Row.move :: from to'];
+  const offered = ['pkg Route :: leader sure', 'pkg Options :: id', 'pkg Row.move :: -', 'pkg New :: a'];
+  expect(newlyRequired(compare(recorded, offered))).toEqual(['Route.sure', 'Options.id']);
 });
 
 it('finds a nested field or a value that leaves a schema, and a field that becomes required', () => {
