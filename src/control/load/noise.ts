@@ -31,6 +31,11 @@ export function estimateOf(blocks: readonly number[]): Estimate {
   return { blocks, mean, variance: squares / (blocks.length - 1) / blocks.length };
 }
 
+/** Student's t that is as rare as `SIGNIFICANT`, for a variance with these degrees of freedom (Fisher's expansion). */
+function significantFor(freedom: number): number {
+  return SIGNIFICANT + (SIGNIFICANT ** 3 + SIGNIFICANT) / (4 * Math.max(1, freedom));
+}
+
 /** The noise in the samples of shards that share a unit of load. */
 export class Noise {
   /**
@@ -38,11 +43,14 @@ export class Noise {
    * a quiet shard often reports nothing but zeros.
    */
   readonly #dispersion: number;
+  /** The standard errors from which one shard differs from the others. Few shards tell little about the noise, so they need more. */
+  readonly #apart: number;
 
   constructor(samples: readonly Sample[]) {
     const active = samples.filter(({ mean }) => mean > 0);
     const dispersions = Float64Array.from(active, ({ mean, variance }) => variance / mean).sort();
     this.#dispersion = dispersions[(active.length - 1) >> 1] ?? 0;
+    this.#apart = significantFor(sum(active.map(({ blocks }) => blocks.length - 1)));
   }
 
   /** Divides the samples into cohorts. It pauses now and then. */
@@ -82,10 +90,10 @@ export class Noise {
   #outliers(cohort: readonly Sample[]): (sample: Sample) => boolean {
     const factor = sum(cohort.map(({ mean }) => mean)) / sum(cohort.map(({ weight }) => weight));
     const errors = (sample: Sample): number => this.#errors(sample, factor * sample.weight);
-    if (cohort.some((sample) => errors(sample) > SIGNIFICANT))
-      return (sample) => errors(sample) > SIGNIFICANT;
-    if (cohort.some((sample) => errors(sample) < -SIGNIFICANT))
-      return (sample) => errors(sample) < -SIGNIFICANT;
+    if (cohort.some((sample) => errors(sample) > this.#apart))
+      return (sample) => errors(sample) > this.#apart;
+    if (cohort.some((sample) => errors(sample) < -this.#apart))
+      return (sample) => errors(sample) < -this.#apart;
     // No single shard stands out, but together they may differ by more than their noise explains (an F-test).
     const squares = sum(cohort.map(({ mean, weight }) => (mean - factor * weight) ** 2));
     const variances = cohort.map(({ mean, variance }) => variance + (MIN_ERROR * mean) ** 2);

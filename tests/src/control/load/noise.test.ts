@@ -9,19 +9,18 @@ const skewed = (shard: number) => 100 * (3 / (((shard * 7) % 24) + 3)) ** 0.8;
 
 describe(`a quiet service (seed ${SEED})`, () => {
   it.each([
-    [4, 64, 1, 0],
-    [4, 64, 0.05, 0],
-    // With so few shards, chance can pass for a difference once in hours.
-    [4, 6, 1, 1],
+    [4, 64, 1],
+    [4, 64, 0.05],
+    [4, 6, 1],
   ])(
-    'of %i workers and %i shards at %d even requests a second moves at most %i shards',
-    async (workers, shards, rate, most) => {
+    'of %i workers and %i shards moves nothing at %d even requests a second',
+    async (workers, shards, rate) => {
       const service = new Service(workers, shards);
       await service.run(
         Math.max(rate < 1 ? 120 : 0, scaled(360)),
         requests(SEED, () => rate / shards),
       );
-      expect(service.moves).toBeLessThanOrEqual(most);
+      expect(service.moves).toBe(0);
       for (const load of service.stored) expect(load / (rate / shards)).toBeLessThan(1.5);
       expect(Math.abs(sum(service.stored) / rate - 1)).toBeLessThan(0.5);
     },
