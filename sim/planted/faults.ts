@@ -312,9 +312,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/brokers/liveness.ts',
-        find: "isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'>): boolean {\n    const contact = this.#contact(row.id, row.incarnation);",
+        find: 'const enoughMs = silenceUntilFreeMs(this.#timings);',
         replace:
-          "isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'>): boolean {\n    const contact = this.#contact(row.id, row.incarnation);\n    if (contact.session === null) return true;",
+          'if (contact.session === null) return true;\n    const enoughMs = silenceUntilFreeMs(this.#timings);',
       },
       {
         file: 'src/control/brokers/liveness.ts',
@@ -400,9 +400,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/brokers/liveness.ts',
-        find: "gone && row.shutdown !== 'stopped' ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;",
-        replace:
-          "gone && row.shutdown !== 'stopped' && !row.evicted ? (row.downSinceMs ?? row.registeredAtMs) : row.registeredAtMs;",
+        find: "if (gone && row.shutdown !== 'stopped')",
+        replace: "if (gone && row.shutdown !== 'stopped' && !row.evicted)",
       },
     ],
   },
