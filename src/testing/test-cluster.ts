@@ -90,7 +90,12 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   const { leaseMs = DEFAULT_LEASE_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const [clock, net, failure] = [createSystemClock(), createWebSocketNet(), new AbortController()];
   const node = await startTestNode({ clock, net, leaseMs, onFatal: (error) => failure.abort(error) });
-  const cluster = new LocalCluster({ clock, net, node, timeoutMs, failure: failure.signal });
+  return testClusterOf({ clock, net, node, timeoutMs, failure: failure.signal });
+}
+
+/** Makes a test cluster of a node that runs, on any clock and network. */
+export async function testClusterOf(parts: ClusterParts): Promise<TestCluster> {
+  const cluster = new LocalCluster(parts);
   try {
     await cluster.admin.call('placement.policy.set', POLICY);
   } catch (error) {

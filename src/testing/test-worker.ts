@@ -44,7 +44,10 @@ export function createTestWorker<Name extends string, State>(
   // A killed process runs no more of its code.
   let isKilled = false;
   const workerClock: Clock = {
-    ...clock,
+    now: () => clock.now(),
+    wallNow: () => clock.wallNow(),
+    clearTimeout: (timer) => clock.clearTimeout(timer),
+    defer: (callback) => clock.defer(callback),
     // Nor does its wait for a handler keep the test's process alive.
     setTimeout: (callback, delayMs) => clock.setTimeout(callback, isKilled ? 0 : delayMs),
   };

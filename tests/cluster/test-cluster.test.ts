@@ -21,10 +21,10 @@ describe('a test cluster', () => {
     return workers.map((worker) => worker.shards().length);
   };
 
-  /** A test without a failover takes a lease that no slow machine loses. */
-  async function start(leaseMs = 60_000) {
+  /** No slow machine loses this lease. The tests with a failover are in `tests/src/testing/`, in virtual time. */
+  async function start() {
     log.length = 0;
-    cluster = await startTestCluster({ leaseMs, timeoutMs: 60_000 });
+    cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 60_000 });
   }
 
   afterEach(() => cluster.close());
@@ -39,43 +39,6 @@ describe('a test cluster', () => {
     await w2.close();
     expect(await shares(w1, await join('w3'))).toEqual([3, 3]);
     expect(log).not.toContain('w2 lost');
-  });
-
-  it('kills a worker without a call of its handlers, and lets its id join again', async () => {
-    await start(2_000);
-    const [w1, w2] = [await join('w1'), await join('w2')];
-    await cluster.settled();
-    log.length = 0;
-    cluster.kill('w1');
-    expect([await shares(w1, w2), log.filter((line) => line.startsWith('w1')), w1.state]).toEqual([
-      [0, 6],
-      [],
-      'stopped',
-    ]);
-    expect(await shares(await join('w1'), w2)).toEqual([3, 3]);
-    expect(() => cluster.kill('w9')).toThrow('no worker named w9');
-  });
-
-  it('cuts a worker off, and lets it return', async () => {
-    await start(2_000);
-    const [w1, w2] = [await join('w1'), await join('w2')];
-    await cluster.settled();
-    const reconnect = cluster.cutOff('w1');
-    expect([await shares(w1, w2), w1.state, log.includes('w1 lost')]).toEqual([[0, 6], 'withoutLease', true]);
-    reconnect();
-    expect(await shares(w1, w2)).toEqual([3, 3]);
-  });
-
-  it('shows two owners of a non-exclusive shard while one is cut off', async () => {
-    await start(2_000);
-    const sessions = (id: string) =>
-      cluster.join({ id, resources: { sessions: { shards: 2, exclusive: false } } });
-    const [w1, w2] = [await sessions('w1'), await sessions('w2')];
-    await cluster.settled();
-    const reconnect = cluster.cutOff('w1');
-    expect([await shares(w1, w2), w1.shards()[0]?.sure]).toEqual([[1, 2], false]);
-    reconnect();
-    expect(await shares(w1, w2)).toEqual([1, 1]);
   });
 
   it('runs a singleton on one worker, and on the other after the first has gone', async () => {
