@@ -6,13 +6,13 @@ import {
   copyCauseOf,
   emptyPrice,
   EVENTS,
+  hasFeature,
   homeOf,
   LASTING_PARTS,
   lostAtMs,
   MAX_COUNTER,
   namedObjective,
   objectiveList,
-  PRICES_SINCE,
   storedBytes,
   withAim,
   type AimRow,
@@ -96,21 +96,18 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
     ...(queue.bytesLeft > 0 && queue.unsizedLeft > 0 && { unsizedCopies: queue.unsizedLeft }),
     ...(made.load && { load: { before: rounded(made.load.before), after: rounded(made.load.after) } }),
-    ...(made.minimumLeaderMovesForCopies !== undefined && {
-      minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + done('cutOver'),
+    ...(hasFeature(cluster.facts, 'prices') && {
+      ...(made.minimumLeaderMovesForCopies !== undefined && {
+        minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + done('cutOver'),
+      }),
+      ...pricesOf(made, queue),
     }),
-    ...pricesOf(pass, made, queue),
   };
   return { decided: { header, aims, answers }, queue };
 }
 
 /** What the header says about the copies of a layout. It counts those in flight too. */
-function pricesOf(
-  { cluster }: Pass,
-  made: ComputedLayout,
-  queue: MoveQueue,
-): Pick<LayoutHeader, 'price' | 'gain' | 'deferred'> {
-  if ((cluster.facts.clusterVersion ?? PRICES_SINCE) < PRICES_SINCE) return {};
+function pricesOf(made: ComputedLayout, queue: MoveQueue): Pick<LayoutHeader, 'price' | 'gain' | 'deferred'> {
   const price = emptyPrice();
   const add = (cause: CopyCause, { copies, bytes }: Cost): void => {
     price[cause] = { copies: price[cause].copies + copies, bytes: storedBytes(price[cause].bytes + bytes) };

@@ -1,8 +1,10 @@
-// The rules of the house that the linter cannot hold: which room imports which, and which words are retired.
+// The rules of the house that the linter cannot hold: which room imports which, which words are retired, and that only
+// the table of features compares cluster versions.
 // `tsx scripts/house-rules.ts [FOLDER …]` checks the files below some folders; `npm run lint` checks all.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { importProblems } from './import-rules.ts';
+import { versionProblems } from './version-rule.ts';
 import { wordProblems } from './words.ts';
 
 const SOURCE = /^(raft|placement|src|sim|console\/src)\/.*\.tsx?$/;
@@ -17,7 +19,7 @@ const files = tracked.split('\n').filter((file) => file !== '' && !EXEMPT.test(f
 const problems = files.flatMap((file) => {
   const text = readFileSync(file, 'utf8');
   return [
-    ...(SOURCE.test(file) ? importProblems(file, text) : []),
+    ...(SOURCE.test(file) ? [...importProblems(file, text), ...versionProblems(file, text)] : []),
     ...(OLDER_NAMES.test(file) ? [] : wordProblems(file, text)),
   ];
 });

@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { importProblems, MAY_IMPORT, MAY_IMPORT_TYPES } from '../scripts/import-rules.ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { versionProblems } from '../scripts/version-rule.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const OXLINT = join(ROOT, 'node_modules', '.bin', 'oxlint');
@@ -58,6 +59,16 @@ describe('the house rules bite', () => {
   ])('%s: %s', (path, source, complaint) => {
     expect(lint(directory, path, `${source}\n`)).toContain(complaint);
   });
+});
+
+it.each([
+  ['if (state.clusterVersion >= 4) run();', 1],
+  ['const isOld = (facts.clusterVersion ?? NEWEST) < PRICES;', 1],
+  ['if (needs > node.state.clusterVersion) refuse();', 1],
+  ['kept: { optional: true, since: 4 },', 1],
+  ["if (hasFeature(state, 'batches')) run(() => state.clusterVersion);", 0],
+])('only the table of features compares cluster versions: %s', (source, problems) => {
+  expect(versionProblems('src/a.ts', source)).toHaveLength(problems);
 });
 
 /** A source file that stands in the room. */

@@ -136,7 +136,7 @@ function withFittingLeaders(
   { places, isCut }: Weighed,
   proofs: Proofs,
 ): Places | null {
-  const fit = !cluster.copiesFirst || isCut || proofs.leadersFit || places === cluster;
+  const fit = isCut || proofs.leadersFit || places === cluster;
   if (fit || leadersMoved(cluster, places) === proofs.fewestMoves) return places;
   return withFewestHandOvers(cluster, targets, places);
 }

@@ -8,6 +8,7 @@ export * from './broker/overrides.ts';
 export * from './broker/shutdown.ts';
 export * from './broker/traits.ts';
 export * from './cluster-file.ts';
+export * from './features.ts';
 export * from './fields/field.ts';
 export * from './fields/hash.ts';
 export * from './fields/names.ts';

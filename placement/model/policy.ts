@@ -1,7 +1,7 @@
+import { versionOf } from './features.ts';
 import { zoneList } from './resource/constraints.ts';
 import { defaultsOf, MAX_COUNTER, type FieldTable, type RowOf } from './fields/field.ts';
 import { inOrder } from './fields/order.ts';
-import { MEASURES_SINCE, PRICES_SINCE } from './shard/measures.ts';
 
 /**
  * - `broker`: balance brokers first, then zones
@@ -18,9 +18,6 @@ const REJOIN_LOST = ['manual', 'auto'] as const;
 const slots = { type: 'integer', min: 1, max: 1_000 } as const;
 /** A duration in ms, or a lag in records. */
 const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
-
-/** The cluster version from which ephemeral resources have a pace of their own. */
-export const OWN_PACE_SINCE = 4;
 
 /** The defaults of the keys that a policy has only once they are set. */
 const UNSET_POLICY = {
@@ -108,14 +105,14 @@ export const policyFields = {
     ...amount,
     optional: true,
     derived: `\`${UNSET_POLICY.ephemeralSettleMs}\`, or \`settleMs\` if that is less`,
-    since: OWN_PACE_SINCE,
+    since: versionOf('ownPace'),
     meaning:
       'like `settleMs`, for events that concern only ephemeral resources, such as the join of a worker. It is longer while workers are being replaced',
   },
   ephemeralMovesPerBroker: {
     ...slots,
     ...unset('ephemeralMovesPerBroker'),
-    since: OWN_PACE_SINCE,
+    since: versionOf('ownPace'),
     meaning: 'the most shards of one ephemeral resource that move to or from one broker at once',
   },
   passIntervalMs: {
@@ -174,7 +171,7 @@ export const policyFields = {
     max: 1_000,
     nullable: true,
     ...unset('loadTolerance'),
-    since: MEASURES_SINCE,
+    since: versionOf('measures'),
     meaning:
       "leaderships are handed over when a broker's load is more than this percentage above its fair share; `null`: load moves nothing",
   },
@@ -184,7 +181,7 @@ export const policyFields = {
     max: 1_000,
     nullable: true,
     ...unset('sizeTolerance'),
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning:
       'a broker that holds more than this percentage above its share of bytes exchanges large copies for small ones; `null`: sizes only choose among the copies that move anyway',
   },
@@ -192,7 +189,7 @@ export const policyFields = {
     ...amount,
     nullable: true,
     ...unset('copyBudget'),
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning:
       'the most copies that one layout makes. Drains and repairs count, but always go ahead; `null`: no limit',
   },
@@ -202,7 +199,7 @@ export const policyFields = {
     max: MAX_COUNTER,
     nullable: true,
     ...unset('copyBudgetBytes'),
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning: 'like `copyBudget`, for the bytes of these copies',
   },
 } as const satisfies FieldTable;

@@ -131,7 +131,7 @@ export class Cluster {
 
   /** Whether the shard's resource has a pace of its own. */
   hasOwnPace(shard: string): boolean {
-    return hasOwnPace(this.#resources.get(splitShard(shard).resource), this.facts.clusterVersion);
+    return hasOwnPace(this.#resources.get(splitShard(shard).resource), this.facts);
   }
 
   /** Whether the leader's broker is live or draining, and its copy is in sync. */

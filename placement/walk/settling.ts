@@ -100,10 +100,10 @@ function lostRegistrations(cluster: Cluster, events: readonly PendingEvent[]): P
 
 /** The longest settle time of the resources that an event concerns; `null` unless all have a pace of their own. */
 function ownSettleMs(cluster: Cluster, cause: Cause, nowMs: number): number | null {
-  const { policy, clusterVersion } = cluster.facts;
+  const { policy } = cluster.facts;
   let longest: number | null = null;
   for (const resource of concerned(cluster, cause)) {
-    if (!hasOwnPace(resource, clusterVersion)) return null;
+    if (!hasOwnPace(resource, cluster.facts)) return null;
     const { settleMs: own } = paceOf(resource, policy);
     // The rest of a longer time is left to `settledAtMs`, so that other resources do not wait for it.
     const settleMs = isJoin(cause) ? Math.min(own, policyInForce(policy).ephemeralSettleMs) : own;

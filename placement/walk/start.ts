@@ -30,9 +30,7 @@ export function startMoves(
   if (hold === 'paused') return;
   const { slots, ephemeralSlots, policy } = pass;
   const mayStartEphemeral = (): boolean =>
-    queue.hasEphemeral &&
-    hasOwnPace({ durable: false }, pass.cluster.facts.clusterVersion) &&
-    !ephemeralSlots.isSpent;
+    queue.hasEphemeral && hasOwnPace({ durable: false }, pass.cluster.facts) && !ephemeralSlots.isSpent;
   const lanes = [
     { entries: queue.lanes.drops, isFull: () => false },
     {
@@ -133,7 +131,7 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
 }
 
 function hasSlot(pass: Pass, { resource, isDurable, copied, from }: QueuedMove, to: string): boolean {
-  return hasOwnPace({ durable: isDurable }, pass.cluster.facts.clusterVersion)
+  return hasOwnPace({ durable: isDurable }, pass.cluster.facts)
     ? pass.ephemeralSlots.allows(resource, { copied, from, to })
     : pass.slots.allows({ copied, from, to }, pass.policy);
 }

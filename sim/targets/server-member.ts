@@ -1,5 +1,10 @@
-import { NON_EXCLUSIVE_SINCE } from '../../placement/model/resource/resource.ts';
-import { DEFAULT_POLICY, isServing, type Lifecycle, type Resource } from '../../placement/model/index.ts';
+import {
+  DEFAULT_POLICY,
+  hasFeature,
+  isServing,
+  type Lifecycle,
+  type Resource,
+} from '../../placement/model/index.ts';
 import type { Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import { DATA_ADDRESS } from '../../src/broker/index.ts';
 import { waitsForDisks } from '../../src/command/index.ts';
@@ -292,7 +297,7 @@ class ServerMember implements Member, PlacementView {
     // A quiet time outlasts a run, so with 0 no leadership would return to a broker amid faults.
     if (this.#node.state.policy.dampAfterDowns === undefined)
       await this.setPolicy({ dampAfterDowns: 1 }, deadlineMs);
-    const hasRisen = this.#node.state.clusterVersion >= NON_EXCLUSIVE_SINCE;
+    const hasRisen = hasFeature(this.#node.state, 'nonExclusive');
     if (!hasRisen && this.#node.clusterTimeMs() < RISE_MS)
       throw new EvenkeelError('unavailable', 'the version is rising');
     for (const name of keys) {

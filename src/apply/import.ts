@@ -3,7 +3,6 @@ import {
   clusterProblems,
   COMMITTED_ROW_BYTES,
   endedModeProblem,
-  EVIDENCE_SINCE,
   MAX_KEPT_COUNTER,
   protectionRefusal,
   SHARD_BYTES,
@@ -15,14 +14,15 @@ import {
 } from '../command/index.ts';
 import {
   compareStrings,
+  hasFeature,
+  modeChangeFields,
   modesOf,
   resourceKey,
   splitShard,
-  withMeasures,
   withAim,
+  withMeasures,
   type Assignment,
   type Resource,
-  modeChangeFields,
 } from '../../placement/model/index.ts';
 import { bytesOf, type ClusterState, type ImportPart } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
@@ -214,9 +214,7 @@ function* putAssignments(
     const stored = withMeasures(home === undefined ? imported : { ...imported, home }, row);
     // The row begins one epoch after its newest copy, whose length the file does not tell.
     const resumed = { epoch: imported.epoch, lastEpoch: Math.max(0, row.epoch - 1), end: MAX_KEPT_COUNTER };
-    state.putAssignment(
-      isRecovery && state.clusterVersion >= EVIDENCE_SINCE ? { ...stored, resumed } : stored,
-    );
+    state.putAssignment(isRecovery && hasFeature(state, 'evidence') ? { ...stored, resumed } : stored);
   }
 }
 

@@ -61,7 +61,7 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
   const refusal = refusalOf(current, row, {
     broker: (id) => state.brokers.get(id),
     copies: (id) => state.copies.get(id) ?? 0,
-    slots: hasOwnPace(resource, state.clusterVersion) ? null : state.slots,
+    slots: hasOwnPace(resource, state) ? null : state.slots,
     policy: state.policy,
     durable: resource.durable,
     stagedIncarnation: current?.stagedIncarnation ?? null,

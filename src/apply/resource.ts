@@ -1,4 +1,5 @@
 import {
+  hasFeature,
   resourceFields,
   resourceKey,
   shardKey,
@@ -9,7 +10,6 @@ import {
 import {
   awaitedProblem,
   countChanges,
-  EVIDENCE_SINCE,
   firstOf,
   isForWorkers,
   keyOfChange,
@@ -144,7 +144,7 @@ export function abandonShard(state: ClusterState, command: CommandOf<'abandonSha
     );
   }
   const resource = resourceOf(state, shard);
-  if (state.clusterVersion >= EVIDENCE_SINCE && resource?.durable === true && resource.abandoned !== true)
+  if (hasFeature(state, 'evidence') && resource?.durable === true && resource.abandoned !== true)
     state.putResource({ ...resource, abandoned: true });
   state.deleteAssignment(shard);
   return done({ shard });

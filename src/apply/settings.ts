@@ -1,3 +1,4 @@
+import { hasReached } from '../../placement/model/features.ts';
 import { changedPolicy, type CommandOf } from '../command/index.ts';
 import type { ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
@@ -19,7 +20,7 @@ export function setPolicy(state: ClusterState, command: CommandOf<'setPolicy'>):
 
 /** Raises the cluster's version. It never falls. */
 export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersion'>): Outcome {
-  if (to > state.clusterVersion) {
+  if (!hasReached(state, to)) {
     state.setClusterVersion(to);
     // The history of a new cluster does not begin with this.
     if (state.history.size > 0) state.markRevision();

@@ -1,6 +1,6 @@
+import { FIRST_CLUSTER_VERSION } from '../../placement/model/features.ts';
 import { decodeStored, encodeStored } from '../platform/encoding/msgpack.ts';
 import { Fields, Malformed } from '../state/index.ts';
-import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import { MAX_ENTRY_BYTES, MAX_PLACEMENT_ENTRY_BYTES } from './limits.ts';
 import { readCommand, UnknownCommand } from './read-command.ts';
 import { COMMAND_VERSION, type Command, type CommandEnvelope } from './types.ts';

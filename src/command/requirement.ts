@@ -1,4 +1,4 @@
-import { WORKERS_SINCE } from '../../placement/model/broker/workers.ts';
+import { hasReached, versionOf } from '../../placement/model/features.ts';
 import { EvenkeelError } from '../errors.ts';
 import { requirementReader, type Requirement } from './since.ts';
 import { COMMANDS, type Command } from './types.ts';
@@ -11,8 +11,8 @@ const READERS = Object.fromEntries(
 /** Returns the lowest cluster version at which all members can apply a well-formed command. */
 export function requirementOf(command: Command): Requirement {
   const requirement = READERS[command.type](command);
-  const isRaised = requirement.version < WORKERS_SINCE && createsForWorkers(command);
-  return isRaised ? { version: WORKERS_SINCE, what: 'a resource for workers' } : requirement;
+  const isRaised = requirement.version < versionOf('workers') && createsForWorkers(command);
+  return isRaised ? { version: versionOf('workers'), what: 'a resource for workers' } : requirement;
 }
 
 /** No field is new here, but an earlier release would refuse what this one creates. */
@@ -23,7 +23,7 @@ function createsForWorkers(command: Command): boolean {
 
 /** Returns `upgrade_required` if the cluster's version is too low for something, or else null. */
 export function versionRefusal({ version, what }: Requirement, clusterVersion: number): EvenkeelError | null {
-  if (version <= clusterVersion) return null;
+  if (hasReached({ clusterVersion }, version)) return null;
   return new EvenkeelError(
     'upgrade_required',
     `${what} needs cluster version ${version}, and the cluster is at ${clusterVersion}: ` +

@@ -1,9 +1,6 @@
-import { hasWorkerLabel, isServing, type Broker } from '../../placement/model/index.ts';
+import { hasFeature, hasWorkerLabel, isServing, type Broker } from '../../placement/model/index.ts';
 import { firstOf } from '../platform/text/lists.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
-
-/** The cluster version from which shards remember where they went on, and a restore judges brokers by what they have seen. */
-export const EVIDENCE_SINCE = 4;
 
 // The `rule` of the decision by which a shard waits for the brokers' disks.
 /** The backup had its row. */
@@ -40,7 +37,7 @@ export function isAbsent(broker: Broker & Pick<BrokerRow, 'imported'>): boolean 
 
 /** Returns the brokers that may have a newer copy of any shard than those reported so far, sorted. */
 export function awaitedBrokers(state: Pick<StateView, 'brokers' | 'clusterVersion'>): string[] {
-  const awaitsWorkers = state.clusterVersion < EVIDENCE_SINCE;
+  const awaitsWorkers = !hasFeature(state, 'evidence');
   return [...state.brokers.values()]
     .filter((broker) => isAbsent(broker) && (awaitsWorkers || keepsRecords(broker)))
     .map(({ id }) => id)
@@ -54,7 +51,7 @@ export function awaitedBrokers(state: Pick<StateView, 'brokers' | 'clusterVersio
 export function awaitedProblem(
   state: Pick<StateView, 'brokers' | 'clusterVersion' | 'origin'>,
 ): string | null {
-  if (state.origin.restore === undefined || state.clusterVersion < EVIDENCE_SINCE) return null;
+  if (state.origin.restore === undefined || !hasFeature(state, 'evidence')) return null;
   const awaited = awaitedBrokers(state);
   if (awaited.length === 0) return null;
   return (

@@ -1,5 +1,5 @@
+import { FIRST_CLUSTER_VERSION } from '../../placement/model/features.ts';
 import type { Field, FieldTable, Shape } from '../../placement/model/index.ts';
-import { FIRST_CLUSTER_VERSION } from '../version.ts';
 
 const SINCE = Symbol('since');
 

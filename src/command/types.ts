@@ -3,10 +3,8 @@ import {
   DISK_HEALTHS,
   layoutFields,
   measureFields,
-  MEASURES_SINCE,
-  SICK_WORKERS_SINCE,
-  newResourceFields,
   modeChangeFields,
+  newResourceFields,
   overrideFields,
   patchOf,
   pauseFields,
@@ -17,6 +15,7 @@ import {
   scopeFields,
   stepFields,
   stopFields,
+  versionOf,
   type FieldTable,
   type RowOf,
 } from '../../placement/model/index.ts';
@@ -30,7 +29,6 @@ import {
 } from '../state/index.ts';
 import { CLUSTER_VERSIONS } from '../version.ts';
 import type { RequestRef } from './proposal.ts';
-import { EVIDENCE_SINCE } from './restore.ts';
 import { since } from './since.ts';
 export type { CommandResult } from '../state/index.ts';
 
@@ -89,7 +87,7 @@ const reportedFields = {
   inSync: { type: 'list', of: broker, nullable: true },
   drained: flag,
   /** Whether its handler keeps failing, or works. Absent: the leader does not say. */
-  failing: { ...flag, optional: true, since: SICK_WORKERS_SINCE },
+  failing: { ...flag, optional: true, since: versionOf('failingWorkers') },
 } as const satisfies FieldTable;
 
 const measuredFields = { shard, ...measureFields } as const satisfies FieldTable;
@@ -130,7 +128,7 @@ const resumedFields = {
   inSync: { type: 'list', of: broker },
   /** How many the leader has, and the epoch of the last. */
   records: counter,
-  lastEpoch: { ...counter, optional: true, since: EVIDENCE_SINCE },
+  lastEpoch: { ...counter, optional: true, since: versionOf('evidence') },
 } as const satisfies FieldTable;
 
 const SINGLE_COMMANDS = {
@@ -139,9 +137,9 @@ const SINGLE_COMMANDS = {
     /** Becomes the lineage of a cluster that has none. */
     lineage: { ...counter, optional: true },
     /** Cluster time of the last sign of life of the process that it replaces, if that is not declared gone, in ms. */
-    silentSinceMs: { ...counter, optional: true, since: SICK_WORKERS_SINCE },
+    silentSinceMs: { ...counter, optional: true, since: versionOf('failingWorkers') },
     /** The worker that has crashed, and whose place it takes. */
-    follows: { ...broker, optional: true, since: SICK_WORKERS_SINCE },
+    follows: { ...broker, optional: true, since: versionOf('failingWorkers') },
   },
   setLifecycle: {
     broker,
@@ -162,7 +160,7 @@ const SINGLE_COMMANDS = {
     incarnation: counter,
     stopping: { ...flag, optional: true },
     disk: { type: 'oneOf', of: DISK_HEALTHS, optional: true },
-    kept: { type: 'record', of: keptFields, optional: true, since: EVIDENCE_SINCE },
+    kept: { type: 'record', of: keptFields, optional: true, since: versionOf('evidence') },
   },
   evictBroker: {
     broker,
@@ -229,7 +227,7 @@ const SINGLE_COMMANDS = {
     shards: { type: 'list', of: { type: 'record', of: { shard, generation: counter } } },
   },
   /** One part of the loads and sizes that the Raft leader has smoothed. The `last` asks for a layout if it has a load. */
-  setMeasures: since(MEASURES_SINCE, {
+  setMeasures: since(versionOf('measures'), {
     shards: { type: 'list', of: { type: 'record', of: measuredFields } },
     last: flag,
   }),
@@ -237,7 +235,7 @@ const SINGLE_COMMANDS = {
   /** An operator gives up the log of a durable shard, by name. */
   abandonShard: { shard, expectedGeneration: { ...counter, nullable: true } },
   /** An operator makes a broker's copy the leader of a shard, although it is not in sync. */
-  adoptShard: since(2, {
+  adoptShard: since(versionOf('restore'), {
     shard,
     broker,
     incarnation: counter,
@@ -245,17 +243,22 @@ const SINGLE_COMMANDS = {
     /** What is lost, for people. */
     loss: text,
     /** Where the copy ends; 0 and 0 if that is not known. */
-    copy: { type: 'record', of: { lastEpoch: counter, end: counter }, optional: true, since: EVIDENCE_SINCE },
+    copy: {
+      type: 'record',
+      of: { lastEpoch: counter, end: counter },
+      optional: true,
+      since: versionOf('evidence'),
+    },
   }),
   /** One part of what a broker has from before a restore (`Inventory`). */
-  takeInventory: since(2, {
+  takeInventory: since(versionOf('restore'), {
     broker,
     /** It has returned without its records. */
     isEmpty: flag,
     /** The backup has seen all that the broker has seen. */
-    isBehind: { ...flag, optional: true, since: EVIDENCE_SINCE },
+    isBehind: { ...flag, optional: true, since: versionOf('evidence') },
     /** The newest revision that the broker has seen. */
-    seenRevision: { ...counter, optional: true, since: EVIDENCE_SINCE },
+    seenRevision: { ...counter, optional: true, since: versionOf('evidence') },
     brokers: { type: 'list', of: broker },
     resources: { type: 'list', of: { type: 'record', of: inventoryResourceFields } },
     copies: {
@@ -264,7 +267,9 @@ const SINGLE_COMMANDS = {
     },
   }),
   /** Ends the wait of shards after a restore. The first of `inSync` leads. */
-  resumeShards: since(2, { shards: { type: 'list', of: { type: 'record', of: resumedFields } } }),
+  resumeShards: since(versionOf('restore'), {
+    shards: { type: 'list', of: { type: 'record', of: resumedFields } },
+  }),
   importPart: {
     importId: text,
     part: counter,
@@ -305,14 +310,13 @@ const batchedFields = {
   placement: { type: 'record', of: SINGLE_COMMANDS.placement, optional: true },
 } as const satisfies FieldTable;
 
-/** The cluster version from which commands can share an entry. */
-export const BATCHES_SINCE = 4;
-
 /** Every command of the log, with its fields. Commands carry decisions: applying only validates and writes them. */
 export const COMMANDS = {
   ...SINGLE_COMMANDS,
   /** Commands on behalf of many brokers. They are applied in order, and each is written or refused on its own. */
-  batch: since(BATCHES_SINCE, { commands: { type: 'list', of: { type: 'record', of: batchedFields } } }),
+  batch: since(versionOf('batches'), {
+    commands: { type: 'list', of: { type: 'record', of: batchedFields } },
+  }),
 } as const satisfies Readonly<Record<string, FieldTable>>;
 
 export type Command = {

@@ -1,5 +1,12 @@
-import { cutOffText, isAhead, isServing, splitShard } from '../../placement/model/index.ts';
-import { adoptionProblem, EVIDENCE_SINCE, requirementOf, versionRefusal } from '../command/index.ts';
+import {
+  cutOffText,
+  hasFeature,
+  isAhead,
+  isServing,
+  splitShard,
+  versionOf,
+} from '../../placement/model/index.ts';
+import { adoptionProblem, requirementOf, versionRefusal } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
 import { counted } from '../platform/text/counted.ts';
@@ -39,8 +46,8 @@ export async function adopt(
   const loss =
     lossText(row, from, copies, leaderRecords) +
     (isExclusive ? '' : `. ${cutOffText(row.leader)}`) +
-    (state.clusterVersion < EVIDENCE_SINCE
-      ? `. Below cluster version ${EVIDENCE_SINCE}, a broker that returns may cut those records off its copy: copy its directory first`
+    (!hasFeature(state, 'evidence')
+      ? `. Below cluster version ${versionOf('evidence')}, a broker that returns may cut those records off its copy: copy its directory first`
       : '');
   const answer = { shard, from, generation, records: copies.get(from)?.end ?? null, leaderRecords, loss };
   const command = {
@@ -50,7 +57,7 @@ export async function adopt(
     incarnation,
     expectedGeneration: generation,
     loss,
-    ...(state.clusterVersion >= EVIDENCE_SINCE && { copy: { lastEpoch, end } }),
+    ...(hasFeature(state, 'evidence') && { copy: { lastEpoch, end } }),
   } as const;
   const tooEarly = versionRefusal(requirementOf(command), state.clusterVersion);
   if (tooEarly !== null) throw tooEarly;

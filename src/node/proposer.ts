@@ -1,3 +1,4 @@
+import { FIRST_CLUSTER_VERSION, hasReached } from '../../placement/model/features.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import {
   CAN_WAIT,
@@ -22,7 +23,6 @@ import { decodeFrame, encodeStored } from '../platform/encoding/msgpack.ts';
 import { containsToken } from '../platform/text/secrets.ts';
 import { messageOf } from '../platform/thrown.ts';
 import { errorOf, Malformed, readResult, type CommandResult } from '../state/index.ts';
-import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import type { ControlNode } from './control-node.ts';
 import type { DiskGuard } from './disk/guard.ts';
 import { fromRaft, NO_LEADER } from './errors.ts';
@@ -132,7 +132,7 @@ export class Proposer {
   async #checkVersion(requirement: Requirement, deadlineMs: number): Promise<void> {
     const { state } = this.#node;
     // This member may lag behind.
-    if (requirement.version > state.clusterVersion) await this.#node.readBarrier(deadlineMs);
+    if (!hasReached(state, requirement.version)) await this.#node.readBarrier(deadlineMs);
     const refusal = versionRefusal(requirement, state.clusterVersion);
     if (refusal !== null) throw refusal;
   }

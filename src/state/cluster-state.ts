@@ -399,7 +399,7 @@ export class ClusterState implements StateView {
   }
 
   #takesSlots(shard: string): boolean {
-    return !hasOwnPace(this.resources.get(splitShard(shard).resource), this.clusterVersion);
+    return !hasOwnPace(this.resources.get(splitShard(shard).resource), this);
   }
 
   #tallyMove(shard: string, row: AssignmentRow | null, previous: AssignmentRow | null): void {

@@ -1,3 +1,4 @@
+import { FIRST_CLUSTER_VERSION } from '../../placement/model/features.ts';
 import {
   DEFAULT_POLICY,
   type LayoutHeader,
@@ -5,7 +6,6 @@ import {
   type Policy,
   type Stop,
 } from '../../placement/model/index.ts';
-import { FIRST_CLUSTER_VERSION } from '../version.ts';
 import type { Origin } from './types.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */

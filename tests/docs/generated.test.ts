@@ -10,6 +10,7 @@ import { LIMITS, limitTable } from './limit-reference.ts';
 import { alerts, metrics } from './metric-reference.ts';
 import { readPage, ROOT } from './pages.ts';
 import { roleTables } from './roles.ts';
+import { featureTable, versionTable } from './version-reference.ts';
 
 type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
 
@@ -34,6 +35,8 @@ const SECTIONS: readonly Section[] = [
   ['configuration.md', 'policy', () => tableOf(model.policyFields)],
   ['events.md', 'layout events', layoutEvents],
   ['events.md', 'history events', historyEvents],
+  ['formats.md', 'features', featureTable],
+  ['../guides/upgrade.md', 'cluster versions', versionTable],
   ['metrics.md', 'metrics', metrics],
   ['metrics.md', 'alerts', alerts],
   ...Object.entries(ROWS).map(([name, fields]): Section => ['cluster-file.md', name, () => tableOf(fields)]),

@@ -128,6 +128,59 @@ export function fewestMoves(brokers: readonly Broker[], leaders: ReadonlyMap<str
   return Math.round(moves);
 }
 
+/** A shard with its leader before a layout, and its leader and copies at the end. */
+export interface HandOver<Id> {
+  readonly resource: string;
+  readonly from: Id;
+  readonly to: Id;
+  readonly copies: readonly Id[];
+}
+
+/**
+ * The fewest hand-overs that keep the given copies, and leave every resource and the totals as level as the given leaders.
+ * Brokers have equal weights unless `weightOf` says otherwise.
+ */
+export function fewestHandOvers<Id>(
+  shards: readonly HandOver<Id>[],
+  weightOf: (id: Id) => number = () => 1,
+): number {
+  const reward = 1_000_000;
+  const flow = new Flow();
+  const [source, sink] = [flow.node(), flow.node()];
+  const ids = [...new Set(shards.flatMap(({ copies }) => copies))];
+  const weights = ids.reduce((sum, id) => sum + weightOf(id), 0);
+  let floors = 0;
+  /** Counts within floor and ceiling are free to change. If any is outside, all stay as they are. */
+  const bind = (led: readonly HandOver<Id>[], to: (id: Id) => number): Map<Id, number> => {
+    const counts = ids.map((id) => led.filter((shard) => shard.to === id).length);
+    const shares = ids.map((id) => (led.length * weightOf(id)) / weights);
+    const isLevel = counts.every((count, i) => Math.abs(count - shares[i]!) < 1);
+    return new Map(
+      ids.map((id, i) => {
+        const [floor, ceiling] = isLevel
+          ? [Math.floor(shares[i]!), Math.ceil(shares[i]!)]
+          : [counts[i]!, counts[i]!];
+        const node = flow.node();
+        flow.arc(node, to(id), floor, -reward);
+        flow.arc(node, to(id), ceiling - floor, 0);
+        floors += floor;
+        return [id, node];
+      }),
+    );
+  };
+  const totals = bind(shards, () => sink);
+  for (const name of new Set(shards.map(({ resource }) => resource))) {
+    const led = shards.filter(({ resource }) => resource === name);
+    const cells = bind(led, (id) => totals.get(id)!);
+    for (const { from, copies } of led) {
+      const node = flow.node();
+      flow.arc(source, node, 1, 0);
+      for (const id of copies) flow.arc(node, cells.get(id)!, 1, Number(id !== from));
+    }
+  }
+  return flow.run(source, sink).cost + reward * floors;
+}
+
 /**
  * A single number for how balanced leaders are: leaders outside floor and ceiling, then squares by resource,
  * then squares of totals.

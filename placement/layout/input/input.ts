@@ -1,13 +1,12 @@
 import {
   hashText,
   lostAtMs,
-  PRICES_SINCE,
   scoreOf,
   type Assignment,
   type LayoutHeader,
   type Move,
-  type Reports,
   type PlacementSnapshot,
+  type Reports,
 } from '../../model/index.ts';
 import { BrokerTable, RANK } from './brokers.ts';
 import { Failures } from './failures.ts';
@@ -82,8 +81,6 @@ export class LayoutInput {
   readonly fullAtShare: ReadonlySet<number> = new Set();
   /** Whether a leadership may only stay, or go where its aim says. */
   readonly keepsLeaders: boolean;
-  /** Whether the fewest copies come before the fewest hand-overs. Members of earlier cluster versions order them the other way. */
-  readonly copiesFirst: boolean;
   /** By shard. Empty if no shard has a pin. */
   readonly pins: readonly (Pin | undefined)[];
   /** When time alone outdates this input, cluster time in ms. */
@@ -100,7 +97,6 @@ export class LayoutInput {
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
-    this.copiesFirst = (snapshot.clusterVersion ?? PRICES_SINCE) >= PRICES_SINCE;
     const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, { late, nowMs: snapshot.nowMs }));
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];

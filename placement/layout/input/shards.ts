@@ -7,7 +7,7 @@ import {
   type PlacementSnapshot,
 } from '../../model/index.ts';
 import { NONE } from './sets.ts';
-import { sizeClassesOf, sizesOf } from './sizes.ts';
+import { sizesOf } from './sizes.ts';
 
 /** The shards of a snapshot, by resource and then by number. Elsewhere a shard or resource is its index here. */
 export class Shards {
@@ -24,7 +24,6 @@ export class Shards {
   #knownSizes: Float64Array | undefined;
   #sizes: Float64Array | undefined;
   #hasSizes: boolean | undefined;
-  #sizeClasses: Uint8Array | undefined;
 
   /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
   constructor({ resources, assignments }: PlacementSnapshot) {
@@ -84,11 +83,6 @@ export class Shards {
     return (this.#sizes ??= this.hasSizes
       ? sizesOf(this.rows, (s) => this.resource(s).durable)
       : this.knownSizes);
-  }
-
-  /** By shard: what a copy of it weighs below cluster version 4, less than `SIZE_CLASSES`. */
-  get sizeClasses(): Uint8Array {
-    return (this.#sizeClasses ??= sizeClassesOf(this.rows));
   }
 
   resource(s: number): Resource {

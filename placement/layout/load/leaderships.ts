@@ -1,3 +1,4 @@
+import { hasFeature } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, LED, type LayoutInput } from '../input/input.ts';
 import { NONE, Sets } from '../input/sets.ts';
@@ -12,8 +13,6 @@ const TOTAL_UNITS = 2 ** 50;
 const MOST_STEPS = 2_000_000;
 /** Looking up the counts of two resources takes about as long as this many steps. */
 const STEPS_PER_LOOKUP = 3;
-/** From this cluster version on, the other brokers are levelled once the busiest has been set aside. */
-const SETS_ASIDE_SINCE = 4;
 /** Lowering a broker by this part of its share is worth hand-overs, even if the broker stays above the tolerance. */
 export const MIN_GAIN = 0.01;
 
@@ -35,7 +34,7 @@ export interface Led extends Quota {
  * other moves, so this holds while the cluster may have one.
  */
 export function lowersOnlyBusiest({ snapshot }: LayoutInput): boolean {
-  return (snapshot.clusterVersion ?? Infinity) < SETS_ASIDE_SINCE;
+  return !hasFeature(snapshot, 'fairShares');
 }
 
 export function mayGive({ count, floor }: Quota): boolean {

@@ -31,7 +31,7 @@ export interface Prices {
 
 export function pricesOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Prices {
   const price = priceOf(cluster, targets, end);
-  const hasGain = cluster.copiesFirst && price.zones.copies + price.levelling.copies > 0;
+  const hasGain = price.zones.copies + price.levelling.copies > 0;
   return {
     price,
     ...(hasGain && { gain: gainOf(cluster, targets, end) }),

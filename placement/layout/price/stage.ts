@@ -18,7 +18,6 @@ export interface Weighed {
 }
 
 export function weighCopies(cluster: LayoutInput, targets: Targets, counted: Places): Weighed {
-  if (!cluster.copiesFirst) return { places: counted, isCut: false };
   const levelled = levelDisks(cluster, targets, counted);
   const relieved = (most: Cost): Places =>
     defersBalance(cluster) ? levelled : relieveDisks(cluster, targets, levelled, most);

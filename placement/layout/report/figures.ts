@@ -44,8 +44,7 @@ export function figuresOf(
   const copiesLowerBound = copies === 0 ? 0 : proofs.fewestCopies || fewestCopies(cluster, targets, outcome);
   const isFewest = isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });
   // A leadership that returns to its preferred leader is a hand-over that balance does not need.
-  const isFewestForCopies =
-    cluster.copiesFirst && proofs.leadersFit && moved > 0 && cluster.preferredLeaders.size === 0;
+  const isFewestForCopies = proofs.leadersFit && moved > 0 && cluster.preferredLeaders.size === 0;
   return {
     leaderMoves,
     minimumLeaderMoves: isFewest ? leaderMoves : null,

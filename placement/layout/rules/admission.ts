@@ -210,7 +210,7 @@ interface Settling {
 /** An ephemeral resource waits whenever all its brokers are new, and more of them are arriving. */
 function settlingOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource: Resource): Settling | null {
   const { replicationFactor: factor } = resource;
-  if (!hasOwnPace(resource, snapshot.clusterVersion) || brokers.liveList.length < factor)
+  if (!hasOwnPace(resource, snapshot) || brokers.liveList.length < factor)
     return settlingOfNewCluster(snapshot, brokers, factor);
   const cold = coldStartOf(
     brokers.liveList.map((b) => brokers.rows[b]!),

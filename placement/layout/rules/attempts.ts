@@ -1,13 +1,11 @@
 // Runs both flows on given terms, and keeps the best result so far.
 // Example: the first attempt makes 2 copies and 1 hand-over, and the next, just as level, 0 and 2. The second is kept.
-import { hasLevelLeaders } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { NONE, type Sets } from '../input/sets.ts';
 import { chooseWithinCaps, fitsToday } from './caps.ts';
 import { rememberedCopies, type ChooseCopies } from './copies.ts';
 import type { Penalty } from './leaders.ts';
 import {
-  bytesCopied,
   compareObjectives,
   copiesMade,
   copyParts,
@@ -102,10 +100,6 @@ export class Attempts {
     const copies = copyParts(targets, objective);
     const moved = leadersMoved(cluster, places);
     const made = copiesMade(cluster, places);
-    if (!cluster.copiesFirst) {
-      const middle = hasLevelLeaders(objective) ? [moved, ...copies] : [...copies, moved];
-      return [...leaders, ...middle, made, bytesCopied(cluster, places)];
-    }
     // Copies that wait for a broker are never made if it returns.
     if (defersBalance(cluster)) return [...leaders, this.copiesMadeNow(places), moved, ...copies, made];
     return [...leaders, ...copies, made, moved];

@@ -3,7 +3,6 @@
 import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
 import { squaredStep } from '../input/shares.ts';
-import { SIZE_CLASSES } from '../input/sizes.ts';
 import type { RoleShares, Targets } from './targets.ts';
 
 /** The upper levels of the objective as costs of the flow. Each outweighs a long path of the ones below. */
@@ -71,14 +70,9 @@ export function minorFor(cluster: LayoutInput, positions: number, order: Order =
   return LEVELS[order][isSmall(cluster, positions) ? 'small' : 'large'];
 }
 
-/** The cost of a new copy of the shard. Below cluster version 4 its size adds up to a quarter, so small shards move. */
-export function copyCost(
-  { shards, copiesFirst }: LayoutInput,
-  s: number,
-  { copy, emptyCopy }: Minor,
-): number {
-  if (!shards.resource(s).durable) return emptyCopy;
-  return copiesFirst ? copy : copy + (shards.sizeClasses[s]! * copy) / (4 * SIZE_CLASSES);
+/** The cost of a new copy of the shard. */
+export function copyCost({ shards }: LayoutInput, s: number, { copy, emptyCopy }: Minor): number {
+  return shards.resource(s).durable ? copy : emptyCopy;
 }
 
 /** The higher the score, the lower its cost. */

@@ -56,8 +56,7 @@ function begin(cluster: LayoutInput, targets: Targets): Attempts {
   const hasCaps = targets.cap.some((most) => most < cluster.shards.count);
   const isPlain = !hasCaps && !cluster.keepsLeaders && !defersBalance(cluster);
   // A large cluster has no time to choose copies for the leaders that move least, only to replace them.
-  if (cluster.copiesFirst && isPlain && !isSmall(cluster))
-    return new Attempts(cluster, targets, beginWithCopies);
+  if (isPlain && !isSmall(cluster)) return new Attempts(cluster, targets, beginWithCopies);
   const attempts = new Attempts(cluster, targets);
   if (hasCaps) completeSets(attempts);
   return attempts;
@@ -65,7 +64,7 @@ function begin(cluster: LayoutInput, targets: Targets): Attempts {
 
 function improve(attempts: Attempts): void {
   const { cluster, fewestMoves } = attempts;
-  const hasBestCopies = cluster.copiesFirst && replaceCopiesByHandOvers(attempts);
+  const hasBestCopies = replaceCopiesByHandOvers(attempts);
   if (!isSmall(cluster) || (hasBestCopies && leadersMoved(cluster, attempts.best) === fewestMoves)) return;
   saveCopies(attempts);
   balanceCopies(attempts);

@@ -7,9 +7,6 @@ const PREFIX = 'evenkeel/worker/';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** The cluster version from which every member knows what these labels mean. */
-export const WORKERS_SINCE = 2;
-
 /** Returns the label that joins a resource, such as `stream:jobs`, and its workers. */
 export function workerLabel(resource: string, shards: number): Labels {
   return { [PREFIX + resource]: String(shards) };

@@ -1,9 +1,9 @@
+import { versionOf } from '../features.ts';
 import type { Assignment } from '../shard/assignment.ts';
 import { isServing, MODES, type Broker } from '../broker/broker.ts';
 import { MOST_TRIES } from '../shard/failures.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { isRestricted } from '../shard/home.ts';
-import { MEASURES_SINCE, PRICES_SINCE } from '../shard/measures.ts';
 import { resourceKey } from '../fields/names.ts';
 import type { Policy } from '../policy.ts';
 import { resourceRow, type Resource } from '../resource/resource.ts';
@@ -61,7 +61,7 @@ export const causeFields = {
   event: {
     type: 'oneOf',
     of: EVENT_NAMES,
-    added: { load_changed: MEASURES_SINCE, size_changed: PRICES_SINCE },
+    added: { load_changed: versionOf('measures'), size_changed: versionOf('prices') },
     meaning: 'what happened',
   },
   broker: { type: 'id', optional: true, meaning: 'the broker that it happened to' },

@@ -1,9 +1,9 @@
+import { versionOf } from '../features.ts';
 import { causeFields, isOutdated, type PendingEvent } from './event.ts';
 import { costFields, gainFields, priceFields } from './price.ts';
 import type { Aim, Assignment } from '../shard/assignment.ts';
 import { MAX_COUNTER, type FieldTable, type RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
-import { MEASURES_SINCE, PRICES_SINCE } from '../shard/measures.ts';
 
 const count = { type: 'counter', default: 0 } as const;
 const unknown = { type: 'counter', nullable: true, default: null } as const;
@@ -60,13 +60,13 @@ export const layoutFields = {
   copyBytes: {
     type: 'counter',
     optional: true,
-    since: MEASURES_SINCE,
+    since: versionOf('measures'),
     meaning: 'the sum of the known sizes of its `copies`, unless that is 0',
   },
   unsizedCopies: {
     type: 'counter',
     optional: true,
-    since: MEASURES_SINCE,
+    since: versionOf('measures'),
     meaning: 'beside `copyBytes`: the copies of unknown size that it leaves out, if there are any',
   },
   load: {
@@ -76,13 +76,13 @@ export const layoutFields = {
       after: { ...ratio, meaning: 'once every shard has arrived' },
     },
     optional: true,
-    since: MEASURES_SINCE,
+    since: versionOf('measures'),
     meaning: "under a `loadTolerance`: the busiest broker's load divided by its bound, `before` and `after`",
   },
   minimumLeaderMovesForCopies: {
     type: 'counter',
     optional: true,
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning:
       'only if `minimumLeaderMoves` is `null`: the proven minimum of `leaderMoves` among the layouts that have the same copies',
   },
@@ -90,7 +90,7 @@ export const layoutFields = {
     type: 'record',
     of: priceFields,
     optional: true,
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning:
       'if it makes copies: their `copies` and `bytes` by cause, which is `drain`, `repair`, `zones` or `levelling`',
   },
@@ -98,7 +98,7 @@ export const layoutFields = {
     type: 'record',
     of: gainFields,
     optional: true,
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning:
       'if it makes optional copies: how level the cluster ends `without` its optional moves, and `with` them',
   },
@@ -106,7 +106,7 @@ export const layoutFields = {
     type: 'record',
     of: costFields,
     optional: true,
-    since: PRICES_SINCE,
+    since: versionOf('prices'),
     meaning:
       'the `copies` and `bytes` that `copyBudget` or `copyBudgetBytes` leaves for later layouts, if there are any',
   },

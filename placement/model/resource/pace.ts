@@ -1,5 +1,6 @@
 import type { Broker } from '../broker/broker.ts';
-import { OWN_PACE_SINCE, policyInForce, type Policy } from '../policy.ts';
+import { hasFeature, type Versioned } from '../features.ts';
+import { policyInForce, type Policy } from '../policy.ts';
 import type { Resource } from './resource.ts';
 
 /** A cold start waits for brokers that keep arriving for at most this many settle times. */
@@ -13,12 +14,9 @@ export interface Pace {
   readonly movesPerBroker: number;
 }
 
-/** Whether a resource has a pace of its own. Without a cluster version, the newest applies. */
-export function hasOwnPace(
-  resource: Pick<Resource, 'durable'> | undefined,
-  clusterVersion = OWN_PACE_SINCE,
-): boolean {
-  return resource?.durable === false && clusterVersion >= OWN_PACE_SINCE;
+/** Whether a resource has a pace of its own. */
+export function hasOwnPace(resource: Pick<Resource, 'durable'> | undefined, cluster: Versioned): boolean {
+  return resource?.durable === false && hasFeature(cluster, 'ownPace');
 }
 
 /** Returns the pace of a resource for which `hasOwnPace` holds. */

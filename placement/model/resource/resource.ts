@@ -1,11 +1,9 @@
+import { versionOf } from '../features.ts';
 import { constraintFields, zoneList } from './constraints.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
-import { OWN_PACE_SINCE, policyFields, ZONE_POLICIES } from '../policy.ts';
+import { policyFields, ZONE_POLICIES } from '../policy.ts';
 import { KINDS, resourceKey } from '../fields/names.ts';
-
-/** The cluster version from which a resource can do without exclusive owners. */
-export const NON_EXCLUSIVE_SINCE = 4;
 
 /** The settings of a resource that can change after its creation. */
 export const resourceSettings = {
@@ -53,7 +51,7 @@ export const resourceSettings = {
     max: policyFields.ephemeralSettleMs.max,
     nullable: true,
     optional: true,
-    since: OWN_PACE_SINCE,
+    since: versionOf('ownPace'),
     meaning:
       "if it is ephemeral: its own `ephemeralSettleMs`, also while workers are being replaced; `null`: as the cluster's policy says",
   },
@@ -63,14 +61,14 @@ export const resourceSettings = {
     max: policyFields.ephemeralMovesPerBroker.max,
     nullable: true,
     optional: true,
-    since: OWN_PACE_SINCE,
+    since: versionOf('ownPace'),
     meaning: "if it is ephemeral: its own `ephemeralMovesPerBroker`; `null`: as the cluster's policy says",
   },
   protected: { type: 'boolean', optional: true, meaning: '`true`: it cannot be deleted' },
   exclusive: {
     type: 'boolean',
     optional: true,
-    since: NON_EXCLUSIVE_SINCE,
+    since: versionOf('nonExclusive'),
     meaning:
       '`false`: owners serve without a lease and are replaced as soon as they are probably gone, so a shard may have two for a while. It cannot be undone',
   },

@@ -1,6 +1,7 @@
+import { versionOf } from '../features.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
-import { measureFields, MEASURES_SINCE } from './measures.ts';
+import { measureFields } from './measures.ts';
 
 /**
  * The leader of an `assigning` shard has not confirmed yet. The leader of a `draining` shard is fenced and
@@ -37,7 +38,7 @@ export const REASONS = [
 export type Reason = (typeof REASONS)[number];
 
 /** The type of a field that has a reason. */
-export const reasonShape = { type: 'oneOf', of: REASONS, added: { load: MEASURES_SINCE } } as const;
+export const reasonShape = { type: 'oneOf', of: REASONS, added: { load: versionOf('measures') } } as const;
 
 const id = { type: 'id' } as const;
 
@@ -86,8 +87,6 @@ export const failureFields = {
 
 export interface Failure extends RowOf<typeof failureFields> {}
 
-/** The cluster version from which rows say whose handlers fail, and crashes of workers count whatever their ids. */
-export const SICK_WORKERS_SINCE = 4;
 /** A shard whose handler has failed on this many workers in a row stays where it is. */
 export const MOST_FAILED_OWNERS = 3;
 
@@ -182,7 +181,7 @@ export const assignmentFields = {
     type: 'record',
     of: failedFields,
     optional: true,
-    since: SICK_WORKERS_SINCE,
+    since: versionOf('failingWorkers'),
     meaning:
       '`on`, `epoch`: the workers on which its handler has failed since it last worked. While `epoch` is that of the assignment, nobody serves the shard. `import` drops it',
   },

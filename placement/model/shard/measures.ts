@@ -1,10 +1,5 @@
+import { versionOf } from '../features.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
-
-/** The cluster version that brought loads and sizes. */
-export const MEASURES_SINCE = 3;
-
-/** The cluster version from which layouts put copies before hand-overs, level disks and state their price. */
-export const PRICES_SINCE = 4;
 
 /** The highest load of one shard. */
 export const MAX_LOAD = 1e12;
@@ -18,7 +13,7 @@ export const measureFields = {
     min: 0,
     max: MAX_LOAD,
     optional: true,
-    since: MEASURES_SINCE,
+    since: versionOf('measures'),
     meaning: 'the traffic that the shard puts on its leader: a rate, in one unit for the whole cluster',
   },
   sizeBytes: {
@@ -26,7 +21,7 @@ export const measureFields = {
     min: 0,
     max: MAX_SIZE_BYTES,
     optional: true,
-    since: MEASURES_SINCE,
+    since: versionOf('measures'),
     meaning: 'the size of one copy',
   },
 } as const satisfies FieldTable;

@@ -2,6 +2,7 @@ import {
   countDown,
   dampingAfterCrash,
   dampingOnReturn,
+  hasFeature,
   hasWorkerLabel,
   isServing,
   MAX_COUNTER,
@@ -9,7 +10,6 @@ import {
   overridesOver,
   policyOfLog,
   reopened,
-  SICK_WORKERS_SINCE,
   silenced,
   withDrain,
   withoutCondition,
@@ -65,7 +65,7 @@ export function* registerBroker(
     ...broker,
     ...(before && overridesOver(before, broker)),
     ...modesOnRegistration(state, broker, follows),
-    ...(state.clusterVersion >= SICK_WORKERS_SINCE && earlierLease(before, silentSinceMs)),
+    ...(hasFeature(state, 'failingWorkers') && earlierLease(before, silentSinceMs)),
     ...(store !== 'other' && before?.kept !== undefined && { kept: before.kept }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',
@@ -88,12 +88,13 @@ export function* registerBroker(
 
 /** Modes outlast a process. The damping of a worker does not: it depends on how the process before it ended. */
 function modesOnRegistration(
-  { brokers, clusterVersion, timeMs, policy }: ClusterState,
+  state: ClusterState,
   { id, labels }: CommandOf<'registerBroker'>['broker'],
   follows: string | undefined,
 ): Partial<Broker> {
+  const { brokers, timeMs, policy } = state;
   const before = brokers.get(id);
-  if (clusterVersion < SICK_WORKERS_SINCE || !hasWorkerLabel(labels))
+  if (!hasFeature(state, 'failingWorkers') || !hasWorkerLabel(labels))
     return before ? { ...modesOf(before), ...dampingOnReturn(before, timeMs, policyOfLog(policy)) } : {};
   const { damping: _damping, downsAtMs: _downs, ...modes } = before ? modesOf(before) : {};
   const crashed = follows === undefined ? undefined : brokers.get(follows);

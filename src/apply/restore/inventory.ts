@@ -1,7 +1,6 @@
-import { splitShard } from '../../../placement/model/index.ts';
+import { hasFeature, splitShard } from '../../../placement/model/index.ts';
 import {
   evictionProblem,
-  EVIDENCE_SINCE,
   knowsDisks,
   MAX_BROKERS,
   UNPLACED,
@@ -15,12 +14,16 @@ import {
   type ClusterState,
   type Restore,
 } from '../../state/index.ts';
+import { takeListsBefore4 } from '../../upgrade/143a11c6/inventory.ts';
+import { growthProblem } from '../growth.ts';
 import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
-import { takeListsBefore4 } from './inventory-before-4.ts';
-import { learnResource } from './resources.ts';
+import { removeResource } from '../resource.ts';
+import { foundResource, freeName, learnResource } from './resources.ts';
 import { addCopy, holdUnplaced } from './waiting.ts';
 
 type Inventory = CommandOf<'takeInventory'>;
+
+const LENT_RULES = { addCopy, foundResource, freeName, growthProblem, holdUnplaced, removeResource };
 
 /**
  * Takes one part of what a broker has from before a restore. The cluster learns brokers and resources from it, and the
@@ -38,14 +41,16 @@ export function* takeInventory(state: ClusterState, command: Inventory): Sliced<
     return refuse('refused', 'this cluster was not restored, so it takes no inventory');
   const barred = evictionProblem(state.brokers.get(broker), state.timeMs);
   if (barred !== null) return refuse(barred.code, barred.message);
-  const isOld = state.clusterVersion < EVIDENCE_SINCE;
+  const isOld = !hasFeature(state, 'evidence');
   const isFirst = isOld ? state.brokers.size === 0 : !knowsDisks(state);
   const lost = restore.lost.filter((id) => id !== broker);
   if (isEmpty && !isFirst) lost.push(broker);
   state.noteOrigin({ restore: { ...restore, lost } });
   for (const id of [broker, ...command.brokers]) expectBroker(state, id, restore);
   if (!state.brokers.has(broker)) return refuse('limit_exceeded', `the cluster has ${MAX_BROKERS} brokers`);
-  const keep = yield* (isOld ? takeListsBefore4 : takeLists)(state, command, { restore, isFirst });
+  const keep = yield* isOld
+    ? takeListsBefore4(state, command, { restore, isFirst, rules: LENT_RULES })
+    : takeLists(state, command, { isFirst });
   if (keep.length > 0) state.markRevision();
   return done({ keep });
 }

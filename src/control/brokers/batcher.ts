@@ -1,6 +1,6 @@
+import { hasFeature } from '../../../placement/model/features.ts';
 import {
   batchOf,
-  BATCHES_SINCE,
   MAX_BATCHED_COMMANDS,
   type Batchable,
   type BatchedResult,
@@ -49,7 +49,7 @@ export class Batcher {
   /** Settles as if the command had an entry of its own. */
   propose(command: Batchable): Promise<Proposed> {
     const { clock, state, propose } = this.#options;
-    if (state.clusterVersion < BATCHES_SINCE) return propose(command);
+    if (!hasFeature(state, 'batches')) return propose(command);
     return new Promise((resolve, reject) => {
       this.#waiting.push({ command, resolve, reject });
       this.#rows += rowsOf(command);

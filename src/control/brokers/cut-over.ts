@@ -29,9 +29,9 @@ export class CutOvers {
 
   /** Whether `write` may be given this row. */
   suits({ shard, state, replicas, drained }: AssignmentRow): boolean {
-    const { resources, clusterVersion } = this.#options.state;
+    const cluster = this.#options.state;
     const isPlain = state === 'draining' && !drained && replicas.length === 2;
-    return isPlain && hasOwnPace(resources.get(splitShard(shard).resource), clusterVersion);
+    return isPlain && hasOwnPace(cluster.resources.get(splitShard(shard).resource), cluster);
   }
 
   /**

@@ -1,5 +1,5 @@
-import { splitShard } from '../../../placement/model/index.ts';
-import { ADOPTED, EVIDENCE_SINCE } from '../../command/index.ts';
+import { hasFeature, splitShard } from '../../../placement/model/index.ts';
+import { ADOPTED } from '../../command/index.ts';
 import type { SessionParams } from '../../node/index.ts';
 import type { DiscardMessage, KeptMessage } from '../../protocol/index.ts';
 import { assignmentWithId, canonicalValue, resourceWithId, type StateView } from '../../state/index.ts';
@@ -26,8 +26,7 @@ export async function noteKept(
 ): Promise<void> {
   const textOf = (value: KeptMessage | undefined): string =>
     JSON.stringify(canonicalValue(value?.copies ? value : null));
-  if (state.clusterVersion < EVIDENCE_SINCE || textOf(kept) === textOf(state.brokers.get(broker)?.kept))
-    return;
+  if (!hasFeature(state, 'evidence') || textOf(kept) === textOf(state.brokers.get(broker)?.kept)) return;
   await leaderTerm.propose({ type: 'setCondition', broker, incarnation, kept });
 }
 

@@ -1,7 +1,12 @@
-import { chooseNewest, isServing, splitShard, type LogPosition } from '../../../placement/model/index.ts';
+import {
+  chooseNewest,
+  hasFeature,
+  isServing,
+  splitShard,
+  type LogPosition,
+} from '../../../placement/model/index.ts';
 import {
   awaitedBrokers,
-  EVIDENCE_SINCE,
   keepsRecords,
   MAX_INVENTORY_ITEMS,
   RESTORED,
@@ -106,7 +111,7 @@ function choose(
     replicas,
     inSync,
     records: best.end,
-    ...(state.clusterVersion >= EVIDENCE_SINCE && { lastEpoch: best.lastEpoch }),
+    ...(hasFeature(state, 'evidence') && { lastEpoch: best.lastEpoch }),
   };
 }
 

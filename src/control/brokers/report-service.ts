@@ -66,8 +66,7 @@ export async function report(
     }
     const { failing, ...facts } = reported;
     const isAboutHandler =
-      failing !== undefined &&
-      hasOwnPace(state.resources.get(splitShard(checked.shard).resource), state.clusterVersion);
+      failing !== undefined && hasOwnPace(state.resources.get(splitShard(checked.shard).resource), state);
     if (reported.release && !isAboutHandler) released.push(checked);
     // Brokers report by id, and the log knows shards by key.
     const shard = { ...facts, shard: checked.shard, ...(isAboutHandler && { failing }) };

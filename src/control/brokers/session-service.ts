@@ -1,4 +1,4 @@
-import { SICK_WORKERS_SINCE } from '../../../placement/model/index.ts';
+import { hasFeature } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type {
@@ -13,13 +13,7 @@ import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
 import { takeCrashedPredecessor } from './crashes.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
-import {
-  awaitedBrokers,
-  evictionProblem,
-  EVIDENCE_SINCE,
-  keepsRecords,
-  knowsDisks,
-} from '../../command/index.ts';
+import { awaitedBrokers, evictionProblem, keepsRecords, knowsDisks } from '../../command/index.ts';
 
 /** `error.data` for a connection that a newer one of the same registration has replaced. */
 const REPLACED = { replaced: true } as const;
@@ -91,7 +85,7 @@ export async function register(
       type: 'registerBroker',
       broker,
       ...(state.origin.lineage === undefined && { lineage: leaderTerm.newLineage() }),
-      ...(state.clusterVersion >= SICK_WORKERS_SINCE && predecessorOf(leaderTerm, state, broker)),
+      ...(hasFeature(state, 'failingWorkers') && predecessorOf(leaderTerm, state, broker)),
     },
     { onUnknown: (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }) },
   );
@@ -135,7 +129,7 @@ export async function inventory(
       'wrong_cluster',
       'this store is not from before a restore of this cluster: register instead',
     );
-  const standing = state.clusterVersion >= EVIDENCE_SINCE && standingOf(state, lineage, seen);
+  const standing = hasFeature(state, 'evidence') && standingOf(state, lineage, seen);
   const { value } = await leaderTerm.propose({ type: 'takeInventory', isEmpty: false, ...standing, ...part });
   leaderTerm.refusedBrokers.forget(part.broker);
   return value as { readonly keep: readonly string[] };

@@ -1,4 +1,4 @@
-import { MEASURES_SINCE } from '../../../placement/model/index.ts';
+import { hasFeature } from '../../../placement/model/features.ts';
 import { MAX_MEASURED_SHARDS, type Command, type MeasuredRow } from '../../command/index.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { inSlices } from '../../platform/slices.ts';
@@ -52,7 +52,7 @@ export class LoadRecorder {
   /** How often brokers should report, ms; `undefined` while the cluster's version cannot store the values. */
   get reportMs(): number | undefined {
     const { node } = this.#options;
-    return node.state.clusterVersion < MEASURES_SINCE ? undefined : reportIntervalMs(this.#windowMs);
+    return !hasFeature(node.state, 'measures') ? undefined : reportIntervalMs(this.#windowMs);
   }
 
   /** Takes a broker's report. It ignores the shards that the broker does not lead. */

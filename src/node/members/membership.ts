@@ -1,3 +1,4 @@
+import { versionOf } from '../../../placement/model/features.ts';
 import {
   RaftError,
   type Configuration,
@@ -30,7 +31,7 @@ const EVENTS = {
 export const MAX_GROUP_MEMBERS = 15;
 
 /** Members of earlier cluster versions refuse a removed id for ever. */
-const RETURN = { version: 2, what: 'the return of a removed member' };
+const RETURN = { version: versionOf('returningMembers'), what: 'the return of a removed member' };
 
 /** The policy `rejoinLost: auto` takes a member back after it has waited this long, ms. */
 export const REJOIN_AFTER_MS = 60_000;

@@ -1,3 +1,4 @@
+import { hasReached } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
@@ -36,7 +37,7 @@ export function raiseWhenPossible(parts: Parts): () => void {
     if (timer !== null) clock.clearTimeout(timer);
   };
   const look = async (): Promise<void> => {
-    if (isBusy || isStopped || node.state.clusterVersion >= CLUSTER_VERSIONS.max) return;
+    if (isBusy || isStopped || hasReached(node.state, CLUSTER_VERSIONS.max)) return;
     cancel();
     isBusy = true;
     try {

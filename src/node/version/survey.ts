@@ -1,11 +1,6 @@
+import { FIRST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
-import {
-  CLUSTER_VERSIONS,
-  FIRST_CLUSTER_VERSION,
-  rangeText,
-  VERSION,
-  type VersionRange,
-} from '../../version.ts';
+import { CLUSTER_VERSIONS, rangeText, VERSION, type VersionRange } from '../../version.ts';
 import type { ControlNode } from '../control-node.ts';
 import type { Statement } from '../services.ts';
 import { laterHold, NEVER_HELD, type Hold, type HoldFile } from './hold.ts';

@@ -1,4 +1,5 @@
 import {
+  hasFeature,
   inOrder,
   policyFields,
   sortedMap,
@@ -7,7 +8,6 @@ import {
   type RowOf,
   type Shape,
 } from '../../../placement/model/index.ts';
-import { FIRST_CLUSTER_VERSION } from '../../version.ts';
 import { blockHasherOf, hashRow, rowHasherOf, type Plain, type RowHash } from './hash.ts';
 import {
   assignmentRowFields,
@@ -64,7 +64,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
     events: headerValue(events),
     ...(stops.length > 0 && { stops: stops.map(stopRow) }),
     ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
-    ...(clusterVersion > FIRST_CLUSTER_VERSION && { clusterVersion }),
+    ...(hasFeature({ clusterVersion }, 'storedVersion') && { clusterVersion }),
   };
 }
 

@@ -1,6 +1,6 @@
+import { hasFeature } from '../../../placement/model/features.ts';
 import { compareStrings, resourceKey } from '../../../placement/model/index.ts';
 import { encodeStored } from '../../platform/encoding/msgpack.ts';
-import { FIRST_CLUSTER_VERSION } from '../../version.ts';
 import type { ClusterState } from '../cluster-state.ts';
 import { columnWriterOf } from './columns.ts';
 import type { Plain } from '../hash/hash.ts';
@@ -35,7 +35,7 @@ const assignmentColumns = columnWriterOf(assignmentRowFields);
  */
 export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
   return encode({
-    format: state.clusterVersion === FIRST_CLUSTER_VERSION ? FIRST_CLUSTER_FORMAT : SNAPSHOT_VERSION,
+    format: hasFeature(state, 'storedVersion') ? SNAPSHOT_VERSION : FIRST_CLUSTER_FORMAT,
     header: canonicalHeader(state.header),
     history: state.history.list(),
     tokens: [...state.tokens.values()],

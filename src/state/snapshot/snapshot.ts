@@ -1,5 +1,5 @@
+import { FIRST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { EvenkeelError, newerFormat } from '../../errors.ts';
-import { FIRST_CLUSTER_VERSION } from '../../version.ts';
 import { ClusterState } from '../cluster-state.ts';
 import { asInteger, Fields } from '../read/fields.ts';
 import type { Header } from '../header.ts';

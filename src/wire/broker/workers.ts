@@ -1,5 +1,5 @@
-import { hasWorkerLabel, namedResources, WORKERS_SINCE } from '../../../placement/model/broker/workers.ts';
-import { delaysShutdown, type BrokerRegistration } from '../../../placement/model/index.ts';
+import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
+import { delaysShutdown, versionOf, type BrokerRegistration } from '../../../placement/model/index.ts';
 import { parseResource, quote, versionRefusal } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode } from '../../node/index.ts';
@@ -17,7 +17,7 @@ export async function checkWorker(node: ControlNode, { labels }: BrokerRegistrat
   if (!hasWorkerLabel(labels)) return;
   await node.readBarrier(WAIT_MS);
   const { clusterVersion, resources } = node.state;
-  const tooEarly = versionRefusal({ version: WORKERS_SINCE, what: 'a worker' }, clusterVersion);
+  const tooEarly = versionRefusal({ version: versionOf('workers'), what: 'a worker' }, clusterVersion);
   if (tooEarly !== null) throw tooEarly;
   const missing: string[] = [];
   for (const { resource: key, shards } of namedResources(labels)) {

@@ -1,5 +1,6 @@
+import { FIRST_CLUSTER_VERSION, hasReached } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { CLUSTER_VERSIONS, FIRST_CLUSTER_VERSION, rangeText, type VersionRange } from '../../version.ts';
+import { CLUSTER_VERSIONS, rangeText, type VersionRange } from '../../version.ts';
 import type { PeerIdentity } from './codec.ts';
 
 const STATED = /\+v(\d{1,6})-(\d{1,6})$/;
@@ -27,7 +28,7 @@ export function versionMismatch(
 ): EvenkeelError | null {
   const speaks = statedVersions(bootId);
   const theirs = `${memberId} speaks cluster version ${rangeText(speaks)}`;
-  if (speaks.max < clusterVersion) {
+  if (hasReached({ clusterVersion }, speaks.max + 1)) {
     const text = `${theirs}, but the cluster has risen to ${clusterVersion} and cannot go back: upgrade ${memberId}`;
     return new EvenkeelError('upgrade_required', text);
   }

@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { BROKERS, Rig } from '../../chaos/rig.ts';
 import { MAIN, until } from '../../support/processes/cluster.ts';
+import { testPlannersBeside } from './planners.ts';
 import { earlier, expectNoMoveUndone, expectShutOut, NEWEST, NODES, Upgrade } from './upgrade.ts';
 
 const release = earlier('0.1.0');
@@ -43,3 +44,5 @@ describe.skipIf(release.isMissing)(`a rolling upgrade from ${release.title}`, ()
     await expectShutOut(upgrade, old);
   }, 600_000);
 });
+
+testPlannersBeside('0.1.0', 1);

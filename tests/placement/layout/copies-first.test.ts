@@ -4,14 +4,13 @@ import { layout } from '../../../placement/layout/index.ts';
 import { copyParts } from '../../../placement/layout/rules/objective.ts';
 import { LayoutInput } from '../../../placement/layout/input/input.ts';
 import { targetsOf } from '../../../placement/layout/rules/targets.ts';
-import { hasLevelLeaders, PRICES_SINCE } from '../../../placement/model/index.ts';
+import { hasLevelLeaders } from '../../../placement/model/index.ts';
 import { scaled } from '../../support/scale.ts';
 import { bestLayouts, tinyCluster } from '../support/brute-force.ts';
 import { dice } from '../support/random-cluster.ts';
 import { assignment, broker, brokers, clusterOf, resource, snapshot } from '../support/rows.ts';
 import { SEED } from '../support/seed.ts';
 import { levelCluster } from '../support/skewed.ts';
-import { place } from './support.ts';
 
 /** One stream. A shard is the digits of its brokers, the leader first. */
 function stream(ids: string, shards: string): ClusterFile {
@@ -32,10 +31,6 @@ function shuffled(file: ClusterFile, roll: (below: number) => number): Placement
 }
 
 const CHAIN = stream('1234', '43 42 31 21');
-const asOf020 = (rows: PlacementSnapshot): PlacementSnapshot => ({
-  ...rows,
-  clusterVersion: PRICES_SINCE - 1,
-});
 
 describe('a layout', () => {
   it('makes one more hand-over rather than two copies, and claims a minimum only for its copies', () => {
@@ -77,8 +72,7 @@ describe('a layout', () => {
     const file = stream('1234', '12 21 34 43');
     const zoned = file.brokers.map((row, b) => ({ ...row, zone: b < 2 ? 'x' : 'y' }));
     const rows = snapshot({ ...file, brokers: zoned, layout: null });
-    for (const made of [layout(rows), layout(asOf020(rows))])
-      expect(made).toMatchObject({ copies: 4, copiesLowerBound: 4, minimumCopies: 4 });
+    expect(layout(rows)).toMatchObject({ copies: 4, copiesLowerBound: 4, minimumCopies: 4 });
   });
 
   it(`copies nothing if only the leaders of a level cluster are shuffled (${scaled(60)} clusters, seed ${SEED})`, () => {
@@ -105,23 +99,6 @@ describe('a layout', () => {
       expect([...parts, made.copies], `seed ${seed}`).toEqual(rank);
       expect(made.copiesLowerBound, `seed ${seed}`).toBeLessThanOrEqual(made.copies);
       expect(made.leaderMoves, `seed ${seed}`).toBe(Math.min(...layouts.map(({ handOvers }) => handOvers)));
-    }
-  });
-});
-
-describe('beside members of release 0.2.0', () => {
-  it('a cluster keeps their order: the fewest hand-overs first', () => {
-    const made = layout(asOf020(snapshot({ ...CHAIN, layout: null })));
-    expect(made).toMatchObject({ copies: 2, leaderMoves: 1, minimumLeaderMoves: 1 });
-  });
-
-  it(`neither order undoes a level layout of the other (${scaled(100)} clusters, seed ${SEED})`, () => {
-    for (let seed = SEED; seed < SEED + scaled(100); seed++) {
-      const rows = tinyCluster(seed);
-      expect(layout(asOf020(place(rows).end)).aims, `seed ${seed}`).toEqual([]);
-      const { made, end } = place(asOf020(rows));
-      if (made.objective.after.copiesPerResource + made.objective.after.copyTotals === 0)
-        expect(layout({ ...end, clusterVersion: PRICES_SINCE }).aims, `seed ${seed}`).toEqual([]);
     }
   });
 });

@@ -8,7 +8,7 @@ import {
   type Policy,
 } from '../../../placement/index.ts';
 import { layout, type ComputedLayout } from '../../../placement/layout/index.ts';
-import { objectiveList, PRICES_SINCE } from '../../../placement/model/index.ts';
+import { objectiveList } from '../../../placement/model/index.ts';
 import { scaled } from '../../support/scale.ts';
 import { bestLayouts, tinyCluster } from '../support/brute-force.ts';
 import { judgeCalm } from '../support/judge.ts';
@@ -39,11 +39,6 @@ describe('with sizes, the copies that move anyway', () => {
     expect(header).toMatchObject({ copies: 4, copyBytes: 400 });
     expect(levels.bytesTotal).toEqual({ b1: 400, b2: 400, b3: 0, b4: 0 });
     expect(levels.bytesAfterMoves).toEqual({ b1: 200, b2: 200, b3: 200, b4: 200 });
-  });
-
-  it('are the smallest beside members of release 0.2.0', () => {
-    const rows = rowsOf(holding([LARGE_AND_SMALL, LARGE_AND_SMALL, [], []]));
-    expect(endOf(layout({ ...rows, clusterVersion: PRICES_SINCE - 1 }))).toEqual([398, 398, 2, 2]);
   });
 
   it('level by weight', () => {

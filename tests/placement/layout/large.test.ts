@@ -2,12 +2,13 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Broker, PlacementSnapshot } from '../../../placement/index.ts';
 import { Network } from '../../../placement/layout/flow/network.ts';
 import { layout } from '../../../placement/layout/index.ts';
+import { hasLevelLeaders } from '../../../placement/model/index.ts';
 import { fewestMoves } from '../oracle.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { dice } from '../support/random-cluster.ts';
 import { assignment, broker } from '../support/rows.ts';
 import { SEED } from '../support/seed.ts';
-import { cluster, place, racks, withRows } from './support.ts';
+import { cluster, fewestHandOversTo, place, racks, withRows } from './support.ts';
 
 /** Clusters in which a search tries only some seats of each broker. */
 
@@ -31,7 +32,7 @@ describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
     expect(aims).toMatchObject([{ shard: expect.stringMatching(/500\/0$/) as string, leader: 'b2' }]);
   });
 
-  it(`moves the fewest leaders unless more save copies, and then wants nothing (${scaled(6)} clusters, seed ${SEED})`, () => {
+  it(`makes the fewest hand-overs that its copies allow, and then wants nothing (${scaled(6)} clusters, seed ${SEED})`, () => {
     for (let seed = SEED; seed < SEED + scaled(6); seed++) {
       const roll = dice(seed);
       const zones = Array.from({ length: 6 + roll(8) }, () => 'ABCD'[roll(4)]).join('');
@@ -42,11 +43,13 @@ describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
         ),
       );
       const start = joined(end, { weight: 1 + roll(2) });
-      const { made, later } = place(start);
+      const { made, end: reached, later } = place(start);
       const leaders = new Map(end.assignments.map(({ shard, leader }) => [shard, leader]));
-      const movesFirst = layout({ ...start, clusterVersion: 3 });
-      expect(movesFirst.leaderMoves).toBe(fewestMoves(start.brokers, leaders));
-      if (made.leaderMoves !== movesFirst.leaderMoves) expect(made.copies).toBeLessThan(movesFirst.copies);
+      const fewest = fewestMoves(start.brokers, leaders);
+      expect(hasLevelLeaders(made.objective.after), `seed ${seed}`).toBe(true);
+      expect(made.leaderMoves, `seed ${seed}`).toBe(fewestHandOversTo(start, reached));
+      expect(made.minimumLeaderMoves, `seed ${seed}`).toBe(made.leaderMoves === fewest ? fewest : null);
+      if (made.leaderMoves > fewest) expect(made.copies, `seed ${seed}`).toBe(made.copiesLowerBound);
       expect(later).toEqual([]);
     }
   });

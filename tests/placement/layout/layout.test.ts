@@ -8,10 +8,9 @@ import type {
   PlacementSnapshot,
 } from '../../../placement/model/index.ts';
 import { layout, type ComputedLayout } from '../../../placement/layout/index.ts';
-import { fewestMoves } from '../oracle.ts';
 import { assignment, broker, brokers, clusterOf, resource, snapshot } from '../support/rows.ts';
 import { runToRest } from '../support/trials.ts';
-import { cluster, copiesById, countOf, place, racks, shardsByZones } from './support.ts';
+import { cluster, copiesById, countOf, fewestHandOversTo, place, racks, shardsByZones } from './support.ts';
 
 const draining = { lifecycle: 'draining', drain: true } as const;
 const down = { lifecycle: 'down', downSinceMs: 0 } as const;
@@ -80,11 +79,8 @@ describe('a layout', () => {
     const { end: before } = place(cluster(racks('ABCABCABCA'), resources));
     const joined = { ...before, brokers: [...before.brokers, broker('n', { zone: 'B' })] };
     const { made, end, later } = place(joined);
-    const leaders = new Map(before.assignments.map(({ shard, leader }) => [shard, leader]));
     expect(made).toMatchObject({ minimumCopies: made.copies, minimumLeaderMovesForCopies: made.leaderMoves });
-    expect(layout({ ...joined, clusterVersion: 3 }).minimumLeaderMoves).toBe(
-      fewestMoves(joined.brokers, leaders),
-    );
+    expect(made.leaderMoves).toBe(fewestHandOversTo(joined, end));
     expect({ ...made.objective.after, zonesLost: 0, copyTotals: 0 }).toEqual(LEVEL);
     expect(shardsByZones(end)[1]).toBeUndefined();
     expect(later).toEqual([]);

@@ -6,6 +6,7 @@ import type {
   PlacementSnapshot,
 } from '../../../placement/model/index.ts';
 import { layout, type ComputedLayout } from '../../../placement/layout/index.ts';
+import { fewestHandOvers } from '../oracle.ts';
 import { assignment, broker, resource, snapshot } from '../support/rows.ts';
 
 export interface BrokerSpec {
@@ -57,6 +58,21 @@ export function place(from: PlacementSnapshot): {
   for (const { shard, replicas } of made.aims) rows.set(shard, assignment(shard, replicas));
   const end = withRows(from, [...rows.values()]);
   return { made, end, later: layout(end).aims };
+}
+
+/** The fewest hand-overs from `start` that the copies of `end` allow, by the oracle. */
+export function fewestHandOversTo(start: PlacementSnapshot, end: PlacementSnapshot): number {
+  const before = new Map(start.assignments.map(({ shard, leader }) => [shard, leader]));
+  const weights = new Map(end.brokers.map(({ id, weight }) => [id, weight]));
+  return fewestHandOvers(
+    end.assignments.map(({ shard, leader, replicas }) => ({
+      resource: shard.split('/')[0]!,
+      from: before.get(shard)!,
+      to: leader,
+      copies: replicas,
+    })),
+    (id) => weights.get(id)!,
+  );
 }
 
 export function countOf(keys: readonly (string | number)[]): Record<string, number> {

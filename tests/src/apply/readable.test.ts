@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/index.ts';
+import { versionOf } from '../../../placement/model/features.ts';
 import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index.ts';
 import type { CommandResult } from '../../../src/command/index.ts';
-import { BATCHES_SINCE, COMMANDS } from '../../../src/command/types.ts';
+import { COMMANDS } from '../../../src/command/types.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
 import { drained } from '../../support/drained.ts';
@@ -60,7 +61,7 @@ describe('after random commands the state', () => {
             if (h.do(other).ok) accepted.add(other.type);
         });
         const commands = ['late1', 'late2'].map((id) => ({ registerBroker: { broker: registration(id) } }));
-        h.do({ type: 'raiseVersion', to: BATCHES_SINCE });
+        h.do({ type: 'raiseVersion', to: versionOf('batches') });
         if (h.do({ type: 'batch', commands }).ok) accepted.add('batch');
         expectReadable(h);
         const file = exported(h);

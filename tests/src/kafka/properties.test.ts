@@ -3,7 +3,7 @@ import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 import { filesOf, planReassignment, readBrokers, readTopics, summaryOf } from '../../../src/kafka/index.ts';
 import { SEED } from '../../placement/support/seed.ts';
 import { scaled } from '../../support/scale.ts';
-import { checkPlan, distance, type Request } from './support/checker.ts';
+import { checkLeaderChanges, checkPlan, distance, type Request } from './support/checker.ts';
 import { brokersText, describeText, type TestPartition } from './support/clusters.ts';
 import { Dice } from './support/dice.ts';
 
@@ -77,6 +77,7 @@ describe('the plan for a random Kafka cluster', () => {
     expect(summary.changes).toMatchObject(cost);
     expect(summary.lowerBound.copies).toBeLessThanOrEqual(cost.copies);
     expect(summary.lowerBound.leaderChanges).toBeLessThanOrEqual(cost.leaderChanges);
+    checkLeaderChanges(request, end);
     expect(parseClusterFile(files.get('cluster.json')!).assignments.length).toBeGreaterThan(0);
 
     const reversed = {
@@ -89,10 +90,10 @@ describe('the plan for a random Kafka cluster', () => {
     // A follower that a repair or a drain adds early offers other leaders, which can cost a copy more.
     if (new Set(summary.batches.map(({ need }) => need)).size > 1) return;
     for (const state of states.slice(1, -1).filter((_, i, all) => all.length < 8 || i % 5 === 0)) {
-      const left = distance(state, end);
-      const again = planned({ ...request, partitions: state })!.summary.changes;
-      // Copies come first, and leader changes are the fewest only for the copies that a plan has chosen.
-      expect(again.copies).toBeLessThanOrEqual(left.copies);
+      const midway = { ...request, partitions: state };
+      const again = planned(midway)!;
+      expect(again.summary.changes.copies).toBeLessThanOrEqual(distance(state, end).copies);
+      checkLeaderChanges(midway, checkPlan(midway, again.files).at(-1)!);
     }
   });
 });

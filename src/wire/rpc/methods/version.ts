@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { hasReached } from '../../../../placement/model/features.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
   commonVersion,
@@ -54,7 +55,7 @@ async function setHold(context: RpcContext, held: boolean): Promise<ReturnType<t
   if (found.hold.serial < hold.serial)
     throw new EvenkeelError('unavailable', 'no member could store the change: check their disks');
   await node.readBarrier(context.remainingMs());
-  if (held && node.state.clusterVersion > version)
+  if (held && hasReached(node.state, version + 1))
     throw new EvenkeelError('conflict', `the cluster has just risen to version ${node.state.clusterVersion}`);
   return answerOf(context, found);
 }

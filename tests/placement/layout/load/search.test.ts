@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Assignment, ClusterFile } from '../../../../placement/index.ts';
 import { layout, loadLevels } from '../../../../placement/layout/index.ts';
+import { MIN_GAIN } from '../../../../placement/layout/load/leaderships.ts';
 import { compareObjectives } from '../../../../placement/layout/rules/objective.ts';
 import { scaled } from '../../../support/scale.ts';
 import { dice } from '../../support/random-cluster.ts';
@@ -10,6 +11,8 @@ import { levelCluster, skewed } from '../../support/skewed.ts';
 
 const ON = { loadTolerance: 5 };
 const LIMIT = 1.05 + 1e-9;
+/** The search for the optimum stops this near to it, and returns a value that is certainly not above it. */
+const PRECISION = 0.005;
 
 const sum = (values: readonly number[]) => values.reduce((all, value) => all + value, 0);
 const mean = (values: readonly number[]) => sum(values) / values.length;
@@ -181,40 +184,76 @@ it(`a small cluster ends within the tolerance of the best loads, with the fewest
   }
 });
 
-/** Tries random cycles of hand-overs within a stream, and keeps those that lower the loads, the highest first. */
-function plainSearch(file: ClusterFile, seed: number): number[] {
-  const roll = dice(2 * seed);
-  const pick = <T>(list: readonly T[]) => list[roll(list.length)];
-  let rows = file.assignments;
-  let loads = loadsOf(file);
-  for (let tries = 0; tries < 1_000; tries++) {
-    const first = pick(rows)!;
-    const stream = rows.filter(({ shard }) => shard.split('/')[0] === first.shard.split('/')[0]);
-    const cycle = new Map<Assignment, string>();
-    let to = '';
-    for (let row: Assignment | undefined = first; row !== undefined && to !== first.leader;) {
-      const { leader, replicas } = row;
-      cycle.set(row, (to = pick(replicas.filter((id) => id !== leader))!));
-      row = pick(stream.filter((next) => next.leader === to && !cycle.has(next)));
+/** The least load that the busiest broker can have, by branch and bound. Each broker leads the same number of each stream. */
+function optimumOf(file: ClusterFile, known: number): number {
+  const rows = file.assignments.toSorted((a, b) => b.load! - a.load!);
+  const ids = file.brokers.map(({ id }) => id);
+  const streamOf = rows.map(({ shard }) =>
+    file.resources.findIndex(({ name }) => shard.includes(`:${name}/`)),
+  );
+  const seats = file.resources.map(({ shards }) => ids.map(() => shards / ids.length));
+  // The lightest shards of a stream, summed: the least that a broker's open seats can add.
+  const lightest = file.resources.map((_, r) => {
+    const loads = rows
+      .filter((_, s) => streamOf[s] === r)
+      .map(({ load }) => load!)
+      .reverse();
+    return Array.from({ length: loads.length + 1 }, (_, count) => sum(loads.slice(0, count)));
+  });
+  const loads = ids.map(() => 0);
+  const floorOf = (b: number) => seats.reduce((load, open, r) => load + lightest[r]![open[b]!]!, loads[b]!);
+  let best = known;
+  const choose = (s: number): void => {
+    const row = rows[s];
+    if (row === undefined) return void (best = Math.max(...loads));
+    const open = seats[streamOf[s]!]!;
+    for (const b of row.replicas.map((id) => ids.indexOf(id)).sort((a, c) => floorOf(a) - floorOf(c))) {
+      if (open[b] === 0) continue;
+      open[b]!--;
+      loads[b]! += row.load!;
+      if (ids.every((_, each) => floorOf(each) < best * (1 - PRECISION))) choose(s + 1);
+      open[b]!++;
+      loads[b]! -= row.load!;
     }
-    if (to !== first.leader) continue;
-    const tried = rows.map((row) => (cycle.has(row) ? { ...row, leader: cycle.get(row)! } : row));
-    if (compareObjectives(loadsOf(file, tried), loads) < 0) [rows, loads] = [tried, loadsOf(file, tried)];
-  }
-  return loads;
+  };
+  choose(0);
+  return best * (1 - PRECISION);
+}
+
+/** The least load of the busiest broker after one cycle of hand-overs within a stream, each broker giving one and taking one. */
+function afterOneCycle(file: ClusterFile): number {
+  const streamOf = ({ shard }: Assignment) => shard.split('/')[0];
+  let least = loadsOf(file)[0]!;
+  const extend = (cycle: readonly Assignment[]): void => {
+    const [first, last] = [cycle[0]!, cycle.at(-1)!];
+    if (cycle.length > 1 && last.replicas.includes(first.leader)) {
+      const next = new Map(cycle.map((row, i) => [row, (cycle[i + 1] ?? first).leader]));
+      const rows = file.assignments.map((row) => ({ ...row, leader: next.get(row) ?? row.leader }));
+      least = Math.min(least, loadsOf(file, rows)[0]!);
+    }
+    for (const row of file.assignments) {
+      const follows = streamOf(row) === streamOf(first) && last.replicas.includes(row.leader);
+      if (follows && row.leader > first.leader && cycle.every(({ leader }) => leader !== row.leader))
+        extend([...cycle, row]);
+    }
+  };
+  for (const row of file.assignments) extend([row]);
+  return least;
 }
 
 it.each([2, 3])(
-  `with %i copies, a larger cluster ends within 6 percent of a plain search, and within the tolerance on average (seed ${SEED})`,
+  `with %i copies, a larger cluster ends within the tolerance of the optimum, or where no cycle of hand-overs helps (seed ${SEED})`,
   (replicationFactor) => {
     const ratios: number[] = [];
     for (let seed = SEED; seed < SEED + scaled(12); seed++) {
       const size = { brokers: 6, streams: 1 + (seed % 3), shards: 24 - 6 * (seed % 3) };
       const file = skewed(levelCluster(size, ON, { replicationFactor }), 'load', { skew: 0.8, seed });
-      ratios.push(levelled(file).loads[0]! / plainSearch(file, seed)[0]!);
+      const { cluster, loads } = levelled(file);
+      const ratio = loads[0]! / optimumOf(file, loads[0]!);
+      if (ratio > LIMIT)
+        expect(afterOneCycle(cluster), `seed ${seed}`).toBeGreaterThan((1 - MIN_GAIN) * loads[0]!);
+      ratios.push(ratio);
     }
-    // Both searches are local, so either can stop above the other.
-    expect(Math.max(...ratios)).toBeLessThanOrEqual(1.06);
     expect(mean(ratios)).toBeLessThanOrEqual(LIMIT);
   },
 );

@@ -1,5 +1,6 @@
 // Judges the files of a plan by Kafka's rules. It reads only their text, and shares no code with the adapter.
 import { expect } from 'vitest';
+import { fewestHandOvers } from '../../../placement/oracle.ts';
 import type { TestBrokers, TestPartition } from './clusters.ts';
 
 /** A cluster, and what the operator asks for. */
@@ -158,6 +159,28 @@ function checkLeaders(start: State, end: State, request: Request, broken: number
       );
     }
   }
+}
+
+/**
+ * A plan changes no more leaders than its replicas need, by the oracle. A topic whose partitions differ in their number of
+ * replicas is planned in rounds, so a plan for one promises only that its leaders are level.
+ */
+export function checkLeaderChanges(request: Request, end: State): void {
+  const { partitions: start, only, remove } = request;
+  const factors = new Set(end.map(({ topic, replicas }) => `${topic} ${replicas.length}`));
+  if (only === undefined && factors.size > new Set(end.map(({ topic }) => topic)).size) return;
+  const broken = brokenOf(request);
+  const shards = end.map(({ topic, replicas }, i) => {
+    const [from, to] = [start[i]!.replicas[0]!, replicas[0]!];
+    const isFree = isMovable(start[i]!, request) && (only !== 'remove' || remove.includes(from));
+    return {
+      resource: topic,
+      from,
+      to,
+      copies: replicas.filter((id) => id === to || (isFree && !broken.includes(id))),
+    };
+  });
+  expect(distance(start, end).leaderChanges, 'leader changes').toBe(fewestHandOvers(shards));
 }
 
 /** 0 for a repair, 1 for a drain, and 2 for levelling. */

@@ -5,31 +5,47 @@ import { FOUND, resourceProblem, SHARD_BYTES, waitsForDisks, type CommandOf } fr
 import {
   assignmentWithId,
   resourceWithId,
+  type AssignmentRow,
   type ClusterState,
   type ResourceRow,
   type Restore,
 } from '../../state/index.ts';
-import { growthProblem } from '../growth.ts';
-import type { Sliced } from '../outcome.ts';
-import { removeResource } from '../resource.ts';
-import { foundResource, freeName, type Reported } from './resources.ts';
-import { addCopy, holdUnplaced } from './waiting.ts';
 
 type Inventory = CommandOf<'takeInventory'>;
+type Reported = Inventory['resources'][number];
+type Sliced<T> = Generator<void, T, void>;
+
+/** The rules that have not changed since, which `src/apply/` lends. Copy one into this file before you change its result. */
+export interface UnchangedRules {
+  addCopy(state: ClusterState, row: AssignmentRow, broker: string, lastEpoch: number): void;
+  foundResource(reported: Reported): Resource | null;
+  freeName(state: ClusterState, wanted: Resource, own: ResourceRow | undefined): string;
+  growthProblem(state: ClusterState, what: string, bytes: number): object | null;
+  holdUnplaced(state: ClusterState, resource: Resource, broker: string, rule: string): Sliced<void>;
+  removeResource(state: ClusterState, resource: Resource): Sliced<void>;
+}
+
+interface Context {
+  readonly restore: Restore;
+  /** Whether the cluster knew no broker before this inventory. */
+  readonly isFirst: boolean;
+  readonly rules: UnchangedRules;
+}
 
 /** Takes the resources and copies of an inventory. Returns the copies that the broker must keep aside. */
 export function* takeListsBefore4(
   state: ClusterState,
   { broker, resources, copies }: Inventory,
-  { restore, isFirst }: { readonly restore: Restore; readonly isFirst: boolean },
+  context: Context,
 ): Sliced<string[]> {
+  const { restore, isFirst, rules } = context;
   for (const resource of state.resources.values())
     if (isFirst && resource.createdRevision < restore.floor)
-      yield* holdUnplaced(state, resource, broker, FOUND);
-  for (const reported of resources) yield* learnResource(state, reported, broker, restore);
+      yield* rules.holdUnplaced(state, resource, broker, FOUND);
+  for (const reported of resources) yield* learnResource(state, reported, broker, context);
   const keep: string[] = [];
   for (const copy of copies) {
-    if (!claim(state, copy, broker, restore) && copy.lastEpoch > 0) keep.push(copy.shard);
+    if (!claim(state, copy, broker, context) && copy.lastEpoch > 0) keep.push(copy.shard);
     yield;
   }
   return keep;
@@ -39,21 +55,21 @@ function* learnResource(
   state: ClusterState,
   reported: Reported,
   broker: string,
-  { knownUpTo, floor }: Restore,
+  { restore: { knownUpTo, floor }, rules }: Context,
 ): Sliced<void> {
   const { id, resourceRevision: createdRevision } = reported;
   const known = resourceWithId(state, id);
   const isSame = known?.createdRevision === createdRevision;
   const isNew = createdRevision > knownUpTo && createdRevision < floor;
   if (!isSame && !(isNew && (known === undefined || isReplaceable(state, known, createdRevision)))) return;
-  const next = isSame ? enlarged(known, reported, isNew) : created(state, reported, known);
+  const next = isSame ? enlarged(known, reported, isNew) : created(state, reported, known, rules);
   if (next === null || resourceProblem(next) !== null) return;
   const more = next.shards - (known?.shards ?? 0);
   if (isSame && more === 0 && next.replicationFactor === known.replicationFactor) return;
-  if (growthProblem(state, id, more * SHARD_BYTES) !== null) return;
-  if (known !== undefined && !isSame) yield* removeResource(state, known);
+  if (rules.growthProblem(state, id, more * SHARD_BYTES) !== null) return;
+  if (known !== undefined && !isSame) yield* rules.removeResource(state, known);
   state.putResource({ ...next, createdRevision });
-  yield* holdUnplaced(state, state.resources.get(resourceKey(next)) as ResourceRow, broker, FOUND);
+  yield* rules.holdUnplaced(state, state.resources.get(resourceKey(next)) as ResourceRow, broker, FOUND);
 }
 
 function isReplaceable(state: ClusterState, known: ResourceRow, createdRevision: number): boolean {
@@ -77,16 +93,17 @@ function created(
   state: ClusterState,
   reported: Reported,
   replaces: ResourceRow | undefined,
+  rules: UnchangedRules,
 ): Resource | null {
-  const found = foundResource(reported);
-  return found && renamed(found, freeName(state, found, replaces));
+  const found = rules.foundResource(reported);
+  return found && renamed(found, rules.freeName(state, found, replaces));
 }
 
 function claim(
   state: ClusterState,
   { shard, resourceRevision, lastEpoch }: Inventory['copies'][number],
   broker: string,
-  { knownUpTo, floor }: Restore,
+  { restore: { knownUpTo, floor }, rules }: Context,
 ): boolean {
   const resource = resourceWithId(state, splitShard(shard).resource);
   if (resource?.createdRevision !== resourceRevision) {
@@ -98,6 +115,6 @@ function claim(
   const row = assignmentWithId(state, shard);
   if (row === undefined) return false;
   if (!waitsForDisks(row)) return row.inSync.includes(broker);
-  addCopy(state, row, broker, lastEpoch);
+  rules.addCopy(state, row, broker, lastEpoch);
   return true;
 }

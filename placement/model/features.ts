@@ -1,0 +1,110 @@
+// Which cluster version enables what. No other file compares a cluster version with a number, and the manual's tables are
+// made from this one.
+
+/** The version of a cluster whose log has never raised it. A member that states no range speaks only this one. */
+export const FIRST_CLUSTER_VERSION = 1;
+
+/** By cluster version: the first release that speaks it. */
+export const FIRST_RELEASES = { 1: '0.1.0', 2: '0.2.0', 3: '0.2.0', 4: '0.3.0' } as const;
+
+export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
+
+interface FeatureRow {
+  readonly since: keyof typeof FIRST_RELEASES;
+  /** What an operator gets. */
+  readonly enables: string;
+  /** What members of earlier versions could not read, or would decide differently. */
+  readonly changes: string;
+}
+
+/** A released row never changes: logs have entries that were applied by it. */
+export const FEATURES = {
+  storedVersion: {
+    since: 2,
+    enables: 'the cluster version itself',
+    changes: 'the entry that raises the version; snapshot format 4, whose header has `clusterVersion`',
+  },
+  restore: {
+    since: 2,
+    enables: '`restore` and `shard adopt`',
+    changes:
+      "the entries that adopt a copy, take a broker's inventory and resume shards, with their events; the last restore in a snapshot's header",
+  },
+  returningMembers: {
+    since: 2,
+    enables: '`member add` of a removed id',
+    changes: 'a change of members may name a removed id',
+  },
+  workers: {
+    since: 2,
+    enables: 'workers',
+    changes: 'the labels that make a broker a worker, and that reserve a resource for workers',
+  },
+  measures: {
+    since: 3,
+    enables: 'the loads and sizes of shards',
+    changes:
+      '`load` and `sizeBytes` of assignments and the entry that writes them; `loadTolerance`; the reason `load` and the event `load_changed`',
+  },
+  batches: {
+    since: 4,
+    enables: 'fewer log entries in large fleets',
+    changes: 'an entry that carries the commands of many brokers',
+  },
+  evidence: {
+    since: 4,
+    enables: 'copies that are set aside in a recovery',
+    changes:
+      "`resumed` of an assignment, `namedAt` and `abandoned` of a resource, `kept` of a broker, and `revision` of the last restore. A restored cluster judges a broker's inventory by them, and does not wait for workers",
+  },
+  prices: {
+    since: 4,
+    enables: 'copy budgets and `sizeTolerance`',
+    changes:
+      '`sizeTolerance`, `copyBudget` and `copyBudgetBytes` of the policy; `price`, `gain`, `deferred` and `minimumLeaderMovesForCopies` of a layout; the event `size_changed`',
+  },
+  fairShares: {
+    since: 4,
+    enables: 'level load beside a shard or zone that is too hot',
+    changes: 'layouts set aside a broker whose load cannot be lowered, and level the others',
+  },
+  nonExclusive: {
+    since: 4,
+    enables: 'resources without exclusive owners',
+    changes: '`exclusive` of a resource',
+  },
+  failingWorkers: {
+    since: 4,
+    enables: 'moves away from failing handlers',
+    changes:
+      "`failed` of an assignment, and `earlierHeardAtMs` of a broker. A worker's damping follows from the crash of its predecessor, which the registration names",
+  },
+  ownPace: {
+    since: 4,
+    enables: 'the pace and the deploys of workers',
+    changes:
+      '`ephemeralSettleMs` and `ephemeralMovesPerBroker` of the policy, and `settleMs` and `movesPerBroker` of a resource',
+  },
+} as const satisfies Record<string, FeatureRow>;
+
+export type Feature = keyof typeof FEATURES;
+
+/** A state or a snapshot of it. One without a version, such as a cluster file, has the newest. */
+export interface Versioned {
+  readonly clusterVersion?: number | undefined;
+}
+
+/** Returns the cluster version that brings the feature, for the `since` of a field or command. */
+export function versionOf<F extends Feature>(feature: F): (typeof FEATURES)[F]['since'] {
+  return FEATURES[feature].since;
+}
+
+/** Whether every member of the cluster knows the feature. */
+export function hasFeature(cluster: Versioned, feature: Feature): boolean {
+  return hasReached(cluster, versionOf(feature));
+}
+
+/** For a version that comes from data: the one that a command needs, or that a member speaks. */
+export function hasReached({ clusterVersion = NEWEST_CLUSTER_VERSION }: Versioned, version: number): boolean {
+  return clusterVersion >= version;
+}
