@@ -9,6 +9,8 @@ const ISOLATED = ['tests/src/platform/disk/{errors,leveldb-disk}.test.ts', 'test
 const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
 /** The few of them that `npm test` runs. */
 const QUICK_CLUSTER = ['tests/cluster/{level,transfer}.test.ts'];
+/** These build a release before the last one. */
+const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2}.0.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 /** These check the deployment files with programs that npm does not install. */
 const DEPLOY = ['tests/deploy/**/*.test.ts'];
@@ -41,9 +43,6 @@ const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true
     /\bscaled\(|storage-conformance/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
   );
 
-/** `.ci/run` sets this, because its long suite repeats the random tests with more runs. */
-const SKIPS_RANDOM = process.env['TEST_SKIP_RANDOM'] === '1';
-
 /** Files share their workers, which then load each module once. */
 const IN_PROCESS = {
   exclude: [...CLUSTER, ...SIM, ...ISOLATED, ...DEPLOY],
@@ -65,47 +64,52 @@ const LONG = {
 const QUICK_PROJECTS = [
   { name: 'cluster', ...QUICK, include: QUICK_CLUSTER },
   { name: 'isolated', ...QUICK, include: ISOLATED },
-  { name: 'sim', ...QUICK, include: SKIPS_RANDOM ? [] : SIM },
+  { name: 'sim', ...QUICK, include: SIM },
   {
     name: 'unit',
     ...QUICK,
     ...IN_PROCESS,
     include: ['tests/**/*.test.ts'],
-    exclude: [...IN_PROCESS.exclude, ...SLOW, ...(SKIPS_RANDOM ? RANDOM : [])],
+    exclude: [...IN_PROCESS.exclude, ...SLOW],
   },
 ];
 
-/** Whether these tests only compute. Others may wait for sockets or threads, whose deadlines pass if they get too little CPU. */
-const onlyComputes = (files: string): boolean => /^tests\/(placement|raft|sim|src\/kafka)\//.test(files);
+/** Three files at a time, since they mostly wait. More would starve each other's elections. */
+const PROCESSES = { ...LONG, testTimeout: 180_000, include: CLUSTER, maxWorkers: 3 };
 
-/** These run one after the other. `.ci/run` runs `long-model` and `long-sim` at a low priority beside the others. */
-const LONG_PROJECTS = [
-  ...['long-model', 'long-unit'].map((name) => ({
-    name,
-    ...LONG,
-    ...IN_PROCESS,
-    include: [...RANDOM, ...SLOW].filter((files) => onlyComputes(files) === (name === 'long-model')),
-    maxWorkers: '100%',
-  })),
-  // Two files at a time. More would starve each other's elections.
+const inTurn = (projects: readonly object[]): object[] =>
+  projects.map((project, groupOrder) => ({ ...project, sequence: { groupOrder } }));
+
+/** What `.ci/run` adds to the quick suite: the scenarios of nodes, brokers and commands, and the real processes. */
+const COMMIT_PROJECTS = inTurn([
   {
-    name: 'long-cluster',
-    ...LONG,
-    testTimeout: 180_000,
-    include: CLUSTER,
-    exclude: QUICK_CLUSTER,
-    maxWorkers: 2,
+    name: 'scenarios',
+    ...QUICK,
+    ...IN_PROCESS,
+    testTimeout: LONG.testTimeout,
+    include: SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files)),
   },
+  { name: 'processes', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES] },
+]);
+
+/** All that the quick suite leaves out. */
+const LONG_PROJECTS = inTurn([
+  { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...SLOW], maxWorkers: '100%' },
+  { name: 'long-cluster', ...PROCESSES, exclude: QUICK_CLUSTER },
   // This file uses all cores itself.
   { name: 'long-sim', ...LONG, include: SIM },
-].map((project, groupOrder) => ({ ...project, sequence: { groupOrder } }));
+]);
 
 const DEPLOY_PROJECTS = [
   { name: 'deploy', include: DEPLOY, testTimeout: 300_000, hookTimeout: 600_000, fileParallelism: false },
 ];
 
 /** By `--mode`. Any other mode runs the quick suite. */
-const SUITES: Record<string, readonly object[]> = { long: LONG_PROJECTS, deploy: DEPLOY_PROJECTS };
+const SUITES: Record<string, readonly object[]> = {
+  commit: COMMIT_PROJECTS,
+  long: LONG_PROJECTS,
+  deploy: DEPLOY_PROJECTS,
+};
 
 export default defineConfig(({ mode }) => ({
   test: {

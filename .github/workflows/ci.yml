@@ -15,11 +15,7 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
         with:
@@ -27,11 +23,31 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 20
           cache: npm
+      - uses: actions/cache@v4
+        with:
+          path: .releases
+          key: releases-${{ hashFiles('tests/support/fixtures.ts', 'package-lock.json') }}
       # Tests that need these programs are skipped without them.
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus
       - run: bash .ci/run
+
+  newer-node:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [22, 24]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm test
 
   coverage:
     runs-on: ubuntu-latest

@@ -1,0 +1,28 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The rolling upgrades build every earlier release from the history.
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          # The image runs this version, and each commit is checked on the oldest one.
+          node-version: 24
+          cache: npm
+      # Tests that need these programs are skipped without them.
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus python3-websockets
+      - run: npm ci
+      - run: npm run test:nightly
