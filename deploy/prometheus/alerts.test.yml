@@ -300,6 +300,27 @@ tests:
           - { labels: '{alertname="EvenkeelCertificateExpiresSoon",severity="warning"}', value: 1 }
           - { labels: '{alertname="EvenkeelCertificateExpiresNow",severity="critical"}', value: 2 }
 
+  - name: kept copies and refused brokers, which only a node that is up to date may report
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
+        values: 1x20
+      - series: evenkeel_state_kept_copies{job="evenkeel",node="n1"}
+        values: 0x4 2x4 0x10
+      - series: evenkeel_state_refused_stores{job="evenkeel",node="n1"}
+        values: 0x4 1x4 0x10
+      - series: evenkeel_state_kept_copies{job="evenkeel",node="n2"}
+        values: 2x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="EvenkeelBrokersRefused",severity="critical"}', value: 1 }
+          - { labels: '{alertname="EvenkeelRecordsKeptAside",severity="warning"}', value: 1 }
+      - expr: *firing
+        eval_time: 15m
+        exp_samples: []
+
   # n1 serves a backup at 20 h and restarts at 22 h. n2 serves one at 44 h and is gone at 45 h.
   - name: backups through different nodes that then restart
     interval: 5m

@@ -5,7 +5,7 @@
 export const FIRST_CLUSTER_VERSION = 1;
 
 /** By cluster version: the first release that speaks it. */
-export const FIRST_RELEASES = { 1: '0.1.0', 2: '0.2.0', 3: '0.2.0', 4: '0.3.0' } as const;
+export const FIRST_RELEASES = { 1: '0.1.0', 2: '0.2.0', 3: '0.2.0', 4: '0.3.0', 5: '0.4.0' } as const;
 
 export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
 
@@ -84,6 +84,23 @@ export const FEATURES = {
     enables: 'the pace and the deploys of workers',
     changes:
       '`ephemeralSettleMs` and `ephemeralMovesPerBroker` of the policy, and `settleMs` and `movesPerBroker` of a resource',
+  },
+  clockEpochs: {
+    since: 5,
+    enables: 'epochs that rise even if the nodes go back in time',
+    changes: 'a new epoch is at least 200 times the wall time of its entry, in ms',
+  },
+  strandedStores: {
+    since: 5,
+    enables: 'lasting findings about refused and replaced data directories, and `broker dismiss`',
+    changes:
+      "`stranded` of a snapshot's `origin`, the entries that add to it and dismiss from it, and the events `broker_refused` and `records_dismissed`",
+  },
+  finalExclusivity: {
+    since: 5,
+    enables: 'protection from `--no-exclusive`',
+    changes:
+      'a protected resource refuses to give up exclusive owners; `exclusive` of the resources in an inventory',
   },
 } as const satisfies Record<string, FeatureRow>;
 

@@ -13,6 +13,7 @@ export * from './fields/field.ts';
 export * from './fields/hash.ts';
 export * from './fields/names.ts';
 export * from './fields/order.ts';
+export * from './final-acts.ts';
 export * from './layout/due.ts';
 export * from './layout/event.ts';
 export * from './layout/layout.ts';

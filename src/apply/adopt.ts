@@ -1,4 +1,4 @@
-import { withAim, withHome } from '../../placement/model/index.ts';
+import { nextEpoch, withAim, withHome } from '../../placement/model/index.ts';
 import { ADOPTED, adoptionProblem, MAX_DETAIL_CHARS, type CommandOf } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
 import { cut, done, refuse, type Outcome } from './outcome.ts';
@@ -14,7 +14,7 @@ export function adoptShard(state: ClusterState, command: CommandOf<'adoptShard'>
     return refuse('stale', `${shard} is at generation ${row.generation}, not ${expectedGeneration}`);
   if (state.brokers.get(broker)?.incarnation !== incarnation)
     return refuse('stale', `broker ${broker} has registered again, perhaps with other data: try again`);
-  const generation = row.generation + 1;
+  const generation = nextEpoch(row.generation, state.epochFloor);
   state.noteEvent({ event: 'leader_needed', shard });
   state.putAssignment({
     ...withHome(withAim(row, undefined), undefined),

@@ -25,6 +25,7 @@ import {
   type Resource,
 } from '../../placement/model/index.ts';
 import { bytesOf, type ClusterState, type ImportPart } from '../state/index.ts';
+import { leaveStore } from './brokers/stranded.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
 import { evidenceOf, newCreatedRevision } from './resource.ts';
@@ -63,7 +64,7 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
     return refuse('refused', `the cluster is in use (${what}): give "overwrite" to replace them`);
   }
   const [protection] = [...state.resources.values()]
-    .flatMap((row) => protectionRefusal(row)?.message ?? [])
+    .flatMap((row) => protectionRefusal(row, 'overwrite')?.message ?? [])
     .sort(compareStrings);
   if (protection !== undefined) return refuse('refused', protection);
   const rows: Rows = {
@@ -138,7 +139,11 @@ function* clear(state: ClusterState, kept: ReadonlySet<string>): Sliced<void> {
     if (!kept.has(key)) state.deleteResource(key);
     yield;
   }
-  if (kept.size === 0) for (const id of [...state.brokers.keys()]) state.deleteBroker(id);
+  if (kept.size > 0) return;
+  for (const row of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
+    if (hasFeature(state, 'strandedStores')) leaveStore(state, row);
+    state.deleteBroker(row.id);
+  }
 }
 
 function putBrokers(state: ClusterState, rows: Rows, times: ImportedTimes): void {
@@ -184,8 +189,9 @@ function* putAssignments(
   { times, kept, isRecovery }: { times: ImportedTimes; kept: ReadonlySet<string>; isRecovery: boolean },
 ): Sliced<void> {
   const given = rows.assignments.map((row) => row.generation);
-  // The records of a recovered cluster carry its epochs, so those count as used.
-  const generations = rebase(Math.max(state.maxGeneration, isRecovery ? highest(given) : 0), given);
+  // A lost cluster may have used every epoch up to now. Those of the file are in the records, so they count in any case.
+  const ofLostCluster = isRecovery ? Math.max(highest(given), state.epochFloor - 1) : 0;
+  const generations = rebase(Math.max(state.maxGeneration, ofLostCluster), given);
   // Aims belong to a layout of the old cluster, and past failures to brokers that have not registered here yet.
   for (const row of rows.assignments) {
     yield;

@@ -1,4 +1,4 @@
-import { MAX_COUNTER, resourceKey } from '../../placement/model/index.ts';
+import { hasFeature, MAX_COUNTER, resourceKey } from '../../placement/model/index.ts';
 import type { Entry, RestoreSteps, StateMachine } from '../../raft/index.ts';
 import {
   commandProblem,
@@ -27,6 +27,8 @@ import { applyCarriedEntry, isCarriedEntry } from '../upgrade/3a7cf9e/entry.ts';
 import { adoptShard } from './adopt.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './brokers/lifecycle.ts';
 import { endModes, overrideBroker, setMode } from './brokers/modes.ts';
+import { dismissRecords, noteRefusal } from './brokers/stranded.ts';
+import { epochFloorAt } from './epochs.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
 import { takeInventory } from './restore/inventory.ts';
@@ -147,10 +149,11 @@ export class Machine implements StateMachine {
       return null;
     }
     const envelope = decodeCommand(entry.data);
-    const { timeMs, request, inTerm, maxStateBytes, command } = envelope;
+    const { timeMs, wallMs = 0, request, inTerm, maxStateBytes, command } = envelope;
     if (rowsOf(state, command) > ROWS_PER_SLICE) state.freeze();
     state.begin(entry.index, timeMs);
     state.maxBytes = maxStateBytes;
+    state.epochFloor = hasFeature(state, 'clockEpochs') ? epochFloorAt(wallMs) : 0;
     // Check the term before the session: a refused command has not run, so its retry must not get a stored answer.
     const result =
       inTerm === null || inTerm === entry.term
@@ -217,6 +220,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'setPolicy':
     case 'setCondition':
     case 'readmitBroker':
+    case 'noteRefusal':
+    case 'dismissRecords':
     case 'abandonShard':
     case 'adoptShard':
     case 'importPart':
@@ -294,6 +299,10 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return yield* evictBroker(state, command);
     case 'readmitBroker':
       return readmitBroker(state, command);
+    case 'noteRefusal':
+      return noteRefusal(state, command);
+    case 'dismissRecords':
+      return dismissRecords(state, command);
     case 'setDrain':
       return setDrain(state, command);
     case 'setMode':

@@ -13,9 +13,9 @@ export function rewrite(
   state: ClusterState,
   row: AssignmentRow,
   patch: RowPatch,
-  options: { readonly opensEpoch: boolean } = { opensEpoch: false },
+  { opensEpoch } = { opensEpoch: false },
 ): void {
-  const next = changed(row, patch, options);
+  const next = changed(row, patch, { opensEpoch, epochFloor: state.epochFloor });
   state.putAssignment(next.drained && !keepsDrained(row, next) ? { ...next, drained: false } : next);
 }
 

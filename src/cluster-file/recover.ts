@@ -1,6 +1,7 @@
 import {
   chooseNewest,
   compareStrings,
+  hasWorkerLabel,
   isServing,
   resourceId,
   shardKey,
@@ -150,7 +151,9 @@ function checkComplete(file: ClusterFile, reports: readonly StoreReport[], lost:
     if (named.has(id)) throw invalid(`broker ${id} is named twice: give it one report, or name it as lost`);
     named.add(id);
   }
-  const missing = file.brokers.map(({ id }) => id).filter((id) => !named.has(id));
+  const missing = file.brokers.flatMap(({ id, labels }) =>
+    named.has(id) || hasWorkerLabel(labels) ? [] : [id],
+  );
   if (missing.length === 0) return;
   throw invalid(
     `no report of ${missing.join(', ')}, which may have the last copy of a record: add it, or give --lost ${missing.join(' ')}`,

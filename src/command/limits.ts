@@ -59,3 +59,6 @@ export const MAX_PLACED_STATE_BYTES = 448 * 1024 * 1024;
 export const SHARD_BYTES = 400;
 /** The most bytes by which a row grows when its import is committed. */
 export const COMMITTED_ROW_BYTES = 96;
+
+/** The most refused or replaced data directories that the state names. */
+export const MAX_STRANDED_STORES = 128;

@@ -1,10 +1,14 @@
 import {
   compareStrings,
-  resourceKey,
-  type Broker,
+  finalActsOf,
+  hasFeature,
   patchLabels,
+  protectionProblem,
+  resourceKey,
   resourceRow,
   resourceSettings,
+  type Broker,
+  type FinalAct,
   type Resource,
 } from '../../placement/model/index.ts';
 import { noneNamed } from '../errors.ts';
@@ -28,7 +32,7 @@ const NO_RULES = '';
 export type ResourceCommand = OfOne | OfMany;
 
 /** What `resourceChanges` reads of the state. */
-export type ResourceState = Pick<StateView, 'resources'> & {
+export type ResourceState = Pick<StateView, 'resources' | 'clusterVersion'> & {
   readonly brokers: ReadonlyMap<string, Broker>;
   readonly shardCount: number;
 };
@@ -44,7 +48,7 @@ export function* resourceChanges(
   const changes =
     'unchangedSince' in command ? yield* changesOfMany(state, command) : changesOfOne(state, command);
   if ('code' in changes) return changes;
-  const check = changeChecker(state.brokers);
+  const check = changeChecker(state);
   let resources = state.resources.size;
   let shards = state.shardCount;
   for (const [i, change] of changes.entries()) {
@@ -209,14 +213,13 @@ export function changesNothing({ before, after }: ResourceChange): boolean {
 }
 
 /** Returns a function that says why a change is refused, or null. The limits of the cluster are not its concern. */
-export function changeChecker(
-  brokers: ReadonlyMap<string, Broker>,
-): (change: ResourceChange) => Refusal | null {
+export function changeChecker(state: ResourceState): (change: ResourceChange) => Refusal | null {
+  const { brokers } = state;
   // Many resources have the same rules, and each check reads every broker.
   let accepted: Set<string> | undefined;
   return (change) => {
     const key = keyOfChange(change);
-    if (change.action === 'delete') return protectionRefusal(change.before);
+    if (change.action === 'delete') return protectionRefusal(change.before, 'delete');
     const { before, after } = change;
     if (before !== null && after.shards < before.shards)
       return invalid(`${key} has ${before.shards} shards: the number can only grow`);
@@ -231,6 +234,9 @@ export function changeChecker(
         message: `${key} cannot become exclusive again: ${why}. Create another resource`,
       };
     }
+    const acts = before !== null && hasFeature(state, 'finalExclusivity') ? finalActsOf(before, after) : [];
+    const [protection] = acts.flatMap((act) => protectionRefusal(before ?? undefined, act) ?? []);
+    if (protection !== undefined) return protection;
     const problem = resourceProblem(after);
     const ofWorkers = workerResourceProblem(before, after);
     if (problem === null && ofWorkers !== null) return invalid(ofWorkers);
@@ -245,14 +251,10 @@ export function changeChecker(
   };
 }
 
-/** Returns why the resource may not be deleted, or null. */
-export function protectionRefusal(resource: Resource): Refusal | null {
-  if (resource.protected !== true) return null;
-  const key = resourceKey(resource);
-  return {
-    code: 'refused',
-    message: `${key} is protected: run \`evenkeel resource unprotect ${key}\` first`,
-  };
+/** Returns the refusal of a protected resource, or null. */
+export function protectionRefusal(resource: Resource | undefined, act: FinalAct): Refusal | null {
+  const message = protectionProblem(resource, act);
+  return message === null ? null : { code: 'refused', message };
 }
 
 /** Equal settings have one form: ordered, and without the optional ones that are switched off. */

@@ -21,10 +21,11 @@ import {
 } from '../../placement/model/index.ts';
 import {
   GROUP_EVENTS,
-  layoutPartFields,
   importedBrokerFields,
   importedResourceFields,
   keptFields,
+  layoutPartFields,
+  refusalFields,
   tokenFields,
 } from '../state/index.ts';
 import { CLUSTER_VERSIONS } from '../version.ts';
@@ -41,7 +42,7 @@ export interface CommandEnvelope {
   readonly version: number;
   /** Cluster time at the proposer, in ms. Applying the entry advances the state's time to it, never back. */
   readonly timeMs: number;
-  /** Ms since 1970 by the leader's clock. Only the history uses it. */
+  /** Ms since 1970 by the leader's clock. The history and new epochs use it. */
   readonly wallMs?: number;
   /** Who asked for the command. Absent: the cluster decided it. */
   readonly by?: string;
@@ -119,6 +120,7 @@ const inventoryResourceFields = {
   shards: counter,
   replicationFactor: counter,
   minInSync: { ...counter, optional: true },
+  exclusive: { ...flag, optional: true, since: versionOf('finalExclusivity') },
 } as const satisfies FieldTable;
 
 const resumedFields = {
@@ -172,6 +174,14 @@ const SINGLE_COMMANDS = {
     unheard: { type: 'list', of: broker },
   },
   readmitBroker: { broker },
+  /** The Raft leader has refused a registration, because the cluster does not continue the history of its store. */
+  noteRefusal: since(versionOf('strandedStores'), {
+    broker,
+    storeId: { type: 'text', nullable: true },
+    refusal: { type: 'record', of: refusalFields },
+  }),
+  /** An operator gives up the records of a broker that health names. */
+  dismissRecords: since(versionOf('strandedStores'), { broker }),
   setDrain: { broker, drain: flag },
   setMode: modeChangeFields,
   /** Removes the modes of brokers, and the pauses, that are over at the time of the entry. */

@@ -110,6 +110,12 @@ export function commandProblem(command: Command): Problem | null {
     case 'setLifecycle':
     case 'evictBroker':
       return tooMany('brokers not heard', command.unheard?.length ?? 0, limits.MAX_BROKERS);
+    case 'noteRefusal':
+      return (
+        wrap(idProblem('broker id', command.broker)) ??
+        tooMany('bytes of a store id', utf8Bytes(command.storeId ?? ''), limits.MAX_STORE_ID_BYTES) ??
+        tooMany('characters of a reason', command.refusal.why.length, limits.MAX_DETAIL_CHARS)
+      );
     case 'createToken':
       return wrap(idProblem('token name', command.token.name));
     case 'useTokens':
@@ -125,6 +131,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'endModes':
     case 'setCondition':
     case 'readmitBroker':
+    case 'dismissRecords':
     case 'removeBroker':
     case 'deleteResource':
     case 'abortImport':

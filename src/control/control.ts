@@ -1,4 +1,3 @@
-import { knowsDisks } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { disconnected, heartbeat, inventory, register, shutdown } from './brokers/session-service.ts';
 import { leave } from './brokers/leave.ts';
@@ -106,9 +105,7 @@ export class Control {
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));
     node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params, this.#options.log));
     node.serve('broker.shutdown', (params) => shutdown(this.leaderTerm(), state, params));
-    node.serve('broker.refused', async () =>
-      this.leaderTerm().refusedBrokers.list({ forGood: !knowsDisks(state) }),
-    );
+    node.serve('broker.refused', async () => this.leaderTerm().refusedBrokers.list());
     node.serve('broker.disconnected', async (params) => {
       disconnected(this.leaderTerm(), params);
       return {};

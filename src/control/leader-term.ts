@@ -59,7 +59,7 @@ export class LeaderTerm {
   /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
   readonly leaving = new Map<string, number>();
   readonly pendingRegistrations = new PendingRegistrations();
-  readonly refusedBrokers = new RefusedBrokers(() => this.nowMs());
+  readonly refusedBrokers: RefusedBrokers;
   readonly confirmations = new Confirmations();
   readonly #batcher: Batcher;
   readonly #restartLoops: RestartLoops;
@@ -76,6 +76,7 @@ export class LeaderTerm {
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
     this.#restartLoops = new RestartLoops(timings);
     this.recovery = new Recovery(node.state);
+    this.refusedBrokers = new RefusedBrokers(node.state, () => this.nowMs());
     this.lostConnections = new LostConnections(
       { state: node.state, liveness: this.liveness, clock },
       (broker, incarnation) => {

@@ -1,4 +1,10 @@
-import { assignmentRow, fenceTimeoutOf, splitShard } from '../../placement/model/index.ts';
+import {
+  assignmentRow,
+  fenceTimeoutOf,
+  protectionProblem,
+  splitShard,
+  type FinalAct,
+} from '../../placement/model/index.ts';
 import type { OperatorAnswer } from '../../placement/walk/index.ts';
 import { type RowResult } from '../command/index.ts';
 import type {
@@ -57,6 +63,7 @@ export function serveOperators(
   node.serve('shard.adopt', async (params) => {
     findShard(state, params.shard);
     findBroker(state, params.from);
+    checkUnprotected(state, params.shard, 'adopt');
     return adopt(leaderTerm(), node, params);
   });
 }
@@ -110,6 +117,11 @@ function findShard(state: StateView, shard: string): void {
 
 function findBroker(state: StateView, id: string): void {
   if (!state.brokers.has(id)) throw notFound('broker', id);
+}
+
+function checkUnprotected({ resources }: StateView, shard: string, act: FinalAct): void {
+  const problem = protectionProblem(resources.get(splitShard(shard).resource), act);
+  if (problem !== null) throw new EvenkeelError('refused', problem);
 }
 
 export async function startMove(
@@ -170,7 +182,11 @@ async function carryOut(
   );
   const [result] = value as readonly RowResult[];
   if (result?.result !== 'accepted') throw refusal(result);
-  return { revision, generation: step.expect + 1, written: true, ...summary };
+  // A step that opens an epoch skips generations.
+  const generation = step.opensEpoch
+    ? (state.assignments.get(shard)?.epoch ?? step.expect + 1)
+    : step.expect + 1;
+  return { revision, generation, written: true, ...summary };
 }
 
 function refusal(result: RowResult | undefined): EvenkeelError {
@@ -205,6 +221,7 @@ async function abandon(
   { shard, expectedGeneration, request, by }: ShardParams,
 ): Promise<{ revision: number; shard: string }> {
   findShard(state, shard);
+  checkUnprotected(state, shard, 'abandon');
   // The planner judges the shard as it is now. If it changes before the write, the write fails and the caller asks
   // again.
   const generation = expectedGeneration ?? state.assignments.get(shard)?.generation ?? null;

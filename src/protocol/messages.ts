@@ -140,6 +140,8 @@ export interface DiscardMessage {
   readonly end: number;
   /** The leader's log lacks some of its records. Absent: the broker is to drop it, and has not compared the two. */
   readonly cut?: true;
+  /** The broker has lately appended to it without a lease, so perhaps after its resource was deleted. */
+  readonly unleased?: true;
 }
 
 /** The most ids in `KeptMessage.shards`. */
@@ -174,6 +176,7 @@ export interface InventoryResource {
   readonly shards: number;
   readonly replicationFactor: number;
   readonly minInSync?: number;
+  readonly exclusive?: false;
 }
 
 /** What a broker has from before a restore of its cluster. */

@@ -13,7 +13,7 @@ import {
 } from '../../placement/model/index.ts';
 import { CopyIndex } from './tables/copy-index.ts';
 import { hashRow, StateHash, type RowHash } from './hash/hash.ts';
-import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, type Header } from './header.ts';
+import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, STRANDED_BYTES, strandedOf, type Header } from './header.ts';
 import { layoutEventOf } from './layout-events.ts';
 import { History } from './tables/history.ts';
 import { canonicalHeader, hashAssignment, hashBroker, hashResource, valueHasherOf } from './hash/rows.ts';
@@ -35,6 +35,7 @@ import type {
   ResourceRow,
   StagedImport,
   StateView,
+  StrandedStore,
 } from './types.ts';
 
 /** `hashAt` is updated at every multiple of this index, so that members can compare their states under load. */
@@ -67,6 +68,8 @@ export class ClusterState implements StateView {
   readonly tokenTable = new Table<string, TokenRow>(this.#hash, valueHasherOf('token'));
   /** The limit on `bytes` that the command being applied carries, if it has one. */
   maxBytes: number | undefined;
+  /** The least epoch that the entry being applied may open. */
+  epochFloor = 0;
   /** The parts of a layout whose last part has not come, by number. Readers do not see them. */
   readonly layoutParts = new Table<number, LayoutPart>(this.#hash, valueHasherOf('layoutPart'));
   /** The rows with an aim. */
@@ -149,7 +152,7 @@ export class ClusterState implements StateView {
   get bytes(): number {
     const tables = this.#brokers.bytes + this.#resources.bytes + this.#assignments.bytes;
     const staged = this.imports.bytes + this.layoutParts.bytes;
-    const header = HEADER_BYTES + this.stops.length * STOP_BYTES;
+    const header = HEADER_BYTES + this.stops.length * STOP_BYTES + strandedOf(this).length * STRANDED_BYTES;
     return header + tables + this.sessions.bytes + staged + this.tokenTable.bytes + this.history.bytes;
   }
 
@@ -339,6 +342,11 @@ export class ClusterState implements StateView {
 
   noteOrigin(known: Origin): void {
     this.#header.origin = { ...this.origin, ...known };
+  }
+
+  setStranded(stranded: readonly StrandedStore[]): void {
+    const { stranded: _before, ...origin } = this.origin;
+    this.#header.origin = stranded.length === 0 ? origin : { ...origin, stranded };
   }
 
   noteRegistration(timeMs: number): void {

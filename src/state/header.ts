@@ -6,12 +6,14 @@ import {
   type Policy,
   type Stop,
 } from '../../placement/model/index.ts';
-import type { Origin } from './types.ts';
+import type { Origin, StrandedStore } from './types.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */
 export const HEADER_BYTES = 65_536;
 /** The most bytes that each pause or cancellation adds to that. */
 export const STOP_BYTES = 1_024;
+/** The most bytes that each stranded store adds to that. */
+export const STRANDED_BYTES = 8_192;
 
 /** The single values of the state. */
 export interface Header {
@@ -48,3 +50,10 @@ export const EMPTY_HEADER: Header = {
   clusterVersion: FIRST_CLUSTER_VERSION,
   hashAt: { index: 0, hash: '0000000000000000' },
 };
+
+const NONE: readonly StrandedStore[] = [];
+
+/** Returns the data directories that the cluster has refused, or that were replaced while they had kept copies. */
+export function strandedOf({ origin }: { readonly origin: Origin }): readonly StrandedStore[] {
+  return origin.stranded ?? NONE;
+}

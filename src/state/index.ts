@@ -3,7 +3,7 @@ export { asMap, asString, Fields, Malformed } from './read/fields.ts';
 export { readerOf } from './read/table.ts';
 export { hashRow } from './hash/hash.ts';
 export { bytesOf } from './hash/row-encoder.ts';
-export { EMPTY_HEADER } from './header.ts';
+export { EMPTY_HEADER, strandedOf } from './header.ts';
 export {
   GROUP_EVENTS,
   HISTORY_EVENTS,

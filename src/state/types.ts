@@ -134,12 +134,41 @@ const restoreFields = {
 
 export interface Restore extends RowOf<typeof restoreFields> {}
 
+/** Why the cluster does not continue the history of a broker's store. */
+export const refusalFields = {
+  reason: { type: 'oneOf', of: ['went_back', 'other_lineage', 'unknown_store'] },
+  why: { type: 'text', meaning: 'completes a sentence that begins with the broker' },
+  lineage: { type: 'counter', optional: true, meaning: 'the lineage that the store has' },
+} as const satisfies FieldTable;
+
+/** A data directory that may have acknowledged records, and that no registered broker runs on. */
+const strandedFields = {
+  broker: { type: 'id' },
+  storeId: { type: 'text', nullable: true },
+  refusal: { type: 'record', of: refusalFields, optional: true, meaning: 'the cluster has refused it' },
+  kept: {
+    type: 'record',
+    of: keptFields,
+    optional: true,
+    meaning: 'it was replaced with these copies on it',
+  },
+  revision,
+} as const satisfies FieldTable;
+
+export interface StrandedStore extends RowOf<typeof strandedFields> {}
+
 /** What tells this cluster from an earlier or later one with the same cluster id. */
 export const originFields = {
   lineage: { type: 'counter', optional: true, meaning: 'chosen at the first registration; brokers store it' },
   recovers: { type: 'counter', optional: true, meaning: 'the lineage whose stores an import has taken over' },
   createdFloor: { type: 'counter', optional: true, meaning: 'the highest imported `createdRevision`' },
   restore: { type: 'record', of: restoreFields, optional: true, meaning: 'its last restore' },
+  stranded: {
+    type: 'list',
+    of: { type: 'record', of: strandedFields },
+    optional: true,
+    meaning: 'the oldest first',
+  },
 } as const satisfies FieldTable;
 
 export interface Origin extends RowOf<typeof originFields> {}

@@ -12,7 +12,7 @@ test.each([
   expect(isAhead(a, b)).toBe(ahead);
 });
 
-test('the newest copy leads, the last leader among equals, and only equals are in sync', () => {
+test('the newest copy leads, the last leader among equals, and no other is in sync', () => {
   const copies = [
     { broker: 'longest', lastEpoch: 4, end: 9 },
     { broker: 'a', lastEpoch: 5, end: 2 },
@@ -22,7 +22,7 @@ test('the newest copy leads, the last leader among equals, and only equals are i
   expect(chooseNewest(copies, { count: 3, leader: 'led' })).toEqual({
     best: copies[2],
     replicas: ['led', 'a', 'shorter'],
-    inSync: ['led', 'a'],
+    inSync: ['led'],
   });
   expect(chooseNewest([], { count: 3, leader: 'led' })).toBeNull();
 });

@@ -64,7 +64,11 @@ export const resourceSettings = {
     since: versionOf('ownPace'),
     meaning: "if it is ephemeral: its own `ephemeralMovesPerBroker`; `null`: as the cluster's policy says",
   },
-  protected: { type: 'boolean', optional: true, meaning: '`true`: it cannot be deleted' },
+  protected: {
+    type: 'boolean',
+    optional: true,
+    meaning: '`true`: it refuses what cannot be undone, such as its deletion',
+  },
   exclusive: {
     type: 'boolean',
     optional: true,

@@ -21,7 +21,8 @@ export function isAhead(a: LogPosition, b: LogPosition): boolean {
  *
  * @param options.count the most copies to keep
  * @param options.leader leads again if no copy is ahead of its own
- * @returns `null` without a copy. Only the copies that equal the best are in sync, and the best is the first of both lists
+ * @returns `null` without a copy. The best is the first of the replicas, and the only one in sync: a log of another history can
+ *   end at the same position, so the others must first compare their records with it
  */
 export function chooseNewest<Copy extends LogPosition & { readonly broker: string }>(
   copies: readonly Copy[],
@@ -33,8 +34,7 @@ export function chooseNewest<Copy extends LogPosition & { readonly broker: strin
     .slice(0, count);
   const [best] = kept;
   if (best === undefined) return null;
-  const inSync = kept.filter((copy) => !isAhead(best, copy));
-  return { best, replicas: kept.map(({ broker }) => broker), inSync: inSync.map(({ broker }) => broker) };
+  return { best, replicas: kept.map(({ broker }) => broker), inSync: [best.broker] };
 }
 
 function newestFirst(a: LogPosition, b: LogPosition): number {

@@ -16,13 +16,18 @@ import type { DecidedStep } from './step.ts';
  */
 export type RowChange = Partial<Pick<Assignment, 'inSync' | 'state' | 'move'>>;
 
+/** Returns the generation of a write that opens an epoch, which is also that epoch. */
+export function nextEpoch(generation: number, epochFloor = 0): number {
+  return Math.max(generation + 1, epochFloor);
+}
+
 /** Returns the row after a change, with its other properties. */
 export function changed<Row extends Assignment>(
   row: Row,
   change: Partial<Row>,
-  { opensEpoch }: { readonly opensEpoch: boolean },
+  { opensEpoch, epochFloor }: { readonly opensEpoch: boolean; readonly epochFloor?: number },
 ): Row {
-  const generation = row.generation + 1;
+  const generation = opensEpoch ? nextEpoch(row.generation, epochFloor) : row.generation + 1;
   // V8 is several times slower at spreading two objects into one.
   return Object.assign({ ...row }, change, { generation, epoch: opensEpoch ? generation : row.epoch });
 }
@@ -33,15 +38,19 @@ export function writeStep(
   step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next' | 'aim'>,
   {
     maxGeneration,
+    epochFloor,
   }: {
     /**
      * The highest generation that any shard ever had. A new shard starts above it, so that a resource deleted and
      * created again under its name cannot be confused with the old one.
      */
     readonly maxGeneration: number;
+    /** The least epoch that the step may open. */
+    readonly epochFloor?: number;
   },
 ): Assignment {
-  const generation = (current?.generation ?? maxGeneration) + 1;
+  const before = current?.generation ?? maxGeneration;
+  const generation = current === undefined || step.opensEpoch ? nextEpoch(before, epochFloor) : before + 1;
   const { leader, replicas, inSync, state, failedMoves, failures, move } = step.next;
   const row: Assignment = {
     shard: step.shard,

@@ -34,6 +34,7 @@ import { growthProblem } from '../growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from '../outcome.ts';
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from '../row.ts';
 import { noneNamed } from '../../errors.ts';
+import { changeStore } from './stranded.ts';
 
 /** Registers a broker as a new incarnation (`docs/reference/protocol.md`). */
 export function* registerBroker(
@@ -61,12 +62,16 @@ export function* registerBroker(
   if (full !== null) return full;
   const drain = before?.drain ?? false;
   const store = storeOf(before, broker);
+  const keptBefore = store === 'other' ? undefined : before?.kept;
+  const kept = hasFeature(state, 'strandedStores')
+    ? changeStore(state, before, broker, store === 'same')
+    : keptBefore;
   const row: Omit<BrokerRow, 'revision'> = {
     ...broker,
     ...(before && overridesOver(before, broker)),
     ...modesOnRegistration(state, broker, follows),
     ...(hasFeature(state, 'failingWorkers') && earlierLease(before, silentSinceMs)),
-    ...(store !== 'other' && before?.kept !== undefined && { kept: before.kept }),
+    ...(kept !== undefined && { kept }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',
     drain,

@@ -20,6 +20,10 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   setCondition: rowChanges,
   evictBroker: rowChanges,
   readmitBroker: rowChanges,
+  noteRefusal: ({ command: { broker, refusal } }) => [
+    { event: 'broker_refused', brokers: [broker], detail: ['given', refusal.why] },
+  ],
+  dismissRecords: ({ command: { broker } }) => [{ event: 'records_dismissed', brokers: [broker] }],
   setDrain: rowChanges,
   removeBroker: rowChanges,
   createResource: rowChanges,

@@ -50,7 +50,8 @@ export function* learnResource(state: ClusterState, reported: Reported, witness:
 }
 
 /** Returns the resource as far as the broker's shards show it, with the name that the broker knows. */
-export function foundResource({ id, name, shards, replicationFactor, minInSync }: Reported): Resource | null {
+export function foundResource(reported: Reported): Resource | null {
+  const { id, name, shards, replicationFactor, minInSync } = reported;
   const named = parseResource(name ?? id.replace(/@\d+$/, ''));
   if (named === null) return null;
   const resource = {
@@ -59,11 +60,17 @@ export function foundResource({ id, name, shards, replicationFactor, minInSync }
     shards,
     replicationFactor: Math.max(replicationFactor, minInSync ?? 1),
     ...(minInSync !== undefined && { minInSync }),
+    ...exclusivityOf(reported),
     durable: true,
     zonePolicy: null,
     labels: {},
   };
   return renamed(resource, named.name);
+}
+
+/** A resource that has once been without exclusive owners stays so, whatever the backup says. */
+function exclusivityOf({ exclusive }: Reported): Pick<Resource, 'exclusive'> {
+  return exclusive === false ? { exclusive } : {};
 }
 
 /** Returns the name, or if another resource has it, the name with `-2` after it, and so on. */
@@ -80,9 +87,12 @@ function* enlarge(state: ClusterState, known: ResourceRow, reported: Reported, b
   const isNew = known.createdRevision > (state.origin.restore?.knownUpTo ?? 0);
   const shards = Math.max(known.shards, reported.shards);
   const replicationFactor = Math.max(known.replicationFactor, isNew ? reported.replicationFactor : 1);
-  const next = { ...known, shards, replicationFactor };
+  const next = { ...known, shards, replicationFactor, ...(isOpen(state, known) && exclusivityOf(reported)) };
   const isLarger = shards > known.shards || replicationFactor > known.replicationFactor;
-  const fits = isLarger && resourceProblem(next) === null && hasRoom(state, next, known.shards);
+  const fits =
+    (isLarger || next.exclusive !== known.exclusive) &&
+    resourceProblem(next) === null &&
+    hasRoom(state, next, known.shards);
   if (fits) state.putResource(next);
   if (isOnlyDeclared(state, known)) yield* deleteRows(state, known);
   yield* holdUnplaced(state, fits ? next : known, broker, FOUND);
@@ -107,7 +117,12 @@ function* addResource(
   const declared = namesake !== undefined && isOnlyDeclared(state, namesake) ? namesake : undefined;
   if (declared !== undefined) yield* removeResource(state, declared);
   if (rival !== undefined && rival !== declared) yield* removeResource(state, rival);
-  const settings = declared && { ...declared, id, shards: Math.max(declared.shards, found.shards) };
+  const settings = declared && {
+    ...declared,
+    id,
+    shards: Math.max(declared.shards, found.shards),
+    ...exclusivityOf(reported),
+  };
   const resource = { ...(settings ?? found), createdRevision, namedAt: witness.seenRevision };
   yield* freeTheName(state, resource);
   yield* putWaiting(state, renamed(resource, freeName(state, resource, undefined)), witness.broker, FOUND);

@@ -10,10 +10,9 @@ import {
 import { EvenkeelError } from '../../errors.ts';
 import { ClusterState, type AssignmentRow, type BrokerRow } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
+import { COUNTS_PER_MS } from '../epochs.ts';
 import { holdUnplaced, waitingRow } from './waiting.ts';
 
-/** No cluster counts this fast. It is twice the rate of release 0.2.0, whose restores could begin ahead of their clock. */
-const COUNTS_PER_MS = 200;
 /** The least jump. It covers what a cluster counts while two clocks that agree differ. */
 const LEAST_JUMP = 1e5;
 /** A clock that is this far behind the last event of the state is wrong, and the counters jump by `BLIND_JUMP`. */
@@ -69,6 +68,7 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
         atMs: old.timeMs,
         lost: [],
       },
+      ...(origin.stranded && { stranded: origin.stranded }),
     },
   });
   for (const row of old.tokens.values()) state.tokenTable.put(row.id, row);

@@ -1,4 +1,5 @@
 import {
+  nextEpoch,
   shardKey,
   withAim,
   withHome,
@@ -67,7 +68,7 @@ export function* resumeShards(state: ClusterState, { shards }: CommandOf<'resume
     const [leader] = inSync;
     if (row?.generation === expectedGeneration && waitsForDisks(row) && leader !== undefined) {
       const detail = `after a restore, ${leader} had the newest copy, with ${records} records`;
-      const generation = row.generation + 1;
+      const generation = nextEpoch(row.generation, state.epochFloor);
       state.putAssignment({
         ...withHome<AssignmentRow>(withAim(row, undefined), undefined),
         leader,

@@ -28,6 +28,7 @@ type WriteMethod = {
 /** The methods that change something. The registry's types say which: the compiler refuses a list that differs. */
 const WRITES: Readonly<Record<WriteMethod, true>> = {
   'broker.cordon': true,
+  'broker.dismiss': true,
   'broker.drain': true,
   'broker.endMaintenance': true,
   'broker.maintenance': true,

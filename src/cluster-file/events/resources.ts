@@ -1,6 +1,11 @@
 import * as z from 'zod';
 import { type WhatIfAction, type WhatIfRows, EventRefused } from '../../../placement/what-if/index.ts';
-import { KINDS, newResourceFields, type Resource } from '../../../placement/model/index.ts';
+import {
+  KINDS,
+  NEWEST_CLUSTER_VERSION,
+  newResourceFields,
+  type Resource,
+} from '../../../placement/model/index.ts';
 import {
   commandProblem,
   idlePolicyRefusal,
@@ -87,7 +92,10 @@ function changesOf(rows: WhatIfRows, command: ResourceCommand): Map<string, Reso
     [...rows.resources].map(([key, row]) => [key, { ...row, revision: 0, createdRevision: 0 }]),
   );
   const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);
-  const steps = resourceChanges({ brokers: rows.brokers, resources, shardCount }, command);
+  const steps = resourceChanges(
+    { brokers: rows.brokers, resources, shardCount, clusterVersion: NEWEST_CLUSTER_VERSION },
+    command,
+  );
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   if ('code' in step.value) throw new EventRefused(step.value.message);

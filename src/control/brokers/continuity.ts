@@ -1,10 +1,10 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { RegisterParams } from '../../node/index.ts';
 import type { HistoryPosition } from '../../protocol/index.ts';
-import { discontinuity, type StateView } from '../../state/index.ts';
+import { discontinuity, strandedOf, type StateView } from '../../state/index.ts';
 
 /** Why a broker must not get the rows of this cluster. */
-interface Break {
+export interface Break {
   /**
    * - `went_back`: the cluster has lost a part of the history that the broker has seen
    * - `other_lineage`: the broker belongs to another cluster with this id
@@ -60,6 +60,15 @@ export function predatesRestore(
   // A backup that knew no disk cannot tell one lineage from another.
   const { restore } = origin;
   if (lineage === restore.lineage || restore.lineage === 0 || restore.knownUpTo === 0) return true;
+  // The backup is of a cluster that had formed by accident, and had refused this store of the one before it.
+  const wasRefused = strandedOf({ origin }).some(
+    ({ broker, refusal, revision, ...each }) =>
+      broker === id &&
+      (each.storeId ?? storeId) === storeId &&
+      revision < restore.floor &&
+      (refusal?.lineage ?? Infinity) < restore.lineage,
+  );
+  if (wasRefused) return true;
   return row !== undefined && (row.storeId === storeId || (row.imported && row.storeId === null));
 }
 

@@ -40,6 +40,8 @@ export async function noteKept(
 function isDisplaced(state: StateView, copy: DiscardMessage): boolean {
   const { shard, resourceRevision, lastEpoch, end } = copy;
   const resource = resourceWithId(state, splitShard(shard).resource);
+  // A leader that was cut off may have acknowledged records after the deletion, which therefore did not give them up.
+  if (copy.unleased === true && resource?.createdRevision !== resourceRevision) return true;
   if (resource === undefined) return false;
   // Only a resource that this cluster has created itself proves that an operator has deleted the one before it.
   if (resource.createdRevision !== resourceRevision)

@@ -130,7 +130,16 @@ export async function inventory(
       'this store is not from before a restore of this cluster: register instead',
     );
   const standing = hasFeature(state, 'evidence') && standingOf(state, lineage, seen);
-  const { value } = await leaderTerm.propose({ type: 'takeInventory', isEmpty: false, ...standing, ...part });
+  const resources = hasFeature(state, 'finalExclusivity')
+    ? part.resources
+    : part.resources.map(({ exclusive: _exclusive, ...resource }) => resource);
+  const { value } = await leaderTerm.propose({
+    type: 'takeInventory',
+    isEmpty: false,
+    ...standing,
+    ...part,
+    resources,
+  });
   leaderTerm.refusedBrokers.forget(part.broker);
   return value as { readonly keep: readonly string[] };
 }
@@ -145,7 +154,9 @@ async function refuseUnknown(
   leaderTerm.assertLeading();
   const found = breakOf(state, params);
   if (found === null) return;
-  leaderTerm.refusedBrokers.add({ broker: params.broker.id, ...found });
+  // The broker may exit at the answer. If this write fails, the next tick tries again.
+  const entry = leaderTerm.refusedBrokers.add(params, found);
+  if (entry !== null) await leaderTerm.propose(entry).catch(() => {});
   if (
     found.reason === 'other_lineage' &&
     state.origin.restore !== undefined &&

@@ -33,6 +33,7 @@ export class BrokerUpkeep {
   readonly #endingShutdowns: UpkeepProposals;
   readonly #resuming: UpkeepProposals;
   readonly #storingDefault: UpkeepProposals;
+  readonly #storingRefusal: UpkeepProposals;
   /** By `broker#incarnation`: since when it has been stopping, cluster time in ms. */
   #stoppingSinceMs = new Map<string, number>();
   readonly #ticker: ResettableTimer;
@@ -45,6 +46,7 @@ export class BrokerUpkeep {
     const pending = (failure: string): UpkeepProposals =>
       new UpkeepProposals(leaderTerm, options.log, failure);
     this.#storingDefault = pending('could not store the default of dampAfterDowns');
+    this.#storingRefusal = pending('could not store the refusal of a broker');
     this.#endingModes = pending('could not end the modes of brokers');
     this.#resuming = pending('could not resume shards after the restore');
     this.#forgetting = pending('could not forget the broker');
@@ -77,6 +79,7 @@ export class BrokerUpkeep {
     this.#forget();
     this.#endModes();
     this.#resumeShards();
+    this.#storeRefusal();
     this.#ticker.set(() => this.#tick(), liveness.tickMs);
   }
 
@@ -126,6 +129,12 @@ export class BrokerUpkeep {
     const shards = this.#leaderTerm.recovery.due();
     if (shards.length === 0) return;
     this.#resuming.propose({ type: 'resumeShards', shards });
+  }
+
+  /** A new cluster refuses brokers even before its version has risen. */
+  #storeRefusal(): void {
+    const entry = this.#storingRefusal.isBusy ? null : this.#leaderTerm.refusedBrokers.due();
+    if (entry !== null) this.#storingRefusal.propose(entry, { broker: entry.broker });
   }
 
   #forget(): void {

@@ -1,5 +1,6 @@
 import { DISK_HEALTHS, isServing, LIFECYCLES, MODES } from '../../../placement/model/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
+import { keptStores, refusedStores } from '../../views/records-aside.ts';
 import { counter, gauge, type Metric } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
 
@@ -61,6 +62,21 @@ export const BROKER_METRICS = [
     'broker_disk_health',
     'What the broker reports about its disk: 0 ok, 1 slow, 2 failed',
     ({ disk }) => DISK_HEALTHS.indexOf(disk ?? 'ok'),
+  ),
+  gauge(
+    'state_kept_copies',
+    'Copies that brokers keep aside, because their streams may lack acknowledged records of them',
+    ({ node }) => keptStores(node.state).reduce((sum, { kept }) => sum + kept.copies, 0),
+  ),
+  gauge(
+    'state_kept_records',
+    'Records in those copies, including those that their streams have too',
+    ({ node }) => keptStores(node.state).reduce((sum, { kept }) => sum + kept.records, 0),
+  ),
+  gauge(
+    'state_refused_stores',
+    'Data directories of brokers that the cluster has refused, because they are of another history',
+    ({ node }) => refusedStores(node.state).length,
   ),
   gauge('broker_connections', 'Connections of brokers to this node', ({ brokers }) => brokers.connections),
   counter({

@@ -20,7 +20,7 @@ export const PLACEMENT_METRICS = [
       ),
     { urgency: URGENCIES },
   ),
-  gauge('resources_protected', 'Resources that cannot be deleted', protectedResources),
+  gauge('resources_protected', 'Resources that are protected', protectedResources),
   gauge(
     'placement_leaderless',
     'Shards without a serving leader, including shards not placed yet',

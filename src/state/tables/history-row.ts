@@ -24,6 +24,8 @@ export const MAJOR_EVENTS = [
   'broker_evicted',
   'broker_readmitted',
   'broker_removed',
+  'broker_refused',
+  'records_dismissed',
   'maintenance_began',
   'maintenance_ended',
   'cordon_began',

@@ -210,6 +210,7 @@ function readInventoryResource(f: Fields): InventoryResource {
     replicationFactor: integer(f, 'replicationFactor'),
     ...(name !== null && { name }),
     ...(minInSync !== null && { minInSync }),
+    ...(optional(f, 'exclusive', boolean) === false && { exclusive: false }),
   };
 }
 
@@ -230,6 +231,7 @@ function readDiscard(f: Fields): DiscardMessage {
     lastEpoch: integer(f, 'lastEpoch'),
     end: integer(f, 'end'),
     ...(optional(f, 'cut', boolean) === true && { cut: true }),
+    ...(optional(f, 'unleased', boolean) === true && { unleased: true }),
   };
 }
 

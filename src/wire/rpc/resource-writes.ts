@@ -52,9 +52,9 @@ async function dryRun(
 ): Promise<MethodResult> {
   await context.authorization.readBarrier(context.remainingMs());
   await context.admitLarge();
-  const { revision, brokers, resources } = context.node.state;
+  const { revision, brokers, resources, clusterVersion } = context.node.state;
   const shardCount = [...resources.values()].reduce((sum, { shards }) => sum + shards, 0);
-  const state = { brokers: new Map(brokers), resources: new Map(resources), shardCount };
+  const state = { brokers: new Map(brokers), resources: new Map(resources), shardCount, clusterVersion };
   const found =
     commandProblem(command) ??
     (await inTurns(resourceChanges(state, command), context.clock, RESOURCES_PER_TURN));

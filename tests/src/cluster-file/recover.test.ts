@@ -16,7 +16,7 @@ function report(id: string, log = {}, lineage: number | null = 5) {
 
 describe('a recovery', () => {
   it.each([
-    ['equal logs', {}, ['b1', 'b2'], 4],
+    ['one of two logs that end alike', {}, ['b1'], 4],
     ['the longer log', { end: 11 }, ['b2'], 4],
     ['the later epoch, even in a shorter log', { lastEpoch: 9, end: 2 }, ['b2'], 10],
     ['the later creation of the resource', { resourceRevision: 8, end: 1 }, ['b2'], 4],

@@ -79,6 +79,24 @@ groups:
           description: 'Run `evenkeel member list`, then `evenkeel member replace`.'
           runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
 
+      - alert: EvenkeelBrokersRefused
+        expr: max by (job) (evenkeel_state_refused_stores > 0 and on (job, node) evenkeel_raft_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The cluster has refused brokers whose records it does not know'
+          description: 'The nodes may have lost their disks or gone back in time. `evenkeel cluster health` names the brokers.'
+          runbook_url: docs/guides/recovery.md#the-nodes-formed-an-empty-cluster
+
+      - alert: EvenkeelRecordsKeptAside
+        expr: max by (job) (evenkeel_state_kept_copies > 0 and on (job, node) evenkeel_raft_ready == 1)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Brokers keep records that may have been acknowledged, and that their streams lack'
+          description: '`evenkeel cluster health` names the copies. Put the records back, or delete them.'
+          runbook_url: docs/guides/recovery.md#copies-that-are-set-aside
+
       - alert: EvenkeelBrokerDown
         expr: >-
           max by (job, broker) (evenkeel_broker_copies > 0

@@ -1,34 +1,49 @@
-import { compareStrings } from '../../../../placement/model/index.ts';
+import { isServing } from '../../../../placement/model/index.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
-import { assignmentWithId, type KeptCopies, type StateView } from '../../../state/index.ts';
+import { assignmentWithId, type StateView } from '../../../state/index.ts';
+import { keptStores, refusedStores, type KeptOnStore } from '../../../views/records-aside.ts';
 import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
 
 /** Returns a failing check while a broker keeps copies aside whose records their shards may lack. */
 export function keptChecks(state: StateView): Finding[] {
-  const lines = [...state.brokers.values()]
-    .sort((a, b) => compareStrings(a.id, b.id))
-    .flatMap(({ id, kept }) => (kept === undefined ? [] : [keptText(state, id, kept)]));
-  if (lines.length === 0) return [];
-  const detail =
-    `an adoption, an abandonment or a restore went on without records that may have been acknowledged: ${firstLines(lines, MAX_NAMED).join('; ')}. ` +
-    'Stop such a broker, read its copies with `evenkeel broker kept DIR`, and delete them with `evenkeel broker delete-kept DIR`';
+  const stores = keptStores(state);
+  if (stores.length === 0) return [];
+  const lines = stores.map((store) => keptText(state, store));
+  const advice = [
+    'Stop such a broker, put its records back with `evenkeel broker append-kept DIR SHARD`, and delete its copies with `evenkeel broker delete-kept DIR`',
+    ...(stores.some(({ isReplaced }) => isReplaced)
+      ? [
+          'When you are done with an earlier directory, or if it is lost, run `evenkeel broker dismiss BROKER`',
+        ]
+      : []),
+  ];
+  const detail = `streams went on without records that may have been acknowledged: ${firstLines(lines, MAX_NAMED).join('; ')}. ${advice.join('. ')}`;
   return [{ name: 'kept', ok: false, detail }];
 }
 
-function keptText(
-  state: StateView,
-  broker: string,
-  { copies, records, shards, unlisted }: KeptCopies,
-): string {
+/** Returns the findings about a broker that `broker dismiss` ends. */
+export function dismissibleOf(state: StateView, id: string): string[] {
+  const isGone = !isServing(state.brokers.get(id));
+  return [
+    ...refusedStores(state).flatMap(({ broker, why }) => (broker === id ? [`${id} ${why}`] : [])),
+    ...keptStores(state)
+      .filter(({ broker, isReplaced }) => broker === id && (isReplaced || isGone))
+      .map((store) => keptText(state, store)),
+  ];
+}
+
+function keptText(state: StateView, { broker, kept, isReplaced }: KeptOnStore): string {
+  const { copies, records, shards, unlisted } = kept;
   const names = shards.map((id) => {
     const name = assignmentWithId(state, id)?.shard ?? id;
     return name === id ? id : `${name} as ${id}`;
   });
   const more = copies > shards.length ? ` and ${copies - shards.length} more` : '';
   const what = `${counted(copies, 'copy', 'copies')} with ${counted(records, 'record')} (${names.join(', ')}${more})`;
+  if (isReplaced) return `${broker} kept ${what} aside in an earlier data directory`;
   return unlisted === true
     ? `${broker} gave up ${what}, and its storage does not say whether it still has them`
     : `${broker} keeps ${what} aside`;

@@ -11,6 +11,7 @@ import { EvenkeelError, notFound, noneNamed } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
 import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
 import { countLoads, emptyLoad, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
+import { dismissibleOf } from '../health/kept.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
@@ -21,6 +22,7 @@ const brokerItem = brokerRowSchema
     leaders: counterSchema.describe('how many shards it leads'),
     copies: counterSchema.describe('how many copies it has, including those that a move is making'),
     outOfSync: counterSchema.describe('how many of its copies are not in sync'),
+    keptRecords: counterSchema.optional().describe('how many records it keeps aside, if it has kept copies'),
     ledAlone: z
       .object({
         count: counterSchema.describe('how many there are'),
@@ -62,6 +64,7 @@ async function viewer(
     return {
       ...brokerRow(row),
       ...load,
+      ...(row.kept && { keptRecords: row.kept.records }),
       addresses: row.addresses,
       labels: row.labels,
       connected: contacts === null ? null : contact?.connected === true,
@@ -272,4 +275,25 @@ const readmit = defineWrite({
   },
 });
 
-export const BROKER_METHODS = [list, show, canStop, drain, undrain, remove, evict, readmit];
+const dismiss = defineWrite({
+  role: 'admin',
+  name: 'broker.dismiss',
+  summary:
+    "Gives up the records that health names on a broker's refused or earlier data directories, or on a broker that is gone. It deletes nothing",
+  params: {
+    ...byId,
+    dryRun: z.boolean().default(false).describe('return the `findings`, and write nothing'),
+  },
+  answer: { findings: z.array(z.string()).describe('what health no longer says, for people') },
+  http: { verb: 'POST', path: '/brokers/{id}/dismiss' },
+  async handler(context, { id: broker, dryRun }) {
+    const { node } = context;
+    await node.readBarrier(context.remainingMs());
+    const findings = dismissibleOf(node.state, broker);
+    if (dryRun) return { revision: node.state.revision, findings };
+    const { revision } = await context.propose({ type: 'dismissRecords', broker });
+    return { revision, findings };
+  },
+});
+
+export const BROKER_METHODS = [list, show, canStop, drain, undrain, remove, evict, readmit, dismiss];

@@ -115,6 +115,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   'broker.undrain': { id: 'b2' },
   'broker.evict': { id: 'b2', force: true },
   'broker.readmit': { id: 'b2' },
+  'broker.dismiss': { id: 'b2', dryRun: true },
   'broker.maintenance': { id: 'b2' },
   'broker.endMaintenance': { id: 'b2' },
   'broker.cordon': { id: 'b2' },
