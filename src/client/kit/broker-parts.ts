@@ -16,6 +16,7 @@ import { Discards } from './discards.ts';
 import { Reporter } from './reporter.ts';
 import type { ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
+import type { LogId } from './storage/storage.ts';
 import { storeCountOf, type Store } from './storage/store.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
 
@@ -70,13 +71,13 @@ export class BrokerParts {
     const client = (this.client = this.#newClient());
     this.#awake = new AwakeClock(clock);
     this.#withoutLease = new ResettableTimer(clock);
-    this.#discards = new Discards(client, store.records, options);
+    this.#discards = new Discards(client, store, options);
     this.keeper = this.#newKeeper();
     const { led, reads } = this.keeper;
     this.#reporter = new Reporter(client, clock, led);
     this.#copyReporter = new CopyReporter(client, store.records);
     this.#confirmer = new Confirmer(client, clock, led);
-    this.#upkeep = new StoreUpkeep({ id, client, storage, store, reads, onFailure: fail });
+    this.#upkeep = new StoreUpkeep({ id, client, storage, store, led, reads, onFailure: fail });
     this.loads = new LoadReporter({
       clock,
       served: () =>
@@ -86,6 +87,10 @@ export class BrokerParts {
       send: (loads) => client.reportLoads(loads),
       onRefused: ({ code, message }) => log.warn({ code }, `loads are not reported: ${message}`),
     });
+  }
+
+  noteUnleased(log: LogId): void {
+    this.#owner.store.catalog.noteUnleased(this.client.view, log);
   }
 
   close(): void {
@@ -129,6 +134,7 @@ export class BrokerParts {
     const { client } = this;
     return new ShardKeeper({
       self: id,
+      catalog: this.#owner.store.catalog,
       clusterId,
       net,
       clock: this.#awake,

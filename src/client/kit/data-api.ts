@@ -33,6 +33,7 @@ export interface DataHost {
   idOf(name: string): string;
   /** Returns the shard with this id if this broker may serve it as leader right now; throws `unavailable` (retriable) if not. */
   serve(shard: string): LedShard;
+  beforeAppend(led: LedShard): void;
   /** Whether the records that it has taken may still be acknowledged: it is served, or drains under the lease. */
   mayAcknowledge(led: LedShard): boolean;
   /** Returns why an append could not be acknowledged for as long as the nodes are away, or `null`. */
@@ -138,6 +139,7 @@ export async function append(
   const blocked = host.whyBlocked(led);
   if (blocked !== null)
     throw new EvenkeelError('unavailable', `${blocked}; retry`, { reason: 'waits_for_copy' });
+  host.beforeAppend(led);
   let offset: number;
   try {
     offset = await led.append(payloads);

@@ -6,6 +6,7 @@ import type { BrokerLog } from './broker-options.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 import type { DroppedLog } from './storage/storage.ts';
+import type { Store } from './storage/store.ts';
 
 interface Question {
   readonly copy: DiscardMessage;
@@ -19,6 +20,7 @@ interface Question {
 export class Discards {
   readonly #client: BrokerClient;
   readonly #records: ShardLogs;
+  readonly #catalog: Store['catalog'];
   readonly #log: BrokerLog;
   readonly #queue: SendQueue;
   /** By shard: the questions that have no answer yet. */
@@ -26,9 +28,14 @@ export class Discards {
   /** The copies that this process has set aside for good, and that the storage does not list as such. */
   readonly #unlisted: DroppedLog[] = [];
 
-  constructor(client: BrokerClient, records: ShardLogs, { clock, log }: { clock: Clock; log: BrokerLog }) {
+  constructor(
+    client: BrokerClient,
+    { records, catalog }: Pick<Store, 'records' | 'catalog'>,
+    { clock, log }: { clock: Clock; log: BrokerLog },
+  ) {
     this.#client = client;
     this.#records = records;
+    this.#catalog = catalog;
     this.#log = log;
     this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
   }
@@ -38,7 +45,14 @@ export class Discards {
     await log.idle();
     const { shard, resourceRevision, end } = log;
     if (end === 0 || log.wasKept) return end > 0;
-    const copy = { shard, resourceRevision, lastEpoch: log.epochBefore(end), end, ...why };
+    const copy = {
+      shard,
+      resourceRevision,
+      lastEpoch: log.epochBefore(end),
+      end,
+      ...why,
+      ...(this.#catalog.isUnleased(log) && { unleased: true as const }),
+    };
     return new Promise((answer) => {
       this.#open.set(shard, [...(this.#open.get(shard) ?? []), { copy, answer }]);
       this.#queue.add(shard);

@@ -71,6 +71,8 @@ export type InSyncEvent =
   | { readonly type: 'sent'; readonly copy: string; readonly nowMs: number }
   /** The copy's broker registered again, or a fence began: its offsets no longer count, and it lags until it is back. */
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
+  /** The copy's log is of another history, so it must leave the set at once. */
+  | { readonly type: 'differs'; readonly copy: string; readonly nowMs: number }
   /** The leader is about to send a report. */
   | { readonly type: 'reported'; readonly inSync: readonly string[] }
   /** `accepted` is false for every other result, for an error, and if no result came. */
@@ -121,6 +123,11 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
         ...UNKNOWN,
         // Even if the log is empty: a fence waits for the copy.
         lack: withGrace(lack ?? { sinceMs: event.nowMs, until: state.end }, event.nowMs),
+      }));
+    case 'differs':
+      return withCopy(state, event, () => ({
+        ...UNKNOWN,
+        lack: { sinceMs: -Infinity, until: state.end, hadGrace: true },
       }));
     case 'reported': {
       const added = event.inSync.filter(

@@ -2,6 +2,7 @@ import { isAhead, type LogPosition } from '../../../placement/model/shard/newest
 import type { Clock } from '../../platform/clock.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { Comparisons, type FollowRequest, type Verdict } from './copy/comparisons.ts';
 import { Followers, type FollowersOptions, type SendToCopy } from './copy/followers.ts';
 import {
   afterEvent,
@@ -46,6 +47,7 @@ export class LedShard {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #followers: Followers;
+  readonly #comparisons: Comparisons;
   readonly #waiters: Waiter[] = [];
   #row: WatchedAssignment;
   /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
@@ -69,8 +71,13 @@ export class LedShard {
     };
     this.#followers = new Followers(
       { log, clock, reads, copyRate, onFailure },
-      { currentRow: () => this.#row, take: (event) => this.#take(event) },
+      {
+        currentRow: () => this.#row,
+        acknowledged: () => this.#acknowledged,
+        take: (event) => this.#take(event),
+      },
     );
+    this.#comparisons = new Comparisons(log, reads, onFailure);
     this.#state = openInSync({
       self,
       row,
@@ -143,6 +150,7 @@ export class LedShard {
   /** Ends the epoch. The next leader may or may not have the records that still wait. */
   close(): void {
     this.#closed = true;
+    this.#comparisons.cancel();
     this.#followers.byBroker.clear();
     this.giveUp(
       `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
@@ -184,24 +192,14 @@ export class LedShard {
   }
 
   /** A copy asks for all records from its end on. */
-  follow(broker: string, incarnation: number, end: number, lastEpoch: number, send: SendToCopy): void {
-    const { shard, replicas } = this.#row;
-    const known = this.#followers.byBroker.get(broker);
-    const isOld = known !== undefined && known.incarnation > incarnation;
-    this.#compare(broker, { lastEpoch, end });
-    if (this.#closed || this.#isBehind || isOld || !replicas.includes(broker)) {
-      send({ type: 'refused', shard, epoch: this.epoch });
-      return;
-    }
-    const to = this.#commonEnd(end, lastEpoch);
-    if (to < end) {
-      send({ type: 'truncate', shard, epoch: this.epoch, to });
-      return;
-    }
-    this.#followers.byBroker.set(broker, { incarnation, send, isSending: false });
-    this.#take({ type: 'attached', copy: broker, end, nowMs: this.#clock.now() });
-    this.#onChange();
-    this.#followers.sendTo(broker, this.#state);
+  follow(request: FollowRequest): void {
+    const { broker } = request;
+    this.#giveWayIfBehind(broker, request);
+    if (this.#refuses(request)) return;
+    const send = this.#followers.byBroker.get(broker)?.send ?? null;
+    if (send !== null) this.detach(broker, send);
+    this.#take({ type: 'waits', copy: broker, nowMs: this.#clock.now() });
+    this.#comparisons.compare(request, (verdict) => this.#act(request, verdict));
   }
 
   acknowledge(broker: string, incarnation: number, end: number): void {
@@ -215,6 +213,7 @@ export class LedShard {
 
   /** The copy's connection is closed. Its records stay on its disk. */
   detach(broker: string, send: SendToCopy): void {
+    this.#cancelComparisons((request) => request.send === send);
     const follower = this.#followers.byBroker.get(broker);
     if (follower?.send !== send) return;
     follower.send = null;
@@ -223,6 +222,7 @@ export class LedShard {
 
   /** A broker registered again: the offsets of its older incarnation no longer count. */
   forget(broker: string, olderThan: number): void {
+    this.#cancelComparisons((request) => request.broker === broker && request.incarnation < olderThan);
     const follower = this.#followers.byBroker.get(broker);
     if (follower === undefined || follower.incarnation >= olderThan) return;
     this.#followers.byBroker.delete(broker);
@@ -276,8 +276,46 @@ export class LedShard {
     this.#take({ type: 'answered', generation, accepted });
   }
 
+  /** Tells a copy that may not follow now to ask again. */
+  #refuses({ broker, incarnation, send }: FollowRequest): boolean {
+    const { shard, replicas } = this.#row;
+    const isOld = (this.#followers.byBroker.get(broker)?.incarnation ?? 0) > incarnation;
+    if (!this.#closed && !this.#isBehind && !isOld && replicas.includes(broker)) return false;
+    send({ type: 'refused', shard, epoch: this.epoch });
+    return true;
+  }
+
+  #act(request: FollowRequest, verdict: Verdict): void {
+    const { broker: copy, incarnation, end, send } = request;
+    const { shard, epoch } = this.#row;
+    const nowMs = this.#clock.now();
+    this.#take({ type: 'sent', copy, nowMs });
+    if (this.#refuses(request)) return;
+    if (verdict.kind === 'parts') {
+      const { kind: _kind, ...cut } = verdict;
+      send({ type: 'truncate', shard, epoch, ...cut });
+    } else if (verdict.kind === 'continues') {
+      this.#followers.byBroker.set(copy, { incarnation, send, isSending: false });
+      this.#take({ type: 'attached', copy, end, nowMs });
+      this.#onChange();
+      this.#followers.sendTo(copy, this.#state);
+    } else if (requiredCopies(this.#state).includes(copy)) {
+      // The cluster could promote it, so it must not start again empty before it has left the set.
+      this.#take({ type: 'differs', copy, nowMs });
+      this.#onChange();
+      send({ type: 'refused', shard, epoch });
+    } else send({ type: 'truncate', shard, epoch, to: 0, differs: true });
+  }
+
+  /** Those copies no longer wait for the leader. */
+  #cancelComparisons(fits: (request: FollowRequest) => boolean): void {
+    for (const copy of this.#comparisons.cancel(fits))
+      this.#take({ type: 'sent', copy, nowMs: this.#clock.now() });
+  }
+
   #beginFence(): void {
     const nowMs = this.#clock.now();
+    this.#comparisons.cancel();
     this.#followers.byBroker.clear();
     for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
     this.#onChange();
@@ -286,7 +324,7 @@ export class LedShard {
   /**
    * Ends this leadership if an in-sync copy may have records that this log lacks. Records of this epoch came from here.
    */
-  #compare(broker: string, position: LogPosition): void {
+  #giveWayIfBehind(broker: string, position: LogPosition): void {
     if (this.#isBehind || !requiredCopies(this.#state).includes(broker)) return;
     if (position.lastEpoch === this.recordEpoch || !isAhead(position, this.#opened)) return;
     this.#isBehind = true;
@@ -345,12 +383,5 @@ export class LedShard {
   /** Rejects the appends that wait, with `outcome_unknown`. */
   giveUp(why: string): void {
     for (const { reject } of this.#waiters.splice(0)) reject(new EvenkeelError('outcome_unknown', why));
-  }
-
-  /** Returns how far a copy's log matches this one, judged by the epoch of its last record; `end` if all of it does. */
-  #commonEnd(end: number, lastEpoch: number): number {
-    if (end === 0) return 0;
-    if (end <= this.log.end && this.log.epochBefore(end) === lastEpoch) return end;
-    return Math.min(end - 1, this.log.endOfEpoch(lastEpoch));
   }
 }

@@ -12,6 +12,8 @@ interface Running {
   readonly client: BrokerClient;
   readonly keeper: { readonly led: ReadonlyMap<string, LedShard> };
   readonly loads: Pick<LoadReporter, 'add'>;
+  /** The broker is about to append to this log without a lease. */
+  noteUnleased(log: LedShard['log']): void;
 }
 
 /** Says which shards a broker may serve at this moment, and hands those to requests. */
@@ -62,6 +64,11 @@ export class ServedShards implements DataHost {
       row.leader !== this.#id && { owner: { leader: row.leader, epoch: row.epoch } };
     const message = `broker ${this.#id} does not lead ${shard} now; resolve the leader of ${shard} and retry`;
     throw new EvenkeelError('unavailable', message, { ...(row && { leader: row.leader }), ...owner });
+  }
+
+  beforeAppend({ log }: LedShard): void {
+    const running = this.#running();
+    if (running?.client.hasLease() === false) running.noteUnleased(log);
   }
 
   mayAcknowledge(led: LedShard): boolean {

@@ -6,9 +6,10 @@ import type { Net } from '../../platform/net/net.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { OpenedShard } from './broker-options.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
-import { CopySink } from './copy/sink.ts';
+import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
 import { LedShard } from './led-shard.ts';
+import type { Catalog } from './storage/catalog.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 
@@ -19,6 +20,7 @@ export interface ShardKeeperOptions {
   readonly clock: Clock;
   readonly records: ShardLogs;
   readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
+  readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd'>;
   readonly view: BrokerView;
   readonly copyRate: number;
   /** This broker's incarnation; `null` while the view is older than its registration and must not be acted on. */
@@ -180,13 +182,14 @@ export class ShardKeeper {
   }
 
   /**
-   * The leader lacks the records of this copy from `end` on. As a rule nobody has acknowledged those. Otherwise the whole
-   * copy is kept aside, and this broker copies the shard again.
+   * The leader lacks the records of this copy from `to` on. As a rule nobody has acknowledged those. Otherwise, and if
+   * the logs are of two histories, the whole copy is kept aside, and this broker copies the shard again.
    */
-  async #cut(log: ShardLog, end: number, isFollowed: () => boolean): Promise<void> {
-    const { discards } = this.#options;
+  async #cut(log: ShardLog, { to: end, differs }: Cut, isFollowed: () => boolean): Promise<void> {
+    const { discards, catalog } = this.#options;
     const endBefore = log.end;
-    const keep = await discards.mustKeep(log, { cut: true });
+    const keep =
+      differs === true || end < catalog.acknowledgedEnd(log) || (await discards.mustKeep(log, { cut: true }));
     if (this.#closed || !isFollowed() || log.end !== endBefore) return;
     if (!keep) return log.truncate(end);
     this.#unfollow(log.shard);
@@ -195,7 +198,9 @@ export class ShardKeeper {
   }
 
   #stopLeading(shard: string): void {
-    this.led.get(shard)?.close();
+    const led = this.led.get(shard);
+    if (led !== undefined) this.#options.catalog.noteAcknowledged(led.log, led.acknowledged);
+    led?.close();
     this.led.delete(shard);
     this.#ledBefore.delete(shard);
   }
@@ -221,14 +226,15 @@ export class ShardKeeper {
 
   /** Returns `null` while the address of the broker is not known. */
   #sinkTo(broker: string): CopySink | null {
-    const { net, clock, clusterId, self, view } = this.#options;
+    const { net, clock, clusterId, self, view, catalog } = this.#options;
     const incarnation = this.#options.incarnation();
     const address = view.brokers.get(broker)?.addresses[COPY_ADDRESS];
     if (address === undefined || incarnation === null) return null;
     const known = this.#sinks.get(broker);
     if (known?.address === address && known.incarnation === incarnation) return known;
     const cut = this.#cut.bind(this);
-    const sink = new CopySink({ net, clock, clusterId, self, address, incarnation, cut });
+    const onAcknowledged = catalog.noteAcknowledged.bind(catalog);
+    const sink = new CopySink({ net, clock, clusterId, self, address, incarnation, cut, onAcknowledged });
     this.#sinks.set(broker, sink);
     return sink;
   }

@@ -1,6 +1,7 @@
 import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { REPLICA_LAG_MS } from './in-sync.ts';
+import type { LedShard } from './led-shard.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 import type { Store } from './storage/store.ts';
 
@@ -9,6 +10,7 @@ interface StoreUpkeepOptions {
   readonly client: BrokerClient;
   readonly storage: BrokerStorage;
   readonly store: Store;
+  readonly led: ReadonlyMap<string, LedShard>;
   /** Times the reads that followers wait for. */
   readonly reads: SyncTimes;
   readonly onFailure: (error: unknown) => void;
@@ -27,6 +29,9 @@ export class StoreUpkeep {
 
   /** Called with every heartbeat that got a response, so nothing is deleted while the cluster refuses the broker. */
   beat(): void {
+    const { store, led } = this.#options;
+    for (const { log, acknowledged } of led.values()) store.catalog.noteAcknowledged(log, acknowledged);
+    store.catalog.beat();
     this.#reportDisk();
     this.#tidy();
   }

@@ -20,6 +20,7 @@ interface Follower {
 
 interface Leader {
   currentRow(): WatchedAssignment;
+  acknowledged(): number;
   take(event: InSyncEvent): void;
 }
 
@@ -72,7 +73,7 @@ export class Followers {
         const { shard, epoch } = this.#leader.currentRow();
         const records = fitting(stored).map((record) => [record.epoch, record.payload] as const);
         this.#leader.take({ type: 'sent', copy: broker, nowMs: clock.now() });
-        send({ type: 'records', shard, epoch, from, records });
+        send({ type: 'records', shard, epoch, from, records, acknowledged: this.#leader.acknowledged() });
       }, onFailure);
     };
     if (delayMs > 0) clock.setTimeout(readAndSend, delayMs);

@@ -27,6 +27,8 @@ export type FollowMessage =
       readonly epoch: number;
       readonly end: number;
       readonly lastEpoch: number;
+      /** Of the records below `end` (`digestOf`). Absent: there are none, or the broker is older than release 0.4.0. */
+      readonly digest?: string;
     }
   /** The follower has every record below `end` on disk. */
   | { readonly type: 'ack'; readonly shard: string; readonly epoch: number; readonly end: number }
@@ -40,8 +42,20 @@ export type LeadMessage =
       readonly epoch: number;
       readonly from: number;
       readonly records: readonly (readonly [epoch: number, payload: Uint8Array])[];
+      /** The leader has acknowledged the records below this offset. Absent before release 0.4.0. */
+      readonly acknowledged?: number;
     }
   /** The follower's log differs from the leader's from `to` on: it removes those records and asks again. */
-  | { readonly type: 'truncate'; readonly shard: string; readonly epoch: number; readonly to: number }
+  | {
+      readonly type: 'truncate';
+      readonly shard: string;
+      readonly epoch: number;
+      readonly to: number;
+      /** Of the leader's records below `to`. If the follower has that epoch there but another digest, it cuts nothing and asks from `to`. */
+      readonly lastEpoch?: number;
+      readonly digest?: string;
+      /** The follower's log is of another history: it keeps all of it aside. */
+      readonly differs?: true;
+    }
   /** The broker does not lead the shard at that epoch: the follower asks again later. */
   | { readonly type: 'refused'; readonly shard: string; readonly epoch: number };

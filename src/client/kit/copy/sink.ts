@@ -20,6 +20,9 @@ const RETRY_MS = 200;
 /** A copy often sees a new epoch a moment before its leader, so the wait after a refusal is short at first. */
 const AFTER_REFUSAL = { firstMs: 10, maxMs: RETRY_MS };
 
+/** A leader's word that a copy's log is not the beginning of its own. */
+export type Cut = Extract<LeadMessage, { type: 'truncate' }>;
+
 export interface CopySinkOptions {
   readonly net: Net;
   readonly clock: Clock;
@@ -29,8 +32,10 @@ export interface CopySinkOptions {
   readonly address: string;
   /** The number of this broker's registration. */
   readonly incarnation: number;
-  /** Gives up the records of a log from `end` on, unless `isFollowed` says that the leader's word no longer counts. */
-  readonly cut: (log: ShardLog, end: number, isFollowed: () => boolean) => Promise<void>;
+  /** Gives up the records of a log from `to` on, unless `isFollowed` says that the leader's word no longer counts. */
+  readonly cut: (log: ShardLog, cut: Cut, isFollowed: () => boolean) => Promise<void>;
+  /** Called when the leader has acknowledged the records of a log below `end`. */
+  readonly onAcknowledged?: (log: ShardLog, end: number) => void;
 }
 
 interface Followed {
@@ -121,11 +126,25 @@ export class CopySink {
     this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#dial()), RETRY_MS);
   }
 
-  #ask(shard: string, epoch: number): void {
+  /** @param from where to ask from, if not from the log's end */
+  #ask(shard: string, epoch: number, from?: number): void {
     const followed = this.#followed.get(shard);
     if (followed?.epoch !== epoch) return;
     const { log } = followed;
-    this.#send({ type: 'follow', shard, epoch, end: log.end, lastEpoch: log.epochBefore(log.end) });
+    const endBefore = log.end;
+    const end = from ?? endBefore;
+    const request = { type: 'follow', shard, epoch, end, lastEpoch: log.epochBefore(end) } as const;
+    if (end === 0) return this.#send(request);
+    const connection = this.#connection;
+    // A new connection asks for every shard.
+    if (connection === null) return;
+    const send = (digest: string | null): void => {
+      if (this.#followed.get(shard) !== followed || this.#connection !== connection) return;
+      if (digest === null || log.end !== endBefore) this.#ask(shard, epoch);
+      else this.#send({ ...request, digest });
+    };
+    // If the disk failed, the store stops this broker.
+    log.digestBefore(end).then(send, () => {});
   }
 
   #send(message: FollowMessage): void {
@@ -161,17 +180,16 @@ export class CopySink {
           this.#ask(shard, epoch);
           return;
         }
+        this.#options.onAcknowledged?.(log, Math.min(end, message.acknowledged ?? 0));
         if (this.#connection === connection && this.#followed.get(shard)?.epoch === epoch) {
           this.#send({ type: 'ack', shard, epoch, end });
         }
         return;
       }
       case 'truncate':
-        await this.#options.cut(
-          log,
-          message.to,
-          () => !this.#closed && this.#followed.get(shard) === followed,
-        );
+        // The leader must see the difference itself, since it may still count this copy as in sync.
+        if (await hasOtherRecords(log, message)) return this.#ask(shard, epoch, message.to);
+        await this.#options.cut(log, message, () => !this.#closed && this.#followed.get(shard) === followed);
         this.#ask(shard, epoch);
         return;
       case 'refused': {
@@ -185,6 +203,12 @@ export class CopySink {
   }
 }
 
+/** Whether the records that a cut would leave have the leader's epoch, but not its content. */
+async function hasOtherRecords(log: ShardLog, { to, lastEpoch, digest }: Cut): Promise<boolean> {
+  if (digest === undefined || to === 0 || to > log.end || log.epochBefore(to) !== lastEpoch) return false;
+  return ((await log.digestBefore(to)) ?? digest) !== digest;
+}
+
 /** Checks the fields that this file uses; throws if one is wrong. */
 function readLead(message: unknown): LeadMessage {
   const m = (typeof message === 'object' && message !== null ? message : {}) as Record<string, unknown>;
@@ -193,7 +217,10 @@ function readLead(message: unknown): LeadMessage {
     isCount(m['epoch']) &&
     (m['type'] === 'refused' ||
       (m['type'] === 'truncate' && isCount(m['to'])) ||
-      (m['type'] === 'records' && isCount(m['from']) && areRecords(m['records'])));
+      (m['type'] === 'records' &&
+        isCount(m['from']) &&
+        isCount(m['acknowledged'] ?? 0) &&
+        areRecords(m['records'])));
   if (!fits) throw new Error('the leader sent a malformed message');
   return message as LeadMessage;
 }

@@ -70,7 +70,7 @@ export class CopySource {
           return;
         }
         this.#following.add(shard);
-        led.follow(broker, this.#incarnation, message.end, message.lastEpoch, this.#send);
+        led.follow({ ...message, broker, incarnation: this.#incarnation, send: this.#send });
         return;
       case 'ack':
         if (led?.epoch === message.epoch) led.acknowledge(broker, this.#incarnation, message.end);
@@ -116,7 +116,12 @@ function readFollow(message: unknown): FollowMessage {
   const count = (key: string): boolean => Number.isSafeInteger(m[key]) && (m[key] as number) >= 0;
   const fits =
     (m['type'] === 'hello' && text('clusterId') && text('broker') && count('incarnation')) ||
-    (m['type'] === 'follow' && text('shard') && count('epoch') && count('end') && count('lastEpoch')) ||
+    (m['type'] === 'follow' &&
+      text('shard') &&
+      count('epoch') &&
+      count('end') &&
+      count('lastEpoch') &&
+      (m['digest'] === undefined || text('digest'))) ||
     (m['type'] === 'ack' && text('shard') && count('epoch') && count('end')) ||
     (m['type'] === 'unfollow' && text('shard'));
   if (!fits) throw new Error('malformed message: expected hello, follow, ack or unfollow');

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../../errors.ts';
+import { digestOf } from './digest.ts';
 import { epochBefore, epochsBelow, epochsWith } from './epochs.ts';
 import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from './storage.ts';
 import { SerialQueue } from './serial-queue.ts';
@@ -21,6 +22,8 @@ export class ShardLog {
   #epochs: EpochStarts;
   #truncations = 0;
   #isDropped = false;
+  /** The last digest. A hand-over asks for the same one several times. */
+  #digest: { readonly end: number; readonly text: string } | null = null;
 
   constructor({ shard, resourceRevision, log, end, epochs }: Required<FoundLog>, host: ShardLogHost) {
     this.shard = shard;
@@ -53,6 +56,17 @@ export class ShardLog {
   /** Offset of the first record of a later epoch; the log's end if there is none. */
   endOfEpoch(epoch: number): number {
     return this.#epochs.find(([one]) => one > epoch)?.[1] ?? this.#end;
+  }
+
+  /** Returns the digest of the records below `end`, of which there must be one. `null`: the log was cut meanwhile. */
+  async digestBefore(end: number): Promise<string | null> {
+    if (this.#digest?.end === end) return this.#digest.text;
+    const truncations = this.#truncations;
+    const epochStart = this.#epochs.findLast(([, start]) => start < end)?.[1] ?? 0;
+    const text = await digestOf((from, count) => this.read(from, count), { end, epochStart });
+    if (this.#truncations !== truncations) return null;
+    this.#digest = { end, text };
+    return text;
   }
 
   /** Resolves once the changes that were asked for so far have ended. */
@@ -127,6 +141,7 @@ export class ShardLog {
   /** Comes before the change, so that no read begins on records that are being removed. */
   #cut(end: number): void {
     this.#truncations++;
+    this.#digest = null;
     this.#end = end;
     this.#epochs = epochsBelow(this.#epochs, end);
   }

@@ -26,7 +26,7 @@ export async function openStore(
     const seen = new Seen(storage, (await storage.load('seen')) ?? null);
     const logs: Required<FoundLog>[] = [];
     for (const log of found) logs.push(await withEpochs(log));
-    const catalog = new Catalog(storage);
+    const catalog = await Catalog.open(storage);
     const beforeChange = (): Promise<void> | null =>
       catalog.beforeChange()?.then(async () => void (await seen.beforeChange())) ?? seen.beforeChange();
     const records = new ShardLogs(storage, logs, { beforeChange, onFailure });

@@ -58,6 +58,7 @@ describe('the data API of a broker', () => {
         idOf: (name) => name,
         serve,
         addLoad: () => {},
+        beforeAppend: () => {},
         mayAcknowledge: (one) => one === served,
         whyBlocked: () => null,
       },

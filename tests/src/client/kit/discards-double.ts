@@ -5,3 +5,6 @@ export const discardsOf = (records: ShardLogs) => ({
   mustKeep: async () => false,
   drop: (shard: string, keep: boolean) => records.removeShard(shard, keep),
 });
+
+/** Stands in for the notes of a broker that has acknowledged nothing. */
+export const NO_CATALOG = { noteAcknowledged() {}, acknowledgedEnd: () => 0 };

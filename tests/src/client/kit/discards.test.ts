@@ -24,7 +24,11 @@ async function withOldStorage() {
     clock,
     events,
     records,
-    discards: new Discards(client, records, { clock, log: { info() {}, warn } }),
+    discards: new Discards(
+      client,
+      { records, catalog: { isUnleased: () => false } },
+      { clock, log: { info() {}, warn } },
+    ),
   };
 }
 

@@ -36,7 +36,7 @@ async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {
     const got: string[] = [];
     const send = (m: LeadMessage): void =>
       void got.push(m.type === 'records' ? `${m.from}+${m.records.length}` : m.type);
-    led.follow(copy, incarnation, end, lastEpoch, send);
+    led.follow({ broker: copy, incarnation, end, lastEpoch, send });
     return { got, detach: () => led.detach(copy, send) };
   };
   const append = async (count = 1) => {

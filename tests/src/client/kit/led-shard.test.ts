@@ -75,7 +75,7 @@ describe('the leader of a shard', () => {
   it('does not carry into its next epoch the lag of a copy that was ahead of it', async () => {
     await w.settled(log.append([{ epoch: 4, payload: payload('a') }]));
     const behind = lead();
-    behind.follow('b2', 1, 2, 4, send);
+    behind.follow({ broker: 'b2', incarnation: 1, end: 2, lastEpoch: 4, send });
     expect(behind.isBehind).toBe(true);
     await w.run(11_000);
     const led = lead({ ...ROW, generation: 6, epoch: 6 }, behind);
@@ -87,7 +87,7 @@ describe('the leader of a shard', () => {
     'gives its copies 2 s to come back if it learns late of %s, during which they refused its records',
     async (seen) => {
       let led = lead();
-      led.follow('b2', 1, 0, 0, send);
+      led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
       led.append([payload('a')]).catch(() => null);
       await w.run(11_000);
       const fence = { ...ROW, generation: 6, epoch: 6, state: 'draining', move: HAND_OVER } as const;
@@ -118,10 +118,10 @@ describe('the leader of a shard', () => {
 
   it('acknowledges a record once every in-sync copy has it, even if other copies lack it', async () => {
     const led = lead();
-    led.follow('b2', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
     expect(await isDone(append)).toBe(false);
-    led.follow('b3', 1, 1, 5, send);
+    led.follow({ broker: 'b3', incarnation: 1, end: 1, lastEpoch: 5, send });
     expect(await isDone(append)).toBe(false);
     led.acknowledge('b2', 1, 1);
     expect(await w.settled(append)).toBe(0);
@@ -131,7 +131,7 @@ describe('the leader of a shard', () => {
   it('says at once when a copy has caught up, since the control plane may wait for that', async () => {
     await w.settled(log.append([{ epoch: 3, payload: payload('old') }]));
     const led = lead();
-    led.follow('b3', 1, 0, 0, send);
+    led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send });
     const before = changes;
     led.acknowledge('b3', 1, 1);
     expect(changes).toBe(before + 1);
@@ -140,7 +140,7 @@ describe('the leader of a shard', () => {
 
   it('ignores a copy that acknowledges records before they exist', async () => {
     const led = lead();
-    led.follow('b2', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     led.acknowledge('b2', 1, 5);
     const append = led.append([payload('a')]);
     expect(await isDone(append)).toBe(false);
@@ -151,8 +151,14 @@ describe('the leader of a shard', () => {
   it('keeps sending to a copy that dialed again before its old connection ended', async () => {
     const led = lead();
     const onNew: LeadMessage[] = [];
-    led.follow('b2', 1, 0, 0, send);
-    led.follow('b2', 1, 0, 0, (message) => void onNew.push(message));
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
+    led.follow({
+      broker: 'b2',
+      incarnation: 1,
+      end: 0,
+      lastEpoch: 0,
+      send: (message) => void onNew.push(message),
+    });
     led.detach('b2', send);
     led.append([payload('a')]).catch(() => {});
     await w.run(50);
@@ -161,8 +167,8 @@ describe('the leader of a shard', () => {
 
   it('waits for a copy from the moment it reports it as in sync until a newer row shows the result', async () => {
     const led = lead();
-    led.follow('b2', 1, 0, 0, send);
-    led.follow('b3', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
+    led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send });
     expect(led.change()).toMatchObject({ generation: 5, inSync: ['b1', 'b2', 'b3'] });
     const append = led.append([payload('a')]);
     await w.run(50);
@@ -174,8 +180,8 @@ describe('the leader of a shard', () => {
 
   it('waits for a copy that it reports as out of sync until the row shows that', async () => {
     const led = lead({ ...ROW, inSync: ['b1', 'b2', 'b3'] });
-    led.follow('b2', 1, 0, 0, send);
-    led.follow('b3', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
+    led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
     await w.run(50);
     led.acknowledge('b2', 1, 1);
@@ -189,12 +195,12 @@ describe('the leader of a shard', () => {
 
   it('takes no records once fenced, and is drained once every in-sync copy and the destination have all of them', async () => {
     const led = lead();
-    led.follow('b2', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
     await w.run(50);
     led.update({ ...ROW, state: 'draining', generation: 6, move: HAND_OVER });
     await expect(w.settled(led.append([payload('b')]))).rejects.toMatchObject({ code: 'unavailable' });
-    led.follow('b3', 1, 1, 5, send);
+    led.follow({ broker: 'b3', incarnation: 1, end: 1, lastEpoch: 5, send });
     const report = led.change();
     expect(report).toMatchObject({ inSync: ['b1', 'b2', 'b3'] });
     expect(report).not.toHaveProperty('drained');
@@ -207,7 +213,7 @@ describe('the leader of a shard', () => {
 
   it('is not drained while an append from before the fence is still being written', async () => {
     const led = lead({ ...ROW, inSync: ['b1', 'b2', 'b3'] });
-    for (const id of ['b2', 'b3']) led.follow(id, 1, 0, 0, send);
+    for (const id of ['b2', 'b3']) led.follow({ broker: id, incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
     await w.run(0);
     led.update({ ...ROW, inSync: ['b1', 'b2', 'b3'], state: 'draining', generation: 6, move: HAND_OVER });
@@ -230,7 +236,7 @@ describe('the leader of a shard', () => {
 
   it('keeps an idle copy in sync at the first append after a long pause', async () => {
     const led = lead();
-    led.follow('b2', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     await w.run(60_000);
     const append = led.append([payload('a')]);
     await w.run(50);
@@ -242,7 +248,7 @@ describe('the leader of a shard', () => {
 
   it('acknowledges without a removed copy once that report is accepted, and can report it again from there', async () => {
     const led = lead({ ...ROW, inSync: ['b1', 'b2', 'b3'] });
-    for (const id of ['b2', 'b3']) led.follow(id, 1, 0, 0, send);
+    for (const id of ['b2', 'b3']) led.follow({ broker: id, incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
     await w.run(50);
     led.acknowledge('b2', 1, 1);
@@ -260,7 +266,7 @@ describe('the leader of a shard', () => {
     const led = lead();
     const parting = (end: number, lastEpoch: number): number | 'same' => {
       sent = [];
-      led.follow('b2', 1, end, lastEpoch, send);
+      led.follow({ broker: 'b2', incarnation: 1, end, lastEpoch, send });
       const [first] = sent;
       return first?.type === 'truncate' ? first.to : 'same';
     };
@@ -281,7 +287,7 @@ describe('the leader of a shard', () => {
     await w.settled(log.append([{ epoch: 3, payload: payload('acknowledged by another') }]));
     const led = lead();
     expect(() => led.readableEnd).toThrow(/has a new leader that is not ready yet/);
-    led.follow('b2', 1, 0, 0, send);
+    led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     expect(() => led.readableEnd).toThrow(/has a new leader that is not ready yet/);
     led.acknowledge('b2', 1, 1);
     expect(led.readableEnd).toBe(1);
@@ -289,11 +295,11 @@ describe('the leader of a shard', () => {
 
   it("ignores the records of a copy's older registration", async () => {
     const led = lead();
-    led.follow('b3', 2, 0, 0, send);
+    led.follow({ broker: 'b3', incarnation: 2, end: 0, lastEpoch: 0, send });
     led.forget('b3', 3);
     expect(led.change()).toBeNull();
-    led.follow('b3', 3, 0, 0, send);
-    led.follow('b3', 2, 0, 0, send);
+    led.follow({ broker: 'b3', incarnation: 3, end: 0, lastEpoch: 0, send });
+    led.follow({ broker: 'b3', incarnation: 2, end: 0, lastEpoch: 0, send });
     expect(sent.at(-1)).toMatchObject({ type: 'refused' });
     expect(led.change()).toMatchObject({ inSync: ['b1', 'b2', 'b3'] });
   });
@@ -330,7 +336,7 @@ describe('the leader of a shard', () => {
       const append = led.append([payload('mine')]);
       append.catch(() => {});
       await w.run(10);
-      led.follow('b2', 1, 3, 4, send);
+      led.follow({ broker: 'b2', incarnation: 1, end: 3, lastEpoch: 4, send });
       expect(sent).toEqual([{ type: 'refused', shard: ROW.shard, epoch: 5 }]);
       expect(led.isBehind).toBe(true);
       await expect(append).rejects.toMatchObject({ code: 'outcome_unknown' });
@@ -342,18 +348,18 @@ describe('the leader of a shard', () => {
     it('truncates a copy that is out of sync, and an in-sync one whose longer log is of an older epoch', async () => {
       await w.settled(log.append(records(4, 'a')));
       const led = lead();
-      led.follow('b3', 1, 3, 4, send);
-      led.follow('b2', 1, 3, 3, send);
+      led.follow({ broker: 'b3', incarnation: 1, end: 3, lastEpoch: 4, send });
+      led.follow({ broker: 'b2', incarnation: 1, end: 3, lastEpoch: 3, send });
       expect(sent.map(({ type }) => type)).toEqual(['truncate', 'truncate']);
       expect(led.isBehind).toBe(false);
     });
 
     it('keeps leading if an in-sync copy has more records of its own epoch', async () => {
       const led = lead();
-      led.follow('b2', 1, 0, 0, send);
+      led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
       const append = led.append([payload('a'), payload('b')]);
       await w.run(10);
-      led.follow('b2', 1, 2, 5, send);
+      led.follow({ broker: 'b2', incarnation: 1, end: 2, lastEpoch: 5, send });
       expect(await w.settled(append)).toBe(0);
       expect(led.isBehind).toBe(false);
     });

@@ -92,7 +92,8 @@ describe('reports of a broker to the control plane', () => {
     return one;
   }
 
-  const follow = (one: LedShard): void => one.follow('b2', 1, 0, 0, () => {});
+  const follow = (one: LedShard): void =>
+    one.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send: () => {} });
 
   it('a change of one shard is reported while the report of another has no response', async () => {
     const [first, second] = [await lead('s/0'), await lead('s/1')];

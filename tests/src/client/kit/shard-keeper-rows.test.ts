@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
 import { seed } from '../../../../src/broker/seed.ts';
-import { discardsOf } from './discards-double.ts';
+import { discardsOf, NO_CATALOG } from './discards-double.ts';
 import { ShardKeeper } from '../../../../src/client/kit/shard-keeper.ts';
 import { BrokerView, type ViewUpdate } from '../../../../src/client/index.ts';
 import type { WatchedAssignment, WatchedBroker, WatchedChange } from '../../../../src/protocol/index.ts';
@@ -27,6 +27,7 @@ async function keeping(rows: WatchedAssignment[], { seedRecords = 0, brokers = B
   const keeper = new ShardKeeper({
     ...{ self: 'b1', clusterId: 'test', net, clock, records, view, copyRate: 1_000 },
     discards: discardsOf(records),
+    catalog: NO_CATALOG,
     onOpenedEmpty: (opened) => void seed(opened, seedRecords),
     incarnation: () => state.incarnation,
     onChange: (shard) => void events.push(`changed ${shard}`),
@@ -130,7 +131,7 @@ describe('a broker that is named leader', () => {
     ],
   ])('keeps the offset of a copy only for the same process: its broker %s', async (_, happen, followers) => {
     const rig = await keeping([LED]);
-    rig.keeper.led.get('s/0')?.follow('b2', 1, 0, 0, () => {});
+    rig.keeper.led.get('s/0')?.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send: () => {} });
     await happen(rig);
     expect(rig.keeper.led.get('s/0')?.offsets().followers).toEqual(followers);
   });

@@ -7,7 +7,7 @@ import {
 } from '../../../../src/protocol/messages.ts';
 import { COPY_PATH, COPY_SUBPROTOCOL, type FollowMessage } from '../../../../src/client/kit/copy/protocol.ts';
 import { RecordStore } from '../../../../src/broker/store/record-store.ts';
-import { discardsOf } from './discards-double.ts';
+import { discardsOf, NO_CATALOG } from './discards-double.ts';
 import { ShardKeeper } from '../../../../src/client/kit/shard-keeper.ts';
 import { BrokerView } from '../../../../src/client/index.ts';
 import type { Connection } from '../../../../src/platform/net/net.ts';
@@ -38,6 +38,7 @@ async function keeperOf(w: BrokerWorld, brokers: readonly WatchedBroker[] = []) 
     clock: process.clock,
     records: logs,
     discards: discardsOf(logs),
+    catalog: NO_CATALOG,
     view,
     copyRate: 1_000,
     incarnation: () => state.incarnation,

@@ -14,6 +14,7 @@ const follow = (end: number, lastEpoch: number, epoch = 5) => ({
   epoch,
   end,
   lastEpoch,
+  ...(end > 0 && { digest: expect.any(String) }),
 });
 const RECORDS = { type: 'records', shard, epoch: 5, from: 2, records: [[5, Uint8Array.of(1)]] };
 const REFUSED = { type: 'refused', shard, epoch: 5 };
@@ -33,7 +34,7 @@ async function following(prepare = (_net: ScriptedNet): void => {}) {
     self: 'b1',
     address: 'b2:1',
     incarnation: 3,
-    cut: (own, end) => own.truncate(end),
+    cut: (own, { to }) => own.truncate(to),
   });
   sink.follow(log, 5);
   await clock.settle();
@@ -95,6 +96,15 @@ describe('a follower', () => {
     expect(await tell({ ...RECORDS, from: 3 })).toEqual([follow(2, 4)]);
   });
 
+  it('cuts nothing if the records that would remain are not those of the leader, and lets the leader compare them', async () => {
+    const { tell, log } = await following();
+    const cut = { type: 'truncate', shard, epoch: 5, to: 1, lastEpoch: 4 };
+    expect(await tell({ ...cut, digest: 'of other records' })).toEqual([follow(1, 4)]);
+    expect(log.end).toBe(2);
+    await tell({ ...cut, digest: await log.digestBefore(1) });
+    expect(log.end).toBe(1);
+  });
+
   it('asks again from where it was told to truncate', async () => {
     const { tell } = await following();
     expect(await tell({ type: 'truncate', shard, epoch: 5, to: 1 })).toEqual([follow(1, 4)]);
@@ -127,9 +137,10 @@ describe('a follower', () => {
   });
 
   it('asks again for a new epoch or a new log, but not for the same', async () => {
-    const { net, store, log, sink } = await following();
+    const { clock, net, store, log, sink } = await following();
     sink.follow(log, 5);
     sink.follow(log, 6);
+    await clock.settle();
     sink.follow(await logsOf(store).openShard(shard, 2), 6);
     expect(net.last.take()).toEqual([follow(2, 4, 6), follow(0, 0, 6)]);
   });

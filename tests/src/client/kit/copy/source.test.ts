@@ -84,7 +84,7 @@ it('a leader counts a copy as connected until its connection closes', () => {
   const events: string[] = [];
   const led = {
     epoch: 1,
-    follow: (broker: string) => events.push(`${broker} follows`),
+    follow: ({ broker }: { broker: string }) => events.push(`${broker} follows`),
     detach: (broker: string) => events.push(`${broker} is gone`),
   };
   const { hello, follow, disconnect } = connected(led as unknown as LedShard);
@@ -109,7 +109,9 @@ describe('the connection of a follower to its leader', () => {
         (name: string) =>
         (...values: unknown[]) =>
           calls.push([name, shard, ...values.filter((value) => typeof value !== 'function')].join(' '));
-      const methods = { follow: note('follow'), acknowledge: note('ack'), detach: note('detach') };
+      const follow = ({ broker, incarnation, end, lastEpoch }) =>
+        note('follow')(broker, incarnation, end, lastEpoch);
+      const methods = { follow, acknowledge: note('ack'), detach: note('detach') };
       return { epoch: 3, ...methods } as unknown as LedShard;
     };
     const ended = (): void => void calls.push('ended');
