@@ -1,3 +1,4 @@
+export { continues, descentOf, isRestoredFrom, type Descent } from './descent.ts';
 export { checkedParts, decodeBackup, type Backup } from './file.ts';
 export { recoverDirectory, restoreDirectory } from './new-group.ts';
 export { serveBackups } from './serve.ts';

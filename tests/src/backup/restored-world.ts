@@ -19,8 +19,11 @@ export class RestoredWorld extends ServerWorld {
   #directories = 0;
   #dataDir = 'data';
 
-  static async start(brokers: readonly string[]): Promise<RestoredWorld> {
-    const w = new RestoredWorld();
+  static async start<World extends RestoredWorld>(
+    this: new () => World,
+    brokers: readonly string[],
+  ): Promise<World> {
+    const w = new this();
     await w.startNode();
     for (const id of brokers) w.startBroker(id);
     await w.write({ type: 'setPolicy', expectedRevision: null, patch: { settleMs: 0 } });

@@ -95,11 +95,13 @@ async function writeBackup(session: Session, path: string, options: BackupOption
   let file: string | undefined;
   if (keep !== undefined) {
     const { storeInRotation } = await import('./rotation.ts');
-    file = await storeInRotation(await buffer(counted()), { folder: path, keep, mode: FILE_MODE });
+    const onSpared = (old: string): void =>
+      environment.note(`${old} stays: no later backup continues it. Delete it once you no longer need it\n`);
+    file = await storeInRotation(await buffer(counted()), { folder: path, keep, mode: FILE_MODE, onSpared });
   } else if (path === '-') await writeToOutput(counted(), environment);
   else {
-    const { unlessEmptyReplaces } = await import('./rotation.ts');
-    await writeWholeFile(path, unlessEmptyReplaces(path, counted()), FILE_MODE);
+    const { replacing } = await import('./rotation.ts');
+    await writeWholeFile(path, replacing(path, counted()), FILE_MODE);
   }
   await confirm().catch((error: unknown) => {
     if (!(error instanceof EvenkeelError)) throw error;

@@ -1,66 +1,72 @@
 // When a new backup may take the place of older ones: in a folder that names them after their times, or in one file.
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decodeBackup } from '../../../backup/index.ts';
-import { knowsDisks } from '../../../command/index.ts';
+import { continues, decodeBackup, descentOf, isRestoredFrom, type Descent } from '../../../backup/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { codeOf } from '../../../platform/disk/errors.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
-import type { ClusterState } from '../../../state/index.ts';
 
 const BACKUP = /^\d{8}T\d{6}Z\.backup$/;
-/** The backup of a cluster that has formed empty is far smaller than this. */
-const MAX_EMPTY_BYTES = 1_048_576;
 /** What a killed run leaves behind. The chart of 0.2.0 wrote to `.new`. */
 const LEFTOVER = /^\d{8}T\d{6}Z\.backup(?:\.new|(?:\.new)?\.[\da-f]{8}\.tmp)$/;
+
+interface Rotation {
+  readonly folder: string;
+  readonly keep: number;
+  readonly mode: number;
+  /** Gets the path of each old file that stays, because no later backup continues it. */
+  readonly onSpared?: (path: string) => void;
+}
 
 /**
  * Verifies a backup, adds it to the folder, and deletes the oldest ones beyond `keep`. Files with other names are left alone.
  *
  * @returns the path of the new file
- * @throws EvenkeelError `refused` if the folder has the backups of another cluster, or `invalid_argument` if it cannot
+ * @throws EvenkeelError `refused` if the folder has the backups of another history, or `invalid_argument` if it cannot
  * be written
  */
 export async function storeInRotation(
   file: Buffer,
-  { folder, keep, mode }: { readonly folder: string; readonly keep: number; readonly mode: number },
+  { folder, keep, mode, onSpared }: Rotation,
 ): Promise<string> {
-  const backup = decodeBackup(file, 'the new backup');
+  const { header, state } = decodeBackup(file, 'the new backup');
+  const descent = descentOf(state);
   const names = await namesIn(folder);
-  const name = `${new Date(backup.header.createdAtMs).toISOString().replaceAll(/[:-]|\.\d+/g, '')}.backup`;
-  const earlier = names.filter((each) => BACKUP.test(each) && each !== name);
-  await checkSameCluster(
-    backup.state,
-    names.filter((each) => BACKUP.test(each)).map((each) => join(folder, each)),
-  );
+  const name = `${new Date(header.createdAtMs).toISOString().replaceAll(/[:-]|\.\d+/g, '')}.backup`;
+  const backups = names.filter((each) => BACKUP.test(each));
+  const newest = await firstWhole(folder, backups);
+  if (newest !== null && !continues(descent, newest.descent) && !isRestoredFrom(descent, newest.descent))
+    throw ofAnotherHistory(newest.path, descent, newest.descent);
+  const earlier = backups.filter((each) => each !== name);
+  const obsolete: string[] = [];
+  let next = (await firstWhole(folder, earlier.slice(0, keep - 1).reverse()))?.descent ?? descent;
+  for (const each of earlier.slice(keep - 1)) {
+    const old = await descentIn(join(folder, each));
+    if (old === null || continues(next, old)) obsolete.push(each);
+    else onSpared?.(join(folder, each));
+    next = old ?? next;
+  }
   // These go first, because they may be what fills the disk.
-  await remove(folder, [...names.filter((each) => LEFTOVER.test(each)), ...earlier.slice(keep)]);
+  await remove(folder, [...names.filter((each) => LEFTOVER.test(each)), ...obsolete.slice(1)]);
   await writeWholeFile(join(folder, name), [file], mode);
-  await remove(folder, earlier.slice(keep - 1));
+  await remove(folder, obsolete.slice(0, 1));
   return join(folder, name);
 }
 
-/**
- * Passes the parts of a backup on. After the last it throws `refused` if they are of a cluster that has formed empty, and the
- * file that they are to replace is the backup of another cluster.
- */
-export async function* unlessEmptyReplaces(
+/** Passes the parts of a backup on. After the last it throws `refused` unless they continue the backup that they are to replace. */
+export async function* replacing(
   path: string,
   parts: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void> {
+  const before = await descentIn(path);
+  if (before === null) return yield* parts;
   const seen: Uint8Array[] = [];
-  let bytes = 0;
   for await (const part of parts) {
-    bytes += part.length;
-    if (bytes <= MAX_EMPTY_BYTES) seen.push(part);
+    seen.push(part);
     yield part;
   }
-  if (bytes > MAX_EMPTY_BYTES) return;
-  const before = await stateIn(path);
-  if (before?.origin.lineage === undefined) return;
-  const { state } = decodeBackup(Buffer.concat(seen), 'the new backup');
-  const isEmpty = state.origin.lineage === undefined || (!knowsDisks(state) && knowsDisks(before));
-  if (isEmpty && !continues(state, before)) throw ofAnotherCluster(path);
+  const descent = descentOf(decodeBackup(Buffer.concat(seen), 'the new backup').state);
+  if (!continues(descent, before)) throw ofAnotherHistory(path, descent, before);
 }
 
 /** Creates the folder if it is missing, and returns its names with the newest backup first. */
@@ -82,40 +88,56 @@ async function remove(folder: string, names: readonly string[]): Promise<void> {
   }
 }
 
-/** Nodes that have lost all disks form an empty cluster. Its backups must not push out those that can restore it. */
-async function checkSameCluster(state: ClusterState, newestFirst: readonly string[]): Promise<void> {
-  for (const path of newestFirst) {
-    const before = await stateIn(path);
-    if (before === null) continue;
-    if (continues(state, before)) return;
-    throw ofAnotherCluster(path);
+async function firstWhole(
+  folder: string,
+  names: readonly string[],
+): Promise<{ path: string; descent: Descent } | null> {
+  for (const path of names.map((name) => join(folder, name))) {
+    const descent = await descentIn(path);
+    if (descent !== null) return { path, descent };
   }
+  return null;
 }
 
-/** A missing or damaged file says nothing, and must not stop all further backups. */
-async function stateIn(path: string): Promise<ClusterState | null> {
+/**
+ * Returns `null` for a file that is missing, damaged or not a backup, which must not stop all further backups.
+ *
+ * @throws EvenkeelError if the file may be a good backup, but cannot be read
+ */
+async function descentIn(path: string): Promise<Descent | null> {
+  const isFile = await stat(path).then(
+    (found) => found.isFile(),
+    () => false,
+  );
+  if (!isFile) return null;
+  const file = await readFile(path).catch((error: unknown) => {
+    throw new EvenkeelError(
+      'invalid_argument',
+      `cannot read ${path}, which the new backup must continue: ${codeOf(error)}`,
+    );
+  });
   try {
-    return (await stat(path)).isFile() ? decodeBackup(await readFile(path), path).state : null;
-  } catch {
+    return descentOf(decodeBackup(file, path).state);
+  } catch (error) {
+    if (error instanceof EvenkeelError && error.code === 'newer_format') throw error;
     return null;
   }
 }
 
-function ofAnotherCluster(path: string): EvenkeelError {
+function ofAnotherHistory(path: string, now: Descent, before: Descent): EvenkeelError {
+  const isOfSameCluster = now.origin.lineage === before.origin.lineage || isRestoredFrom(now, before);
+  const [what, advice] =
+    isOfSameCluster && before.origin.lineage !== undefined
+      ? [
+          'has decisions that these nodes lack',
+          'If they have gone back in time by accident, restore that file. Otherwise',
+        ]
+      : [
+          'is a backup of another cluster',
+          'If the nodes have lost their disks, restore that file. If you meant to start a new cluster,',
+        ];
   return new EvenkeelError(
     'refused',
-    `${path} is a backup of another cluster, so nothing was stored or deleted. If the nodes have lost their ` +
-      'disks, restore that file. If you meant to start a new cluster, move the old backups away',
+    `${path} ${what}, so nothing was stored or deleted. ${advice} move the old backups away`,
   );
-}
-
-function continues({ origin, revision }: ClusterState, before: ClusterState): boolean {
-  // A cluster gets its lineage from its first broker.
-  if (before.origin.lineage === undefined) return revision >= before.revision;
-  return lineagesOf(origin).some((lineage) => lineagesOf(before.origin).includes(lineage));
-}
-
-/** A cluster's own lineage, and those that it has taken over by a restore or a rebuild from an export. */
-function lineagesOf({ lineage = 0, recovers = 0, restore }: ClusterState['origin']): number[] {
-  return [lineage, recovers, restore?.lineage ?? 0].filter((each) => each > 0);
 }

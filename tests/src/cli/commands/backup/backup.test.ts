@@ -112,3 +112,34 @@ it('an empty cluster cannot push out the backups of the lost one, but its restor
   );
   expect(inFolder().map((name) => join(folder, name))).toEqual([stored]);
 });
+
+it('after the restore of an older backup, --keep goes on, and spares the last file of the history that was left', async () => {
+  const w = await RestoredWorld.start(['b1']);
+  const spared: string[] = [];
+  const store = async () => {
+    await w.advance(2_000);
+    return storeInRotation(await w.backup(), {
+      folder,
+      keep: 1,
+      mode: 0o600,
+      onSpared: (path) => spared.push(path),
+    });
+  };
+  const older = await w.backup();
+  await w.create('orders', 1);
+  const last = await store();
+  await w.restore(older);
+  await store();
+  const newest = await store();
+  expect(inFolder().map((name) => join(folder, name))).toEqual([last, newest]);
+  expect(spared).toEqual([last, last]);
+});
+
+it('no backup replaces a file of a newer release, which it cannot compare', async () => {
+  const file = join(folder, 'cluster.backup');
+  const good = await (await RestoredWorld.start(['b1'])).backup();
+  const newer = Buffer.from(good.toString('latin1').replace(/\d+/, '99'), 'latin1');
+  writeFileSync(file, newer);
+  expect((await backup([file])).note).toContain('which a newer release wrote');
+  expect(readFileSync(file).equals(newer)).toBe(true);
+});

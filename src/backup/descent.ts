@@ -1,0 +1,66 @@
+// Whether one backup continues another (docs/concepts/histories.md).
+import type { HistoryRow, StateView } from '../state/index.ts';
+
+type Event = Pick<HistoryRow, 'id' | 'revision' | 'wallMs' | 'event'>;
+
+/** What places a state in a history. It is small beside the state, so that many backups can be compared. */
+export interface Descent {
+  readonly revision: number;
+  readonly origin: StateView['origin'];
+  /** Whether the cluster has never had a broker, and has no resource. */
+  readonly isBlank: boolean;
+  /** The events that the state still has, by id. */
+  readonly events: ReadonlyMap<number, Event>;
+  /** Its last event, and its last major one, which later states keep for longer. */
+  readonly lastEvents: readonly Event[];
+  readonly lastId: number;
+}
+
+export function descentOf({ revision, origin, history, brokers, resources }: StateView): Descent {
+  const { any, major } = history.lastUpTo(revision);
+  return {
+    revision,
+    origin,
+    isBlank: origin.lineage === undefined && brokers.size + resources.size === 0,
+    events: new Map(
+      history.list().map(({ id, revision, wallMs, event }) => [id, { id, revision, wallMs, event }]),
+    ),
+    lastEvents: [any, major].filter((event) => event !== undefined),
+    lastId: history.lastId,
+  };
+}
+
+/** Whether `later` has gone through all that `earlier` had, so that a backup of it can take the other's place. */
+export function continues(later: Descent, earlier: Descent): boolean {
+  const { lineage } = earlier.origin;
+  if (earlier.isBlank) return true;
+  if (later.revision < earlier.revision || later.lastId < earlier.lastId) return false;
+  // Nodes that have gone back begin with an election, at a revision that the first history has used otherwise.
+  if ((later.events.get(earlier.lastId + 1)?.revision ?? Infinity) < earlier.revision) return false;
+  // A cluster gets its lineage from its first broker. A state names the lineage before its last restore, and no earlier one.
+  const restores = [...later.events.values()].filter(
+    ({ id, event }) => event === 'restored' && id > earlier.lastId,
+  );
+  if (lineage !== undefined && restores.length < 2 && !areRelated(later, earlier)) return false;
+  const last = earlier.lastEvents.find(({ id }) => later.events.has(id));
+  // The history no longer reaches that far.
+  if (last === undefined) return lineage === undefined || areRelated(later, earlier);
+  const same = later.events.get(last.id);
+  return same?.revision === last.revision && same.wallMs === last.wallMs;
+}
+
+/** Whether an operator has restored or rebuilt `later` from some state of the cluster of `earlier`, perhaps an older one. */
+export function isRestoredFrom(later: Descent, earlier: Descent): boolean {
+  const { lineage } = earlier.origin;
+  if (lineage !== undefined && later.origin.recovers === lineage) return true;
+  return (later.origin.lineage ?? 0) > (earlier.origin.lineage ?? 0) && areRelated(later, earlier);
+}
+
+function areRelated(a: Descent, b: Descent): boolean {
+  return lineagesOf(a).some((lineage) => lineagesOf(b).includes(lineage));
+}
+
+/** A cluster's own lineage, and those that it has taken over by a restore or a rebuild from an export. */
+function lineagesOf({ origin: { lineage = 0, recovers = 0, restore } }: Descent): number[] {
+  return [lineage, recovers, restore?.lineage ?? 0].filter((each) => each > 0);
+}
