@@ -4,13 +4,14 @@ set -euo pipefail
 
 usage() {
   cat << 'TEXT'
-usage: restore.sh RELEASE [--namespace NAME] [--file NAME] [--timeout DURATION] [--yes]
+usage: restore.sh RELEASE [--namespace NAME] [--file NAME] [--unsaved POD] [--timeout DURATION] [--yes]
 
 Verifies a backup, and saves the state of the nodes that still run.
 With --yes, it then replaces the volumes of all nodes with that backup.
 
   --namespace  the namespace of the release (that of your context)
   --file       a file in the folder of the backups (the newest)
+  --unsaved    go on although the state of this pod cannot be saved; repeatable
   --timeout    the time limit of each step, such as 90s or 10m (10m)
 TEXT
 }
@@ -21,12 +22,13 @@ fail() {
 }
 
 chart=$(dirname "$0")/../helm/evenkeel
-release='' namespace='' file='' timeout=10m confirmed=false
+release='' namespace='' file='' unsaved='' timeout=10m confirmed=false
 while (($# > 0)); do
   case $1 in
     --*=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" && continue ;;
     -n | --namespace) namespace=${2:?--namespace needs a value} && shift ;;
     --file) file=${2:?--file needs a value} && shift ;;
+    --unsaved) unsaved+="${unsaved:+ }${2:?--unsaved needs a value}" && shift ;;
     --timeout) timeout=${2:?--timeout needs a value} && shift ;;
     -y | --yes) confirmed=true ;;
     -h | --help) usage && exit ;;
@@ -47,7 +49,8 @@ labels=app.kubernetes.io/name=evenkeel,app.kubernetes.io/instance=$release
 # Prints the objects of a step, with the values of the release.
 render() {
   helm get values "$release" --output yaml | helm template "$release" "$chart" --values - \
-    --show-only templates/restore.yaml --set "restore.step=$1" --set-literal "restore.file=$file"
+    --show-only templates/restore.yaml --set "restore.step=$1" --set-literal "restore.file=$file" \
+    --set-literal "restore.unsaved=$unsaved"
 }
 
 # Runs the job of a step, and keeps its log in `log`. A job that fails stays for you to look at.

@@ -99,6 +99,8 @@ restore:
   step: ''
   # A file in the folder of the backups. The newest by default.
   file: ''
+  # The pods whose state may stay unsaved, with spaces between them.
+  unsaved: ''
 
 # Further options of `evenkeel serve`, such as --audit-log=-, and what they need.
 extraArgs: []

@@ -26,6 +26,7 @@ const SETTINGS: readonly [setting: keyof Profile, flags: string, description: st
   ['tokenFile', '--token-file <file>', 'file with a token; or set EVENKEEL_TOKEN'],
   ['cert', '--cert <file>', 'client certificate'],
   ['key', '--key <file>', 'its private key'],
+  ['tlsServerName', '--tls-server-name <name>', "expect this name in a node's certificate"],
 ];
 
 /** The variables that say whom a command trusts, and who it is. */

@@ -7,10 +7,12 @@ import { readPrivateFile, writePrivateFile } from '../../platform/disk/private-f
 import { didYouMean, similar } from '../../platform/text/similar.ts';
 
 const PATH_SETTINGS = ['ca', 'cert', 'key', 'tokenFile'] as const;
-const SETTINGS: readonly string[] = ['endpoints', ...PATH_SETTINGS];
+const SETTINGS: readonly string[] = ['endpoints', ...PATH_SETTINGS, 'tlsServerName'];
 
 /** How to reach one cluster. Each field has the value of the option with its name. It names files, and has no secret. */
-export type Profile = { [Setting in 'endpoints' | (typeof PATH_SETTINGS)[number]]?: string };
+export type Profile = {
+  [Setting in 'endpoints' | 'tlsServerName' | (typeof PATH_SETTINGS)[number]]?: string;
+};
 
 export interface Profiles {
   /** The profile for commands that are given no endpoints. */

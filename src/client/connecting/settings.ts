@@ -20,6 +20,7 @@ export const VARIABLES = {
   tokenFile: 'EVENKEEL_TOKEN_FILE',
   cert: 'EVENKEEL_CERT',
   key: 'EVENKEEL_KEY',
+  tlsServerName: 'EVENKEEL_TLS_SERVER_NAME',
   token: 'EVENKEEL_TOKEN',
 } as const satisfies Record<keyof Settings, string>;
 
@@ -65,12 +66,20 @@ export function dialingOf(settings: Settings, net: Net, names: { ca: string; tok
     .map((endpoint) => endpoint.trim())
     .filter((endpoint) => endpoint !== '');
   const endpoints = given.map(addressOf);
-  const { ca, cert, key, tokenFile } = settings;
+  const { ca, cert, key, tokenFile, tlsServerName } = settings;
+  if (tlsServerName !== undefined && !/^[\w.:-]{1,253}$/.test(tlsServerName))
+    throw new EvenkeelError(
+      'invalid_argument',
+      `the TLS server name ${quote(tlsServerName)} is not a host name`,
+    );
   const token =
     typeof settings.token === 'string'
       ? settings.token.trim()
       : (settings.token ?? (tokenFile === undefined ? undefined : tokenIn(tokenFile, names.tokenFile)));
-  if ((ca ?? cert ?? key) !== undefined || given.some((endpoint) => /^(?:https|wss):/.test(endpoint)))
+  if (
+    (ca ?? cert ?? key ?? tlsServerName) !== undefined ||
+    given.some((endpoint) => /^(?:https|wss):/.test(endpoint))
+  )
     return { net: secured(net, settings), endpoints, token };
   const exposed = given.find((endpoint) => !endpoint.includes('://') && !isLoopback(endpoint));
   if (token === undefined || exposed === undefined) return { net, endpoints, token };
@@ -83,7 +92,7 @@ function secured(net: Net, paths: Profile): Net {
   const keys = fresh([paths.ca, paths.cert, paths.key], () => readTlsFiles(paths));
   return {
     connect: async (...args) =>
-      (await import('../../platform/tls/tls.ts')).withTls(net, keys).connect(...args),
+      (await import('../../platform/tls/tls.ts')).withTls(net, keys, paths.tlsServerName).connect(...args),
     listen: (...args) => net.listen(...args),
   };
 }

@@ -100,6 +100,8 @@ export interface DialTls {
   readonly keys: TlsKeys;
   /** Replaces the check of the host name. */
   readonly check?: CertificateCheck;
+  /** The name that the certificate must have, in place of the host that is dialed. */
+  readonly serverName?: string;
 }
 
 export interface ListenTls {

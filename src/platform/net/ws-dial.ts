@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import type { ConnectionOptions } from 'node:tls';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import { EvenkeelError } from '../../errors.ts';
 import { describeCertificate } from './handshake.ts';
 import type { ConnectOptions, Connection, DialTls } from './net.ts';
@@ -47,9 +47,11 @@ export function connect(address: string, options: ConnectOptions): Promise<Conne
   });
 }
 
-function tlsOptions({ keys, check }: DialTls): ConnectionOptions {
+function tlsOptions({ keys, check, serverName }: DialTls): ConnectionOptions {
   // Stated, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn the check off.
   const options: ConnectionOptions = { secureContext: contextOf(keys), rejectUnauthorized: true };
+  if (serverName !== undefined)
+    options.checkServerIdentity = (_, certificate) => checkServerIdentity(serverName, certificate);
   if (check !== undefined) {
     options.checkServerIdentity = (_, { raw }) => {
       const problem = check(describeCertificate(new X509Certificate(raw)));

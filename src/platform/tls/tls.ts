@@ -13,13 +13,20 @@ import { TrustAnchors } from './anchors.ts';
  * never falls back to plain text.
  *
  * @param keys - PEM texts, or a function that returns them for each new connection, so that they can be rotated.
+ * @param serverName the name that certificates must have, in place of the host that is dialed
  * @example
  * const net = withTls(createWebSocketNet(), { ca: readFileSync('ca.crt', 'utf8') });
  */
-export function withTls(net: Net, keys: TlsKeys | (() => TlsKeys)): Net {
+export function withTls(net: Net, keys: TlsKeys | (() => TlsKeys), serverName?: string): Net {
   return {
     connect: async (address, options) =>
-      net.connect(address, { ...options, tls: { keys: typeof keys === 'function' ? keys() : keys } }),
+      net.connect(address, {
+        ...options,
+        tls: {
+          keys: typeof keys === 'function' ? keys() : keys,
+          ...(serverName !== undefined && { serverName }),
+        },
+      }),
     listen: (address, options) => net.listen(address, options),
   };
 }

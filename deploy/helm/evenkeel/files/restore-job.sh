@@ -1,6 +1,9 @@
 # shellcheck shell=sh
 # What the jobs of a restore run. templates/restore.yaml sets the variables, and STEP names one of the last three functions.
 first=${PODS%% *}
+# The jobs dial single pods, but a node's certificate need only have the name of the service: NAME.NAMESPACE.svc.
+peers=${DOMAIN%%.*}
+export EVENKEEL_TLS_SERVER_NAME="${peers%-peers}.${DOMAIN#*.}"
 
 fail() {
   echo "error: $1" >&2
@@ -30,19 +33,27 @@ verify() {
   esac
 }
 
+# Succeeds if an error in JSON says that nothing has answered at the address. A refused key or token is an answer.
+is_absent() {
+  printf '%s' "$1" | grep -Eq '"cause": *"(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|ENETUNREACH)"'
+}
+
 check() {
   verify
   # A node that still runs may have newer data than any backup, and its volume is about to be deleted.
   for pod in $PODS; do
     saved=before-restore-$(date -u +%Y%m%dT%H%M%SZ)-$pod.backup
-    code=0
-    evenkeel backup create "$saved" --local --endpoints "$pod.$DOMAIN:7401" || code=$?
-    case $code in
-      0) echo "saved the state of $pod as $saved" ;;
-      # The exit code of a file that cannot be written.
-      3) fail "$pod answers, but its state cannot be saved: make room on the claim" ;;
-      *) echo "warning: $pod gives no backup, so its state is not saved" ;;
-    esac
+    if answer=$(evenkeel backup create "$saved" --local --endpoints "$pod.$DOMAIN:7401" --output json); then
+      echo "saved the state of $pod as $saved"
+    elif is_absent "$answer"; then
+      echo "warning: $pod does not run, so its state is not saved"
+    else
+      echo "$answer"
+      case " ${UNSAVED:-} " in
+        *" $pod "*) echo "warning: the state of $pod is not saved, as you have asked" ;;
+        *) fail "$pod may be running, and its state cannot be saved. Remove the cause, or give its state up with --unsaved $pod" ;;
+      esac
+    fi
   done
 }
 

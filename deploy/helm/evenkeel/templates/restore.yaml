@@ -49,6 +49,7 @@ spec:
           env:
             - { name: STEP, value: {{ $step }} }
             - { name: FILE, value: {{ $.Values.restore.file | default "" | quote }} }
+            - { name: UNSAVED, value: {{ $.Values.restore.unsaved | default "" | quote }} }
             - { name: BACKUPS, value: /var/backups/{{ $name }} }
             - { name: DATA, value: /var/lib/evenkeel/data }
             - { name: CLUSTER_ID, value: {{ include "evenkeel.clusterId" $ | quote }} }
