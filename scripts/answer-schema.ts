@@ -5,6 +5,7 @@ import { SchemaBook } from '../src/wire/describe/schema-book.ts';
 import { findMethod } from '../src/wire/index.ts';
 
 const count = z.int().min(0);
+const nextOffset = count.nullable().describe('the offset to read on from; `null`: no record is left');
 
 function answerOf(name: string): z.ZodObject {
   const method = findMethod(name);
@@ -95,6 +96,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       ...FRAME,
       records: z.array(z.object({ offset: count, epoch: count, value: z.string() })),
       end: count.describe('the offset after the last acknowledged record'),
+      next: nextOffset,
     }),
   ],
   'broker remove': [z.object({ removed: z.array(z.string()).describe('the ids of the removed brokers') })],
@@ -184,6 +186,15 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
         .array(z.object({ offset: count, epoch: count, value: z.string(), base64: z.string().optional() }))
         .optional()
         .describe('with a shard: the records of its copy'),
+      next: nextOffset.optional(),
+    }),
+  ],
+  'broker append-kept': [
+    z.object({
+      shard: z.string().describe('the shard that has the records now'),
+      from: count.describe('the offset in the copy of the first record that the shard lacked'),
+      found: count.describe('how many records from there on it already had at a later offset'),
+      appended: count,
     }),
   ],
   'broker delete-kept': [z.object({ copies: setAside })],

@@ -145,6 +145,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['doctor missing', 3, /no such directory: missing \(not_found\)/],
   ['broker kept missing', 3, /missing is not the data directory of a broker/],
   ['broker delete-kept missing --yes', 3, /missing is not the data directory of a broker/],
+  ['broker append-kept missing s/0', 3, /missing is not the data directory of a broker/],
+  ['broker dismiss nobody --yes', 3, /nobody.*\(not_found\)/],
   ['broker undrop missing', 3, /missing is not the data directory of a broker/],
   ['broker undrop good.json', 3, /good\.json is not the data directory of a broker/],
   ['recover --data-dir good.json', 3, /good\.json is not the data directory of a node/],

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { guardedActs } from '../../../placement/model/final-acts.ts';
 import type { Resource } from '../../../placement/model/index.ts';
 import { labelTexts } from '../brokers/state.ts';
 import { Card, Facts, Sentence } from '../ui/parts.tsx';
@@ -22,14 +23,14 @@ export function Settings({ resource }: { readonly resource: Resource }): JSX.Ele
           [
             'Exclusive',
             resource.exclusive === false
-              ? 'no: it is served without the nodes, and fails over within a second'
+              ? 'no, for good: it is served without the nodes, and a shard may have two owners'
               : 'yes: a shard never has two owners',
           ],
           hasCopies && ['Zone policy', zonePolicy ?? "as the cluster's"],
           ['Leader zones', listed(leaderZones ?? [], leaderZones ? 'any' : "as the cluster's")],
           ['Runs on', listed(constraintTexts(resource), 'any broker')],
           ['Labels', listed(labelTexts(labels), 'none')],
-          resource.protected === true && ['Protected', 'it cannot be deleted'],
+          resource.protected === true && ['Protected', `it refuses to ${guardedActs().join(', or ')}`],
         ]}
       />
     </Card>

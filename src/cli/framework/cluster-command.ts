@@ -3,6 +3,7 @@ import { AdminClient, DEFAULT_CALL_TIMEOUT_MS } from '../../client/admin/admin-c
 import { EvenkeelError } from '../../errors.ts';
 import { parseTimeout } from './arguments.ts';
 import type { CliCommand } from './command.ts';
+import { confirm, type Question } from './confirm.ts';
 import { addConnectionOptions, CONNECTION_GROUP, connectionOf } from './connection.ts';
 import type { CliEnvironment } from './environment.ts';
 import { FORMATS, type Format, type View } from './output/output.ts';
@@ -21,13 +22,8 @@ export interface Session {
    * succeeded, so that a `--wait` that fails prints its error as the only answer.
    */
   readonly done: (line: string, answer: object, names?: readonly string[]) => void;
-  /**
-   * Resolves if the user agrees to an action such as "delete orders". Rejects with `refused` if not, and with `usage` if
-   * nobody can be asked. The command must be `destructive`.
-   */
-  readonly confirm: (action: string) => Promise<void>;
-  /** The same, but only warns if nobody can be asked. For commands that a release has run without `--yes`. */
-  readonly confirmOrWarn: (action: string) => Promise<void>;
+  /** Resolves if the user agrees, as `confirm` describes. */
+  readonly confirm: (...questions: Question[]) => Promise<void>;
 }
 
 type Action<Given, Result> = (session: Session, options: Given, args: readonly string[]) => Promise<Result>;
@@ -61,8 +57,7 @@ export function clusterCommand<Given extends object>(
         environment.note(`${line}\n`);
         written = { data, names, text: () => line };
       },
-      confirm: (action) => confirm(command, environment, action),
-      confirmOrWarn: (action) => confirmOrWarn(command, environment, action),
+      confirm: (...questions) => confirm(command, environment, questions),
     };
     try {
       await run(session, options, command.args);
@@ -95,23 +90,4 @@ export function viewCommand<Given extends object>(
 
 export function watchOption(): Option {
   return new Option('-w, --watch', 'keep the output up to date until interrupted');
-}
-
-async function confirmOrWarn(
-  command: CliCommand,
-  environment: CliEnvironment,
-  action: string,
-): Promise<void> {
-  if (environment.ask !== null || command.opts<{ yes?: true }>().yes === true)
-    return confirm(command, environment, action);
-  environment.note(`warning: about to ${action}; add --yes to confirm this in a script\n`);
-}
-
-/** Asks on a terminal, and elsewhere requires `--yes`. */
-export async function confirm(command: CliCommand, { ask }: CliEnvironment, action: string): Promise<void> {
-  if (command.opts<{ yes?: true }>().yes === true) return;
-  if (ask === null) throw new EvenkeelError('usage', `this would ${action}: add --yes to confirm`);
-  const reply = await ask(`This will ${action}. Continue? [y/N] `);
-  if (!/^y(es)?$/i.test(reply.trim()))
-    throw new EvenkeelError('refused', 'not confirmed, so nothing was changed');
 }

@@ -21,7 +21,7 @@ const WITH_JSON = COMMANDS.filter(([, { options }]) => options.some(({ long }) =
 const SCHEMA = await answerSchema();
 const validate = new Ajv2020({ strict: false }).compile(JSON.parse(SCHEMA));
 
-/** These succeed only with real processes or disks: tests/cluster, doctor.test.ts and set-aside.test.ts pin that. */
+/** These succeed only with real processes or disks: tests/cluster, doctor.test.ts and the tests of `broker` pin that. */
 const SUCCEED_ELSEWHERE = [
   'serve',
   'dev',
@@ -29,6 +29,8 @@ const SUCCEED_ELSEWHERE = [
   'broker run',
   'broker check',
   'broker kept',
+  'broker append-kept',
+  'broker dismiss',
   'broker delete-kept',
   'broker undrop',
   'kafka run',
@@ -46,6 +48,7 @@ function masked(text: string): string {
       indexes.replace(/ +\d+/g, (cell) => '#'.padStart(cell.length)),
     )
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z|\b[\da-f]{16}\b/g, (timeOrId) => '#'.repeat(timeOrId.length))
+    .replace(/\b\d{15}\b/g, (epoch) => '#'.repeat(epoch.length))
     .replace(/\d+ of \d+(?= committed)/g, '# of #')
     .replaceAll(VERSION, 'x.y.z')
     .replace(/\b(revision:?|commit|applied|last|entry) \d+( of \d+)?/g, '$1 #')

@@ -34,10 +34,12 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     (await import('./can-stop.ts')).addCanStop(noun, environment);
     (await import('./drain.ts')).addDrain(noun, environment);
     (await import('./remove.ts')).addRemove(noun, environment);
+    (await import('./remove.ts')).addDismiss(noun, environment);
     (await import('./evict.ts')).addEviction(noun, environment);
     (await import('./run.ts')).addBrokerRun(noun, environment);
     (await import('./check.ts')).addBrokerCheck(noun, environment);
     (await import('./data.ts')).addBrokerData(noun, environment);
     (await import('./set-aside.ts')).addSetAside(noun, environment);
+    (await import('./append-kept.ts')).addAppendKept(noun, environment);
   });
 }

@@ -1,22 +1,12 @@
 import type { Command } from 'commander';
-import { ERRORS, EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
-import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
+import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { CLOSE } from '../../../platform/net/close-codes.ts';
+import { askLeader, readPage, type TextRecord } from './data-client.ts';
 
-const CONNECT_TIMEOUT_MS = 2_000;
-const ANSWER_TIMEOUT_MS = 10_000;
-
-interface StoredRecord {
-  readonly offset: number;
-  readonly epoch: number;
-  readonly value: string;
-}
-
-export const RECORD_COLUMNS: readonly Column<StoredRecord>[] = [
+export const RECORD_COLUMNS: readonly Column<TextRecord>[] = [
   { name: 'OFFSET', cell: ({ offset }) => offset },
   { name: 'EPOCH', cell: ({ epoch }) => epoch },
   { name: 'VALUE', cell: ({ value }) => value },
@@ -50,82 +40,33 @@ export function addBrokerData(noun: CliCommand, environment: CliEnvironment): vo
       .description('read acknowledged records from the broker that leads the shard')
       .example('broker read orders/3 --from 10 --limit 5')
       .option('--from <offset>', 'offset of the first record (0)', parseCount)
-      .option('--limit <n>', 'the most records to read', parseCount),
+      .option('--limit <n>', 'the most records to read (1000)', parseCount),
     environment,
-    async (session, { from, limit }: { from?: number; limit?: number }, [shard = '']) => {
-      const answer = await askLeader(session, shard, { type: 'read', from, limit });
-      const records = answer['records'] as readonly StoredRecord[];
-      session.show({ data: answer, text: (wide) => table(RECORD_COLUMNS, records, wide) });
+    async (session, { from = 0, limit }: { from?: number; limit?: number }, [shard = '']) => {
+      const answer = await readPage(session, shard, from, limit);
+      const records = [...answer.records];
+      for (const most = Math.min(limit ?? 0, answer.end - from); records.length < most;) {
+        const more = (await readPage(session, shard, from + records.length, most - records.length)).records;
+        if (more.length === 0) break;
+        records.push(...more);
+      }
+      const { next, rest } = restOf(from + records.length, answer.end);
+      if (next !== null) environment.note(`${rest}\n`);
+      session.show({
+        data: { ...answer, records, next },
+        text: (wide) => table(RECORD_COLUMNS, records, wide),
+      });
     },
   );
+}
+
+/** Says what a read has left out. `next` is the offset to read on from, or `null` at the end. */
+export function restOf(offset: number, end: number): { next: number | null; rest: string } {
+  return { next: offset < end ? offset : null, rest: `${end - offset} more: read on with --from ${offset}` };
 }
 
 /** Beside a shard, `--key` is the file of a private key, as in every command. Beside a resource it is the records' key. */
 function takeRecordKey(command: Command): void {
   if (/\/\d+$/.test(command.args[0] ?? '')) return;
   command.setOptionValue('recordKey', command.getOptionValue('key')).setOptionValue('key', undefined);
-}
-
-type Answer = Readonly<Record<string, unknown>>;
-
-async function askLeader(session: Session, shard: string, request: object): Promise<Answer> {
-  const { client } = session;
-  const { DATA_ADDRESS } = await import('../../../broker/index.ts');
-  const { assignment, revision, term, leaderId } = await client.call('shard.show', { shard });
-  const { broker } = await client.call('broker.show', { id: assignment.leader });
-  const address = broker.addresses[DATA_ADDRESS];
-  if (address === undefined) {
-    const message = `broker ${broker.id} has no address "${DATA_ADDRESS}": only reference brokers take this command`;
-    throw new EvenkeelError('refused', message);
-  }
-  const asked = { ...request, shard: assignment.shard };
-  const answer = await askBroker(session.environment, address, asked);
-  return { revision, term, leaderId, ...answer };
-}
-
-async function askBroker(environment: CliEnvironment, address: string, request: object): Promise<Answer> {
-  const { DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } = await import('../../../broker/index.ts');
-  const options = {
-    path: DATA_PATH,
-    subprotocol: DATA_SUBPROTOCOL,
-    maxPayloadBytes: MAX_DATA_FRAME_BYTES,
-    timeoutMs: CONNECT_TIMEOUT_MS,
-  };
-  const connection = await environment.net.connect(address, options).catch((error: unknown) => {
-    throw new EvenkeelError(
-      'unreachable',
-      `cannot connect to the broker at ${address}: ${String(error)}; check that it runs`,
-    );
-  });
-  try {
-    return await new Promise<Answer>((resolve, reject) => {
-      const { clock } = environment;
-      const late = new EvenkeelError(
-        'deadline_exceeded',
-        `the broker at ${address} did not respond in time`,
-        {
-          outcome: 'unknown',
-        },
-      );
-      const timer = clock.setTimeout(() => reject(late), ANSWER_TIMEOUT_MS);
-      connection.onClose = (code) => {
-        clock.clearTimeout(timer);
-        reject(new EvenkeelError('unreachable', `the broker at ${address} closed the connection (${code})`));
-      };
-      connection.onMessage = (frame) => {
-        clock.clearTimeout(timer);
-        const answer = JSON.parse(String(frame)) as Answer;
-        if (answer['type'] === 'error') reject(brokerError(answer['error'] as Answer));
-        else resolve(answer);
-      };
-      connection.send(JSON.stringify({ id: 1, ...request }));
-    });
-  } finally {
-    connection.close(CLOSE.normal, '');
-  }
-}
-
-function brokerError({ code, message }: Answer): EvenkeelError {
-  const known = typeof code === 'string' && Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'internal';
-  return new EvenkeelError(known, String(message));
 }

@@ -28,13 +28,14 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
       const { loss } = await client.call('broker.evict', { id, force, dryRun: true });
       const although = loss === null ? '' : ` (${loss})`;
       const cutOff = await cutOffWarning(session, id);
-      await session.confirm(
-        `evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}${cutOff && `. ${cutOff}`}`,
-      );
+      await session.confirm({
+        action: `evict ${id} and replace its ${counted(copies, 'copy', 'copies')}${although}`,
+        needsYes: true,
+        cautions: cutOff === '' ? [] : [cutOff],
+      });
       const answer = await client.call('broker.evict', { id, force });
       session.done(`evicted ${id}; undo it with: evenkeel broker readmit ${id}`, answer, [id]);
       if (answer.loss !== null) environment.note(`warning: ${answer.loss}\n`);
-      if (cutOff !== '') environment.note(`warning: ${cutOff}\n`);
       if (wait === true) await waitUntilReplaced(session, id);
     },
   );

@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { finalAct } from '../../framework/confirm.ts';
 import { waitUntilEmpty } from './drain.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
@@ -33,14 +34,43 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
       command.error('error: give the id of a broker, or --down for all that are gone');
     }
     if (id === undefined) return removeGone(session);
-    const { client, confirmOrWarn, done } = session;
+    const { client, confirm, done } = session;
     // A wrong name fails before the question.
-    await client.call('broker.show', { id });
-    await confirmOrWarn(`remove broker ${id}`);
+    const { keptRecords } = (await client.call('broker.show', { id })).broker;
+    const cautions =
+      keptRecords === undefined ? [] : [`${keptText(id, keptRecords)}, and health will no longer name them`];
+    await confirm(finalAct('removeBroker', `remove broker ${id}`, cautions));
     if (options.wait === true) await waitUntilEmpty(session, id, 'the broker was not removed');
     const answer = await client.call('broker.remove', { id, force: options.force });
     done(`removed ${id}`, { ...answer, removed: [id] }, [id]);
   });
+}
+
+/** Adds `broker dismiss`. */
+export function addDismiss(noun: CliCommand, environment: CliEnvironment): void {
+  const command = noun
+    .command('dismiss <broker>')
+    .description(
+      "give up the records that health names on a broker's refused, replaced or lost data directory",
+    )
+    .destructive()
+    .printsNames()
+    .example('broker dismiss b2');
+  clusterCommand(command, environment, async ({ client, confirm, done }, _options, [id = '']) => {
+    const { findings } = await client.call('broker.dismiss', { id, dryRun: true });
+    // Without findings the cluster says why.
+    if (findings.length > 0)
+      await confirm(finalAct('dismiss', `make health forget that ${findings.join(', and that ')}`));
+    done(
+      `dismissed the records of ${id}; its directories are unchanged`,
+      await client.call('broker.dismiss', { id }),
+      [id],
+    );
+  });
+}
+
+function keptText(id: string, records: number): string {
+  return `${id} keeps ${counted(records, 'record')} aside`;
 }
 
 /** Removes all brokers that are gone, unless they are evicted. One that comes back in the meantime stays. */
@@ -49,15 +79,22 @@ async function removeGone({ client, confirm, done, environment }: Session): Prom
   const gone = items.filter(
     ({ lifecycle, evicted }) => lifecycle === 'down' || (lifecycle === 'left' && !evicted),
   );
-  const empty = gone.filter(({ copies }) => copies === 0);
+  const empty = gone.filter(({ copies, keptRecords }) => copies === 0 && keptRecords === undefined);
   await confirm(
-    `remove the brokers that are gone and have no copies (${empty.map(({ id }) => id).join(', ') || 'none'})`,
+    finalAct(
+      'removeBrokers',
+      `remove the brokers that are gone and have no copies (${empty.map(({ id }) => id).join(', ') || 'none'})`,
+    ),
   );
   let answer = { revision, term, leaderId };
   const removed: string[] = [];
-  for (const { id, incarnation, copies } of gone) {
+  for (const { id, incarnation, copies, keptRecords } of gone) {
     if (copies > 0) {
       environment.note(`kept ${id}: it still has ${counted(copies, 'copy', 'copies')}\n`);
+      continue;
+    }
+    if (keptRecords !== undefined) {
+      environment.note(`${keptText(id, keptRecords)}, so it stays: remove it by its name if they are lost\n`);
       continue;
     }
     try {

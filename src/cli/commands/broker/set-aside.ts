@@ -4,16 +4,21 @@ import { quote } from '../../../command/names.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { createSystemRandom } from '../../../platform/random.ts';
 import { parseCount } from '../../framework/arguments.ts';
-import { confirm } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { confirm, finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted, outputOption, table, type Column, type View } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
-import { RECORD_COLUMNS } from './data.ts';
+import type { TextRecord } from './data-client.ts';
+import { RECORD_COLUMNS, restOf } from './data.ts';
 
-const DEFAULT_LIMIT = 1_000;
+/** One read prints about this many bytes of records at most, counted with the fields of each. */
+const MAX_READ_BYTES = 64 * 1024 * 1024;
+const FIELD_BYTES = 64;
+const PAGE_RECORDS = 100;
 
 interface ReadOptions {
+  readonly output: string;
   readonly copy?: number;
   readonly from?: number;
   readonly limit?: number;
@@ -45,13 +50,13 @@ function addKept(noun: CliCommand, environment: CliEnvironment): void {
     .example('broker kept /var/lib/b1', 'broker kept /var/lib/b1 orders/3 --from 10')
     .option('--copy <n>', 'the number of the copy, if the shard has several', parseCount)
     .option('--from <offset>', 'offset of the first record (0)', parseCount)
-    .option('--limit <n>', `the most records to read (${DEFAULT_LIMIT})`, parseCount)
+    .option('--limit <n>', 'the most records to read (all, up to 64 MiB)', parseCount)
     .addOption(outputOption());
   command.action(async (path: string, shard: string | undefined, options: ReadOptions) => {
     const view = await inDirectory(path, 'read', async (records) =>
       shard === undefined && options.copy === undefined
         ? listView(records.dropped)
-        : readView(records, shard, options),
+        : readView(environment, records, shard, options),
     );
     print(command, environment, view);
   });
@@ -68,7 +73,8 @@ function addDeleteKept(noun: CliCommand, environment: CliEnvironment): void {
     const copies = await inDirectory(path, 'write', async (records) => {
       const kept = records.dropped.filter((log) => log.kept);
       const chosen = shard === undefined ? kept : copiesOf(kept, { shard });
-      if (chosen.length > 0) await confirm(command, environment, `delete ${sizeText(chosen)} for good`);
+      if (chosen.length > 0)
+        await confirm(command, environment, [finalAct('deleteKept', `delete ${sizeText(chosen)} for good`)]);
       await records.deleteDropped(chosen);
       return chosen;
     });
@@ -95,7 +101,7 @@ function addUndrop(noun: CliCommand, environment: CliEnvironment): void {
   });
 }
 
-async function inDirectory<T>(
+export async function inDirectory<T>(
   path: string,
   access: 'read' | 'write',
   task: (records: RecordStore) => Promise<T>,
@@ -115,28 +121,47 @@ function listView(copies: readonly DroppedLog[]): View {
   };
 }
 
-async function readView(store: RecordStore, shard: string | undefined, options: ReadOptions): Promise<View> {
-  const { from = 0, limit = DEFAULT_LIMIT } = options;
-  const [copy, ...others] = copiesOf(store.dropped, { shard, id: options.copy });
-  if (others.length > 0) {
-    const numbers = [copy, ...others].map(({ id }) => id).join(', ');
-    throw new EvenkeelError(
-      'invalid_argument',
-      `${copy.shard} has several copies: choose one of ${numbers} with --copy`,
-    );
+async function readView(
+  environment: CliEnvironment,
+  store: RecordStore,
+  shard: string | undefined,
+  { from = 0, limit = Infinity, copy: id, output }: ReadOptions,
+): Promise<View> {
+  const copy = chosenCopy(store, shard, id);
+  const end = Math.min(copy.end, from + limit);
+  const records: (TextRecord & { base64?: string })[] = [];
+  for (let bytes = 0; from + records.length < end && bytes < MAX_READ_BYTES;) {
+    const start = from + records.length;
+    for (const { epoch, payload } of await store.readDropped(
+      copy,
+      start,
+      Math.min(PAGE_RECORDS, end - start),
+    )) {
+      const value = Buffer.from(payload);
+      const binary = !isUtf8(value) && { base64: value.toString('base64') };
+      records.push({ offset: from + records.length, epoch, value: value.toString(), ...binary });
+      bytes += value.length + FIELD_BYTES;
+    }
   }
-  const records = (await store.readDropped(copy, from, limit)).map(({ epoch, payload }, i) => {
-    const bytes = Buffer.from(payload);
-    return {
-      offset: from + i,
-      epoch,
-      value: bytes.toString(),
-      ...(!isUtf8(bytes) && { base64: bytes.toString('base64') }),
-    };
-  });
-  const next = from + records.length;
-  const rest = next < copy.end ? `\n${copy.end - next} more: read on with --from ${next}` : '';
-  return { data: { copies: [copy], records }, text: () => table(RECORD_COLUMNS, records) + rest };
+  const { next, rest } = restOf(from + records.length, copy.end);
+  if (next !== null && output !== 'table') environment.note(`${rest}\n`);
+  const text = (): string => table(RECORD_COLUMNS, records) + (next === null ? '' : `\n${rest}`);
+  return { data: { copies: [copy], records, next }, text };
+}
+
+/** @throws EvenkeelError unless exactly one copy that is set aside fits */
+export function chosenCopy(
+  store: RecordStore,
+  shard: string | undefined,
+  id: number | undefined,
+): DroppedLog {
+  const [copy, ...others] = copiesOf(store.dropped, { shard, id });
+  if (others.length === 0) return copy;
+  const numbers = [copy, ...others].map((each) => each.id).join(', ');
+  throw new EvenkeelError(
+    'invalid_argument',
+    `${copy.shard} has several copies: choose one of ${numbers} with --copy`,
+  );
 }
 
 /** @throws EvenkeelError `not_found` if no copy fits */

@@ -1,5 +1,7 @@
+import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import type { AdminClient } from '../../../client/index.ts';
 import type { Assignment, Broker, ClusterFile, Resource } from '../../../../placement/model/index.ts';
+import { finalAct, type Question } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import type { StagedImportItem } from '../../../wire/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
@@ -13,6 +15,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 import { suggestLocal } from '../backup/sources.ts';
 import { durationText } from '../../../views/duration.ts';
+import { cutOffCautions, finalQuestions } from '../resource/questions.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
@@ -116,21 +119,41 @@ export function defineImport(command: CliCommand, environment: CliEnvironment): 
 }
 
 async function importFile(
-  { client, environment, confirm, confirmOrWarn, done }: Session,
+  { client, environment, confirm, done }: Session,
   file: string,
   options: ImportOptions,
 ): Promise<void> {
   const { overwrite = false, discardRecords = false, timeout } = options;
   const cluster = await recovered(environment, await readClusterFile(environment, file), options);
-  const what = discardRecords
-    ? 'delete all records, and replace every broker, resource and assignment'
-    : 'replace the policy and the resources';
-  const ask = discardRecords ? confirm : confirmOrWarn;
-  if (overwrite) await ask(`${what} with those of ${sourceOf(file)}`);
+  if (overwrite)
+    await confirm(...(await overwriteQuestions(client, cluster, sourceOf(file), discardRecords)));
   const answer = await importCluster(client, cluster, { overwrite, discardRecords, timeout });
   const { brokers, resources, assignments } = cluster;
   const counts = `${brokers.length} brokers, ${resources.length} resources, ${assignments.length} assignments`;
   done(`imported ${counts}`, answer);
+}
+
+async function overwriteQuestions(
+  client: AdminClient,
+  { resources }: ClusterFile,
+  source: string,
+  discardRecords: boolean,
+): Promise<Question[]> {
+  const { items } = await client.call('resource.list');
+  const wanted = new Map(resources.map((row) => [resourceKey(row), row]));
+  if (discardRecords) {
+    const action = `delete all records, and replace every broker, resource and assignment with those of ${source}`;
+    return [finalAct('discardRecords', action, cutOffCautions(items))];
+  }
+  const missing = items.filter((row) => !wanted.has(resourceKey(row)));
+  return [
+    finalAct(
+      'overwrite',
+      `replace the policy and the resources with those of ${source}`,
+      cutOffCautions(missing),
+    ),
+    ...finalQuestions(items.map((before) => ({ before, after: wanted.get(resourceKey(before)) ?? before }))),
+  ];
 }
 
 async function recovered(

@@ -3,6 +3,7 @@ import type { AdminResult } from '../../../client/index.ts';
 import { rangeText } from '../../../version.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
 
@@ -30,10 +31,16 @@ export function addVersion(cluster: CliCommand, environment: CliEnvironment): vo
       .command('version')
       .description('show, hold or raise the version of the cluster')
       .addArgument(action.choices(ACTIONS))
+      .destructive()
       .example('cluster version', 'cluster version hold', 'cluster version raise'),
     environment,
-    async ({ client, command, show, done }) => {
+    async ({ client, command, confirm, show, done }) => {
       const [chosen] = command.processedArgs as [(typeof ACTIONS)[number] | undefined];
+      if (chosen === 'raise' || chosen === 'release') {
+        const { version, possible } = await client.call('cluster.version');
+        const action = `raise the cluster version to ${possible} for good, so that no node can go back to an older release`;
+        if ((possible ?? version) > version) await confirm(finalAct('raiseVersion', action));
+      }
       if (chosen !== undefined) {
         const answer = await client.call(`cluster.version.${chosen}`);
         return done(headline(answer), answer);

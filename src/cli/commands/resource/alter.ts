@@ -9,8 +9,12 @@ import { resourceText } from '../../framework/output/output.ts';
 import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { changeMany, previewRules, showPreview } from './changes.ts';
+import { finalQuestions } from './questions.ts';
 import { settingsOf, withSettings } from './settings.ts';
 import { addVerb, targetOf, withTarget } from './verb.ts';
+
+/** The settings whose change may move many shards, or cannot be undone. */
+const PREVIEWED = ['constraints', 'leaderZones', 'shards', 'exclusive'] as const;
 
 export function addAlter(noun: CliCommand, environment: CliEnvironment): void {
   const command = addVerb(
@@ -23,7 +27,7 @@ export function addAlter(noun: CliCommand, environment: CliEnvironment): void {
   )
     .description('change the given fields and keep the others')
     .option('--shards <n>', 'new number of shards, higher than before', parseCount);
-  withTarget(withSettings(command)).addOption(dryRunOption());
+  withTarget(withSettings(command)).addOption(dryRunOption()).destructive();
   withWait(command, 'every shard is in its place');
   clusterCommand(command, environment, (session, { label }: { label?: Record<string, string | null> }) => {
     const patch = { ...settingsOf(command), ...(label && { labels: label }) };
@@ -38,8 +42,8 @@ export function addAlter(noun: CliCommand, environment: CliEnvironment): void {
 /** Adds `protect` and `unprotect`. */
 export function addProtect(noun: CliCommand, environment: CliEnvironment): void {
   const descriptions = {
-    protect: `refuse to delete a ${noun.name()}`,
-    unprotect: 'allow to delete it again',
+    protect: `make a ${noun.name()} refuse what cannot be undone, such as its deletion`,
+    unprotect: 'end that protection',
   };
   for (const [verb, description] of Object.entries(descriptions)) {
     const command = withTarget(addVerb(noun, `${verb} [resource]`, 'orders', '--selector env=prod'));
@@ -62,8 +66,11 @@ async function alter(session: Session, patch: ResourcePatch, done: string): Prom
   const callDryRun = (how: { dryRun: true }) =>
     client.call('resource.alter', { ...target, ...patch, ...how });
   if (dryRun) return showPreview(session, callDryRun);
-  if (patch.constraints !== undefined || patch.leaderZones !== undefined)
-    await previewRules(session, await callDryRun({ dryRun: true }), callDryRun);
+  if (PREVIEWED.some((setting) => patch[setting] !== undefined)) {
+    const preview = await callDryRun({ dryRun: true });
+    await previewRules(session, preview, callDryRun);
+    await session.confirm(...finalQuestions(preview.changes ?? []));
+  }
   const key = resourceKey(target);
   session.done(`${done} ${resourceText(key)}`, await client.call('resource.alter', { ...target, ...patch }), [
     key,

@@ -3,6 +3,7 @@ import type { ResourceItem } from '../../../wire/index.ts';
 import { resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import {
   counted,
@@ -17,6 +18,7 @@ import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { addAlter, addProtect } from './alter.ts';
 import { changeMany, showPreview } from './changes.ts';
 import { addCreate } from './create.ts';
+import { cutOffCautions } from './questions.ts';
 import { constraintsText } from './settings.ts';
 import { addVerb, revisionOption, selectorOption, targetOf, withTarget, type TargetOptions } from './verb.ts';
 
@@ -104,13 +106,15 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
       return waitIfAsked(session);
     }
     const { kind, name } = target;
-    const { shards, resourceRevision } = (await client.call('resource.show', { kind, name })).resource;
+    const { resource } = await client.call('resource.show', { kind, name });
+    const { shards, resourceRevision } = resource;
     // While the user thinks, a rename may give the name to another resource.
     const seen = { kind, name, expectedRevision: target.expectedRevision ?? resourceRevision };
     if (dryRun) return showPreview(session, (how) => client.call('resource.delete', { ...seen, ...how }));
     await client.call('resource.delete', { ...seen, dryRun: true });
     const key = resourceKey(target);
-    await session.confirmOrWarn(`delete ${key} and the records of its ${counted(shards, 'shard')}`);
+    const action = `delete ${key} and the records of its ${counted(shards, 'shard')}`;
+    await session.confirm(finalAct('delete', action, cutOffCautions([resource])));
     session.done(`deleted ${key}`, await client.call('resource.delete', seen), [key]);
     return waitIfAsked(session);
   });

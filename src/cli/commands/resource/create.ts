@@ -35,7 +35,7 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
       '--workers',
       'make the resource ephemeral, and reserve it for the workers that name it in joinCluster',
     )
-    .option('--protect', 'refuse to delete it')
+    .option('--protect', 'refuse what cannot be undone, such as its deletion')
     .addOption(dryRunOption());
   withWait(create, 'every shard has a serving leader');
   clusterCommand(create, environment, async (session, options: CreateOptions, [name = '']) => {

@@ -1,11 +1,13 @@
 import { splitShard } from '../../../../placement/model/fields/names.ts';
+import { protectionProblem } from '../../../../placement/model/final-acts.ts';
 import { cutOffText } from '../../../../placement/model/resource/resource.ts';
 import { Option } from 'commander';
 import type { Assignment, ResourceKind, Step } from '../../../../placement/model/index.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../../../client/index.ts';
-import { notFound } from '../../../errors.ts';
+import { EvenkeelError, notFound } from '../../../errors.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
+import { finalAct, questionText } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
 import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
@@ -89,7 +91,8 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
 }
 
 const KEPT_ASIDE =
-  'A broker that has those records keeps them aside until you delete them, unless it or the cluster is older than release 0.3.0';
+  'A broker that has those records keeps them aside until you delete them. One that is older than release 0.3.0 erases them ' +
+  'when it returns: upgrade it first, or copy its directory';
 
 interface AdoptOptions {
   readonly from: string;
@@ -114,9 +117,12 @@ function addAdopt(noun: CliCommand, environment: CliEnvironment): void {
       [shard = ''],
     ) => {
       const preview = await client.call('shard.adopt', { shard, from, expectedGeneration, dryRun: true });
-      const what = `make ${from} the leader of ${preview.shard}: ${preview.loss}. ${KEPT_ASIDE}`;
-      if (dryRun === true) return show({ data: preview, text: () => `this would ${what}` });
-      await confirm(what);
+      const question = finalAct('adopt', `make ${from} the leader of ${preview.shard}: ${preview.loss}`, [
+        KEPT_ASIDE,
+      ]);
+      if (dryRun === true)
+        return show({ data: preview, text: () => `this would ${questionText([question])}` });
+      await confirm(question);
       const answer = await client.call('shard.adopt', {
         shard,
         from,
@@ -137,7 +143,7 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
       .option('--expected-generation <n>', 'refuse if the shard has another generation', parseCount),
     environment,
     async (
-      { client, confirmOrWarn, done },
+      { client, confirm, done },
       { expectedGeneration }: { expectedGeneration?: number },
       [shard = ''],
     ) => {
@@ -149,11 +155,12 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
         'resource.show',
         resourceArgument(splitShard(assignment.shard).resource, undefined),
       );
-      const cutOff =
-        resource.exclusive === false && resource.durable ? `. ${cutOffText(assignment.leader)}` : '';
-      await confirmOrWarn(
-        `give up all records of ${assignment.shard}, also those on copies that are behind${instead}. ${KEPT_ASIDE}${cutOff}`,
-      );
+      // The refusal comes before the question.
+      const protection = protectionProblem(resource, 'abandon');
+      if (protection !== null) throw new EvenkeelError('refused', protection);
+      const cutOff = resource.exclusive === false && resource.durable ? [cutOffText(assignment.leader)] : [];
+      const action = `give up all records of ${assignment.shard}, also those on copies that are behind${instead}`;
+      await confirm(finalAct('abandon', action, [KEPT_ASIDE, ...cutOff]));
       const answer = await client.call('shard.abandon', { shard, expectedGeneration });
       done(`abandoned the log of ${shard}`, answer);
     },

@@ -1,0 +1,127 @@
+// Finds the records of a kept copy that a shard lacks, and appends them in their order.
+import { isUtf8 } from 'node:buffer';
+import { EvenkeelError } from '../../../errors.ts';
+import type { TextRecord } from './data-client.ts';
+
+/** What one append may carry, with room for the rest of the request. */
+const BATCH = { records: 1_000, bytes: 1024 * 1024 - 1024 };
+const PAGE_RECORDS = 100;
+
+export interface KeptLog {
+  readonly end: number;
+  read(
+    from: number,
+    limit: number,
+  ): Promise<readonly { readonly epoch: number; readonly payload: Uint8Array }[]>;
+}
+
+export interface LiveShard {
+  /** Returns some records from an offset on, and none at the end. */
+  read(from: number): Promise<{ readonly records: readonly TextRecord[] }>;
+  append(records: readonly string[]): Promise<unknown>;
+}
+
+export interface Outcome {
+  /** The first offset at which the shard differs from the copy. */
+  readonly from: number;
+  /** How many records from there on the shard has at a later offset, as after an earlier run. */
+  readonly found: number;
+  readonly appended: number;
+}
+
+/**
+ * A second run appends nothing twice: it makes the same batches, and skips those that the shard has.
+ *
+ * @param start append everything from this offset on, and compare nothing
+ * @throws EvenkeelError `invalid_argument` before any append, if a record cannot travel as text
+ */
+export async function putBack(log: KeptLog, start: number | undefined, shard: LiveShard): Promise<Outcome> {
+  const from = start ?? (await firstDifference(log, shard));
+  for await (const record of keptRecords(log, from)) textOf(record);
+  const later = start === undefined ? liveRecords(shard, from) : null;
+  let found = 0;
+  let appended = 0;
+  for await (const batch of batchesOf(log, from)) {
+    if (later !== null && appended === 0 && (await skipPast(later, batch))) found += batch.length;
+    else {
+      await shard.append(batch).catch((error: unknown) => {
+        if (!(error instanceof EvenkeelError)) throw error;
+        const again = start === undefined ? 'Run the command again' : `Go on with --from ${from + appended}`;
+        throw new EvenkeelError(
+          error.code,
+          `${error.message}. ${appended} records were appended. ${again}`,
+          error.data,
+        );
+      });
+      appended += batch.length;
+    }
+  }
+  return { from, found, appended };
+}
+
+interface KeptRecord {
+  readonly offset: number;
+  readonly epoch: number;
+  readonly bytes: Buffer;
+}
+
+async function* keptRecords(log: KeptLog, from: number): AsyncGenerator<KeptRecord, void> {
+  for (let offset = from; offset < log.end;)
+    for (const { epoch, payload } of await log.read(offset, PAGE_RECORDS))
+      yield { offset: offset++, epoch, bytes: Buffer.from(payload) };
+}
+
+async function* liveRecords(shard: LiveShard, from: number): AsyncGenerator<TextRecord, void> {
+  for (let offset = from; ;) {
+    const { records } = await shard.read(offset);
+    if (records.length === 0) return;
+    offset += records.length;
+    yield* records;
+  }
+}
+
+async function firstDifference(log: KeptLog, shard: LiveShard): Promise<number> {
+  const live = liveRecords(shard, 0);
+  for await (const { offset, epoch, bytes } of keptRecords(log, 0)) {
+    const { value: other } = await live.next();
+    if (other?.epoch !== epoch || other.value !== bytes.toString()) return offset;
+  }
+  return log.end;
+}
+
+async function* batchesOf(log: KeptLog, from: number): AsyncGenerator<string[], void> {
+  let batch: string[] = [];
+  let bytes = 0;
+  for await (const record of keptRecords(log, from)) {
+    const { text, size } = textOf(record);
+    if (batch.length === BATCH.records || bytes + size > BATCH.bytes) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    batch.push(text);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Returns the record as text, and the bytes that it takes in a request. */
+function textOf({ offset, bytes }: KeptRecord): { text: string; size: number } {
+  const text = bytes.toString();
+  const size = Buffer.byteLength(JSON.stringify(text)) + 1;
+  if (isUtf8(bytes) && size <= BATCH.bytes) return { text, size };
+  const why = isUtf8(bytes) ? 'is too large for a request' : 'is not UTF-8';
+  throw new EvenkeelError(
+    'invalid_argument',
+    `the record at offset ${offset} ${why}, so nothing was appended: read the copy with \`evenkeel broker kept\`, and append it with your own client`,
+  );
+}
+
+/** Reads until the values of a batch have passed one after the other. Returns false at the end of the shard. */
+async function skipPast(live: AsyncIterator<TextRecord, void>, batch: readonly string[]): Promise<boolean> {
+  const window: string[] = [];
+  for (let next = await live.next(); next.done !== true; next = await live.next()) {
+    if (window.push(next.value.value) > batch.length) window.shift();
+    if (window.length === batch.length && window.every((value, i) => value === batch[i])) return true;
+  }
+  return false;
+}

@@ -1,0 +1,74 @@
+// What the commands that change resources ask before they do.
+import { resourceKey } from '../../../../placement/model/fields/names.ts';
+import { finalActsOf, type FinalAct } from '../../../../placement/model/final-acts.ts';
+import type { Resource } from '../../../../placement/model/index.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
+import { finalAct, type Question } from '../../framework/confirm.ts';
+import { counted, resourceText } from '../../framework/output/output.ts';
+
+/** A resource before and after a change; `null`: it does not exist. */
+export interface Change {
+  readonly before: Resource | null;
+  readonly after: Resource | null;
+}
+
+interface Alteration {
+  readonly before: Resource;
+  readonly after: Resource;
+}
+
+/** Returns the questions for what the changes do for good. */
+export function finalQuestions(changes: readonly Change[]): Question[] {
+  const deleted = changes.flatMap(({ before, after }) => (after === null ? (before ?? []) : []));
+  const shards = deleted.reduce((sum, row) => sum + row.shards, 0);
+  const deletion = `delete ${counted(deleted.length, 'resource')} and the records of ${counted(shards, 'shard')}`;
+  const named = (act: FinalAct): string =>
+    firstOf(
+      alterations(changes)
+        .filter(({ before, after }) => finalActsOf(before, after).includes(act))
+        .map(({ before }) => nameOf(before)),
+    );
+  const [shared, grown] = [named('endExclusivity'), named('addShards')];
+  return [
+    deleted.length > 0 && finalAct('deleteMany', deletion, cutOffCautions(deleted)),
+    shared !== '' &&
+      finalAct(
+        'endExclusivity',
+        `end the exclusive owners of ${shared} for good, so that a shard may have two owners`,
+      ),
+    grown !== '' &&
+      finalAct('addShards', `add shards to ${grown} for good, so that some keys belong to other shards`),
+  ].filter((question) => question !== false);
+}
+
+/** Returns the questions for what a file does by merely leaving a setting out. */
+export function omissionQuestions(changes: readonly Change[]): Question[] {
+  let copies = 0;
+  const lowered: string[] = [];
+  for (const { before, after } of alterations(changes)) {
+    copies += before.shards * Math.max(0, before.replicationFactor - after.replicationFactor);
+    const [from, to] = [before.minInSync ?? 1, after.minInSync ?? 1];
+    if (to < from) lowered.push(`${nameOf(before)} from ${from} to ${to}`);
+  }
+  return [
+    copies > 0 && { action: `drop ${counted(copies, 'copy', 'copies')}`, needsYes: true },
+    lowered.length > 0 && { action: `lower minInSync of ${firstOf(lowered)}`, needsYes: false },
+  ].filter((question) => question !== false);
+}
+
+/** The owners of a resource that is not exclusive need no lease, so they outlive its deletion. */
+export function cutOffCautions(deleted: readonly Resource[]): string[] {
+  const names = deleted.filter(({ exclusive }) => exclusive === false).map(nameOf);
+  if (names.length === 0) return [];
+  return [
+    `An owner of ${firstOf(names)} that is cut off from the nodes goes on serving, and may acknowledge appends: stop its process`,
+  ];
+}
+
+function alterations(changes: readonly Change[]): Alteration[] {
+  return changes.flatMap(({ before, after }) => (before && after ? { before, after } : []));
+}
+
+function nameOf(resource: Resource): string {
+  return resourceText(resourceKey(resource));
+}

@@ -1,0 +1,52 @@
+// How a command asks before it acts.
+import { finalActRow, type FinalAct } from '../../../placement/model/final-acts.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { CliCommand } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
+
+/** One thing that a command is about to do. */
+export interface Question {
+  /** Completes "This will". */
+  readonly action: string;
+  /** Whether a script must give `--yes`. Otherwise it gets a warning. */
+  readonly needsYes: boolean;
+  /** Sentences about risks that the command line does not show. `--yes` does not silence them. */
+  readonly cautions?: readonly string[];
+}
+
+/** Returns the question for an act that cannot be undone. */
+export function finalAct(act: FinalAct, action: string, cautions: readonly string[] = []): Question {
+  return { action, needsYes: finalActRow(act).needsYes === true, cautions };
+}
+
+/**
+ * Asks one question for all actions on a terminal. The command must be `destructive`.
+ *
+ * @throws EvenkeelError `refused` if the user does not agree, and `usage` if a script lacks `--yes`
+ */
+export async function confirm(
+  command: CliCommand,
+  { ask, note }: CliEnvironment,
+  questions: readonly Question[],
+): Promise<void> {
+  if (questions.length === 0) return;
+  const cautions = questions.flatMap((question) => question.cautions ?? []);
+  if (command.opts<{ yes?: true }>().yes === true) {
+    for (const caution of cautions) note(`warning: ${caution}\n`);
+    return;
+  }
+  const text = questionText(questions);
+  if (ask !== null) {
+    if (/^y(es)?$/i.test((await ask(`This will ${text}. Continue? [y/N] `)).trim())) return;
+    throw new EvenkeelError('refused', 'not confirmed, so nothing was changed');
+  }
+  if (questions.some(({ needsYes }) => needsYes))
+    throw new EvenkeelError('usage', `this would ${text}: add --yes to confirm`);
+  note(`warning: about to ${text}; add --yes to confirm this in a script\n`);
+}
+
+/** Completes "This will", with the cautions as further sentences. */
+export function questionText(questions: readonly Question[]): string {
+  const actions = questions.map(({ action }) => action).join(', and ');
+  return [actions, ...questions.flatMap(({ cautions = [] }) => cautions)].join('. ');
+}
