@@ -1,25 +1,40 @@
 import { splitShard } from '../../placement/model/index.ts';
-import { withRecords, type RecordStore } from '../../src/broker/index.ts';
-import { EvenkeelError } from '../../src/errors.ts';
-import { shardIdOf, type ResourceRow } from '../../src/state/index.ts';
-import { BROKERS, type Site } from './site.ts';
+import type { ReferenceBroker } from '../../src/broker/index.ts';
+import { shardIdOf, type AssignmentRow, type ResourceRow } from '../../src/state/index.ts';
+import type { SimDiskCopy } from '../world/disk.ts';
+import { ignoreRefusal } from './refusal.ts';
+import { BROKERS, type Site, type StoredCopy } from './site.ts';
 
 const APPEND_MS = 500;
 
-interface Written {
-  /** The id of its shard. */
+/** A shard of one creation of a stream. */
+export interface Origin {
+  /** The id of the shard. */
   readonly shard: string;
   readonly createdRevision: number;
 }
 
+/** A shard that a client can reach. */
+export interface Served extends Origin {
+  readonly name: string;
+  readonly epoch: number;
+  readonly isExclusive: boolean;
+  readonly brokerId: string;
+  readonly broker: ReferenceBroker;
+}
+
 /**
- * Writes records, and checks the one invariant of recoveries: every acknowledged record is readable in its stream, or is kept
- * aside and named by health. Only the deletion of its stream releases a record.
+ * Writes records, and checks that every acknowledged record is readable in its stream, or is kept aside and named by health.
+ * Only the deletion of its stream releases a record, or the loss of its last copy in sync.
  */
 export class Ledger {
   readonly #site: Site;
-  /** By the text of the record. */
-  readonly #acknowledged = new Map<string, Written>();
+  /** By the text of the record. A record is here from before its append, so that a release in between counts. */
+  readonly #written = new Map<string, Origin & { isAcknowledged: boolean }>();
+  /** The leaders of streams that are not exclusive, as clients last learned them. */
+  readonly #known = new Map<string, Served>();
+  /** By shard: the epoch at which an operator has last adopted a copy of it, or abandoned it. */
+  readonly #givenUp = new Map<string, number>();
   #serial = 0;
 
   constructor(site: Site) {
@@ -27,67 +42,110 @@ export class Ledger {
   }
 
   get count(): number {
-    return this.#acknowledged.size;
+    return [...this.#written.values()].filter(({ isAcknowledged }) => isAcknowledged).length;
   }
 
-  /** Tries to append one record to each durable shard. */
-  async append(): Promise<void> {
-    const { node, brokers, world } = this.#site;
-    const appends = node.state.assignments.list().map(async (row) => {
-      const resource = node.state.resources.get(splitShard(row.shard).resource);
-      const leader = brokers.get(row.leader);
+  isReleased(text: string): boolean {
+    return !this.#written.has(text);
+  }
+
+  /** An operator has adopted a copy of this shard, or abandoned it. Its records must still be kept. */
+  giveUp(row: AssignmentRow): void {
+    this.#givenUp.set(shardIdOf(row), Math.max(row.epoch, this.#givenUp.get(shardIdOf(row)) ?? 0));
+  }
+
+  /** Whether an operator has given up records of a shard at or after an epoch. */
+  isGivenUp(shard: string, epoch: number): boolean {
+    return (this.#givenUp.get(shard) ?? -1) >= epoch;
+  }
+
+  /** Returns the shards that are served by the leader that the nodes name. */
+  served(): Served[] {
+    const { node, brokers } = this.#site;
+    return node.state.assignments.list().flatMap((row) => {
+      const { shard: name, epoch, leader: brokerId } = row;
+      const resource = node.state.resources.get(splitShard(name).resource);
+      const broker = brokers.get(brokerId);
       // A broker that still serves on a lease of a lost cluster may mean another stream by the name.
-      const isCurrent = leader
-        ?.shards()
-        .some(({ shard, epoch }) => shard === row.shard && epoch === row.epoch);
-      if (resource === undefined || isCurrent !== true) return;
-      const text = `record ${++this.#serial} of ${row.shard}`;
-      await leader?.append(row.shard, [Buffer.from(text)]).then(
-        () =>
-          this.#acknowledged.set(text, {
-            shard: shardIdOf(row),
-            createdRevision: resource.createdRevision,
-          }),
-        ignoreRefusal,
-      );
+      if (resource === undefined || broker === undefined || !serves({ broker, name, epoch })) return [];
+      const { createdRevision, exclusive = true } = resource;
+      return {
+        shard: shardIdOf(row),
+        createdRevision,
+        name,
+        epoch,
+        isExclusive: exclusive,
+        brokerId,
+        broker,
+      };
+    });
+  }
+
+  /** Tries to append one record to each durable shard, and also at leaders that are cut off and need no lease. */
+  async append(): Promise<void> {
+    const { world, cutOff, brokers } = this.#site;
+    const served = this.served();
+    for (const each of served) if (!each.isExclusive) this.#known.set(`${each.brokerId} ${each.name}`, each);
+    const stale = [...this.#known.values()].filter(
+      (each) => cutOff.has(each.brokerId) && brokers.get(each.brokerId) === each.broker && serves(each),
+    );
+    const appends = [...new Set([...served, ...stale])].map(({ broker, name, shard, createdRevision }) => {
+      const text = `record ${++this.#serial} of ${name}`;
+      const written = { shard, createdRevision, isAcknowledged: false };
+      this.#written.set(text, written);
+      return broker
+        .append(name, [Buffer.from(text)])
+        .then(() => (written.isAcknowledged = true), ignoreRefusal);
     });
     await Promise.race([Promise.all(appends), world.pause(APPEND_MS)]);
   }
 
   /** An operator has asked to delete this creation of a resource. */
   release({ kind, name, id = `${kind}:${name}`, createdRevision }: ResourceRow): void {
-    for (const [text, written] of this.#acknowledged) {
+    for (const [text, written] of this.#written) {
       if (splitShard(written.shard).resource === id && written.createdRevision === createdRevision)
-        this.#acknowledged.delete(text);
+        this.#written.delete(text);
     }
   }
 
-  /** Stops the brokers to read their disks, so this ends the run. */
-  async check(): Promise<void> {
-    const missing = new Map(this.#acknowledged);
-    const found = (shard: string, records: readonly { readonly payload: Uint8Array }[]): void => {
-      for (const text of records.map(({ payload }) => Buffer.from(payload).toString()))
-        if (missing.get(text)?.shard === shard) missing.delete(text);
-    };
-    const { node, brokers, admin } = this.#site;
-    for (const row of node.state.assignments.list()) {
-      const leader = brokers.get(row.leader);
-      if (leader !== undefined) found(shardIdOf(row), (await leader.read(row.shard)).records);
+  /** A stopped broker is about to go back to a snapshot. That loses the records which no other copy in sync has. */
+  async releaseLostWith(id: string, snapshot: SimDiskCopy): Promise<void> {
+    const site = this.#site;
+    const textsOf = (copies: readonly StoredCopy[]): string[] =>
+      copies.flatMap(({ records }) => records.map(({ text }) => text));
+    const rows = new Map(site.node.state.assignments.list().map((row) => [shardIdOf(row), row]));
+    const volumes = BROKERS.map((broker) => ({ broker, volume: site.machines.snapshot(broker) }));
+    const safe = new Set(textsOf(await site.copiesIn(snapshot)));
+    let lost: string[] = [];
+    for (const { broker, volume } of volumes) {
+      const copies = await site.copiesIn(volume);
+      const inSync = copies.filter(({ shard, isKept }) => isKept || rows.get(shard)?.inSync.includes(broker));
+      if (broker === id) lost = textsOf(copies);
+      else for (const text of textsOf(inSync)) safe.add(text);
     }
-    const { checks } = await admin.call('cluster.health');
+    for (const text of lost) if (!safe.has(text)) this.#written.delete(text);
+  }
+
+  async check(): Promise<void> {
+    const site = this.#site;
+    const missing = new Map([...this.#written].filter(([, { isAcknowledged }]) => isAcknowledged));
+    const found = (shard: string, texts: readonly string[]): void => {
+      for (const text of texts) if (missing.get(text)?.shard === shard) missing.delete(text);
+    };
+    for (const each of this.served()) found(each.shard, await readAll(each));
+    const { checks } = await site.admin.call('cluster.health');
     const names = (check: string, broker: string): boolean =>
       checks.some(({ name, ok, detail }) => name === check && !ok && detail.includes(`${broker} `));
     for (const id of BROKERS) {
-      const named = node.state.brokers.get(id)?.kept;
-      await this.#onDisk(id, async (store) => {
-        const isRefused = names('history', id);
-        const kept = store.dropped.filter((log) => log.kept);
-        if (isRefused || (names('kept', id) && named?.copies === kept.length))
-          for (const log of kept) found(log.shard, await store.readDropped(log, 0, log.end));
-        // A broker that the cluster refuses has touched nothing.
-        for (const { shard, log, end } of isRefused ? store.found : [])
-          if (end > 0) found(shard, await log.read(0, end));
-      });
+      const copies = await site.copiesIn(site.machines.snapshot(id));
+      const kept = copies.filter(({ isKept }) => isKept);
+      const isNamed = names('kept', id) && site.node.state.brokers.get(id)?.kept?.copies === kept.length;
+      // A broker that the cluster refuses has touched nothing.
+      for (const { shard, records } of names('history', id) ? copies : isNamed ? kept : [])
+        found(
+          shard,
+          records.map(({ text }) => text),
+        );
     }
     const [first] = missing.keys();
     if (first === undefined) return;
@@ -95,15 +153,17 @@ export class Ledger {
       `unsafe: ${missing.size} acknowledged records, such as "${first}", are neither readable nor kept aside and named by health`,
     );
   }
+}
 
-  #onDisk(id: string, task: (store: RecordStore) => Promise<void>): Promise<void> {
-    this.#site.killBroker(id);
-    const { disk, random, directory: path } = this.#site.directoryOf(id);
-    return withRecords({ disk, path, random }, task);
+export async function readAll({ broker, name }: Served): Promise<string[]> {
+  const texts: string[] = [];
+  for (;;) {
+    const { records, end } = await broker.read(name, texts.length);
+    texts.push(...records.map(({ payload }) => Buffer.from(payload).toString()));
+    if (texts.length >= end) return texts;
   }
 }
 
-/** The cluster may refuse any step of a run. Any other error is a fault. */
-export function ignoreRefusal(error: unknown): void {
-  if (!(error instanceof EvenkeelError) || error.code === 'internal') throw error;
+function serves({ broker, name, epoch }: Pick<Served, 'broker' | 'name' | 'epoch'>): boolean {
+  return broker.shards().some((each) => each.shard === name && each.epoch === epoch);
 }

@@ -1,26 +1,30 @@
 import { splitShard } from '../../placement/model/index.ts';
 import { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
-import { ignoreRefusal, Ledger } from './ledger.ts';
+import { BackupFile, checkCopies, Epochs, Reader } from './checks.ts';
+import { Ledger } from './ledger.ts';
+import { ignoreRefusal } from './refusal.ts';
 import { BROKERS, Site } from './site.ts';
-import { applyFile, backUp, STEPS, type Desk } from './steps.ts';
+import { applyFile, backUp, exportFile, giveUp, snapshot, STEPS, type Desk } from './steps.ts';
 
 const STEP_COUNT = 40;
 /** The pause after a step, ms. Short ones put the next step into the middle of a recovery. */
 const PAUSES_MS = [0, 50, 1_000, 3_000, 9_000];
+const EVERY_MS = { append: 1_500, epochs: 200, backup: 20_000 };
 const ROUND_MS = 10_000;
 const MAX_ROUNDS = 12;
 const LONGEST_MS = 3_600_000;
 
 /**
- * Plays an operator who makes mistakes: restores old and empty backups, restores twice, and applies, renames, adopts and
- * abandons at any moment. No disk of a broker is lost, so every acknowledged record must be found at the end (`Ledger`).
+ * Plays an operator who makes mistakes while clients write: restores old and empty backups, puts nodes and brokers back on
+ * snapshots, imports, and applies, renames, adopts and abandons at any moment. `Ledger` and `checks.ts` have the invariants.
  *
  * @returns how many records were looked for
  */
 export async function playMistakes(world: SimWorld, seed: number): Promise<number> {
-  const site = new Site(world);
-  const desk: Desk = { site, ledger: new Ledger(site), random: new SimRandom(seed, 'mistakes'), backups: [] };
+  const random = new SimRandom(seed, 'mistakes');
+  const site = new Site(world, random.chance(0.4) ? ['n1', 'n2', 'n3'] : ['n1']);
+  const desk: Desk = { site, ledger: new Ledger(site), random, backups: [], exports: [], snapshots: [] };
   const taken: string[] = [];
   let isDone = false;
   world.guard(play(desk, taken).then(() => void (isDone = true)));
@@ -28,7 +32,8 @@ export async function playMistakes(world: SimWorld, seed: number): Promise<numbe
     await world.run({ untilMs: LONGEST_MS, until: () => isDone });
     if (!isDone) throw new Error('no progress: the operator is not done after an hour');
   } catch (error) {
-    if (error instanceof Error) error.message += `\n  steps: ${taken.join(' ')}`;
+    if (error instanceof Error)
+      error.message += `\n  steps on ${site.nodes.ids.join(' ')}: ${taken.join(' ')}`;
     throw error;
   }
   return desk.ledger.count;
@@ -36,14 +41,16 @@ export async function playMistakes(world: SimWorld, seed: number): Promise<numbe
 
 async function play(desk: Desk, taken: string[]): Promise<void> {
   const { site, ledger, random } = desk;
-  await site.startNode();
+  const reader = new Reader(site, ledger);
+  await site.nodes.formEmpty();
   await site.admin.call('placement.policy.set', { settleMs: 0, restoreAfterMs: 20_000 });
   await backUp(desk);
+  const stopClients = startClients(desk);
   for (const id of BROKERS) await site.startBroker(id);
   site.replaceWorker();
   await applyFile(desk);
   await site.world.pause(3_000);
-  await backUp(desk);
+  for (const step of [backUp, exportFile, snapshot]) await step(desk);
   const pool = Object.entries(STEPS).flatMap(([name, [weight, step]]) =>
     Array.from({ length: weight }, () => ({ name, step })),
   );
@@ -53,14 +60,53 @@ async function play(desk: Desk, taken: string[]): Promise<void> {
     await step(desk).catch(ignoreRefusal);
     await site.world.pause(random.pick(PAUSES_MS));
     await ledger.append();
+    await reader.read();
   }
-  await putRight(site);
+  await putRight(desk);
+  await ledger.append();
+  stopClients();
+  await site.world.pause(ROUND_MS);
+  await reader.read();
+  await checkCopies(site);
   await ledger.check();
 }
 
+/** Starts what runs beside the operator: writers, a store that fences by epoch, and the backup job. Returns what stops them. */
+function startClients({ site, ledger, backups }: Desk): () => void {
+  const { world } = site;
+  const clients = { isStopped: false };
+  const every = async (ms: number, work: () => unknown): Promise<void> => {
+    for (await world.pause(ms); !clients.isStopped; await world.pause(ms)) await work();
+  };
+  const epochs = new Epochs();
+  const fence = (shard: string, epoch: number, owner: unknown): void => {
+    const problem = epochs.note(shard, epoch, owner);
+    if (problem !== null) world.fail(new Error(problem));
+  };
+  site.onWorkerShard = (worker, shard, epoch) => fence(`jobs/${shard}`, epoch, worker);
+  const job = new BackupFile();
+  const backUpOnSchedule = async (): Promise<void> => {
+    const file = await site.nodes.backup().catch(ignoreRefusal);
+    if (file === undefined) return;
+    if (job.offer(file)) backups.push(file);
+    else job.clear();
+  };
+  world.guard(every(EVERY_MS.append, () => ledger.append()));
+  world.guard(every(EVERY_MS.backup, backUpOnSchedule));
+  world.guard(
+    every(EVERY_MS.epochs, () =>
+      ledger.served().map(({ shard, epoch, broker }) => fence(shard, epoch, broker)),
+    ),
+  );
+  return () => (clients.isStopped = true);
+}
+
 /** Does what health asks for, until every durable shard is served and its copies are in sync. */
-async function putRight(site: Site): Promise<void> {
-  const { admin, world } = site;
+async function putRight(desk: Desk): Promise<void> {
+  const { site } = desk;
+  const { admin, world, nodes } = site;
+  for (const id of BROKERS) site.setCutOff(id, false);
+  await nodes.mend();
   for (let round = 0; round < MAX_ROUNDS; round++) {
     for (const id of BROKERS) {
       await admin.call('broker.readmit', { id }).catch(ignoreRefusal);
@@ -68,12 +114,25 @@ async function putRight(site: Site): Promise<void> {
       await site.startBroker(id);
     }
     await world.pause(ROUND_MS);
+    if (hasGoneBack(site)) {
+      await nodes.recover();
+      continue;
+    }
     const unserved = unservedShards(site);
     if (unserved.length === 0 && round > 1 && site.node.state.moving.size === 0) return;
     for (const shard of round > 1 ? unserved : [])
-      for (const from of BROKERS) await admin.call('shard.adopt', { shard, from }).catch(ignoreRefusal);
+      for (const from of BROKERS) await giveUp(desk, shard, from);
   }
   throw new Error(`no progress: nobody serves ${unservedShards(site).join(', ')}, or moves go on`);
+}
+
+function hasGoneBack({ nodes, node }: Site): boolean {
+  const { stranded = [], restore } = node.state.origin;
+  const isNew = ({ revision }: { readonly revision: number }): boolean => revision > (restore?.floor ?? 0);
+  return (
+    nodes.leader === undefined ||
+    stranded.some((store) => store.refusal !== undefined && BROKERS.includes(store.broker) && isNew(store))
+  );
 }
 
 function unservedShards({ node: { state }, brokers }: Site): string[] {

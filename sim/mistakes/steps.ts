@@ -1,6 +1,11 @@
-import { undropCopies } from '../../src/broker/index.ts';
+import type { ClusterFile } from '../../placement/model/index.ts';
+import { inspectBrokerDirectory, undropCopies } from '../../src/broker/index.ts';
+import { recoverCluster } from '../../src/cluster-file/index.ts';
+import type { SimDiskCopy } from '../world/disk.ts';
 import type { SimRandom } from '../world/random.ts';
-import { ignoreRefusal, type Ledger } from './ledger.ts';
+import type { Ledger } from './ledger.ts';
+import type { NodeSnapshots } from './nodes.ts';
+import { ignoreRefusal } from './refusal.ts';
 import { BROKERS, type Site } from './site.ts';
 
 /** With so few names, the streams pass through each other's names. */
@@ -15,6 +20,8 @@ export interface Desk {
   readonly random: SimRandom;
   /** Every backup so far, also those of clusters that formed empty. */
   readonly backups: Buffer[];
+  readonly exports: ClusterFile[];
+  readonly snapshots: { readonly nodes: NodeSnapshots; readonly brokers: ReadonlyMap<string, SimDiskCopy> }[];
 }
 
 type Step = (desk: Desk) => Promise<unknown>;
@@ -22,22 +29,120 @@ type Step = (desk: Desk) => Promise<unknown>;
 /** The usual file of resources, which a pipeline applies at any moment. */
 export const applyFile: Step = ({ site, random }) => {
   const names = random.shuffle(NAMES).slice(0, 1 + random.below(2));
-  const resources = names.map((name) => ({ name, shards: 2, replicationFactor: 1 + random.below(2) }));
+  const resources = names.map((name) => ({
+    name,
+    shards: 2,
+    replicationFactor: 1 + random.below(2),
+    ...(random.chance(0.25) && { exclusive: false }),
+  }));
   return site.admin.call('resources.apply', { resources });
 };
 
-export const backUp: Step = async ({ site, backups }) => backups.push(await site.backup());
+export const backUp: Step = async ({ site, backups }) => backups.push(await site.nodes.backup());
+
+export const exportFile: Step = async ({ site, exports }) =>
+  exports.push((await site.admin.call('export')).cluster);
+
+/** Takes snapshots of all volumes, while their processes run. */
+export const snapshot: Step = async ({ site, snapshots }) =>
+  snapshots.push({
+    nodes: site.nodes.snapshot(),
+    brokers: new Map(BROKERS.map((id) => [id, site.machines.snapshot(id)])),
+  });
+
+const nodesGoBack: Step = ({ site: { nodes }, random, snapshots }) => {
+  const some = random.chance(0.5)
+    ? nodes.ids
+    : random.shuffle(nodes.ids).slice(random.below(nodes.ids.length));
+  return nodes.goBack(random.pick(snapshots.slice(-3)).nodes, some);
+};
+
+const brokerGoesBack: Step = async ({ site, ledger, random, snapshots }) => {
+  const id = random.pick(BROKERS);
+  const volume = random.pick(snapshots.slice(-3)).brokers.get(id) as SimDiskCopy;
+  site.killBroker(id);
+  await ledger.releaseLostWith(id, volume);
+  site.machines.kill(id).restore(volume);
+  await site.startBroker(id);
+};
+
+/** All brokers crash. The one that has gone back starts first, so it may lead with a log that lacks records. */
+const brokerGoesBackAlone: Step = async (desk) => {
+  const { site } = desk;
+  await snapshot(desk);
+  // A leader saves how far it has acknowledged with its next heartbeat.
+  await site.world.pause(DOWN_MS);
+  for (const id of BROKERS) site.killBroker(id);
+  await brokerGoesBack(desk);
+  await site.world.pause(DOWN_MS);
+  for (const id of BROKERS) await site.startBroker(id);
+};
+
+async function importFile(
+  { admin }: Site,
+  { brokers, resources, assignments, policy, stops, timeMs }: ClusterFile,
+  how: { readonly overwrite?: boolean; readonly recovers?: number | undefined },
+): Promise<unknown> {
+  const { importId } = await admin.call('import.begin');
+  await admin.call('import.part', {
+    importId,
+    part: 0,
+    brokers: [...brokers],
+    resources: [...resources],
+    assignments: [...assignments],
+  });
+  return admin.call('import.commit', { importId, parts: 1, timeMs, policy, stops, ...how });
+}
+
+/** Builds a new cluster from a fresh export and the brokers' directories. */
+const rebuild: Step = async (desk) => {
+  const { site } = desk;
+  const { cluster } = await site.admin.call('export');
+  const reports = [];
+  for (const id of BROKERS) site.killBroker(id);
+  for (const id of BROKERS) {
+    const { disk, directory, random } = site.machines.directoryIn(site.machines.snapshot(id));
+    const content = await (await inspectBrokerDirectory(disk, directory, random))?.check();
+    if (content !== undefined) reports.push({ id, content });
+  }
+  const recovered = recoverCluster(cluster, reports, []);
+  site.machines.kill('worker');
+  await site.nodes.formEmpty();
+  await importFile(site, recovered, { recovers: recovered.recovers });
+  for (const id of BROKERS) await site.startBroker(id);
+  site.replaceWorker();
+};
+
+/** Nodes that have lost their disks get an old export, without the brokers' reports. */
+const importIntoEmpty: Step = async ({ site, random, exports, backups }) => {
+  site.machines.kill('worker');
+  await site.nodes.formEmpty();
+  await importFile(site, random.pick(exports), { overwrite: true }).catch(ignoreRefusal);
+  site.replaceWorker();
+  await site.world.pause(2 * DOWN_MS);
+  await site.nodes.restore(random.pick(backups.slice(-2)));
+};
 
 /** Gives each shard that nobody serves to some broker, whichever copy that has. */
-const adopt: Step = ({ site, random }) => {
+const adopt: Step = (desk) => {
+  const { site, random } = desk;
   const unserved = site.node.state.assignments
     .list()
     .filter(({ inSync }) => !inSync.some((id) => site.brokers.has(id)));
-  const calls = unserved.map(({ shard }) =>
-    site.admin.call('shard.adopt', { shard, from: random.pick(BROKERS) }),
-  );
-  return Promise.all(calls.map((call) => call.catch(ignoreRefusal)));
+  return Promise.all(unserved.map(({ shard }) => giveUp(desk, shard, random.pick(BROKERS))));
 };
+
+/** Adopts the copy of a broker, or abandons the shard. */
+export async function giveUp(
+  { site: { admin, nodes }, ledger }: Desk,
+  shard: string,
+  from?: string,
+): Promise<void> {
+  const row = nodes.node.state.assignments.get(shard);
+  const call =
+    from === undefined ? admin.call('shard.abandon', { shard }) : admin.call('shard.adopt', { shard, from });
+  if ((await call.catch(ignoreRefusal)) !== undefined && row !== undefined) ledger.giveUp(row);
+}
 
 const killBroker: Step = async ({ site, random }) => {
   site.killBroker(random.pick(BROKERS));
@@ -59,7 +164,7 @@ const swapBrokers: Step = async (desk) => {
 
 /** Each step with its weight. */
 export const STEPS: Readonly<Record<string, readonly [weight: number, step: Step]>> = {
-  append: [10, ({ ledger }) => ledger.append()],
+  append: [4, ({ ledger }) => ledger.append()],
   apply: [5, applyFile],
   backUp: [3, backUp],
   adopt: [4, adopt],
@@ -68,15 +173,26 @@ export const STEPS: Readonly<Record<string, readonly [weight: number, step: Step
   startBroker: [5, ({ site, random }) => site.startBroker(random.pick(BROKERS))],
   startAll: [3, ({ site }) => Promise.all(BROKERS.map((id) => site.startBroker(id)))],
   replaceWorker: [2, async ({ site }) => site.replaceWorker()],
-  restore: [4, ({ site, random, backups }) => site.restore(random.pick(backups))],
-  recover: [1, ({ site }) => site.recover()],
+  restore: [3, ({ site, random, backups }) => site.nodes.restore(random.pick(backups))],
+  recover: [2, ({ site }) => site.nodes.recover()],
+  mend: [1, ({ site }) => site.nodes.mend()],
+  snapshot: [4, snapshot],
+  nodesGoBack: [4, nodesGoBack],
+  brokerGoesBack: [3, brokerGoesBack],
+  brokerGoesBackAlone: [2, brokerGoesBackAlone],
+  export: [2, exportFile],
+  import: [2, ({ site, random, exports }) => importFile(site, random.pick(exports), { overwrite: true })],
+  importIntoEmpty: [1, importIntoEmpty],
+  rebuild: [2, rebuild],
+  cutOff: [2, async ({ site, random }) => site.setCutOff(random.pick(BROKERS), true)],
+  reconnect: [3, async ({ site }) => BROKERS.forEach((id) => site.setCutOff(id, false))],
   formEmpty: [
     1,
     async (desk) => {
-      await desk.site.formEmpty();
+      await desk.site.nodes.formEmpty();
       await applyFile(desk).catch(ignoreRefusal);
       await backUp(desk);
-      await desk.site.restore(desk.random.pick(desk.backups.slice(-2)));
+      await desk.site.nodes.restore(desk.random.pick(desk.backups.slice(-2)));
     },
   ],
   rename: [
@@ -96,11 +212,7 @@ export const STEPS: Readonly<Record<string, readonly [weight: number, step: Step
       ledger.release(row);
     },
   ],
-  abandon: [
-    2,
-    ({ site, random }) =>
-      site.admin.call('shard.abandon', { shard: `stream:${random.pick(NAMES)}/${random.below(2)}` }),
-  ],
+  abandon: [2, (desk) => giveUp(desk, `stream:${desk.random.pick(NAMES)}/${desk.random.below(2)}`)],
   evict: [
     1,
     ({ site, random }) => site.admin.call('broker.evict', { id: random.pick(BROKERS), force: true }),
@@ -112,7 +224,7 @@ export const STEPS: Readonly<Record<string, readonly [weight: number, step: Step
     async ({ site, random }) => {
       const id = random.pick(BROKERS);
       site.killBroker(id);
-      const { disk, directory, random: own } = site.directoryOf(id);
+      const { disk, directory, random: own } = site.machines.directoryOf(id);
       await undropCopies(disk, directory, own);
     },
   ],

@@ -506,6 +506,81 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'epochs-from-a-counter',
+    fault: 'nodes that have gone back count through the same epochs again',
+    target: 'server',
+    seeds: 10,
+    only: 'operatorMistakes',
+    edits: [{ file: 'src/apply/epochs.ts', find: 'floor < MAX_KEPT_COUNTER ? floor : 0', replace: '0' }],
+  },
+  {
+    name: 'read-records-change',
+    fault: 'a copy passes for a part of a log by its length alone, and leads later',
+    target: 'server',
+    seeds: 30,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/client/kit/copy/comparisons.ts',
+        find: 'if (end <= log.end && log.epochBefore(end) === lastEpoch) return end;',
+        replace: 'if (end <= log.end) return end;',
+      },
+      {
+        file: 'src/client/kit/copy/comparisons.ts',
+        find: "own === digest ? 'continues' : 'differs'",
+        replace: "'continues'",
+      },
+    ],
+  },
+  {
+    name: 'acknowledged-records-cut',
+    fault: 'a broker cuts records that it has acknowledged, for a leader that has gone back to a snapshot',
+    target: 'server',
+    seeds: 30,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/client/kit/shard-keeper.ts',
+        find: 'end < catalog.acknowledgedEnd(log)',
+        replace: 'false',
+      },
+    ],
+  },
+  {
+    name: 'unequal-copies-in-sync',
+    fault: 'a follower stores old records under the present epoch, and no digest is compared',
+    target: 'server',
+    seeds: 10,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/client/kit/copy/sink.ts',
+        find: '({ epoch: of, payload })',
+        replace: '({ epoch, payload })',
+      },
+      {
+        file: 'src/client/kit/copy/comparisons.ts',
+        find: 'const to = this.#commonEnd(request);',
+        replace:
+          'if (end <= this.#log.end) return onVerdict({ kind: "continues" }); const to = this.#commonEnd(request);',
+      },
+    ],
+  },
+  {
+    name: 'any-backup-continues',
+    fault: 'a backup replaces that of another history',
+    target: 'server',
+    seeds: 10,
+    only: 'operatorMistakes',
+    edits: [
+      {
+        file: 'src/backup/descent.ts',
+        find: 'if (earlier.isBlank) return true;',
+        replace: 'if (!later.isBlank) return true;',
+      },
+    ],
+  },
   // Resources that are not exclusive
   {
     name: 'all-serve-without-lease',

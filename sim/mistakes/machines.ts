@@ -1,0 +1,68 @@
+import type { Place } from '../../src/backup/index.ts';
+import type { startNode } from '../../src/server.ts';
+import { SimDisk, type SimDiskCopy } from '../world/disk.ts';
+import { SimNetwork } from '../world/net.ts';
+import { SimProcess, type SimWorld } from '../world/world.ts';
+
+type Platform = Pick<Parameters<typeof startNode>[0], 'clock' | 'random' | 'net' | 'disk'>;
+
+/** The hosts of a site, each with a disk and at most one process. */
+export class Machines {
+  readonly world: SimWorld;
+  readonly network: SimNetwork;
+  readonly #disks = new Map<string, SimDisk>();
+  readonly #processes = new Map<string, SimProcess>();
+  #lives = 0;
+
+  constructor(world: SimWorld) {
+    this.world = world;
+    this.network = new SimNetwork(world, { lossyPaths: [] });
+  }
+
+  /** How many processes have begun. */
+  get lives(): number {
+    return this.#lives;
+  }
+
+  /** Begins a process in place of the host's last one. */
+  begin(host: string): Platform {
+    const disk = this.kill(host);
+    const process = new SimProcess(this.world, host, { life: ++this.#lives, driftPart: 0, wallOffsetMs: 0 });
+    this.#processes.set(host, process);
+    const { clock, random } = process;
+    return { clock, random, net: this.network.netOf(process), disk: disk.diskOf(process) };
+  }
+
+  kill(host: string): SimDisk {
+    this.#processes.get(host)?.kill();
+    const disk = this.#disk(host);
+    disk.settle(false);
+    return disk;
+  }
+
+  /** Takes a snapshot of the host's volume, while its process runs. */
+  snapshot(host: string): SimDiskCopy {
+    return this.#disk(host).copy();
+  }
+
+  /** Ends the host's process, and returns its data directory for a command that works on it. */
+  directoryOf(host: string): Place {
+    const { disk, random, clock } = this.begin(host);
+    return { disk, random, directory: 'data', wallMs: clock.wallNow() };
+  }
+
+  /** Returns the data directory in a snapshot, on a machine of its own. */
+  directoryIn(snapshot: SimDiskCopy): Place {
+    const host = `reader-${this.#lives}`;
+    this.#disk(host).restore(snapshot);
+    const place = this.directoryOf(host);
+    this.#disks.delete(host);
+    return place;
+  }
+
+  #disk(host: string): SimDisk {
+    const disk = this.#disks.get(host) ?? new SimDisk(this.world, host);
+    this.#disks.set(host, disk);
+    return disk;
+  }
+}
