@@ -6,6 +6,7 @@ import { tableOf } from '../support/field-docs.ts';
 import { methodReference, methodTable } from './api-reference.ts';
 import { commandReference, connectionOptions, serveOptions } from './command-reference.ts';
 import { historyEvents, layoutEvents } from './event-reference.ts';
+import { finalActTable } from './final-act-reference.ts';
 import { LIMITS, limitTable } from './limit-reference.ts';
 import { alerts, metrics } from './metric-reference.ts';
 import { readPage, ROOT } from './pages.ts';
@@ -30,6 +31,7 @@ const SECTIONS: readonly Section[] = [
   ['api.md', 'roles', roleTables],
   ['api.md', 'reference', methodReference],
   ['cli.md', 'connection', connectionOptions],
+  ['cli.md', 'final acts', finalActTable],
   ['cli.md', 'commands', commandReference],
   ['configuration.md', 'options', serveOptions],
   ['configuration.md', 'policy', () => tableOf(model.policyFields)],

@@ -5,6 +5,7 @@ import { REQUEST_BURST } from '../../src/access/throttle.ts';
 import { MAX_EVENTS_PER_ENTRY, MAX_NAMED, MAX_TEXT_CHARS } from '../../src/apply/history/record.ts';
 import {
   MAX_BROKERS,
+  MAX_STRANDED_STORES,
   MAX_LABELS_BYTES,
   MAX_MEASURED_SHARDS,
   MAX_MODE_REASON_BYTES,
@@ -60,6 +61,11 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
   cluster: [
     ['nodes', MAX_GROUP_MEMBERS, 'refused'],
     ['brokers', MAX_BROKERS, 'refused'],
+    [
+      'refused or replaced data directories that health names',
+      MAX_STRANDED_STORES,
+      'further refusals are named until the next election',
+    ],
     ['resources', MAX_RESOURCES, 'refused'],
     ['shards', MAX_SHARDS, 'refused'],
     [
