@@ -50,7 +50,7 @@ labels=app.kubernetes.io/name=evenkeel,app.kubernetes.io/instance=$release
 render() {
   helm get values "$release" --output yaml | helm template "$release" "$chart" --values - \
     --show-only templates/restore.yaml --set "restore.step=$1" --set-literal "restore.file=$file" \
-    --set-literal "restore.unsaved=$unsaved"
+    --set-literal "restore.unsaved=$unsaved" --set-literal "restore.ready=$ready"
 }
 
 # Runs the job of a step, and keeps its log in `log`. A job that fails stays for you to look at.
@@ -82,6 +82,10 @@ installed=$(helm get metadata "$release" --output yaml | sed -n 's/^version: //p
 name=$(kubectl get statefulset --selector "$labels" --output 'jsonpath={.items[0].metadata.name}')
 kubectl delete job --selector "$labels,app.kubernetes.io/component=restore" --cascade=foreground --timeout "$timeout" \
   > /dev/null
+
+ready=$(kubectl get pod --selector "$labels,app.kubernetes.io/component=node" --output \
+  'jsonpath={range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}' |
+  sed -n 's/ True$//p' | tr '\n' ' ')
 
 echo '== Verifying the backup'
 run_job check

@@ -86,3 +86,8 @@ it('the restore goes on without a node that does not run', async () => {
   await once(node, 'exit');
   expect(await check()).toEqual({ code: 0, text: expect.stringContaining('evenkeel-0 does not run') });
 });
+
+it('a ready pod that the job cannot reach stops the restore', async () => {
+  const stopped = { code: 1, text: expect.stringContaining('--unsaved evenkeel-0') };
+  expect(await check({ READY: 'evenkeel-0 evenkeel-1 ' })).toEqual(stopped);
+});

@@ -101,6 +101,8 @@ restore:
   file: ''
   # The pods whose state may stay unsaved, with spaces between them.
   unsaved: ''
+  # The pods that Kubernetes calls ready, which must be saved.
+  ready: ''
 
 # Further options of `evenkeel serve`, such as --audit-log=-, and what they need.
 extraArgs: []

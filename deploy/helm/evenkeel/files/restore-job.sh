@@ -38,6 +38,11 @@ is_absent() {
   printf '%s' "$1" | grep -Eq '"cause": *"(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|ENETUNREACH)"'
 }
 
+# Succeeds if the first argument is one of the words of the second.
+is_among() {
+  case " $2 " in *" $1 "*) ;; *) return 1 ;; esac
+}
+
 check() {
   verify
   # A node that still runs may have newer data than any backup, and its volume is about to be deleted.
@@ -45,14 +50,14 @@ check() {
     saved=before-restore-$(date -u +%Y%m%dT%H%M%SZ)-$pod.backup
     if answer=$(evenkeel backup create "$saved" --local --endpoints "$pod.$DOMAIN:7401" --output json); then
       echo "saved the state of $pod as $saved"
-    elif is_absent "$answer"; then
+    elif is_absent "$answer" && ! is_among "$pod" "${READY:-}"; then
+      # To this job, a network policy or a fault of DNS makes a ready pod look the same.
       echo "warning: $pod does not run, so its state is not saved"
     else
       echo "$answer"
-      case " ${UNSAVED:-} " in
-        *" $pod "*) echo "warning: the state of $pod is not saved, as you have asked" ;;
-        *) fail "$pod may be running, and its state cannot be saved. Remove the cause, or give its state up with --unsaved $pod" ;;
-      esac
+      is_among "$pod" "${UNSAVED:-}" ||
+        fail "$pod may be running, and its state cannot be saved. Remove the cause, or give its state up with --unsaved $pod"
+      echo "warning: the state of $pod is not saved, as you have asked"
     fi
   done
 }
