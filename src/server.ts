@@ -209,7 +209,8 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   stoppers.add(recordElections(node));
   stoppers.add(followLeaderTime(node));
   serveVersion(node, holds);
-  stoppers.add(raiseWhenPossible({ node, holds, clock, logger }));
+  const rise = raiseWhenPossible({ node, holds, clock, logger });
+  stoppers.add(rise.stop);
 
   const health = { isStorageOpen: true, isDraining: false };
   const stopItself = (error: Error): void => {
@@ -241,7 +242,13 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     onSync: (listener) => syncs.onSync(listener),
   };
 
-  clients.serve(startSurfaces(options, { node, health, storage: figures, access, listeners }, stoppers));
+  clients.serve(
+    startSurfaces(
+      options,
+      { node, health, storage: figures, access, listeners, tryRaise: rise.tried },
+      stoppers,
+    ),
+  );
   node.serve('node.twins', () => peers.findTwins());
   logLeadership(node, logger);
   let gaveUp: EvenkeelError | null = null;
@@ -275,6 +282,7 @@ function startSurfaces(
     readonly storage: StorageFigures;
     readonly access: PreparedAccess;
     readonly listeners: ListenerSettings;
+    readonly tryRaise: () => Promise<void>;
   },
   stoppers: Stoppers,
 ): Surfaces {
@@ -283,7 +291,14 @@ function startSurfaces(
   // Raft and its sockets may use every turn. All other sliced work shares the turns.
   const shared = onePerTurn(clock);
   const planner = options.planner?.(node.state, node.feed, shared) ?? new InlinePlanner(node.state);
-  const control = new Control({ node, clock: shared, timings: config.broker, planner, log: logger });
+  const control = new Control({
+    node,
+    clock: shared,
+    timings: config.broker,
+    planner,
+    log: logger,
+    tryRaise: parts.tryRaise,
+  });
   control.start();
   stoppers.add(() => control.stop());
   const guard = new Guard({ ...parts.access, node, clock, random, logger });

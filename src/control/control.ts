@@ -1,4 +1,6 @@
+import { hasFeature } from '../../placement/model/index.ts';
 import { EvenkeelError } from '../errors.ts';
+import { unawaited } from '../platform/unawaited.ts';
 import { disconnected, heartbeat, inventory, register, shutdown } from './brokers/session-service.ts';
 import { leave } from './brokers/leave.ts';
 import type { LastPlan } from './passes/passes.ts';
@@ -73,7 +75,7 @@ export class Control {
   }
 
   #follow(): void {
-    const { node, planner, isDryRun = false } = this.#options;
+    const { node, planner, tryRaise, isDryRun = false } = this.#options;
     const { established, term } = node.leadership();
     if (established && this.#leaderTerm?.term === term) return;
     this.#end();
@@ -83,7 +85,11 @@ export class Control {
     if (!isDryRun) this.#upkeep = new BrokerUpkeep(this.#leaderTerm, this.#options);
     this.#leaderTerm.start();
     this.#upkeep?.start();
-    this.#leaderTerm.passes.start({ isDryRun });
+    const { passes } = this.#leaderTerm;
+    // A new cluster may have formed in place of a lost one, so its first epochs must come from the clock too.
+    const isNew = node.state.assignments.size === 0 && !hasFeature(node.state, 'clockEpochs');
+    if (isNew && tryRaise) unawaited(tryRaise().then(() => passes.start({ isDryRun })));
+    else passes.start({ isDryRun });
   }
 
   #end(): void {

@@ -10,6 +10,8 @@ export interface ControlOptions {
   readonly timings: BrokerTimings;
   readonly planner: PlannerHost;
   readonly log: ControlLog;
+  /** Raises the cluster version if the members allow it. */
+  readonly tryRaise?: () => Promise<void>;
   /** Plans and answers questions, but starts no move and declares no broker down. */
   readonly isDryRun?: boolean;
 }

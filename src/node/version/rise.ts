@@ -21,34 +21,39 @@ interface Parts {
   readonly logger: Logger;
 }
 
+interface VersionRise {
+  /** Resolves once the version has risen, or a survey that began after the call has found that it cannot. */
+  readonly tried: () => Promise<void>;
+  readonly stop: () => void;
+}
+
 /**
  * Surveys the members for as long as the cluster is below this release's version. That spreads a hold to all of them.
  * The leader raises the version once every member can follow and none knows a hold.
- *
- * @returns a function that ends this
  */
-export function raiseWhenPossible(parts: Parts): () => void {
+export function raiseWhenPossible(parts: Parts): VersionRise {
   const { node, clock } = parts;
   const backoff = new Backoff(BACKOFF);
   let timer: Timer | null = null;
-  let isBusy = false;
+  let looking: Promise<void> | null = null;
   let isStopped = false;
   const cancel = (): void => {
     if (timer !== null) clock.clearTimeout(timer);
   };
-  const look = async (): Promise<void> => {
-    if (isBusy || isStopped || hasReached(node.state, CLUSTER_VERSIONS.max)) return;
+  const survey = async (): Promise<void> => {
     cancel();
-    isBusy = true;
     try {
       await surveyAndRaise(parts);
     } catch (error) {
       // The next survey tries again.
       if (!(error instanceof EvenkeelError)) throw error;
     } finally {
-      isBusy = false;
+      looking = null;
     }
     if (!isStopped) timer = clock.setTimeout(() => unawaited(look()), backoff.next());
+  };
+  const look = async (): Promise<void> => {
+    if (!isStopped && !hasReached(node.state, CLUSTER_VERSIONS.max)) await (looking ??= survey());
   };
   const unsubscribe = node.onLeadership(({ established }) => {
     if (!established) return;
@@ -56,10 +61,16 @@ export function raiseWhenPossible(parts: Parts): () => void {
     unawaited(look());
   });
   unawaited(look());
-  return () => {
-    isStopped = true;
-    unsubscribe();
-    cancel();
+  return {
+    async tried() {
+      await looking;
+      await look();
+    },
+    stop() {
+      isStopped = true;
+      unsubscribe();
+      cancel();
+    },
   };
 }
 
