@@ -1,5 +1,6 @@
 // Makes tests/fixtures/RELEASE with the code of that release: `npx tsx scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
 // RELEASE is a commit. CHECKOUT is a built tree of it; without one, the script takes it from git history.
+// `make-fixtures.mjs unreleased .` makes the scene of the formats that no release has yet.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -10,6 +11,7 @@ import { kafkaRun } from './fixtures/kafka-run.mjs';
 import { midDeploy } from './fixtures/mid-deploy.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
 import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
+import { stranded } from './fixtures/stranded.mjs';
 
 const ROOT = join(import.meta.dirname, '..');
 const ORDERS = ['stream:orders/0', 'stream:orders/1', 'stream:orders/2'];
@@ -103,10 +105,7 @@ async function midMove(cluster) {
   writeFileSync(join(target, 'export.json'), `${JSON.stringify(file, null, 2)}\n`);
 }
 
-try {
-  const tree = given === undefined ? buildRelease(release) : resolve(given);
-  mkdirSync(target, { recursive: true });
-  const cluster = await ReleaseCluster.load(tree, data);
+async function saveRelease(cluster, tree) {
   // Each scene continues on the directories of the one before.
   for (const [name, scene] of Object.entries({
     'log-only': logOnly,
@@ -124,6 +123,16 @@ try {
     write('kafka-run', await kafkaRun(tree));
   }
   write('random-logs', await randomLogs(tree));
+}
+
+try {
+  const tree = given === undefined ? buildRelease(release) : resolve(given);
+  mkdirSync(target, { recursive: true });
+  const cluster = await ReleaseCluster.load(tree, data);
+  if (release === 'unreleased') {
+    await stranded(cluster, data);
+    await save('stranded', cluster);
+  } else await saveRelease(cluster, tree);
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

@@ -152,6 +152,7 @@ const strandedFields = {
     optional: true,
     meaning: 'it was replaced with these copies on it',
   },
+  starts: { type: 'counter', optional: true, meaning: 'how often it had started when it was replaced' },
   revision,
 } as const satisfies FieldTable;
 

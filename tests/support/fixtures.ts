@@ -20,6 +20,8 @@ export const COMMITS = {
   '0.3.0': 'b35f6dd7',
 } as const;
 export type Release = keyof typeof COMMITS;
+/** `unreleased` has a scene of the formats that no release has yet. */
+export type FixtureSet = Release | 'unreleased';
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];
 export const releasesFrom = (first: Release) => RELEASES.slice(RELEASES.indexOf(first));
 /** The scenes that every release has. 0.2.0 adds `restored`, and 0.3.0 `mid-deploy` and `kafka-run`. */
@@ -55,11 +57,17 @@ export interface RestoredFixture extends Fixture, Pick<StateView, 'origin' | 'cl
   };
 }
 
-export function fixturePath(release: Release, name: string): string {
-  return join(import.meta.dirname, '..', 'fixtures', COMMITS[release], name);
+export function fixturePath(release: FixtureSet, name: string): string {
+  return join(
+    import.meta.dirname,
+    '..',
+    'fixtures',
+    release === 'unreleased' ? release : COMMITS[release],
+    name,
+  );
 }
 
-export function readFixture<T = Fixture>(release: Release, name: string): T {
+export function readFixture<T = Fixture>(release: FixtureSet, name: string): T {
   return JSON.parse(gunzipSync(readFileSync(fixturePath(release, `${name}.json.gz`))).toString()) as T;
 }
 

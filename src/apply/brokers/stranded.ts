@@ -34,8 +34,15 @@ export function changeStore(
   { id, storeId, starts }: Pick<BrokerRow, 'id' | 'storeId' | 'starts'>,
   isSame: boolean,
 ): KeptCopies | undefined {
-  const returned = strandedOf(state).find((each) => each.broker === id && each.storeId === storeId);
-  if (returned !== undefined) remove(state, (each) => each === returned);
+  const named = strandedOf(state).find((each) => each.broker === id && each.storeId === storeId);
+  // An older copy of a store has its id, and lacks its kept copies.
+  const isCopy = before?.storeId === storeId || (starts ?? Infinity) <= (named?.starts ?? 0);
+  const returned = isCopy ? undefined : named;
+  if (named !== undefined) remove(state, (each) => each === named);
+  if (isCopy && named?.kept !== undefined) {
+    const { refusal: _ended, ...rest } = named;
+    add(state, rest);
+  }
   // A store that was refused without its id is taken for this one, unless this one is new.
   const isUnnamed = (each: StrandedStore): boolean =>
     each.broker === id && each.storeId === null && !each.kept;
@@ -47,8 +54,20 @@ export function changeStore(
 }
 
 /** Goes on naming the copies that a broker keeps aside, when its row is replaced. */
-export function leaveStore(state: ClusterState, { id, storeId, kept }: BrokerRow): void {
-  if (kept !== undefined) add(state, { broker: id, storeId, kept, revision: state.appliedIndex });
+export function leaveStore(state: ClusterState, { id, storeId, starts, kept }: BrokerRow): void {
+  if (kept === undefined) return;
+  const store = {
+    broker: id,
+    storeId,
+    kept,
+    ...(starts !== null && { starts }),
+    revision: state.appliedIndex,
+  };
+  if (add(state, store)) return;
+  // A refused broker is named again at its next attempt, but nothing would bring this finding back.
+  const refused = strandedOf(state).find((each) => each.kept === undefined);
+  remove(state, (each) => each === refused);
+  add(state, store);
 }
 
 /** An operator gives up the stranded stores of a broker, and the copies that it keeps aside if it is gone. */

@@ -63,6 +63,14 @@ describe('after random commands the state', () => {
         const commands = ['late1', 'late2'].map((id) => ({ registerBroker: { broker: registration(id) } }));
         h.do({ type: 'raiseVersion', to: versionOf('batches') });
         if (h.do({ type: 'batch', commands }).ok) accepted.add('batch');
+        h.do({ type: 'raiseVersion', to: versionOf('strandedStores') });
+        const refusal = { reason: 'went_back', why: 'has seen more' } as const;
+        for (const command of [
+          { type: 'noteRefusal', broker: 'late3', storeId: 's3', refusal },
+          { type: 'noteRefusal', broker: 'late4', storeId: null, refusal },
+          { type: 'dismissRecords', broker: 'late3' },
+        ] as const)
+          if (h.do(command).ok) accepted.add(command.type);
         expectReadable(h);
         const file = exported(h);
         for (const target of [new Harness(), h]) {

@@ -1,9 +1,11 @@
 // Each way back, with what a user must see afterwards (docs/concepts/histories.md).
 import { describe, expect, it } from 'vitest';
+import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { continues, decodeBackup, descentOf, isRestoredFrom } from '../../../src/backup/index.ts';
 import { withRecords } from '../../../src/broker/index.ts';
 import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
 import { resource } from '../../support/rows.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 import { RestoredWorld } from './restored-world.ts';
 
 const SHARD = 'stream:orders/0';
@@ -100,6 +102,16 @@ describe('an epoch', () => {
     await w.create('orders', 1);
     expect(w.row.epoch).toBeGreaterThan(epoch);
   });
+});
+
+it('a new cluster places no shard before it has tried to raise its version', async () => {
+  const w = new ServerWorld();
+  const lives = ['n1', 'n2', 'n3'].map((id) => w.begin(id));
+  await w.until('a leader', () => w.leader(lives)?.running.node.leadership().established === true);
+  const { node } = w.leader(lives)!.running;
+  expect(node.state.clusterVersion).toBe(1);
+  await w.outcome(node.askLeader('placement.progress', {}, 10_000));
+  expect(node.state.clusterVersion).toBe(NEWEST_CLUSTER_VERSION);
 });
 
 it('a broker keeps what it has acknowledged from a leader whose directory has gone back unnoticed', async () => {
@@ -203,6 +215,20 @@ describe('health', () => {
     );
     await w.write({ type: 'dismissRecords', broker: full });
     expect(await w.findings()).toEqual({});
+  });
+
+  it('names kept copies while their broker restarts on an older copy of its directory', async () => {
+    const w = await World.with(['b1', 'b2']);
+    const older = w.disk(w.row.leader).copy();
+    const full = await w.displace();
+    await w.stopBrokers(full);
+    w.disk(full).restore(older);
+    for (let starts = 0; starts < 3; starts++) {
+      w.startBroker(full);
+      await w.advance(20_000);
+      expect((await w.findings())['kept']).toContain(`${full} kept 1 copy with 2 records`);
+      await w.stopBrokers(full);
+    }
   });
 
   it('names kept copies after their stream was deleted, and no dismissal hides those of a broker that runs', async () => {

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { ReferenceBroker } from '../../../src/broker/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { StateView } from '../../../src/state/index.ts';
-import { BROKERS, NODES, type Fixture, type Release } from '../../support/fixtures.ts';
+import { BROKERS, NODES, type Fixture, type FixtureSet } from '../../support/fixtures.ts';
 import { DataClient } from '../../support/worlds/data-client.ts';
 import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
 import { copyTo, storedOf } from './stored.ts';
@@ -11,7 +11,7 @@ const YEAR_MS = 365 * 86_400_000;
 
 /** Returns a simulated world whose disks have the directories of a fixture. */
 export async function worldOf(
-  release: Release,
+  release: FixtureSet,
   scene: string,
   world = new ServerWorld(),
 ): Promise<ServerWorld> {

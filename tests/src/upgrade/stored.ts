@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
 import type { Disk } from '../../../src/platform/disk/disk.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
-import { BROKERS, NODES, readFixture, unpack, type Release } from '../../support/fixtures.ts';
+import { BROKERS, NODES, readFixture, unpack, type FixtureSet } from '../../support/fixtures.ts';
 import { MemoryDisk } from '../../support/fakes/memory-disk.ts';
 
 /** One data directory, read out of its files. */
@@ -15,14 +15,14 @@ export interface Stored {
 const known = new Map<string, Promise<Record<string, Stored>>>();
 
 /** Returns the directories of a fixture, by the id of their node or broker. */
-export function storedOf(release: Release, scene: string): Promise<Record<string, Stored>> {
+export function storedOf(release: FixtureSet, scene: string): Promise<Record<string, Stored>> {
   const key = `${release}/${scene}`;
   const found = known.get(key) ?? read(release, scene);
   known.set(key, found);
   return found;
 }
 
-async function read(release: Release, scene: string): Promise<Record<string, Stored>> {
+async function read(release: FixtureSet, scene: string): Promise<Record<string, Stored>> {
   const fixture = readFixture(release, scene);
   const { path, remove } = await temporaryDirectory();
   unpack(fixture, path);
@@ -50,7 +50,7 @@ export async function copyTo(disk: Disk, { files, storeName, rows }: Stored): Pr
   await store.close();
 }
 
-export async function inMemory(release: Release, scene: string, id: string): Promise<MemoryDisk> {
+export async function inMemory(release: FixtureSet, scene: string, id: string): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   await copyTo(disk, (await storedOf(release, scene))[id] as Stored);
   return disk;

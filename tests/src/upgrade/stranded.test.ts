@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
+import { NODES, readFixture, type RestoredFixture } from '../../support/fixtures.ts';
+import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
+
+test('cluster version 5 opens from logs and snapshots, with its epochs and the directories that it names', async () => {
+  const fixture = readFixture<RestoredFixture>('unreleased', 'stranded');
+  const catalog = Buffer.from(fixture.files[`${fixture.assignments[0]!.leader}/catalog.json`]!, 'base64');
+  expect(JSON.parse(catalog.toString())).toMatchObject({
+    resources: [expect.objectContaining({ exclusive: false })],
+    acknowledged: expect.anything(),
+  });
+
+  const world = await worldOf('unreleased', 'stranded');
+  const lives = NODES.map((id) => world.begin(id));
+  const state = await agreed(world, lives);
+  expectRows(state, fixture);
+  expect(state.origin).toEqual(fixture.origin);
+  await startBrokers(world);
+  await world.advance(30_000);
+  await expectRecords(world, state, fixture);
+  const checks = await world.outcome(historyChecks(lives[0]!.running.node, 1_000));
+  expect(checks.map(({ detail }) => detail).sort()).toEqual([
+    expect.stringMatching(/b\d kept 1 copy with 7 records/),
+    expect.stringContaining('b9 last belonged to another cluster'),
+  ]);
+});
