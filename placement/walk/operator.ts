@@ -194,8 +194,9 @@ export function abandonRefusal(snapshot: PlacementSnapshot, reports: Reports, sh
   // A leader that never opened the shard has no log.
   if (reports.unconfirmed.get(shard) === 'never') return null;
   const holder = row.inSync.find((id) => pass.serves(id));
-  if (holder !== undefined) return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records`;
+  if (holder !== undefined)
+    return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records. If it has just died, try again in a few seconds`;
   const until = leasedUntilMs(reports, row, row.leader);
   if (until <= pass.nowMs) return null;
-  return `${shard}: ${row.leader} may serve on its lease until ${until} ms of cluster time`;
+  return `${shard}: ${row.leader} may serve on its lease for another ${Math.ceil((until - pass.nowMs) / 1_000)} s: try again then`;
 }

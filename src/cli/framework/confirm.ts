@@ -42,7 +42,7 @@ export async function confirm(
   }
   if (questions.some(({ needsYes }) => needsYes))
     throw new EvenkeelError('usage', `this would ${text}: add --yes to confirm`);
-  note(`warning: about to ${text}; add --yes to confirm this in a script\n`);
+  note(`warning: this will ${text}. No terminal can answer, so it goes on: add --yes to confirm it\n`);
 }
 
 /** Completes "This will", with the cautions as further sentences. */

@@ -336,7 +336,7 @@ async function syncDirectory(directory: string): Promise<void> {
 function inUse(directory: string): EvenkeelError {
   return new EvenkeelError(
     'directory_in_use',
-    `${directory} is in use by another process. Stop it first, or give this node another --data-dir`,
+    `${directory} is in use by another process. Stop that first: a data directory serves one process at a time`,
   );
 }
 

@@ -195,7 +195,9 @@ describe('abandoning a log', () => {
       unheard: new Set<string>(),
       unconfirmed: new Map(),
     };
-    expect(abandonRefusal(at(lost), leased, 'stream:s/0')).toContain('may serve on its lease until 10');
+    expect(abandonRefusal(at(lost), leased, 'stream:s/0')).toContain(
+      'may serve on its lease for another 1 s',
+    );
     expect(abandonRefusal(at(lost), NO_REPORTS, 'stream:s/0')).toBeNull();
     const hung = { ...NO_REPORTS, unconfirmed: new Map([['stream:s/0', 'never'] as const]) };
     expect(abandonRefusal(at(), hung, 'stream:s/0')).toBeNull();

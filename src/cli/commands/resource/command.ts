@@ -34,11 +34,11 @@ const COLUMNS: readonly Column<ResourceItem>[] = [
 ];
 
 /** A table has each of these only if one of its resources uses it. */
-const RARE_COLUMNS: readonly Column<ResourceItem>[] = [
+const RARE_COLUMNS: readonly (Column<ResourceItem> & { readonly usual?: boolean })[] = [
   { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
   { name: 'LEADER ZONES', cell: ({ leaderZones }) => (leaderZones ? leaderZones.join(',') || 'any' : null) },
-  { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? null },
+  { name: 'EXCLUSIVE', cell: ({ exclusive }) => exclusive ?? true, usual: true },
   { name: 'SETTLE MS', cell: ({ settleMs }) => settleMs ?? null },
   { name: 'MOVES PER BROKER', cell: ({ movesPerBroker }) => movesPerBroker ?? null },
   { name: 'PROTECTED', cell: (row) => row.protected ?? null },
@@ -66,7 +66,7 @@ function addReads(noun: CliCommand, environment: CliEnvironment): void {
 }
 
 function viewOf(data: object, rows: readonly ResourceItem[]): View {
-  const used = RARE_COLUMNS.filter((column) => rows.some((row) => column.cell(row) !== null));
+  const used = RARE_COLUMNS.filter(({ cell, usual = null }) => rows.some((row) => cell(row) !== usual));
   return { data, names: rows.map(resourceKey), text: (wide) => table([...COLUMNS, ...used], rows, wide) };
 }
 

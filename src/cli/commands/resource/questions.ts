@@ -1,7 +1,8 @@
 // What the commands that change resources ask before they do.
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
-import { finalActsOf, type FinalAct } from '../../../../placement/model/final-acts.ts';
+import { finalActsOf, protectionProblem, type FinalAct } from '../../../../placement/model/final-acts.ts';
 import type { Resource } from '../../../../placement/model/index.ts';
+import { EvenkeelError } from '../../../errors.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { finalAct, type Question } from '../../framework/confirm.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
@@ -17,8 +18,16 @@ interface Alteration {
   readonly after: Resource;
 }
 
-/** Returns the questions for what the changes do for good. */
+/**
+ * Returns the questions for what the changes do for good.
+ *
+ * @throws EvenkeelError `refused` if a protected resource refuses one. Nodes below cluster version 5 would let it pass
+ */
 export function finalQuestions(changes: readonly Change[]): Question[] {
+  const [protection] = alterations(changes).flatMap(({ before, after }) =>
+    finalActsOf(before, after).flatMap((act) => protectionProblem(before, act) ?? []),
+  );
+  if (protection !== undefined) throw new EvenkeelError('refused', protection);
   const deleted = changes.flatMap(({ before, after }) => (after === null ? (before ?? []) : []));
   const shards = deleted.reduce((sum, row) => sum + row.shards, 0);
   const deletion = `delete ${counted(deleted.length, 'resource')} and the records of ${counted(shards, 'shard')}`;

@@ -91,7 +91,7 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
 }
 
 const KEPT_ASIDE =
-  'A broker that has those records keeps them aside until you delete them. One that is older than release 0.3.0 erases them ' +
+  'A broker that returns with more records keeps them aside until you delete them. One that is older than release 0.3.0 erases them ' +
   'when it returns: upgrade it first, or copy its directory';
 
 interface AdoptOptions {
