@@ -1,4 +1,5 @@
 import { LOOK_EVERY_MS } from '../src/node/index.ts';
+import { keptStores } from '../src/views/records-aside.ts';
 import type { StoredCopies } from './checks/copies.ts';
 import { judge } from './checks/register.ts';
 import { watchMembers } from './checks/watch-members.ts';
@@ -7,7 +8,7 @@ import { VirtualCluster } from './cluster.ts';
 import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
-import { OPERATOR_MISTAKES } from './faults/restore.ts';
+import { OPERATOR_MISTAKES, QUORUM_RESTORED } from './faults/restore.ts';
 import { playMistakes } from './mistakes/run.ts';
 import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
@@ -132,6 +133,7 @@ class Run {
     await world.run({ untilMs: Math.max(LEAST_MS, world.nowMs) });
     if (this.#plan.brokers.length > 0) await this.#settle(operator);
     await this.#converge();
+    if (!faults.hasImported) this.#expectNothingKept();
     await this.#compareCopies();
     const since = this.#cluster.checks.leaderCount - leaders;
     if (since > 0) throw new Error(`unstable: the leader changed ${since} more times after healing`);
@@ -272,6 +274,19 @@ class Run {
         (member) => member?.appliedIndex === first?.appliedIndex && member?.stateHash === first?.stateHash,
       );
     });
+  }
+
+  /** A copy that is kept aside calls for an operator, so only a lost or restored disk may lead to one. */
+  #expectNothingKept(): void {
+    const state = this.#cluster.newestPlacement?.state;
+    if (
+      state === undefined ||
+      this.#cluster.copies.hasLostDisks ||
+      this.#plan.faults.includes(QUORUM_RESTORED)
+    )
+      return;
+    for (const { broker, kept } of keptStores(state))
+      throw new Error(`unsafe: ${broker} keeps ${kept.shards.join(', ')} aside, although no disk was lost`);
   }
 
   /** Compares the disks of all copies at the end of the run, once brokers have deleted those that moved away last. */

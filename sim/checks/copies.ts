@@ -31,6 +31,8 @@ export type StoredCopies = ReadonlyMap<string, ReadonlyMap<string, readonly stri
  * every copy in sync has all acknowledged records on disk.
  */
 export class CopyChecks {
+  /** Whether a fault has emptied or restored any broker's disk. */
+  hasLostDisks = false;
   readonly #records: RecordChecks;
   /** Running brokers by id. */
   readonly #brokers: () => ReadonlyMap<string, RunningBroker>;
@@ -95,6 +97,7 @@ export class CopyChecks {
    */
   wiped(broker: string): void {
     this.#wiped.add(broker);
+    this.hasLostDisks = true;
   }
 
   /** A client was told that its records are stored. */
