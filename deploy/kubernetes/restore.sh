@@ -50,7 +50,7 @@ labels=app.kubernetes.io/name=evenkeel,app.kubernetes.io/instance=$release
 render() {
   helm get values "$release" --output yaml | helm template "$release" "$chart" --values - \
     --show-only templates/restore.yaml --set "restore.step=$1" --set-literal "restore.file=$file" \
-    --set-literal "restore.unsaved=$unsaved" --set-literal "restore.ready=$ready"
+    --set-literal "restore.unsaved=$unsaved" --set-literal "restore.running=$running"
 }
 
 # Runs the job of a step, and keeps its log in `log`. A job that fails stays for you to look at.
@@ -83,9 +83,8 @@ name=$(kubectl get statefulset --selector "$labels" --output 'jsonpath={.items[0
 kubectl delete job --selector "$labels,app.kubernetes.io/component=restore" --cascade=foreground --timeout "$timeout" \
   > /dev/null
 
-ready=$(kubectl get pod --selector "$labels,app.kubernetes.io/component=node" --output \
-  'jsonpath={range .items[*]}{.metadata.name} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}' |
-  sed -n 's/ True$//p' | tr '\n' ' ')
+running=$(kubectl get pod --selector "$labels,app.kubernetes.io/component=node" --field-selector status.phase=Running \
+  --output 'jsonpath={.items[*].metadata.name}')
 
 echo '== Verifying the backup'
 run_job check

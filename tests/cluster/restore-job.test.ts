@@ -87,7 +87,9 @@ it('the restore goes on without a node that does not run', async () => {
   expect(await check()).toEqual({ code: 0, text: expect.stringContaining('evenkeel-0 does not run') });
 });
 
-it('a ready pod that the job cannot reach stops the restore', async () => {
+it('a running pod that the job cannot find stops the restore', async () => {
+  const hidden = { PODS: 'evenkeel-0', DOMAIN: 'hidden.invalid' };
+  expect((await check(hidden)).code).toBe(0);
   const stopped = { code: 1, text: expect.stringContaining('--unsaved evenkeel-0') };
-  expect(await check({ READY: 'evenkeel-0 evenkeel-1 ' })).toEqual(stopped);
+  expect(await check({ ...hidden, RUNNING: 'evenkeel-0 evenkeel-1' })).toEqual(stopped);
 });

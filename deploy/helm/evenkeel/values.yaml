@@ -101,8 +101,8 @@ restore:
   file: ''
   # The pods whose state may stay unsaved, with spaces between them.
   unsaved: ''
-  # The pods that Kubernetes calls ready, which must be saved.
-  ready: ''
+  # The pods that Kubernetes calls running. A job that cannot reach one stops the restore.
+  running: ''
 
 # Further options of `evenkeel serve`, such as --audit-log=-, and what they need.
 extraArgs: []

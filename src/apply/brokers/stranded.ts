@@ -64,7 +64,7 @@ export function leaveStore(state: ClusterState, { id, storeId, starts, kept }: B
     revision: state.appliedIndex,
   };
   if (add(state, store)) return;
-  // A refused broker is named again at its next attempt, but nothing would bring this finding back.
+  // A refused broker says so itself at each start. Only this list names the copies of a replaced store.
   const refused = strandedOf(state).find((each) => each.kept === undefined);
   remove(state, (each) => each === refused);
   add(state, store);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import * as placement from '../../../placement/index.ts';
 import { hasFeature } from '../../../placement/model/index.ts';
 import { parseClusterFile, parseEvents } from '../../../src/cluster-file/library.ts';
-import { RELEASES, type Release } from '../../support/fixtures.ts';
+import { RELEASES, releasesFrom, type Release } from '../../support/fixtures.ts';
 import { Dice } from '../../support/fuzz/dice.ts';
 import { earlier } from './upgrade.ts';
 
@@ -78,7 +78,9 @@ export function testPlannersBeside(name: Release, clusterVersion: number): void 
             movesOf(continued).filter(({ reason }) => reason !== 'load'),
             `seed ${seed}`,
           ).toEqual([]);
-        if (start === placed) expect(movesOf(continued), `seed ${seed}`).toEqual([]);
+        // From 0.3.0 on, releases rank layouts alike. Under tight caps, today's ranking improves on that of the earlier ones.
+        if (start === placed && releasesFrom('0.3.0').includes(name))
+          expect(movesOf(continued), `seed ${seed}`).toEqual([]);
         expect(movesOf(first(endOf(continued), [REBALANCE])), `seed ${seed}`).toEqual([]);
       }
     },

@@ -33,14 +33,17 @@ verify() {
   esac
 }
 
-# Succeeds if an error in JSON says that nothing has answered at the address. A refused key or token is an answer.
-is_absent() {
-  printf '%s' "$1" | grep -Eq '"cause": *"(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|ENETUNREACH)"'
-}
-
 # Succeeds if the first argument is one of the words of the second.
 is_among() {
   case " $2 " in *" $1 "*) ;; *) return 1 ;; esac
+}
+
+# Succeeds if an error in JSON shows that no node runs in the pod. A refused key or token is an answer.
+is_absent() {
+  causes=ECONNREFUSED
+  # A network policy or a fault of DNS can hide a pod that runs.
+  is_among "$1" "${RUNNING:-}" || causes="$causes|ENOTFOUND|EHOSTUNREACH|ENETUNREACH"
+  printf '%s' "$2" | grep -Eq "\"cause\": *\"($causes)\""
 }
 
 check() {
@@ -50,8 +53,7 @@ check() {
     saved=before-restore-$(date -u +%Y%m%dT%H%M%SZ)-$pod.backup
     if answer=$(evenkeel backup create "$saved" --local --endpoints "$pod.$DOMAIN:7401" --output json); then
       echo "saved the state of $pod as $saved"
-    elif is_absent "$answer" && ! is_among "$pod" "${READY:-}"; then
-      # To this job, a network policy or a fault of DNS makes a ready pod look the same.
+    elif is_absent "$pod" "$answer"; then
       echo "warning: $pod does not run, so its state is not saved"
     else
       echo "$answer"

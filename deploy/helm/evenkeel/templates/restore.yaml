@@ -50,7 +50,7 @@ spec:
             - { name: STEP, value: {{ $step }} }
             - { name: FILE, value: {{ $.Values.restore.file | default "" | quote }} }
             - { name: UNSAVED, value: {{ $.Values.restore.unsaved | default "" | quote }} }
-            - { name: READY, value: {{ $.Values.restore.ready | default "" | quote }} }
+            - { name: RUNNING, value: {{ $.Values.restore.running | default "" | quote }} }
             - { name: BACKUPS, value: /var/backups/{{ $name }} }
             - { name: DATA, value: /var/lib/evenkeel/data }
             - { name: CLUSTER_ID, value: {{ include "evenkeel.clusterId" $ | quote }} }

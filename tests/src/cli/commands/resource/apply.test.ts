@@ -51,7 +51,7 @@ it('apply asks before it lowers minInSync, and only warns a script', async () =>
   expect(questions).toEqual([expect.stringContaining('lower minInSync of orders from 2 to 1')]);
   expect(await world.cli('apply -f r.yaml', { files })).toMatchObject({
     code: 0,
-    note: expect.stringMatching(/minInSync 2 -> 1\nwarning: about to lower minInSync of orders/),
+    note: expect.stringMatching(/minInSync 2 -> 1\nwarning: this will lower minInSync of orders/),
   });
 });
 
